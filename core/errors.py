@@ -294,6 +294,13 @@ class TransactionClosed(TransactionError):
 
     gqlstatus = "25N02"
 
+    @staticmethod
+    def by_fork() -> TransactionClosed:
+        """Build the error for a transaction that a forked child has inherited."""
+        return TransactionClosed(
+            "The transaction belongs to the process that forked this one.", hint="Begin a new one."
+        )
+
 
 class TransactionLost(TransactionError):
     """The process that held the transaction exited, and the transaction's changes were discarded."""

@@ -34,6 +34,7 @@ from memoradb.core.errors import (
     OutcomeUnknown,
     ReadOnlyDatabase,
 )
+from memoradb.core.forks import reset_in_children
 from memoradb.core.limits import HISTORY_MEMORY_BYTES, HISTORY_VIEW_BYTES
 from memoradb.core.lock_file import DirectoryLock
 from memoradb.core.origin import PROGRAM, Origin
@@ -181,6 +182,8 @@ class Engine:
         if self._log is not None:
             self._log.expect(self.writer_lock.present)
             self._idle = IdleWatch(self._log, self._clock)
+            if isinstance(lock, DirectoryLock):
+                reset_in_children(self)
 
     # --- opening
 
@@ -296,7 +299,7 @@ class Engine:
     def snapshot(self) -> Snapshot:
         """Return a snapshot of the latest committed state."""
         if self._closed:
-            raise DatabaseClosed("The database is closed.")
+            raise self._closed_error()
         return self.store.snapshot()
 
     @property
@@ -392,7 +395,7 @@ class Engine:
 
     def _begin_locked(self, kind: type[_T], origin: Origin | None) -> _T:
         if self._closed:
-            raise DatabaseClosed("The database is closed.")
+            raise self._closed_error()
         check_cancelled()
         self.writer_lock.acquire(check_cancelled)
         try:
@@ -606,17 +609,23 @@ class Engine:
         with self._timing:
             self._passed_us = max(self._passed_us, time_us - 1)
 
+    def _after_fork(self) -> None:
+        self._closed = True  # the parent owns the files, and this copy of the graph would fall behind
+
+    def _closed_error(self) -> DatabaseClosed:
+        if self._lock is not None and self._lock.is_inherited:
+            return DatabaseClosed(
+                "This process was forked from the one that has the database open.",
+                hint="Open the database again in the child.",
+            )
+        return DatabaseClosed("The database is closed.")
+
     def _check_writable(self) -> None:
         if self._closed:
-            raise DatabaseClosed("The database is closed.")
+            raise self._closed_error()
         if self._failed is not None:
             raise ReadOnlyDatabase(
                 f"A commit failed half-way: {self._failed!r}.", hint="Nothing is lost: open the database again."
-            )
-        if self._lock is not None and self._lock.is_inherited:
-            raise ReadOnlyDatabase(
-                "This process was forked from the one that has the database open, and can only read what it saw then.",
-                hint="Open the database again in the child.",
             )
 
     def _publish(self, store: GraphStore, position: int) -> None:
@@ -785,7 +794,6 @@ class Engine:
             StorageError: the checkpoint or the final sync failed. The database is closed anyway.
         """
         if self._lock is not None and self._lock.is_inherited:
-            self._closed = True  # in a forked child, the parent process owns the files
             return
         if self.store.builder is not None:
             self.store.builder.stop()

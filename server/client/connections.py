@@ -8,6 +8,7 @@ from collections.abc import Callable
 from typing import Any
 
 from memoradb.core.errors import MemoraDBError, ProtocolError
+from memoradb.core.forks import keep_from_children
 
 
 def dial(host: str, port: int, timeout: float) -> socket.socket:
@@ -21,6 +22,7 @@ def dial(host: str, port: int, timeout: float) -> socket.socket:
     except OSError as error:
         raise ProtocolError(f"No server answers at {host}:{port}: {error}.") from error
     connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+    keep_from_children(connection)
     return connection
 
 
@@ -32,6 +34,7 @@ class WatchedSocket(socket.socket):
         seconds = plain.gettimeout()
         super().__init__(fileno=plain.detach())
         self.settimeout(seconds)
+        keep_from_children(self)
         self._seconds_max, self._probe = seconds_max, probe
 
     def _patiently(self, call: Callable[..., Any], *arguments: Any) -> Any:

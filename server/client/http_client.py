@@ -116,6 +116,10 @@ class HttpClient(RoutingClient):
             except ProtocolError as error:
                 raise self._unreachable(error.__cause__) from error
 
+    def _after_fork(self) -> None:
+        super()._after_fork()
+        self._connection = http.client.HTTPConnection("")  # closing would wait for a thread that was reading
+
     def _disconnect(self) -> None:
         self._connection.close()
 

@@ -11,6 +11,7 @@ from collections.abc import Callable, Hashable, Sequence
 from typing import Final, TypeVar
 
 from memoradb.core.errors import ConnectionLost, MemoraDBError, ProtocolError, TransactionClosed, TransactionLost
+from memoradb.core.forks import reset_in_children
 
 from ..attempts import Attempts, lost_transaction
 from ..terms import DEFAULT_TERMS, Standing, Terms, max_age_ms
@@ -56,6 +57,11 @@ class RoutingClient(Transactions):
         self._shunned: dict[Dial, float] = {}
         self._surveyed = -math.inf, 0
         """The time of the latest survey, and the leader that it found."""
+        reset_in_children(self)
+
+    def _after_fork(self) -> None:
+        """Leave the transactions to the parent. The socket counts as dropped, so the next request connects again."""
+        self._lock, self._open = threading.RLock(), set()
 
     def _greet(self, dial: Dial, seconds: float) -> Standing | None:
         """Ask a server for its standing on a new connection, or raise ``ProtocolError``."""

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 from collections.abc import Callable, Mapping
 from typing import Any, TypeVar, overload
 
@@ -29,6 +30,7 @@ class ClientTransaction(HasMemory):
         self._execute = execute
         self._finish = end
         self._is_open = True
+        self._pid = os.getpid()
 
     @reported
     def execute(
@@ -40,13 +42,15 @@ class ClientTransaction(HasMemory):
 
     @property
     def is_open(self) -> bool:
-        """Whether the transaction has been neither committed nor rolled back."""
-        return self._is_open
+        """Whether the transaction has been neither committed nor rolled back. False in a forked child."""
+        return self._is_open and self._pid == os.getpid()
 
     def check_open(self) -> None:
         """Raise ``TransactionClosed`` if the transaction has ended."""
         if not self._is_open:
             raise TransactionClosed("The transaction was committed or rolled back before.")
+        if not self.is_open:
+            raise TransactionClosed.by_fork()
 
     def commit(self) -> None:
         """Make the changes durable and visible.
@@ -58,7 +62,7 @@ class ClientTransaction(HasMemory):
 
     def rollback(self) -> None:
         """Discard the changes. Does nothing if the transaction has already ended."""
-        if self._is_open:
+        if self.is_open:
             self._end(False)
 
     def _end(self, commit: bool) -> None:

@@ -15,6 +15,7 @@ from memoradb.core.clock import Clock, SystemClock
 from memoradb.core.errors import (
     ConfigurationError,
     DatabaseClosed,
+    TransactionClosed,
     TypeMismatch,
 )
 from memoradb.core.heap import keep_freed_memory
@@ -83,7 +84,7 @@ class Transaction(HasMemory):
             DeadlineExceeded: the transaction exceeded its ``timeout_ms``.
             MemoraDBError: see ``Database.execute``.
         """
-        self._database._check_open()
+        self._check_usable()
         engine = self._database.query_engine
         options = options_of(query, parameters, timeout_ms)
         return Result(engine.execute(query, parameters, transaction=self._storage, options=options))
@@ -110,15 +111,21 @@ class Transaction(HasMemory):
             DeadlineExceeded: the transaction exceeded its ``timeout_ms``.
             TransactionClosed: the transaction was already committed or rolled back.
         """
-        self._database._check_open()
+        self._check_usable()
         self._storage.commit()
 
     def rollback(self) -> None:
         """Discard the changes. Does nothing if the transaction has already ended."""
-        self._storage.rollback()
+        if self._database._joined is None:
+            self._storage.rollback()
+
+    def _check_usable(self) -> None:
+        self._database._check_open()
+        if self._database._joined is not None:
+            raise TransactionClosed.by_fork()
 
     def __enter__(self) -> Transaction:
-        self._database._check_open()
+        self._check_usable()
         self._storage.check_open()
         return self
 
@@ -144,6 +151,10 @@ class Database(Imports, Exports, HasMemory):
     chosen_models: Chosen | None = None
     member: Any = None
     """In a cluster, a ``server.cluster.member.Member``, which this layer cannot import."""
+    _join: Callable[[], Database] | None = None
+    """Creates ``_joined``. It is set if other processes can join this database."""
+    _joined: Database | None = None
+    """In a forked child, the database that forwards all work to the parent."""
 
     def __init__(
         self,
@@ -153,8 +164,10 @@ class Database(Imports, Exports, HasMemory):
         embedder: Embedder | None = None,
         costs: Costs = DEFAULT_COSTS,
     ) -> None:
-        self.storage = engine
-        self.query_engine = QueryEngine(engine, clock, random, costs=costs)
+        self._storage = engine
+        self._query_engine = QueryEngine(engine, clock, random, costs=costs)
+        self._registered: list[Callable[[Database], None]] = []
+        """Repeats each ``register_procedure``, for a forked child that takes over."""
         self._clock, self._random = clock, random
         self._path = engine.path
         self.query_engine.procedures.checkpoint = engine.checkpoint
@@ -175,6 +188,21 @@ class Database(Imports, Exports, HasMemory):
         self.query_engine.procedures.further["backup"] = partial(
             _backup_procedures, engine, self.question_log, self.backup_offers
         )
+
+    @property
+    def storage(self) -> Engine:
+        """The storage engine."""
+        return self._storage if self._joined is None else self._joined.storage
+
+    @property
+    def query_engine(self) -> QueryEngine:
+        """The query engine."""
+        return self._query_engine if self._joined is None else self._joined.query_engine
+
+    def _after_fork(self) -> None:
+        self._close_lock = threading.Lock()
+        if self._join is not None and self._joined is None and not self._closed:
+            self._joined = self._join()
 
     def _resume_models(self) -> None:
         """Start the embedding models that the graph's notes name. A member calls this when the notes change."""
@@ -219,7 +247,9 @@ class Database(Imports, Exports, HasMemory):
         """
         self._check_open()
         options = options or options_of(query, parameters, timeout_ms, read_only)
-        return Result(self.query_engine.execute(query, parameters, options=options))
+        if self._joined is not None:
+            return self._joined.execute(query, parameters, options=options)
+        return Result(self._query_engine.execute(query, parameters, options=options))
 
     def begin(
         self, *, isolation: Isolation = "serializable", timeout_ms: int | None = None, origin: Origin | None = None
@@ -236,6 +266,8 @@ class Database(Imports, Exports, HasMemory):
             ConfigurationError: the isolation level or timeout is invalid.
         """
         self._check_open()
+        if self._joined is not None:
+            return self._joined.begin(isolation=isolation, timeout_ms=timeout_ms, origin=origin)
         return Transaction(self, self.query_engine.begin(isolation, timeout_ms, origin))
 
     @overload
@@ -321,6 +353,8 @@ class Database(Imports, Exports, HasMemory):
         from memoradb.memql.changes import check_after, committed_changes, followed_changes
 
         self._check_open()
+        if self._joined is not None:
+            return self._joined.changes(after, follow=follow)
         check_after(after, self.storage)
         return followed_changes(self.storage, after) if follow else committed_changes(self.storage, after)
 
@@ -361,8 +395,18 @@ class Database(Imports, Exports, HasMemory):
         [3, 4]
         """
         self._check_open()
-        self.query_engine.procedures.register(name, inputs, outputs, function, mode=mode, description=description)
-        self.query_engine.forget_plans()
+
+        def register(database: Database) -> None:
+            engine = database.query_engine
+            engine.procedures.register(name, inputs, outputs, function, mode=mode, description=description)
+            engine.forget_plans()
+
+        register(self)
+        self._holding()._registered.append(register)
+
+    def _holding(self) -> Database:
+        """Return the database that has the engine, which may be another object after a fork or a takeover."""
+        return self if self._joined is None else self._joined._holding()
 
     # --- state
 
@@ -372,7 +416,7 @@ class Database(Imports, Exports, HasMemory):
 
     def checkpoint(self) -> None:
         """Write a snapshot of the graph to disk, so that the next start need not replay the log."""
-        self.storage.checkpoint()
+        (self._joined or self.storage).checkpoint()
 
     def backup(
         self,
@@ -403,6 +447,8 @@ class Database(Imports, Exports, HasMemory):
     def _prepare_backup(self) -> tuple[str | None, Callable[[], int]]:
         """Return the absolute data directory, and the source of the committed position."""
         self._check_open()
+        if self._joined is not None:
+            return self._joined._prepare_backup()
         self.question_log.flush()
         return self.storage.path, lambda: self.storage.position
 
@@ -423,7 +469,10 @@ class Database(Imports, Exports, HasMemory):
     def close(self) -> None:
         """Flush pending writes and release the data directory. Closing again does nothing."""
         with signals.held(), self._close_lock:
-            if not self._closed:
+            if self._joined is not None:
+                self._closed = True
+                self._joined.close()
+            elif not self._closed:
                 with self.closing:
                     self._closed = True
                     self.question_log.close()

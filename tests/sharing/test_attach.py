@@ -148,13 +148,9 @@ if child := os.fork():
     sys.stdin.read()
     os._exit(0)  # without closing, as a killed process
 else:
-    assert database.execute("RETURN 1").value() == 1  # it goes on reading
-    try:
-        database.execute("CREATE (:Lost)")
-    except memoradb.MemoraDBError as error:
-        assert "Open the database again in the child" in str(error)
-        database.close()
-        print("refused", flush=True)
+    assert database.execute("RETURN 1").value() == 1
+    database.close()
+    print("closed", flush=True)
     time.sleep(60)
 """
 
@@ -166,8 +162,8 @@ def test_a_forked_child_keeps_neither_the_lock_nor_the_port(store: str) -> None:
     with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, env=environment) as parent:
         assert parent.stdin is not None and parent.stdout is not None
         said = {parent.stdout.readline(), parent.stdout.readline()}
-        assert "refused\n" in said
-        (child,) = map(int, said - {"refused\n"})
+        assert "closed\n" in said
+        (child,) = map(int, said - {"closed\n"})
         try:
             with memoradb.open(store) as joined:
                 joined.execute("CREATE (:Kept)")

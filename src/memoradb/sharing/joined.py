@@ -23,6 +23,7 @@ from memoradb.core.errors import (
     OutcomeUnknown,
     TransactionLost,
 )
+from memoradb.core.forks import reset_in_children
 from memoradb.core.origin import Origin
 from memoradb.core.rng import Random
 from memoradb.database import Database, Transaction, options_of
@@ -93,12 +94,12 @@ class JoinedDatabase(Database):
         self,
         directory: str,
         open_here: Callable[[], Database],
-        connection: Connection,
+        connection: Connection | None,
         clock: Clock,
         random: Random,
         import_directory: str = "",
     ) -> None:
-        """``open_here`` opens the directory in this process; ``connection`` speaks the wire protocol."""
+        """``open_here`` opens the directory in this process; ``connection``, if any, speaks the wire protocol."""
         self._directory = directory
         self._absolute = str(Path(directory).absolute())
         self._open_here = open_here
@@ -108,9 +109,14 @@ class JoinedDatabase(Database):
         """Guards the connection pool and the takeover."""
         self._own: Database | None = None
         self._idle: list[HolderClient] = []
-        with suppress(ConnectionLost):  # the first request finds the next holder
-            self._idle.append(HolderClient(connection, import_directory))
+        if connection is not None:
+            with suppress(ConnectionLost):  # the first request finds the next holder
+                self._idle.append(HolderClient(connection, import_directory))
         self._closed = False
+        reset_in_children(self)
+
+    def _after_fork(self) -> None:
+        self._lock = threading.Lock()  # the pooled connections count as dropped
 
     # --- connections and failover
 
@@ -302,7 +308,7 @@ class JoinedDatabase(Database):
             return client.bookmark
 
         self._check_open()
-        return self._absolute, partial(self._ask, lambda database: database.storage.position, there)
+        return self._absolute, partial(self._ask, lambda database: database._prepare_backup()[1](), there)
 
     @property
     def path(self) -> str | None:
@@ -326,25 +332,27 @@ class JoinedDatabase(Database):
     @property
     def storage(self) -> Engine:
         """The storage engine. Raises ``DatabaseLocked`` unless this process has taken over."""
-        return self._here().storage
+        return self._holding().storage
 
     @property
     def query_engine(self) -> QueryEngine:
         """The query engine. Raises ``DatabaseLocked`` unless this process has taken over."""
-        return self._here().query_engine
+        return self._holding().query_engine
 
-    def _here(self) -> Database:
+    def _holding(self) -> Database:
         self._check_open()
+        holder = None
         if self._own is None:
-            holder = None
-            with suppress(OSError):
-                holder = holder_of(self._absolute)
+            with suppress(OSError, ConnectionLost):
+                if (holder := holder_of(self._absolute)) is None and isinstance(place := self._place(), HolderClient):
+                    self._return(place)  # another process was quicker to take over
+        if self._own is None:
             raise DatabaseLocked(
                 f"This needs the database in this very process, and {holder or 'another process'} has "
                 f"{self._directory} open.",
                 hint="Statements and transactions work from here. For this, end the other process first.",
             )
-        return self._own
+        return self._own._holding()
 
 
 class JoinedTransaction(Transaction):

@@ -3,15 +3,18 @@
 from __future__ import annotations
 
 import os
+from collections.abc import Mapping
 from contextlib import ExitStack
 from functools import partial
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, Final
+from weakref import WeakSet
 
 from memoradb import database
 from memoradb.core import signals
 from memoradb.core.clock import Clock, SystemClock
 from memoradb.core.errors import ConfigurationError
+from memoradb.core.forks import reset_in_children
 from memoradb.core.limits import HISTORY_VIEW_BYTES
 from memoradb.core.origin import PROGRAM
 from memoradb.core.rng import Random, SystemRandom
@@ -25,6 +28,8 @@ from .leaving import dismiss
 
 if TYPE_CHECKING:
     from memoradb.memory.embed.embedder import Embedder, EmbeddingFunction
+
+_holders: Final[WeakSet[Database]] = WeakSet()
 
 
 def open(
@@ -43,7 +48,8 @@ def open(
     """Open or create the database in directory ``path``, or an in-memory database if ``path`` is None.
 
     If another process has the directory open, work is forwarded to it, and this process can take over when it exits.
-    Until then, the other process's ``durability``, ``history``, ``memory_limit`` and ``embedder`` apply.
+    Until then, the other process's ``durability``, ``history``, ``memory_limit`` and ``embedder`` apply. A forked
+    child joins its parent in the same way.
 
     Close the database, or use it as a context manager. Closing writes a checkpoint, which speeds up the next start.
 
@@ -127,6 +133,9 @@ def hold(directory: str, claim: Claim | None = None, **settings: Any) -> Databas
             door = claim.door if claim else Door()
             held = database.open_here(directory, note=door.note, lock=claim.lock if claim else None, **settings)
             held.closing = door
+            held._join = partial(_join_parent, held, str(Path(directory).absolute()), settings)
+            reset_in_children(held)
+            _holders.add(held)
             door.open(held, held.storage.keep_lock)
     except BaseException:
         if held is not None:
@@ -137,3 +146,30 @@ def hold(directory: str, claim: Claim | None = None, **settings: Any) -> Databas
             door.close()
         raise
     return held
+
+
+def _join_parent(held: Database, directory: str, settings: Mapping[str, Any]) -> Database:
+    """Return what stands in for ``held`` in a forked child. It connects on first use."""
+    from .joined import JoinedDatabase
+
+    def take_over() -> Database:
+        own = hold(directory, **settings)
+        own._registered = held._registered
+        for register in own._registered:
+            register(own)
+        return own
+
+    imports = held._query_engine.import_directory
+    return JoinedDatabase(held.path or directory, take_over, None, held._clock, held._random, imports)
+
+
+def _import_for_children() -> None:
+    """Import what a joiner needs. A child would wait forever for a module that a thread of its parent was importing."""
+    if _holders:
+        import memoradb.memory.memory
+        import memoradb.memql.changes
+        import memoradb.sharing.joined  # noqa: F401
+
+
+if hasattr(os, "register_at_fork"):  # Windows has no fork
+    os.register_at_fork(before=_import_for_children)

@@ -1,0 +1,122 @@
+"""A forked child joins its parent, has its own connections, and leaves the parent's transactions alone."""
+
+from __future__ import annotations
+
+import os
+import traceback
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from pathlib import Path
+
+import pytest
+
+import memoradb
+from memoradb.core.errors import DatabaseClosed, DatabaseLocked, TransactionClosed
+from memoradb.database import open_here
+
+pytestmark = [
+    pytest.mark.skipif(not hasattr(os, "fork"), reason="this system has no fork"),
+    pytest.mark.filterwarnings("ignore:This process .* is multi-threaded"),
+]
+
+
+@contextmanager
+def forked(work: Callable[[], object]) -> Iterator[None]:
+    """Fork now, and run ``work`` in the child at the end of the block."""
+    waits, starts = os.pipe()
+    if not (child := os.fork()):
+        try:
+            os.read(waits, 1)
+            work()
+            os._exit(0)
+        except BaseException:
+            traceback.print_exc()
+        finally:
+            os._exit(1)
+    try:
+        yield
+    finally:
+        os.write(starts, b"!")
+        os.close(waits)
+        os.close(starts)
+        assert os.waitpid(child, 0)[1] == 0
+
+
+def count(database: memoradb.Database) -> int:
+    return database.execute("MATCH (n:N) RETURN count(n)").value()
+
+
+@pytest.mark.parametrize("role", ["holder", "joiner", "successor"])
+def test_a_child_reads_the_present_and_writes(tmp_path: Path, role: str) -> None:
+    with memoradb.open(tmp_path / "store") as first, memoradb.open(tmp_path / "store") as second:
+        if role == "successor":
+            first.close()
+        database = first if role == "holder" else second
+        database.execute("CREATE (:N)")
+        memory = database.memory
+
+        def work() -> None:
+            assert count(database) == 2 and len(list(database.changes())) == 3
+            assert [found.content for found in memory.recall("tea")] == ["Ada likes tea."]
+            database.execute("CREATE (:N)")
+            database.transaction(lambda transaction: transaction.execute("CREATE (:N)"))
+            database.checkpoint()
+            with pytest.raises(DatabaseLocked):
+                database.snapshot()
+            database.close()
+
+        with forked(work):
+            database.execute("CREATE (:N)")
+            memory.store("Ada likes tea.")
+        assert count(database) == 4
+
+
+def test_a_child_that_outlives_its_parent_takes_over_with_its_procedures(tmp_path: Path) -> None:
+    def work() -> None:
+        assert database.snapshot().statistics.nodes() == 1
+        database.execute("CALL my.seven() YIELD n CREATE (:N {n: n})")
+        with forked(lambda: database.execute("CALL my.seven() YIELD n CREATE (:N {n: n})")):
+            pass
+        database.close()
+
+    database = memoradb.open(tmp_path)
+    database.register_procedure("my.seven", [], [("n", "INTEGER")], lambda: [{"n": 7}])
+    with forked(work), database:
+        database.execute("CREATE (:N {n: 1})")
+    with memoradb.open(tmp_path) as again:
+        assert again.execute("MATCH (n:N) RETURN sum(n.n)").value() == 15
+
+
+def test_a_database_that_cannot_be_joined_does_not_answer_from_the_past(tmp_path: Path) -> None:
+    def work() -> None:
+        with pytest.raises(DatabaseClosed, match="was forked"):
+            count(database)
+
+    with open_here(str(tmp_path)) as database:
+        database.execute("CREATE (:N)")
+        assert count(database) == count(database) == 1
+        with forked(work):
+            database.execute("CREATE (:N)")
+
+
+def leaves_the_transaction_to_its_parent(database: memoradb.Database) -> None:
+    def work() -> None:
+        for use in (lambda: transaction.execute("CREATE (:N)"), transaction.commit):
+            with pytest.raises(TransactionClosed, match="forked"):
+                use()
+        transaction.rollback()
+        database.execute("CREATE (:Child)")
+        database.close()
+
+    with database.begin() as transaction:
+        transaction.execute("CREATE (:N)")
+        with forked(work):
+            pass
+        transaction.execute("CREATE (:N)")
+    assert count(database) == 2 and database.execute("MATCH (c:Child) RETURN count(c)").value() == 1
+
+
+@pytest.mark.parametrize("is_joined", [False, True])
+def test_an_open_transaction_stays_with_the_parent(tmp_path: Path, is_joined: bool) -> None:
+    with memoradb.open(tmp_path) as first, memoradb.open(tmp_path) as second:
+        leaves_the_transaction_to_its_parent(second if is_joined else first)
