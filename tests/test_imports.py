@@ -37,3 +37,10 @@ def test_importing_leaves_frozen_objects_frozen():
     with tenured():
         pass
     assert gc.get_freeze_count()
+
+
+def test_the_package_that_joiners_and_holders_both_import_loads_none_of_its_modules(tmp_path):
+    # Otherwise two threads that start with different modules of it can deadlock, which Python ends with a KeyError.
+    program = "import sys, memoradb.server.client; print(*sys.modules)"
+    loaded = run(sys.executable, "-c", program, cwd=tmp_path, env=environment()).stdout.split()
+    assert not [name for name in loaded if name.startswith("memoradb.server.client.")]
