@@ -161,3 +161,14 @@ def test_a_rehearsal_loads_all_that_storing_and_recalling_need(tmp_path: Path) -
             print([name for name in set(sys.modules) - loaded if name.startswith("memoradb")])
     """
     assert subprocess.check_output([sys.executable, "-c", program, tmp_path], text=True) == "[]\n"
+
+
+def test_the_protocol_is_not_read_from_descriptor_0(tmp_path: Path) -> None:
+    # On Windows, NumPy cannot be imported while that descriptor is a pipe that is being read.
+    program = (
+        "import os, sys; from memoradb.cli import mcp; "
+        "conversation = mcp.Conversation(sys.argv[1], mcp.Client()); "
+        "assert os.read(0, 1) == b'' and conversation._input.read() == b'request'"
+    )
+    environment = {**os.environ, "PYTHONPATH": str(Path(memoradb.__file__).parents[1])}
+    subprocess.run([sys.executable, "-c", program, tmp_path], input=b"request", env=environment, check=True)

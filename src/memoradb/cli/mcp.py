@@ -50,7 +50,7 @@ class Conversation:
     def __init__(self, directory: str, client: Client) -> None:
         self._directory = directory
         self._relay = Relay(client)
-        self._output = _protocol_output()
+        self._input, self._output = _protocol_input(), _protocol_output()
         self._sending = threading.Lock()
         """Guards sending to the server and replacing it."""
         self._server: socket | None = None
@@ -74,7 +74,7 @@ class Conversation:
         server = self._attach()
         threading.Thread(target=self._listen, args=(server,), name="memoradb-answers", daemon=True).start()
         threading.Thread(target=self._watch, name="memoradb-watch", daemon=True).start()
-        with os.fdopen(0, "rb", closefd=False) as lines:
+        with self._input as lines:
             for line in lines:
                 with self._sending:
                     self._relay.from_client(line, time.time_ns() // 1000)
@@ -175,6 +175,23 @@ class Conversation:
             self._output.write(b"".join(lines))
             self._output.flush()
         self._heard.set()
+
+
+def _protocol_input() -> BinaryIO:
+    """Reserve standard input for the protocol, and point descriptor 0 at the null device.
+
+    On Windows, loading a library such as NumPy blocks for as long as another thread reads a pipe on standard input.
+    """
+    reserved, empty = os.fdopen(os.dup(0), "rb"), os.open(os.devnull, os.O_RDONLY)
+    os.dup2(empty, 0)
+    os.close(empty)
+    if sys.platform == "win32":  # the C runtime moves the standard handle only in console programs
+        import ctypes
+        import msvcrt
+
+        standard_input = -10  # STD_INPUT_HANDLE
+        ctypes.WinDLL("kernel32").SetStdHandle(standard_input, ctypes.c_void_p(msvcrt.get_osfhandle(0)))
+    return reserved
 
 
 def _protocol_output() -> BinaryIO:
