@@ -7,6 +7,8 @@ import time
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Final, NoReturn, TypeVar
 
+from memoradb.core.version import __version__
+
 from .holder import Holder, holder_of
 
 if TYPE_CHECKING:
@@ -53,11 +55,16 @@ def attach(directory: str, protocol: str, open_here: Callable[[], T], limit_ms: 
                     raise
         else:
             from .call import Unreachable, call
+            from .leaving import dismiss
 
             try:
+                if looks == 1 and holder.is_background and holder.version != __version__:
+                    dismiss(directory)  # it may have been started before an upgrade
                 return call(holder, protocol, limit_ms)
             except Unreachable as error:
-                if error.is_final or looks > LOOKS_MAX:
+                if error.is_running and holder.is_background and looks == 1:
+                    dismiss(directory)
+                elif error.is_final or looks > LOOKS_MAX:
                     _refuse(directory, holder, error)
         time.sleep(PAUSE_SECONDS * (0.5 + random.random()))
 

@@ -32,11 +32,13 @@ PROBE_SECONDS_MIN: Final = 2.0
 class Unreachable(Exception):
     """The holder cannot be joined. ``reason`` and ``hint`` are shown to users; ``is_final`` rules out a retry."""
 
-    def __init__(self, reason: str, hint: str, is_final: bool = False) -> None:
+    def __init__(self, reason: str, hint: str, is_final: bool = False, is_running: bool = False) -> None:
         super().__init__(reason)
         self.reason = reason
         self.hint = hint
         self.is_final = is_final
+        self.is_running = is_running
+        """Whether the holder itself has refused."""
 
 
 class Connection(socket.socket):
@@ -69,7 +71,7 @@ class Connection(socket.socket):
                 left_ms = None if limit_ms is None else limit_ms - round(1000 * (now - since))
                 call(self.holder, "status", left_ms).close()
         except Unreachable as error:
-            if error.is_final:
+            if error.is_final and not error.is_running:
                 from memoradb.core.errors import OutcomeUnknown
 
                 return OutcomeUnknown(
@@ -112,9 +114,8 @@ def ask(holder: Holder, protocol: str, limit_ms: int | None = None) -> tuple[Con
         raise
     if "error" in told:
         connection.close()
-        raise Unreachable(
-            f"it is MemoraDB {holder.version}. {told['error']}", "Upgrade the older one of the two.", True
-        )
+        reason = f"it is MemoraDB {holder.version}. {told['error'].removesuffix('.')}"
+        raise Unreachable(reason, told.get("hint", "Upgrade the older one of the two."), True, is_running=True)
     return connection, told
 
 

@@ -16,7 +16,9 @@ from typing import TYPE_CHECKING, Final
 
 from memoradb.core.forks import keep_from_children
 
+from .greeting import NONCE_BYTES, Stranger, converse, reply, welcome
 from .holder import note
+from .upgrade import is_upgraded
 
 if TYPE_CHECKING:
     from memoradb.database import Database
@@ -130,14 +132,13 @@ class Door:
     def _greet(self, descriptor: int) -> None:
         import socket
 
-        from .greeting import NONCE_BYTES, Stranger, converse, reply, welcome
-
         connection = socket.socket(fileno=descriptor)
         connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         keep_from_children(connection)
         try:
             try:
-                wanted = converse(connection, welcome(self._secret, os.urandom(NONCE_BYTES)), GREETING_SECONDS)
+                greeting = welcome(self._secret, os.urandom(NONCE_BYTES), self._is_outdated)
+                wanted = converse(connection, greeting, GREETING_SECONDS)
             finally:
                 self._strangers.release()
             host = self._open_host()
@@ -148,6 +149,10 @@ class Door:
         except (OSError, Stranger):
             pass
         connection.close()
+
+    def _is_outdated(self) -> bool:
+        # The commands that restart a cluster's members one by one come through this door after the upgrade.
+        return is_upgraded() and (self._database is None or self._database.member is None)
 
     def _open_host(self) -> Host | None:
         """Wait for the database to open and return its host, or None if the door closes first."""

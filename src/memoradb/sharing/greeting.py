@@ -15,13 +15,12 @@ over a socket.
 
 from __future__ import annotations
 
-import hashlib
-import hmac
 import time
 from collections.abc import Callable, Generator, Mapping
 from typing import TYPE_CHECKING, Final, TypeAlias, TypeVar
 
 from .holder import from_text, to_text
+from .upgrade import REFUSAL, is_upgraded
 
 if TYPE_CHECKING:
     from socket import socket
@@ -30,7 +29,7 @@ T = TypeVar("T")
 Exchange: TypeAlias = Generator[bytes | int, bytes, T]
 
 NONCE_BYTES: Final = 32
-PROOF_BYTES: Final = hashlib.sha256().digest_size
+PROOF_BYTES: Final = 32
 LENGTH_BYTES: Final = 2
 
 TICK_SECONDS: Final = 0.25
@@ -42,7 +41,15 @@ class Stranger(Exception):
 
 
 def _proof(secret: str, role: bytes, joiners: bytes, holders: bytes) -> bytes:
+    import hmac  # lazily, since every holder loads this module
+
     return hmac.digest(secret.encode(), role + joiners + holders, "sha256")
+
+
+def _proves(given: bytes, expected: bytes) -> bool:
+    import hmac
+
+    return hmac.compare_digest(given, expected)
 
 
 def _message(fields: Mapping[str, str]) -> bytes:
@@ -63,7 +70,7 @@ def join(secret: str, nonce: bytes, wanted: Mapping[str, str]) -> Exchange[None]
     """
     yield nonce
     theirs = yield NONCE_BYTES
-    if not hmac.compare_digest((yield PROOF_BYTES), _proof(secret, b"holder", nonce, theirs)):
+    if not _proves((yield PROOF_BYTES), _proof(secret, b"holder", nonce, theirs)):
         raise Stranger
     yield _proof(secret, b"joiner", nonce, theirs) + _message(wanted)
 
@@ -73,17 +80,24 @@ def answer() -> Exchange[dict[str, str]]:
     return (yield from _receive())
 
 
-def welcome(secret: str, nonce: bytes) -> Exchange[dict[str, str]]:
+def welcome(secret: str, nonce: bytes, is_outdated: Callable[[], bool] = is_upgraded) -> Exchange[dict[str, str]]:
     """Run the holder's side and return the joiner's request. Continue with ``reply``.
+
+    An outdated holder refuses work here, because this is the first code that a holder of an earlier release loads.
 
     Raises:
         Stranger: the peer does not know the secret.
+        ConnectionRefusedError: the joiner was told to restart this process.
     """
     theirs = yield NONCE_BYTES
     yield nonce + _proof(secret, b"holder", theirs, nonce)
-    if not hmac.compare_digest((yield PROOF_BYTES), _proof(secret, b"joiner", theirs, nonce)):
+    if not _proves((yield PROOF_BYTES), _proof(secret, b"joiner", theirs, nonce)):
         raise Stranger
-    return (yield from _receive())
+    wanted = yield from _receive()
+    if wanted.get("protocol") != "leave" and is_outdated():
+        yield from reply(REFUSAL)
+        raise ConnectionRefusedError
+    return wanted
 
 
 def reply(fields: Mapping[str, str]) -> Exchange[None]:

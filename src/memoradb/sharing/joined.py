@@ -19,6 +19,7 @@ from memoradb.core.errors import (
     DatabaseClosed,
     DatabaseLocked,
     ForeignDirectory,
+    MemoraDBError,
     NotLeader,
     OutcomeUnknown,
     TransactionLost,
@@ -45,6 +46,7 @@ from .members import await_member
 
 if TYPE_CHECKING:
     from memoradb.memql.changes import CommittedChanges
+    from memoradb.server.client.answers import Answer
 
 T = TypeVar("T")
 
@@ -67,6 +69,14 @@ class HolderClient(WireClient):
     def expect(self, limit_ms: int | None) -> None:
         """Start the time limit of the next request."""
         self._since, self._limit_ms = time.monotonic(), limit_ms
+
+    def _collect(self, number: int, query: str) -> Answer:
+        try:
+            return super()._collect(number, query)
+        except MemoraDBError as error:
+            if type(error) is MemoraDBError and not error.hint:  # an internal failure, which mixed releases cause
+                error.hint = f"If MemoraDB was upgraded after {self._holder.holder} started, restart that process."
+            raise
 
     def _dial_once(self) -> Connection:
         if self._holder.fileno() < 0:

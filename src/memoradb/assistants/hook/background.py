@@ -15,6 +15,7 @@ from memoradb.sharing.claim import Claim
 from memoradb.sharing.holder import holder_of
 from memoradb.sharing.leaving import asked_to_leave
 from memoradb.sharing.members import is_member
+from memoradb.sharing.upgrade import is_upgraded
 
 from .events import parse
 
@@ -39,7 +40,7 @@ def main(store: str) -> None:
 
 
 def hold_until_idle(store: str) -> None:
-    """Keep a store open until it is idle, deleted, or wanted by another process."""
+    """Keep a store open until it is idle, deleted, upgraded, or wanted by another process."""
     claim = Claim(store, is_background=True)  # before the slow imports, so that only one process pays for them
     from memoradb.server.core import core_of
     from memoradb.sharing.open import hold
@@ -51,7 +52,7 @@ def hold_until_idle(store: str) -> None:
             holder = holder_of(store)
             if holder is None or holder.pid not in (0, os.getpid()):  # 0 until a removed lock file is restored
                 os._exit(0)  # closing would write a checkpoint into a directory that was deleted or replaced
-            if database.storage.failure:
+            if database.storage.failure or (is_upgraded() and not core.is_busy):
                 return
             idle = 0 if core.is_busy or core.served.statements != seen else idle + 1
             seen = core.served.statements

@@ -1,0 +1,36 @@
+"""Notice that the package was upgraded under this process, whose later imports would mix two releases.
+
+A holder of an earlier release loads this module and ``greeting`` from the new files when its first joiner arrives. Both
+must therefore need no more of the package than release 0.1 had loaded by then.
+"""
+
+from __future__ import annotations
+
+import os
+from typing import Final
+
+from memoradb.core import version
+
+REFUSAL: Final = {
+    "error": "Its files were replaced after it started, so it must be restarted.",
+    "hint": "Restart that program; nothing is lost.",
+}
+"""The holder's reply to a joiner after an upgrade."""
+
+
+def _installation() -> tuple[int, int] | None:
+    """Identify the installed files by the one with the version. Return None if that is not the running version."""
+    try:
+        with open(version.__file__, "rb") as file:
+            found, text = os.fstat(file.fileno()), file.read()
+    except OSError:  # being replaced, or inside an archive or executable from the start
+        return 0, 0
+    return (found.st_ino, found.st_mtime_ns) if version.__version__.encode() in text else None
+
+
+_LOADED: Final = _installation()
+
+
+def is_upgraded() -> bool:
+    """Return whether the installed files are no longer those that this process started with."""
+    return _LOADED is None or _installation() != _LOADED

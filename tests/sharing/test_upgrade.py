@@ -1,0 +1,67 @@
+"""A holder whose package was replaced does not serve with a mixture of two releases."""
+
+from __future__ import annotations
+
+import os
+import shutil
+import sys
+import threading
+from pathlib import Path
+
+import pytest
+
+import memoradb
+from memoradb.core import version
+from memoradb.core.errors import DatabaseLocked, MemoraDBError
+from memoradb.sharing import leaving, upgrade
+from memoradb.sharing.claim import Claim
+from memoradb.sharing.open import hold
+from tests.end_to_end.checkout import run
+from tests.end_to_end.processes import environment
+
+
+@pytest.fixture
+def installed(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
+    """Make this process take a copy of the version's file for its own."""
+    monkeypatch.setattr(version, "__file__", shutil.copy(version.__file__, str(tmp_path / "version.py")))
+    monkeypatch.setattr(upgrade, "_LOADED", upgrade._installation())
+    return tmp_path / "version.py"
+
+
+def reinstall(file: Path) -> None:
+    os.replace(shutil.copy(file, file.with_suffix(".new")), file)
+
+
+def test_joiners_are_told_to_restart_the_holder(tmp_path: Path, installed: Path) -> None:
+    with memoradb.open(tmp_path / "store") as holder, memoradb.open(tmp_path / "store") as earlier:
+        reinstall(installed)
+        with pytest.raises(DatabaseLocked, match=f"(?s)^Process {os.getpid()} .*must be restarted.*nothing is lost"):
+            memoradb.open(tmp_path / "store")
+        earlier.execute("CREATE (:N)")
+        assert holder.execute("MATCH (n) RETURN count(n)").value() == 1
+
+
+def test_a_background_holder_makes_way(tmp_path: Path, installed: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(leaving, "asked_to_leave", asked := threading.Event())
+    monkeypatch.setattr("memoradb.sharing.open.dismiss", lambda _: None)  # as for a command
+    with hold(store := str(tmp_path / "store"), Claim(store, is_background=True)) as background:
+        threading.Thread(target=lambda: asked.wait() and background.close(), daemon=True).start()
+        reinstall(installed)
+        with memoradb.open(store) as successor:
+            assert successor.snapshot().position == 0
+
+
+def test_an_earlier_release_that_loads_the_new_files_knows_it(tmp_path: Path) -> None:
+    program = (
+        "import memoradb.core.version as version; version.__version__ = '0.0.9'; "
+        "from memoradb.sharing.greeting import is_upgraded; print(is_upgraded())"
+    )
+    assert run(sys.executable, "-c", program, cwd=tmp_path, env=environment()).stdout.split() == ["True"]
+    assert not upgrade.is_upgraded()
+
+
+def test_an_internal_failure_names_the_process_to_restart(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    with memoradb.open(tmp_path) as holder, memoradb.open(tmp_path) as joined:
+        monkeypatch.setattr(type(holder.query_engine), "execute", lambda: None)  # has the signature of another release
+        with pytest.raises(MemoraDBError, match=f"upgraded after process {os.getpid()} .* restart"):
+            joined.execute("RETURN 1")
