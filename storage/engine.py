@@ -50,7 +50,7 @@ from .log.durability import check_durability
 from .log.maintenance import IdleWatch
 from .log.writer import LogWriter
 from .memory_limit import MemoryPool
-from .opening.directory import open_directory, upgrade_directory
+from .opening.directory import open_directory, share_directory, upgrade_directory
 from .opening.recovery import Progress, recover
 from .opening.sole_writer import fence, guard
 from .store.apply import apply, settle_indexes
@@ -64,7 +64,7 @@ from .transactions.disk_space import DiskSpace
 from .transactions.gil_handoff import GilHandoff
 from .transactions.new_indexes import NewIndexes
 from .transactions.preemptible import PreemptibleTransaction
-from .transactions.sequencer import LocalSequencer, MemorySequencer, Sequencer
+from .transactions.sequencer import LocalSequencer, MemorySequencer, ReadOnlySequencer, Sequencer
 from .transactions.transaction import (
     Committed,
     ExplicitTransaction,
@@ -282,6 +282,35 @@ class Engine:
             engine._gil_handoff = GilHandoff(engine._clock) if writer.is_relaxed else None
         return engine
 
+    @staticmethod
+    def open_read_only(
+        path: str,
+        *,
+        clock: Clock,
+        durability: str,
+        history: str,
+        memory_limit: int | None,
+        history_cache: int,
+        progress: Progress | None,
+        **_: object,
+    ) -> Engine:
+        """Open a directory that cannot be written, with the arguments of ``open``. The log is replayed in memory."""
+        check_durability(durability)
+        vfs, retention = RealVfs(), Retention.parse(history)
+        uuid, lock = share_directory(vfs, path)
+        try:
+            with signals.allowed():
+                store, reader, checkpoint = recover(vfs, path, uuid, progress, postpones=True)
+            sequencer = ReadOnlySequencer(path, store.position, reader.group().transaction)
+            engine = Engine(
+                store, sequencer, vfs, path, lock, clock, checkpoint, memory_limit, retention, history_cache
+            )
+        except BaseException:
+            lock.release()
+            raise
+        engine.start_background()
+        return engine
+
     def start_background(self) -> None:
         """Start the threads that build indexes and write checkpoints."""
         self._start_builder(self.store)
@@ -327,6 +356,8 @@ class Engine:
         """Why the database refuses writes until it is reopened, or None. It is cheap, and valid after ``close``."""
         if self._failed is not None:
             return f"A commit failed half-way: {self._failed!r}."
+        if type(self._sequencer) is ReadOnlySequencer:
+            return self._sequencer.refusal().message
         if self._log is None:
             return None
         error = self._log.failure if self._closed else self._log.probe()
@@ -623,6 +654,8 @@ class Engine:
     def _check_writable(self) -> None:
         if self._closed:
             raise self._closed_error()
+        if type(self._sequencer) is ReadOnlySequencer:
+            raise self._sequencer.refusal()
         if self._failed is not None:
             raise ReadOnlyDatabase(
                 f"A commit failed half-way: {self._failed!r}.", hint="Nothing is lost: open the database again."
@@ -748,8 +781,9 @@ class Engine:
             DiskFull: the disk is full; the log still holds all data.
             ReadOnlyDatabase: the database no longer accepts writes.
         """
-        if self.checkpointer is not None:
+        if self.path is not None:
             self._check_writable()
+        if self.checkpointer is not None:
             self.writer_lock.surrender()  # a checkpoint in progress may be waiting for the calling statement
             token = CURRENT.get()
 

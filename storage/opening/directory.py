@@ -20,6 +20,7 @@ files and those that operating systems create.
 
 from __future__ import annotations
 
+import os
 import uuid as uuids
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
@@ -28,7 +29,8 @@ from typing import Final
 import msgspec
 
 from memoradb.core.codec import crc32c
-from memoradb.core.errors import CorruptionError, ForeignDirectory, StorageError
+from memoradb.core.errors import CorruptionError, DatabaseLocked, ForeignDirectory, StorageError
+from memoradb.core.lock_file import DirectoryFlock, LockHeld
 
 from ..checkpoint.manifest import FOLDERS
 from ..disk.file_format import other_format
@@ -155,16 +157,38 @@ def open_directory(
         _refuse_strangers(vfs, path)
         found = _read_either(vfs, path)
         if found.seat is not None and not as_member:
-            raise ForeignDirectory(
-                f"{path} belongs to a member of a cluster, and cannot be opened as a single database.",
-                hint=f"Start the member with `memoradb serve --data {path}`.",
-            )
+            raise _belongs_to_member(path)
         if found.seat is not None and found.seat.number and not _has_equal_copies(vfs, path):
             write_identity(vfs, path, found.uuid, found.seat)
         return found.uuid, lock
     except BaseException:
         lock.release()
         raise
+
+
+def _belongs_to_member(path: str) -> ForeignDirectory:
+    return ForeignDirectory(
+        f"{path} belongs to a member of a cluster, and cannot be opened as a single database.",
+        hint=f"Start the member with `memoradb serve --data {path}`.",
+    )
+
+
+def is_read_only(path: str) -> bool:
+    """Return whether ``path`` holds a database and cannot be written, as on a read-only mount."""
+    return not os.access(path, os.W_OK) and os.path.exists(f"{path}/{IDENTITY}")
+
+
+@_denials_told()
+def share_directory(vfs: Vfs, path: str) -> tuple[str, Lock]:
+    """Like ``open_directory``, for a directory that cannot be written. The lock excludes only writers."""
+    found = _read_either(vfs, path)
+    _refuse_strangers(vfs, path)
+    if found.seat is not None:
+        raise _belongs_to_member(path)
+    try:
+        return found.uuid, DirectoryFlock(path, shared=True)
+    except LockHeld as held:
+        raise DatabaseLocked.by(held.holder, path) from held
 
 
 @_denials_told()

@@ -8,6 +8,8 @@ from __future__ import annotations
 
 from typing import Protocol
 
+from memoradb.core.errors import ReadOnlyDatabase
+
 from ..log.writer import LogWriter
 
 
@@ -85,6 +87,31 @@ class MemorySequencer:
     def append(self, payload: bytes, time_us: int) -> int:
         self.committed += 1
         return self.committed
+
+    def wait(self, position: int) -> int:
+        return self.committed
+
+    def close(self) -> None:
+        return None
+
+
+class ReadOnlySequencer:
+    """The sequencer of a directory that cannot be written. It stays at the recovered position."""
+
+    leads = True
+
+    def __init__(self, path: str, committed: int, transaction: int) -> None:
+        self._path, self.committed, self.transaction = path, committed, transaction
+
+    def refusal(self) -> ReadOnlyDatabase:
+        """Return the error for any write."""
+        return ReadOnlyDatabase(
+            f"{self._path} is open for reading only, since it is on a read-only disk or this user may not write to it.",
+            hint="To change it, make the directory writable or copy it, and open it again.",
+        )
+
+    def append(self, payload: bytes, time_us: int) -> int:
+        raise self.refusal()
 
     def wait(self, position: int) -> int:
         return self.committed

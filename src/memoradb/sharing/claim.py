@@ -6,6 +6,7 @@ the others wait at its door.
 
 from __future__ import annotations
 
+import os
 from typing import Final
 
 from memoradb.storage.disk.vfs import Lock, RealVfs
@@ -21,7 +22,7 @@ class Claim:
 
     Raises:
         DatabaseLocked: another process took the lock first.
-        StorageError: the directory is not writable.
+        StorageError: the directory cannot be created, or its lock file written.
     """
 
     def __init__(self, directory: str, is_background: bool = False) -> None:
@@ -29,10 +30,11 @@ class Claim:
         if is_background:
             self.door.note += "\nbackground yes"
         self.lock: Lock | None = None
-        """None if the directory holds unrelated files, in which case opening it reports the error."""
+        """None if the directory holds unrelated files, so that opening it reports the error, or cannot be written."""
         vfs = RealVfs()
         try:
-            if vfs.exists(f"{directory}/{IDENTITY}") or not set(vfs.list(directory)) - {"lock"}:
+            is_ours = vfs.exists(f"{directory}/{IDENTITY}") or not set(vfs.list(directory)) - {"lock"}
+            if is_ours and (os.access(directory, os.W_OK) or not vfs.exists(f"{directory}/{IDENTITY}")):
                 vfs.make_directory(directory)
                 self.lock = vfs.lock(f"{directory}/lock", self.door.note)
         except BaseException:

@@ -19,7 +19,9 @@ from memoradb.core.limits import HISTORY_VIEW_BYTES
 from memoradb.core.origin import PROGRAM
 from memoradb.core.rng import Random, SystemRandom
 from memoradb.database import Database
+from memoradb.storage.engine import Engine
 from memoradb.storage.memory_limit import DEFAULT_LIMIT
+from memoradb.storage.opening.directory import is_read_only
 
 from .attach import attach
 from .claim import Claim
@@ -50,6 +52,8 @@ def open(
     If another process has the directory open, work is forwarded to it, and this process can take over when it exits.
     Until then, the other process's ``durability``, ``history``, ``memory_limit`` and ``embedder`` apply. A forked
     child joins its parent in the same way.
+
+    A directory that cannot be written is opened for reading, and writes raise ``ReadOnlyDatabase``.
 
     Close the database, or use it as a context manager. Closing writes a checkpoint, which speeds up the next start.
 
@@ -130,8 +134,9 @@ def hold(directory: str, claim: Claim | None = None, **settings: Any) -> Databas
     door = held = None
     try:
         with signals.held():  # otherwise Ctrl-C could leave the directory locked by a database that nobody can close
-            door = claim.door if claim else Door()
-            held = database.open_here(directory, note=door.note, lock=claim.lock if claim else None, **settings)
+            door, lock = (claim.door, claim.lock) if claim else (Door(), None)
+            opener = Engine.open_read_only if lock is None and is_read_only(directory) else Engine.open
+            held = database.open_here(directory, note=door.note, lock=lock, opener=opener, **settings)
             held.closing = door
             held._join = partial(_join_parent, held, str(Path(directory).absolute()), settings)
             reset_in_children(held)

@@ -1,0 +1,83 @@
+"""A store that cannot be written can be read, and reading needs no free space."""
+
+from __future__ import annotations
+
+import os
+import shutil
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+
+import memoradb
+from memoradb.core.errors import DatabaseLocked, ReadOnlyDatabase
+from memoradb.database import open_here
+from memoradb.storage.engine import Engine
+from tests.end_to_end.processes import environment
+
+
+@pytest.fixture
+def killed(tmp_path: Path) -> Path:
+    """A store as a kill leaves it, with commits after its checkpoint."""
+    with memoradb.open(tmp_path / "live") as database:
+        database.memory.store("Ada likes tea.")
+        database.checkpoint()
+        database.memory.store("Bo likes green tea.")
+        database.storage._idle.stop()  # so that no file changes during the copy
+        database.storage.checkpointer.stop()
+        return Path(shutil.copytree(tmp_path / "live", tmp_path / "store"))
+
+
+def contents(directory: Path) -> dict[Path, bytes]:
+    return {file: file.read_bytes() for file in directory.rglob("*") if file.is_file()}
+
+
+def test_it_is_read_with_its_history_and_not_changed(killed: Path) -> None:
+    before = contents(killed)
+    with open_here(str(killed), opener=Engine.open_read_only) as database:
+        assert len(database.memory.recall("tea")) == 2
+        last = list(database.changes())[-1]
+        assert database.storage.metrics()["transactions"] == last.transaction
+        assert database.execute("MATCH (m:Memory) RETURN count(m)", options=as_of(last.transaction - 1)).value() == 1
+        for write in (lambda: database.memory.store("Lost."), database.checkpoint):
+            with pytest.raises(ReadOnlyDatabase, match="open for reading only"):
+                write()
+    assert contents(killed) == before
+
+
+def as_of(transaction: int) -> memoradb.database.Options:
+    return memoradb.database.Options(as_of=transaction)
+
+
+@pytest.mark.skipif(os.name == "nt", reason="Windows locks no directories")
+def test_readers_exclude_writers_but_not_each_other(killed: Path) -> None:
+    with open_here(str(killed), opener=Engine.open_read_only), open_here(str(killed), opener=Engine.open_read_only):
+        with pytest.raises(DatabaseLocked):
+            open_here(str(killed))
+    with open_here(str(killed)), pytest.raises(DatabaseLocked):
+        open_here(str(killed), opener=Engine.open_read_only)
+
+
+def mounted(script: str, directory: Path) -> str:
+    """Run a shell script with mounts of its own, in which ``memoradb`` is the command, and return its output."""
+    command = ["unshare", "--mount", "--map-root-user", "sh", "-ec"]
+    if not shutil.which("unshare") or subprocess.run([*command, "mount --bind . ."], cwd=directory).returncode:
+        pytest.skip("this system offers no mount namespaces")
+    script = f'memoradb() {{ "{sys.executable}" -m memoradb "$@"; }}\n{script}'
+    done = subprocess.run([*command, script], cwd=directory, env=environment(), capture_output=True, text=True)
+    assert done.returncode == 0, done.stdout + done.stderr
+    return done.stdout
+
+
+@pytest.mark.slow
+def test_commands_read_a_read_only_mount(killed: Path) -> None:
+    script = """
+        mount --bind store store && mount -o remount,ro,bind store
+        memoradb memory recall green --data store
+        memoradb memory export memories.jsonl --data store
+        memoradb memory store Lost --data store 2>&1 || echo refused
+    """
+    printed = mounted(script, killed.parent)
+    assert "Bo likes green tea." in printed and "open for reading only" in printed and "refused" in printed
+    assert "Ada likes tea." in (killed.parent / "memories.jsonl").read_text()
