@@ -17,7 +17,7 @@ from __future__ import annotations
 import threading
 import uuid as uuids
 from collections.abc import Callable, Generator, Iterable
-from contextlib import contextmanager, suppress
+from contextlib import contextmanager, nullcontext, suppress
 from functools import partial
 from itertools import count
 from typing import TypeVar
@@ -29,6 +29,7 @@ from memoradb.core.clock import Clock, SystemClock
 from memoradb.core.errors import (
     ConsensusError,
     DatabaseClosed,
+    DiskFull,
     DuplicateRequest,
     MemoraDBError,
     OutcomeUnknown,
@@ -825,10 +826,14 @@ class Engine:
         """Checkpoint if anything changed, close the log and unlock the directory. Idempotent.
 
         Raises:
-            StorageError: the checkpoint or the final sync failed. The database is closed anyway.
+            StorageError: the checkpoint or the final sync failed. The database is closed anyway. A full disk is no
+                error if nothing was committed since opening.
         """
-        if self._lock is not None and self._lock.is_inherited:
-            return
+        if self._lock is None or not self._lock.is_inherited:  # in a forked child, the parent owns the files
+            with nullcontext() if self.commits else suppress(DiskFull):
+                self._close()
+
+    def _close(self) -> None:
         if self.store.builder is not None:
             self.store.builder.stop()
         if self._idle is not None:

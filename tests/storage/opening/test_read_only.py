@@ -81,3 +81,15 @@ def test_commands_read_a_read_only_mount(killed: Path) -> None:
     printed = mounted(script, killed.parent)
     assert "Bo likes green tea." in printed and "open for reading only" in printed and "refused" in printed
     assert "Ada likes tea." in (killed.parent / "memories.jsonl").read_text()
+
+
+@pytest.mark.slow
+def test_commands_read_a_full_disk(killed: Path) -> None:
+    script = """
+        mkdir disk && mount -t tmpfs -o size=4m none disk && cp -r store disk
+        cat /dev/zero > disk/filler || true
+        memoradb memory recall green --data disk/store
+        memoradb memory export memories.jsonl --data disk/store
+    """
+    assert "Bo likes green tea." in mounted(script, killed.parent)
+    assert "Ada likes tea." in (killed.parent / "memories.jsonl").read_text()
