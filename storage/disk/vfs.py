@@ -91,7 +91,7 @@ class Vfs(Protocol):
         ...
 
     def make_directory(self, path: str) -> None:
-        """Create a directory and its parents durably."""
+        """Create a directory and its parents durably, accessible only to their owner."""
         ...
 
     def remove_directory(self, path: str) -> None:
@@ -336,7 +336,7 @@ class RealVfs:
                 if not os.path.isdir(parent):
                     self.make_directory(parent)
                 try:
-                    os.mkdir(path)
+                    os.mkdir(path, 0o700)
                 except FileExistsError:
                     if not os.path.isdir(path):  # otherwise another process created it first
                         raise

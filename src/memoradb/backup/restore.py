@@ -187,7 +187,7 @@ def _download(
         if path.stat().st_size > sizes.get(path, -1):
             path.unlink()
     for folder in (folders := {path.parent for path in sizes}):
-        folder.mkdir(parents=True, exist_ok=True)
+        _vfs.make_directory(str(folder))
 
     def fetch(job: tuple[str, Piece]) -> int:
         name, piece = job

@@ -149,8 +149,8 @@ def selected(view: GraphView, values: Iterable[Value]) -> Selection:
 
 
 @contextmanager
-def writing(path: str) -> Iterator[IO[bytes]]:
-    """Write to a temporary file and rename it to ``path`` on success.
+def writing(path: str, mode: int = 0o666) -> Iterator[IO[bytes]]:
+    """Write to a temporary file and rename it to ``path`` on success. A new file gets ``mode``, less the umask.
 
     Raises:
         ArgumentError: the file cannot be written.
@@ -159,7 +159,7 @@ def writing(path: str) -> Iterator[IO[bytes]]:
         raise ArgumentError(f"{path} cannot be written: it is not a regular file.")
     partial = os.path.join(os.path.dirname(path), f"export-{os.urandom(8).hex()}.part")
     try:
-        with open(partial, "xb") as file:
+        with open(partial, "xb", opener=lambda name, flags: os.open(name, flags, mode)) as file:
             if os.path.isfile(path):
                 shutil.copymode(path, partial)  # a private file stays private
             yield file

@@ -46,7 +46,7 @@ def command(path: str, form: str | None, force: bool, data: str | None, url: str
             count = len(current := list(entries(snapshot)))
             _write_markdown(path, current)
         else:
-            with nullcontext(sys.stdout.buffer) if path == "-" else writing(path) as file:
+            with nullcontext(sys.stdout.buffer) if path == "-" else writing(path, 0o600) as file:
                 count = json_lines.write(snapshot, file, skipped)
     click.echo(f"Memories exported: {count:,}", err=True)
     for what, remark in skipped.items():

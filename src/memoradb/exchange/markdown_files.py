@@ -27,7 +27,7 @@ def write_file(path: Path, entries: Iterable[Entry]) -> None:
 
 def write_folder(path: Path, entries: Iterable[Entry]) -> None:
     """Write memories to a new or empty folder, in one file for each month."""
-    path.mkdir(parents=True, exist_ok=True)
+    path.mkdir(0o700, parents=True, exist_ok=True)
     if any(path.iterdir()):
         raise ArgumentError(f"{path} is not empty.", hint="Name a new folder, so that no edits are overwritten.")
     months: dict[str, list[Entry]] = defaultdict(list)
