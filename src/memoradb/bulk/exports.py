@@ -21,7 +21,10 @@ Report: TypeAlias = "Callable[[str, float], None] | None"
 class Exports:
     """Mixin that provides the export methods of ``Database``."""
 
-    storage: Engine
+    @property
+    def storage(self) -> Engine:
+        """The storage engine."""
+        raise NotImplementedError
 
     @property
     def path(self) -> str | None:

@@ -28,7 +28,10 @@ Report: TypeAlias = "Callable[[str, float], None] | None"
 class Imports:
     """Mixin that provides the import methods of ``Database``."""
 
-    storage: Engine
+    @property
+    def storage(self) -> Engine:
+        """The storage engine."""
+        raise NotImplementedError
 
     @property
     def path(self) -> str | None:
