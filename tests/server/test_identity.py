@@ -65,6 +65,7 @@ def test_a_read_only_token_writes_by_no_route(stored: Served, tmp_path: Path) ->
                     "CREATE ()",
                     "CREATE INDEX FOR (n:A) ON (n.a)",
                     "PROFILE CREATE ()",
+                    "CALL db.checkpoint()",
                 ):
                     with pytest.raises(MemQLError, match="only read"):
                         runner.execute(text)
