@@ -21,6 +21,7 @@ files and those that operating systems create.
 from __future__ import annotations
 
 import os
+import re
 import uuid as uuids
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
@@ -292,12 +293,14 @@ def _read(vfs: Vfs, path: str, name: str = IDENTITY) -> _Identity:
     return msgspec.structs.replace(found, uuid=uuid)
 
 
-_SYSTEMS: Final = frozenset(("lost+found", "Thumbs.db", "desktop.ini", "System Volume Information", "$RECYCLE.BIN"))
+_SYSTEMS: Final = frozenset(
+    ("lost+found", "thumbs.db", "desktop.ini", "system volume information", "$recycle.bin", "icon\r", "@eadir")
+)
 
 
 def is_systems(name: str) -> bool:
     """Return whether ``name`` is a hidden file or one that operating systems create, such as ``lost+found``."""
-    return name in _SYSTEMS or name.startswith(".")
+    return name.lower() in _SYSTEMS or name.startswith(".")
 
 
 def _refuse_others(vfs: Vfs, path: str) -> None:
@@ -312,10 +315,20 @@ def _refuse_others(vfs: Vfs, path: str) -> None:
 
 def _refuse_strangers(vfs: Vfs, path: str) -> None:
     for name in vfs.list(path):
-        if name.removesuffix(".tmp") not in OWN_NAMES and not is_systems(name):
-            raise ForeignDirectory(f"{path} holds `{name}`, which MemoraDB did not write.", hint="Move it elsewhere.")
+        is_old_lock = re.match(r"lock[ .~-]", name)  # renamed by hand or copied by a program; it holds no data
+        if name.removesuffix(".tmp") not in OWN_NAMES and not is_systems(name) and not is_old_lock:
+            raise _stranger(path, name)
     for name in vfs.list(f"{path}/log"):
         if not is_segment(name) and not is_systems(name):
-            raise ForeignDirectory(
-                f"{path}/log holds `{name}`, which MemoraDB did not write.", hint="Move it elsewhere."
-            )
+            raise _stranger(f"{path}/log", name)
+
+
+def _stranger(folder: str, name: str) -> ForeignDirectory:
+    hint = "Move it elsewhere."
+    if re.match(r"wal-\d{8}|superblock-[01]|(log|metadata)[ (-]|.*conflict", name, re.IGNORECASE):
+        hint = (
+            "It looks like a conflicting copy from a synchronised folder, and may hold another machine's writes: do "
+            "not delete it. Stop synchronising, copy the whole directory to a safe place, export the memories on each "
+            "machine, and only then move this file out."
+        )
+    return ForeignDirectory(f"{folder} holds `{name}`, which MemoraDB did not write.", hint=hint)

@@ -56,10 +56,23 @@ def test_what_systems_leave_everywhere_is_no_stranger(tmp_path: Path) -> None:
     memoradb.open(path).close()
     for name in (".DS_Store", "Thumbs.db", "desktop.ini", "log/.DS_Store", "log/.nfs0000000001", "log/Thumbs.db"):
         (path / name).write_text("")
+    for name in ("Desktop.ini", "lock.old", *(() if os.name == "nt" else ("Icon\r", "log/Icon\r"))):
+        (path / name).write_text("")
     (path / "$RECYCLE.BIN").mkdir()
     with memoradb.open(path) as database:
         database.execute("CREATE (:A)")
     assert check(str(path)).ok
+
+
+@pytest.mark.parametrize(
+    "name",
+    ["log/wal-00000001 (conflicted copy).log", "log/wal-00000001 2.log", "superblock-0-LAPTOP.json", "log (1)"],
+)
+def test_a_conflicting_copy_is_not_to_be_thrown_away(tmp_path: Path, name: str) -> None:
+    memoradb.open(tmp_path).close()
+    (tmp_path / name).write_text("")
+    with pytest.raises(ForeignDirectory, match="may hold another machine's writes: do not delete it"):
+        memoradb.open(tmp_path)
 
 
 def test_a_foreign_file_beside_the_data_files_survives_checkpoints(tmp_path: Path) -> None:

@@ -6,6 +6,7 @@ import os
 import shutil
 import subprocess
 import sys
+from functools import partial
 from pathlib import Path
 
 import pytest
@@ -13,6 +14,7 @@ import pytest
 import memoradb
 from memoradb.core.errors import DatabaseLocked, ReadOnlyDatabase
 from memoradb.database import open_here
+from memoradb.memql.session import Options
 from memoradb.storage.engine import Engine
 from tests.end_to_end.processes import environment
 
@@ -39,24 +41,21 @@ def test_it_is_read_with_its_history_and_not_changed(killed: Path) -> None:
         assert len(database.memory.recall("tea")) == 2
         last = list(database.changes())[-1]
         assert database.storage.metrics()["transactions"] == last.transaction
-        assert database.execute("MATCH (m:Memory) RETURN count(m)", options=as_of(last.transaction - 1)).value() == 1
+        earlier = Options(as_of=last.transaction - 1)
+        assert database.execute("MATCH (m:Memory) RETURN count(m)", options=earlier).value() == 1
         for write in (lambda: database.memory.store("Lost."), database.checkpoint):
             with pytest.raises(ReadOnlyDatabase, match="open for reading only"):
                 write()
     assert contents(killed) == before
 
 
-def as_of(transaction: int) -> memoradb.database.Options:
-    return memoradb.database.Options(as_of=transaction)
-
-
 @pytest.mark.skipif(os.name == "nt", reason="Windows locks no directories")
 def test_readers_exclude_writers_but_not_each_other(killed: Path) -> None:
-    with open_here(str(killed), opener=Engine.open_read_only), open_here(str(killed), opener=Engine.open_read_only):
-        with pytest.raises(DatabaseLocked):
-            open_here(str(killed))
+    read = partial(open_here, str(killed), opener=Engine.open_read_only)
+    with read(), read(), pytest.raises(DatabaseLocked):
+        open_here(str(killed))
     with open_here(str(killed)), pytest.raises(DatabaseLocked):
-        open_here(str(killed), opener=Engine.open_read_only)
+        read()
 
 
 def mounted(script: str, directory: Path) -> str:
