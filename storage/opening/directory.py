@@ -20,7 +20,6 @@ files and those that operating systems create.
 
 from __future__ import annotations
 
-import os
 import re
 import uuid as uuids
 from collections.abc import Callable, Iterator
@@ -172,11 +171,6 @@ def _belongs_to_member(path: str) -> ForeignDirectory:
         f"{path} belongs to a member of a cluster, and cannot be opened as a single database.",
         hint=f"Start the member with `memoradb serve --data {path}`.",
     )
-
-
-def is_read_only(path: str) -> bool:
-    """Return whether ``path`` holds a database and cannot be written, as on a read-only mount."""
-    return not os.access(path, os.W_OK) and os.path.exists(f"{path}/{IDENTITY}")
 
 
 @_denials_told()

@@ -17,6 +17,11 @@ IDENTITY: Final = "memoradb.json"
 """The file that marks a directory as a database."""
 
 
+def is_read_only(directory: str) -> bool:
+    """Return whether a directory holds a database and cannot be written, as on a read-only mount."""
+    return not os.access(directory, os.W_OK) and os.path.exists(f"{directory}/{IDENTITY}")
+
+
 class Claim:
     """The lock and door of a directory that is not open yet. Pass it to ``open.hold``, or ``release`` it.
 
@@ -34,7 +39,7 @@ class Claim:
         vfs = RealVfs()
         try:
             is_ours = vfs.exists(f"{directory}/{IDENTITY}") or not set(vfs.list(directory)) - {"lock"}
-            if is_ours and (os.access(directory, os.W_OK) or not vfs.exists(f"{directory}/{IDENTITY}")):
+            if is_ours and not is_read_only(directory):
                 vfs.make_directory(directory)
                 self.lock = vfs.lock(f"{directory}/lock", self.door.note)
         except BaseException:

@@ -21,10 +21,9 @@ from memoradb.core.rng import Random, SystemRandom
 from memoradb.database import Database
 from memoradb.storage.engine import Engine
 from memoradb.storage.memory_limit import DEFAULT_LIMIT
-from memoradb.storage.opening.directory import is_read_only
 
 from .attach import attach
-from .claim import Claim
+from .claim import Claim, is_read_only
 from .door import Door
 from .leaving import dismiss
 
