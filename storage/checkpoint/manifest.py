@@ -20,7 +20,7 @@ from memoradb.core.errors import CorruptionError, StorageError
 from ..disk.data_file import DataFile
 from ..disk.file_format import other_format
 from ..disk.holds import held_files
-from ..disk.vfs import Vfs
+from ..disk.vfs import Vfs, unless_in_use
 from ..log.groups import GroupState
 from ..log.place import LogPlace
 from .packed import ColdCache, PackedBytes, cold_cache, pack
@@ -196,16 +196,17 @@ def verify_checkpoint(vfs: Vfs, directory: str, manifest: Manifest) -> list[Corr
 def collect(vfs: Vfs, directory: str, keep: Collection[int]) -> None:
     """Remove the manifests whose numbers are not in ``keep``, and the data files that are then unreferenced.
 
-    Held and unrecognised files stay. Manifests are removed durably before any data file, so a crash leaves only
-    orphaned files, which the next call removes.
+    Held and unrecognised files stay, and those in use are left to the next call. Manifests are removed durably before
+    any data file, so a crash leaves only orphaned files, which the next call removes.
     """
     numbers = manifest_numbers(vfs, directory)
-    for number in numbers:
-        if number not in keep:
+    for number in [number for number in numbers if number not in keep]:
+        with unless_in_use():
             vfs.remove(f"{directory}/metadata/{manifest_name(number)}")
+            numbers.remove(number)
     vfs.sync_directory(f"{directory}/metadata")
     try:
-        kept = [read_manifest(vfs, directory, number) for number in numbers if number in keep]
+        kept = [read_manifest(vfs, directory, number) for number in numbers]
     except CorruptionError:
         return  # a damaged manifest may reference any file, so keep them all until it is removed
     held = held_files(vfs, directory)
@@ -214,7 +215,8 @@ def collect(vfs: Vfs, directory: str, keep: Collection[int]) -> None:
         for name in vfs.list(f"{directory}/{folder}"):
             needed = held if name.endswith(".tmp") else named  # a holder may still be receiving its file
             if _DATA_FILE.fullmatch(name) and f"{folder}/{name.partition('.')[0]}.bin" not in needed:
-                vfs.remove(f"{directory}/{folder}/{name}")
+                with unless_in_use():
+                    vfs.remove(f"{directory}/{folder}/{name}")
 
 
 def pack_cold(vfs: Vfs, directory: str, numbers: Sequence[int], rest: Callable[[], None] = lambda: None) -> int:
@@ -229,8 +231,9 @@ def pack_cold(vfs: Vfs, directory: str, numbers: Sequence[int], rest: Callable[[
     for path in sorted(cold):
         whole = f"{directory}/{path}"
         if vfs.exists(whole):
-            vfs.write_atomically(whole + PACKED, pack(vfs.map(whole), rest))
-            vfs.remove(whole)
-            count += 1
+            with unless_in_use():
+                vfs.write_atomically(whole + PACKED, pack(vfs.map(whole), rest))
+                vfs.remove(whole)
+                count += 1
             rest()
     return count

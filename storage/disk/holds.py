@@ -20,7 +20,7 @@ import msgspec
 
 from memoradb.core.errors import DatabaseLocked, DiskFull, StorageError
 
-from .vfs import Vfs, is_denied
+from .vfs import Vfs, is_denied, unless_in_use
 
 _NAME: Final = re.compile(r"hold-\d+\.json")
 _REMOVING: Final = re.compile(r"removing-(\d+)")
@@ -119,7 +119,8 @@ def _holds(vfs: Vfs, path: str) -> list[_Held]:
                 found.append(msgspec.json.decode(vfs.read(file), type=_Held))
             continue
         try:
-            vfs.remove(file)
+            with unless_in_use():
+                vfs.remove(file)
         finally:
             lock.release()
     return found

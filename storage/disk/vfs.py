@@ -7,7 +7,8 @@ import errno
 import os
 import shutil
 import sys
-from collections.abc import Iterable
+import time
+from collections.abc import Generator, Iterable
 from functools import lru_cache
 from typing import Any, Final, Protocol
 
@@ -15,6 +16,7 @@ from memoradb.core.errors import CorruptionError, DatabaseLocked, DiskFull, Stor
 from memoradb.core.lock_file import DirectoryLock, LockFile, LockHeld
 
 _ZEROS: Final = bytes(1 << 20)
+_REPLACE_PAUSES_SECONDS: Final = (0.001, 0.004, 0.015, 0.06, 0.25)
 
 _NO_LOCKS: Final = frozenset((errno.ENOLCK, errno.ENOSYS, errno.EOPNOTSUPP, errno.ENOTSUP))
 _NO_DIRECTORY_SYNC: Final = frozenset((errno.EINVAL, errno.EBADF))
@@ -172,6 +174,28 @@ def is_denied(error: StorageError) -> bool:
     cause, denials = error.__cause__, (errno.EACCES, errno.EPERM, errno.EROFS)
     # Exclude subclasses such as DatabaseLocked: Windows also reports a held lock as access denied.
     return type(error) is StorageError and isinstance(cause, OSError) and cause.errno in denials
+
+
+@contextlib.contextmanager
+def unless_in_use() -> Generator[None]:
+    """Leave a block of housekeeping at a file that may not be removed or replaced yet.
+
+    Windows denies both while any process has the file open or mapped, as readers and backups do.
+    """
+    try:
+        yield
+    except StorageError as error:
+        if not is_denied(error):
+            raise
+
+
+def replace_file(source: str, target: str) -> None:
+    """Like ``os.replace``, but wait a moment for a reader of the target, which on Windows prevents it."""
+    for pause in _REPLACE_PAUSES_SECONDS:
+        with contextlib.suppress(PermissionError):
+            return os.replace(source, target)
+        time.sleep(pause)
+    os.replace(source, target)
 
 
 def translate(error: OSError, path: str) -> StorageError:
@@ -398,7 +422,7 @@ class RealVfs:
                 size = file.tell()
                 file.flush()
                 sync_descriptor(file.fileno())
-            os.replace(temporary, path)
+            replace_file(temporary, path)
         except BaseException as error:
             with contextlib.suppress(OSError):
                 os.remove(temporary)  # free the space in case the disk is full

@@ -14,7 +14,7 @@ from typing import Final
 from memoradb.core.errors import CorruptionError, ForeignDirectory
 
 from ..disk.holds import remove_unless_held
-from ..disk.vfs import Vfs
+from ..disk.vfs import Vfs, unless_in_use
 from .place import segments
 from .record import decode
 from .segment import SegmentHeader, compress, decode_header, segment_name, segment_numbers
@@ -36,7 +36,9 @@ class Archive:
         self.oldest = min(segment_numbers(vfs.list(directory)), default=1)
         """Number of the oldest segment that is kept."""
         self._packed = self.oldest - 1
-        """All segments up to this number are compressed or too damaged to compress."""
+        """All segments up to this number are compressed or too damaged to compress, except for ``_in_use``."""
+        self._in_use: set[int] = set()
+        """Segments that could not be replaced. They are tried again with the next one."""
         self._sizes: dict[int, int] = {}
 
     @property
@@ -54,9 +56,8 @@ class Archive:
             number = max(self._packed + 1, self.oldest)
             if number >= newest:
                 return False
-            size = self._pack(number)
-            if size is not None:
-                self._sizes[number] = size
+            for due in (*sorted(n for n in self._in_use if self.oldest <= n < number), number):
+                self._pack(due)
             self._packed = number
             return True
 
@@ -65,26 +66,33 @@ class Archive:
         with self._lock:
             self._pack(number)
 
-    def _pack(self, number: int) -> int | None:
-        """Compress a segment if needed and return its size. Leave a damaged one alone and return None.
+    def _pack(self, number: int) -> None:
+        """Compress a segment if needed, and note its size. Leave it alone if it is damaged or in use.
 
         The file is replaced atomically, and existing descriptors and mappings keep the old contents.
         """
+        self._in_use.discard(number)
         path = f"{self._directory}/{segment_name(number)}"
+        if (packed := self._compressed(number, path)) is not None:
+            self._in_use.add(number)
+            with unless_in_use():
+                self._vfs.write_atomically(path, packed)
+                self._sizes[number] = len(packed)
+                self._in_use.remove(number)
+
+    def _compressed(self, number: int, path: str) -> bytes | None:
+        """Return a segment's compressed form, unless it has it already or is damaged. No mapping outlives the call."""
         following = f"{self._directory}/{segment_name(number + 1)}"
         try:
             data = self._vfs.map(path)
             header = decode_header(data, path)
             if header.compressed:
-                return len(data)
+                self._sizes[number] = len(data)
+                return None
             end = self._verified_end(data, header, decode_header(self._vfs.map(following), following).sequence)
         except (CorruptionError, ForeignDirectory):
             return None
-        if end is None:
-            return None
-        packed = compress(data, header, end)
-        self._vfs.write_atomically(path, packed)
-        return len(packed)
+        return None if end is None else compress(data, header, end)
 
     def _verified_end(self, data: memoryview, header: SegmentHeader, last: int) -> int | None:
         """Verify the records up to sequence number ``last``; return their end offset, or None on damage."""
@@ -102,9 +110,9 @@ class Archive:
         """Remove the segments that end before every group's index in ``floors``, which defaults to 0, unless held.
 
         Raises:
-            StorageError: a segment cannot be removed.
+            StorageError: a segment cannot be removed. One that is only in use is left to the next call.
         """
-        with self._lock:
+        with self._lock, unless_in_use():
             for (header, _), (after, _) in pairwise(segments(self._vfs, self._directory)):
                 # Only segments that end strictly earlier go: a checkpoint may point to a segment's very end.
                 if any(state.index >= floors.get(state.group, 0) for state in after.groups):

@@ -68,6 +68,11 @@ class GroupCommit:
         return len(self._waiters)
 
     @property
+    def is_led(self) -> bool:
+        """Whether a leader is at work, and so may be syncing."""
+        return self._led
+
+    @property
     def is_lone(self) -> bool:
         """Whether there is exactly one writer and no leader, so that the writer will sync alone."""
         return not self._led and self.coming() == 1

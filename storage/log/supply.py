@@ -14,7 +14,7 @@ from msgspec import Struct
 
 from memoradb.core.errors import StorageError
 
-from ..disk.vfs import File, Vfs
+from ..disk.vfs import File, Vfs, unless_in_use
 from .segment import segment_name
 
 STEP_BYTES: Final = 2 << 20
@@ -84,7 +84,8 @@ class SegmentSupply:
 
     def _discard(self, path: str, file: File) -> None:
         file.close()
-        self._vfs.remove(path)  # not synced: if a crash restores the file, recovery removes it again
+        with unless_in_use():
+            self._vfs.remove(path)  # not synced: if a crash restores the file, recovery removes it again
 
     def discard(self, blank: Blank) -> None:
         """Remove a segment that was taken but could not be started."""

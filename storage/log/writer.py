@@ -161,6 +161,8 @@ class LogWriter:
             segment.give_back()
             self._roll(0, SEGMENT_BYTES_FIRST)
             self._sync_file(segment.file)
+            for full in () if self._commit_group.is_led else segment.retired():  # Windows cannot replace an open file
+                full.close()
         self.archive.pack(header.number)
         return True
 

@@ -12,7 +12,7 @@ from glob import iglob
 from typing import Any, Final
 
 from memoradb.core.errors import DatabaseLocked, ForeignDirectory, TargetUnavailable
-from memoradb.storage.disk.vfs import RealVfs, translate
+from memoradb.storage.disk.vfs import RealVfs, replace_file, translate
 
 from .repository import DAMAGE_HINT, Damaged
 from .target import Stat
@@ -59,7 +59,7 @@ class Folder:
             raise translate(error, f"{self.location}/{name}") from error
 
     def write(self, name: str, data: bytes | memoryview, durable: bool = False) -> None:
-        self._store(name, data, os.replace)
+        self._store(name, data, replace_file)
         if durable:
             self._vfs.sync_directory(os.path.dirname(f"{self.location}/{name}"))
 

@@ -21,6 +21,7 @@ from memoradb.core.codec import crc32c, digest
 from memoradb.core.errors import BackupError
 from memoradb.storage.checkpoint.beginning import PAST
 from memoradb.storage.checkpoint.manifest import decode_manifest
+from memoradb.storage.disk.vfs import unless_in_use
 from memoradb.storage.log.boundaries import Boundary
 from memoradb.storage.opening import directory
 from memoradb.storage.opening.copies import checkpoint_parts
@@ -265,8 +266,9 @@ class Repository:
         manifests = map(_MANIFEST.fullmatch, sorted(self.target.list("manifests")))
         names += (match[0] for match in manifests if match and int(match[1]) < self._epoch)
         if names:
-            self.target.delete(names)
-            self.removed_objects += len(names)
+            with unless_in_use():  # by a restore from a folder
+                self.target.delete(names)
+                self.removed_objects += len(names)
 
     # --- pieces
 

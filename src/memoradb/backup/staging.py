@@ -9,7 +9,7 @@ from contextlib import contextmanager
 from typing import Final
 
 from memoradb.core.errors import DiskFull, ForeignDirectory
-from memoradb.storage.disk.vfs import RealVfs, translate
+from memoradb.storage.disk.vfs import RealVfs, translate, unless_in_use
 from memoradb.storage.opening.directory import IDENTITY, OWN_NAMES, is_systems
 
 from .repository import Damaged
@@ -42,7 +42,13 @@ def staged(directory: str) -> Generator[str]:
             yield stage
         except (Damaged, DiskFull, ForeignDirectory):
             shutil.rmtree(stage, ignore_errors=True)
-            vfs.remove(lock_file)
+            with unless_in_use():
+                vfs.remove(lock_file)
+            if vfs.exists(lock_file):  # Windows cannot remove an open file
+                lock.release()
+                with unless_in_use():
+                    vfs.remove(lock_file)
+                vfs.remove_directory(stage)
             raise
         if is_inside:
             for name in sorted(vfs.list(stage), key=IDENTITY.__eq__):
@@ -50,9 +56,11 @@ def staged(directory: str) -> Generator[str]:
                 vfs.sync_directory(path)
             vfs.remove_directory(stage)
         else:
-            if os.name == "nt":  # which cannot rename a folder with an open file
+            try:
+                os.rename(stage, path)
+            except PermissionError:  # Windows cannot rename a folder with an open file
                 lock.release()
-            os.rename(stage, path)
+                os.rename(stage, path)
             vfs.sync_directory(os.path.dirname(path))
     except OSError as error:
         raise translate(error, directory) from error

@@ -1,0 +1,155 @@
+"""Windows' rule, imitated on Linux: a file that is open or mapped can be neither removed nor replaced nor moved."""
+
+import errno
+import gc
+import os
+import sys
+from contextlib import closing, suppress
+from pathlib import Path
+
+import pytest
+
+import memoradb
+from memoradb.backup.repository import Repository
+from memoradb.cli.serve import fill
+from memoradb.core.errors import BackupError
+from memoradb.memql.session import QueryEngine
+from memoradb.storage.checkpoint.manifest import FOLDERS, readable_manifests
+from memoradb.storage.disk.vfs import RealVfs
+from memoradb.storage.engine import Engine
+from memoradb.storage.log.place import segments
+from memoradb.storage.opening.check import check
+
+pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="finds the files in use in /proc")
+vfs = RealVfs()
+
+
+def in_use():
+    found = {line.split(maxsplit=5)[-1] for line in Path("/proc/self/maps").read_text().splitlines() if " /" in line}
+    for number in os.listdir("/proc/self/fd"):
+        with suppress(OSError):
+            found.add(os.readlink(f"/proc/self/fd/{number}"))
+    return {path for path in found if not os.path.isdir(path)}
+
+
+@pytest.fixture(autouse=True)
+def refused(monkeypatch, tmp_path):
+    """Apply the rule to the test's folder, and collect the paths that it refuses."""
+    found = []
+
+    def guarded(function):
+        def call(*paths, dir_fd=None):
+            folder = "" if dir_fd is None else os.readlink(f"/proc/self/fd/{dir_fd}")
+            for path in (os.path.realpath(os.path.join(folder, path)) for path in paths):
+                if path.startswith(str(tmp_path)) and any(f"{used}/".startswith(f"{path}/") for used in in_use()):
+                    found.append(path)
+                    raise PermissionError(errno.EACCES, "The file is being used by another process", path)
+            return function(*(os.path.join(folder, path) for path in paths))
+
+        return call
+
+    with monkeypatch.context() as patch:
+        for name in ("remove", "unlink", "replace", "rename"):
+            patch.setattr(os, name, guarded(getattr(os, name)))
+        patch.setattr("memoradb.storage.disk.vfs._REPLACE_PAUSES_SECONDS", (0,))
+        patch.setattr("memoradb.storage.disk.vfs.sync_descriptor", lambda *_, **__: None)
+        yield found
+
+
+def write(engine, times=1):
+    for _ in range(times):
+        QueryEngine(engine).execute("MERGE (n:N) SET n.text = $text", {"text": f"{engine.position:01500}"})
+        engine.checkpoint()
+        engine.rest()
+
+
+@pytest.fixture
+def short_segments(monkeypatch):
+    monkeypatch.setattr("memoradb.storage.log.open_segment.SEGMENT_BYTES", 2_048)
+
+
+def test_a_store_opens_and_closes_again_and_again(tmp_path, refused):
+    for number in range(5):
+        with memoradb.open(tmp_path) as db:
+            db.execute("MERGE (n:N) SET n.text = $text CREATE (n)-[:R]->(:M {i: 1})", {"text": f"{number:09000}"})
+    assert refused and check(str(tmp_path)).problems == []
+
+
+def test_closing_compresses_a_mostly_empty_segment(tmp_path):
+    with memoradb.open(tmp_path) as db:
+        for size in (2 << 20, 1):
+            db.execute("CREATE ({text: $text})", {"text": "a" * size})
+    *_, (full, _), (last, _) = segments(vfs, f"{tmp_path}/log")
+    assert full.compressed and last.sequence == 2
+
+
+@pytest.mark.usefixtures("short_segments")
+@pytest.mark.parametrize("history", ["all", "1KB"])
+def test_what_a_reader_has_mapped_is_compressed_and_removed_later(tmp_path, history, monkeypatch):
+    monkeypatch.setattr("memoradb.storage.checkpoint.checkpointer.SPACING_TRANSACTIONS", 2)
+    with closing(Engine.open(path := str(tmp_path), background=False, history=history)) as engine:
+        write(engine, 2)
+        mapped = [vfs.map(str(file)) for file in tmp_path.glob("*/*")]
+        write(engine, 4)
+        assert not all(header.compressed for header, _ in segments(vfs, f"{path}/log")[:-1])
+        mapped.clear()
+        gc.collect()
+        write(engine, 2)
+        *full, _ = (header for header, _ in segments(vfs, f"{path}/log"))
+        assert all(header.compressed for header in full) and (tmp_path / "log/wal-00000001.log").exists() == (
+            history == "all"
+        )
+        named = {file.path for manifest in readable_manifests(vfs, path) for file in manifest.files}
+        found = [f"{folder}/{name}" for folder in FOLDERS for name in vfs.list(f"{path}/{folder}")]
+        assert sorted(name.removesuffix(".zst") for name in found) == sorted(named)
+    assert check(path).problems == []
+
+
+@pytest.mark.usefixtures("short_segments")
+def test_a_checkpoint_whose_manifest_is_being_read_keeps_its_files(tmp_path):
+    with closing(Engine.open(path := str(tmp_path), background=False)) as engine:
+        write(engine)
+        with open(tmp_path / "metadata/snapshot-000001.json"):
+            write(engine, 4)
+    assert len(readable_manifests(vfs, path)) == 3 and check(path).problems == []
+
+
+def test_a_replacement_waits_for_a_reader(tmp_path, monkeypatch):
+    (path := tmp_path / "superblock").write_bytes(b"old")
+    with open(path) as reader:
+        monkeypatch.setattr("time.sleep", lambda seconds: reader.close())
+        vfs.write_atomically(str(path), b"new")
+    assert path.read_bytes() == b"new"
+
+
+@pytest.mark.usefixtures("short_segments")
+@pytest.mark.slow
+@pytest.mark.parametrize("exists", [False, True])
+def test_backups_and_restores_work(tmp_path, exists):
+    backup, copy = memoradb.Backup(tmp_path / "vault"), tmp_path / "copy"
+    with closing(Engine.open(path := f"{tmp_path}/data", background=False)) as engine:
+        write(engine, 2)
+        backup.update(path, progress=lambda done, _: write(engine, 0 if done else 2))
+        with open(tmp_path / "vault/manifests/000000000001"):
+            backup.update(path, keep=1)
+            write(engine, 2)
+            position = backup.update(path, keep=1).position
+    assert backup.restore(tmp_path / "whole").position == position
+    for stored, (name, _) in Repository.open(backup.connect()).objects().items():
+        if "/log/" in name:
+            (tmp_path / "vault" / stored).unlink()
+    if exists:
+        copy.mkdir()
+    with pytest.raises(BackupError, match="is damaged"):
+        backup.restore(copy)
+    assert not [*tmp_path.glob(".*"), *copy.glob("*")]
+    with pytest.raises(BackupError, match="--to") as caught:
+        backup.restore(copy, salvage=True)
+    position = int(str(caught.value).partition("--to ")[2].partition("`")[0])
+    assert backup.restore(copy, salvage=True, to=position).position == position and check(str(copy)).problems == []
+
+
+def test_a_sample_is_moved_into_place(tmp_path, monkeypatch):
+    monkeypatch.setattr("memoradb.cli.serve.load_sample", lambda db, name: db.execute("CREATE (:N {a: 1})-[:R]->()"))
+    fill(f"{tmp_path}/data", "people")
+    assert os.listdir(tmp_path) == ["data"] and check(f"{tmp_path}/data").problems == []
