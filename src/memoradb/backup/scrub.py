@@ -32,11 +32,13 @@ class Scrub:
 
     def __init__(self, clock: Clock, rest: Callable[[], None], threads: int) -> None:
         self._clock, self.rest, self.threads = clock, rest, threads
+        self._stats: dict[str, Stat] = {}
+        """The last listing."""
         self.distrust()
 
     def distrust(self) -> None:
         """Forget what was intact, and make the next check due."""
-        self._intact: dict[str, Stat] = {}
+        self._intact: set[str] = set()
         self._since_ns = self._due_ns = self._clock.monotonic_ns()
 
     @property
@@ -54,16 +56,16 @@ class Scrub:
         now = self._clock.monotonic_ns()
         due_ns, deadline_ns = now + PAUSE_FACTOR * (now - started), now + SPARE_NS[depth]
         found = {name for name in (*objects, *manifests) if name not in stats}
-        needed, others, intact = list[str](), list[str](), dict[str, Stat]()
+        needed, others, intact = list[str](), list[str](), set[str]()
         for name in (*manifests, *objects):
             if (stat := stats.get(name)) is None:
                 continue
             fits = name in manifests or _fits(objects[name][1], stat.size)
-            if stat == self._intact.get(name) or (fits and name in repository.fresh):
-                intact[name] = stat
+            is_unchanged = self._stats.get(name, stat) == stat
+            if (is_unchanged and name in self._intact) or (fits and name in repository.fresh):
+                intact.add(name)
             else:
-                (others if fits and name not in self._intact else needed).append(name)
-        self._intact = intact
+                (others if fits and is_unchanged else needed).append(name)
         if depth != "round" and others:
             latest = set(others)
             with suppress(Damaged):
@@ -83,17 +85,14 @@ class Scrub:
         meter = Meter(progress, sum(stats[name].size for name in names))
         with closing(in_threads(is_intact, names, self.threads)) as results:
             for count, (name, result) in enumerate(zip(names, results, strict=True), 1):
-                if result:
-                    intact[name] = stats[name]
-                else:
-                    found.add(name)
+                (intact if result else found).add(name)
                 meter.add(stats[name].size)
                 self.rest()
                 # After damage a run reads everything, since the latest state may then need older objects.
                 may_stop = count >= len(needed) and (depth == "round" or not found)
                 if may_stop and self._clock.monotonic_ns() > deadline_ns:
                     break
-        intact |= dict.fromkeys(found, _DAMAGED)
+        self._intact, self._stats = intact, stats | dict.fromkeys(found, _DAMAGED)
         self._due_ns = now if found else due_ns
         return found
 
