@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import sys
 import traceback
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
@@ -13,6 +14,8 @@ import pytest
 import memoradb
 from memoradb.core.errors import DatabaseClosed, DatabaseLocked, TransactionClosed
 from memoradb.database import open_here
+from tests.end_to_end.checkout import run
+from tests.end_to_end.processes import environment
 
 pytestmark = [
     pytest.mark.skipif(not hasattr(os, "fork"), reason="this system has no fork"),
@@ -120,3 +123,18 @@ def leaves_the_transaction_to_its_parent(database: memoradb.Database) -> None:
 def test_an_open_transaction_stays_with_the_parent(tmp_path: Path, is_joined: bool) -> None:
     with memoradb.open(tmp_path) as first, memoradb.open(tmp_path) as second:
         leaves_the_transaction_to_its_parent(second if is_joined else first)
+
+
+@pytest.mark.slow
+def test_workers_are_forked_while_the_parent_serves_the_earlier_ones(tmp_path: Path) -> None:
+    program = """
+import memoradb, multiprocessing
+database = memoradb.open("store")
+def work(number):
+    return database.memory.store(f"Fact {number}.").id
+with multiprocessing.get_context("fork").Pool(3, maxtasksperchild=1) as pool:
+    print(len(set(pool.map(work, range(12), 1))))
+database.close()
+"""
+    done = run(sys.executable, "-W", "ignore", "-c", program, cwd=tmp_path, env=environment())
+    assert (done.stdout, done.stderr) == ("12\n", "")

@@ -104,6 +104,8 @@ def open(
         raise ConfigurationError("The path of a database is not empty.", hint="None opens one in memory.")
     if PROGRAM.get() is None:  # a command has no settings of its own, and leaves the hooks their holder
         dismiss(where)
+        # A program may fork. This module has fork handlers, so ``_import_for_children`` is too late to load it.
+        import logging  # noqa: F401
     match attach(where, "wire", partial(hold, where, **settings)):
         case Database() as held:  # not ``isinstance``: a call would let Ctrl-C in before the caller has it
             return held
