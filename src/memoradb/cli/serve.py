@@ -31,6 +31,7 @@ from memoradb.server.statement_log import append
 from memoradb.server.tokens import Tokens, read_tokens
 from memoradb.server.window_key import ensure_key
 from memoradb.sharing.attach import attach
+from memoradb.sharing.claim import is_read_only
 from memoradb.sharing.holder import holder_of
 from memoradb.sharing.leaving import dismiss
 from memoradb.sharing.open import hold
@@ -133,7 +134,7 @@ async def serve_until_stopped(
     """
     stopped = stopping()
     opener = partial(hold, data, progress=recovery_progress(), **storage)
-    told = False
+    told, only_reads = False, is_read_only(data)
 
     def tell(contents: Contents, holder: str = "") -> None:
         nonlocal told
@@ -166,7 +167,7 @@ async def serve_until_stopped(
             async with following(data, config) as status:
                 joined, silence = partial(tell, holder=holder), partial(place.silence, patience=0.25)
                 failure = await forward(place, config, listeners, joined, stopped, silence, status)
-        if failure is not None:
+        if failure is not None and not only_reads:
             raise StorageError(failure)
 
 

@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 import asyncio
+import secrets
 import tempfile
 import threading
 import webbrowser
 from contextlib import suppress
+from functools import cache
 from pathlib import Path
 from socket import socket
 from typing import Final
@@ -14,7 +16,7 @@ from typing import Final
 import click
 
 from memoradb.core.clock import SystemClock
-from memoradb.core.errors import ConfigurationError
+from memoradb.core.errors import ConfigurationError, StorageError
 from memoradb.core.garbage import short_collections
 from memoradb.server.app import listening_socket
 from memoradb.server.config import ServerConfig
@@ -32,11 +34,18 @@ def run_window(data: str, port: int | None, opens_browser: bool) -> None:
     with _listen(port) as listener, tempfile.TemporaryDirectory(prefix="memoradb-") as private:
         number = listener.getsockname()[1]
 
+        @cache
+        def key() -> str:
+            try:
+                return ensure_key(data)
+            except StorageError:  # on a read-only or full disk, the link lasts as long as this process
+                return secrets.token_urlsafe(24)
+
         def configure() -> ServerConfig:
-            return ServerConfig(http_port=number, wire_port=0, mcp_port=0, token=ensure_key(data), slow_statement_ms=-1)
+            return ServerConfig(http_port=number, wire_port=0, mcp_port=0, token=key(), slow_statement_ms=-1)
 
         def announce(_: Contents) -> None:
-            link = f"http://{LOOPBACK}:{number}/?token={ensure_key(data)}"
+            link = f"http://{LOOPBACK}:{number}/?token={key()}"
             click.echo(f"The window on {data}:\n  {link}\nKeep this link to yourself. Ctrl-C closes the window.")
             if opens_browser:
                 # Other users can read a browser's arguments, so it gets a private file that leads to the link.

@@ -63,7 +63,7 @@ def mounted(script: str, directory: Path) -> str:
     command = ["unshare", "--mount", "--map-root-user", "sh", "-ec"]
     if not shutil.which("unshare") or subprocess.run([*command, "mount --bind . ."], cwd=directory).returncode:
         pytest.skip("this system offers no mount namespaces")
-    script = f'memoradb() {{ "{sys.executable}" -m memoradb "$@"; }}\n{script}'
+    script = f'python="{sys.executable}"; memoradb() {{ "$python" -m memoradb "$@"; }}\n{script}'
     done = subprocess.run([*command, script], cwd=directory, env=environment(), capture_output=True, text=True)
     assert done.returncode == 0, done.stdout + done.stderr
     return done.stdout
@@ -76,6 +76,9 @@ def test_commands_read_a_read_only_mount(killed: Path) -> None:
         memoradb memory recall green --data store
         memoradb memory export memories.jsonl --data store
         memoradb memory store Lost --data store 2>&1 || echo refused
+        "$python" -m memoradb window --data store --no-browser --port 0 > window.txt &
+        until grep -q token= window.txt; do kill -0 $!; sleep 0.1; done
+        kill $! && wait $!
     """
     printed = mounted(script, killed.parent)
     assert "Bo likes green tea." in printed and "open for reading only" in printed and "refused" in printed
