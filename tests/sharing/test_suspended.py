@@ -5,9 +5,10 @@ from __future__ import annotations
 import json
 import os
 import signal
+import socket
 import sys
 from collections.abc import Iterator
-from contextlib import closing, contextmanager
+from contextlib import ExitStack, closing, contextmanager
 from pathlib import Path
 
 import pytest
@@ -16,6 +17,8 @@ import memoradb
 from memoradb.core.errors import DatabaseLocked, OutcomeUnknown
 from memoradb.sharing import bulk, call
 from memoradb.sharing.attach import attach
+from memoradb.sharing.door import BACKLOG, LOOPBACK
+from memoradb.sharing.holder import holder_of
 from tests.cli.test_mcp import Assistant
 from tests.end_to_end.processes import Ports, running, served
 
@@ -80,6 +83,17 @@ def test_a_holder_is_probed_where_its_state_is_unknown(held: Held, monkeypatch: 
         for error in (OutcomeUnknown, DatabaseLocked):
             with pytest.raises(error, match="it does not answer"):
                 joined.execute("RETURN 1", timeout_ms=1)
+
+
+def test_a_full_backlog_delays_no_caller(held: Held, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(call, "GREETING_SECONDS", 3_600)
+    with held.suspended(), ExitStack() as stack:
+        for _ in range(BACKLOG + 10):
+            earlier = stack.enter_context(socket.socket())
+            earlier.setblocking(False)
+            earlier.connect_ex((LOOPBACK, holder_of(str(held.store)).port))
+        with pytest.raises(DatabaseLocked, match=STOPPED):
+            memoradb.open(held.store)
 
 
 def test_an_export_notices(held: Held, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:

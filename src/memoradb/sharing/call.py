@@ -13,7 +13,7 @@ from memoradb.core.forks import keep_from_children
 from memoradb.core.version import __version__
 
 from .door import GREETING_SECONDS, LOOPBACK
-from .greeting import NONCE_BYTES, Stranger, answer, converse, join
+from .greeting import NONCE_BYTES, TICK_SECONDS, Stranger, answer, converse, join
 from .holder import DOOR, Holder
 
 if TYPE_CHECKING:
@@ -97,7 +97,9 @@ def ask(holder: Holder, protocol: str, limit_ms: int | None = None) -> tuple[Con
     _check(holder)
     seconds = GREETING_SECONDS if limit_ms is None else min(max(limit_ms / 1000, PROBE_SECONDS_MIN), GREETING_SECONDS)
     check = partial(_check_running, holder.pid)
-    connection = _connect(holder, seconds)
+    # Connecting takes long only if the backlog is full, which it soon is at a suspended holder.
+    if (connection := _connect(holder, TICK_SECONDS) or _connect(holder, seconds)) is None:
+        raise _no_answer()
     try:
         connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         wanted = {"protocol": protocol, "pid": str(os.getpid()), "version": __version__}
@@ -119,15 +121,16 @@ def ask(holder: Holder, protocol: str, limit_ms: int | None = None) -> tuple[Con
     return connection, told
 
 
-def _connect(holder: Holder, seconds: float) -> Connection:
+def _connect(holder: Holder, seconds: float) -> Connection | None:
+    """Return None if the time runs out and the holder is not known to be stopped."""
     with ExitStack() as stack:
         try:
             keep_from_children(connection := stack.enter_context(Connection(holder)))
             connection.settimeout(seconds)
             connection.connect((LOOPBACK, holder.port))
-        except TimeoutError:  # the backlog of a suspended holder has filled up
+        except TimeoutError:
             _check_running(holder.pid)
-            raise _no_answer() from None
+            return None
         except OSError as error:
             raise Unreachable(
                 f"it cannot be reached at port {holder.port} of this machine ({error.strerror or error})",
