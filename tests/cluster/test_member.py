@@ -25,9 +25,10 @@ from memoradb.cluster.peers.authority import Authority
 from memoradb.cluster.peers.tls import MEMBER
 from memoradb.cluster.roster import Contact, Listing, Membership, Roster
 from memoradb.consensus.raft.membership import Configuration
-from memoradb.core.errors import ConfigurationError, ConsensusError, TransactionError
+from memoradb.core.errors import ConfigurationError, ConsensusError, DatabaseLocked, TransactionError
 from memoradb.server.app import Server
 from memoradb.server.config import ServerConfig
+from memoradb.sharing.holder import holder_of
 from memoradb.storage.disk.vfs import RealVfs
 from memoradb.storage.opening.directory import Seat, write_identity
 from tests.ports import free_port
@@ -138,3 +139,14 @@ def test_the_voter_imports_no_heavy_library() -> None:
     program = "import sys, memoradb.cluster.processes.voter_process; print(*sys.modules)"
     modules = subprocess.check_output([sys.executable, "-c", program], text=True).split()
     assert not {"numpy", "cryptography", "asyncio"}.intersection(modules)
+
+
+def test_a_member_is_private_and_can_be_joined_after_its_lock_file_is_removed(members: Members) -> None:
+    path = Path(members[1].path)
+    (path / "lock").unlink()
+    with pytest.raises(DatabaseLocked):
+        RealVfs().lock(str(path / "lock"))
+    eventually(lambda: holder_of(str(path)).port)
+    with memoradb.open(path) as joined:
+        assert eventually(lambda: joined.execute("RETURN 1").value()) == 1
+    assert (path / "log").stat().st_mode & 0o777 == 0o700

@@ -149,3 +149,15 @@ def test_what_is_no_message_passes():
         relay.from_client(text, 1)
         assert relay.from_server(text)
     assert relay.to_new_server() == [CLIENT.line]
+
+
+def test_refused_requests_are_answered_once_and_reach_no_later_server():
+    relay = Relay(CLIENT)
+    relay.from_client(line(1, "tools/call", params={"arguments": {"timeout_ms": "soon"}}), 0)
+    assert relay.server_ended() == [] and relay.limit_ms is None
+    relay.from_client(line(2, "tools/call", params={"arguments": {"timeout_ms": 500}}), 0)
+    relay.from_client(greeting(3), 0)
+    assert relay.limit_ms == 500
+    messages = [json.loads(answer)["error"]["message"] for answer in relay.refuse("It is stopped.")]
+    assert "may have done it" in messages[0] and messages[1:] == ["It is stopped."] * 2
+    assert not relay.waits and relay.to_new_server() == [CLIENT.line]
