@@ -11,15 +11,15 @@ from ..plan.properties import argument_variables, expressions_of
 from ..plan.transform import children, map_children
 
 
-def with_arguments_read(plan: LogicalNode) -> LogicalNode:
-    """Restrict the plan's Argument to the columns it reads, so the outer plan need not compute the others."""
+def with_arguments_read(plan: LogicalNode, result: str | None = None) -> LogicalNode:
+    """Restrict the plan's Argument to ``result`` and the columns it reads, so that the others are not computed."""
     wanted = argument_variables(plan)
     read = _read_in(plan)
 
     def narrowed(node: LogicalNode) -> LogicalNode:
         match node:
             case nodes.Argument():
-                return nodes.Argument(tuple(v for v in wanted if v in read))
+                return nodes.Argument(tuple(v for v in wanted if v in read or v == result))
             case nodes.Apply():
                 # The inner side has its own Argument.
                 return replace(node, outer=narrowed(node.outer))

@@ -69,7 +69,7 @@ class ExpressionBinder:
                 return b.Parameter(name), self._parameter_types.get(name, Type.ANY)
             case e.Variable(name):
                 variable = scope.need(name, expr.span)
-                if aggregation is not None and not is_local(scope, name):
+                if aggregation is not None and not is_local(scope, name) and scope.imported.get(name) != variable:
                     raise AmbiguousAggregation(
                         f"`{name}` is neither a grouping key nor inside an aggregate.",
                         span=expr.span,

@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from typing import Any, cast
 
 from msgspec.structs import replace
 
 from memoradb.core.cancellation import check_cancelled
-from memoradb.core.errors import AmbiguousAggregation, SemanticError, UndefinedVariable
+from memoradb.core.errors import AmbiguousAggregation, SemanticError, UndefinedVariable, VariableAlreadyBound
 from memoradb.core.pieces import checked
 
 from ..plan import expr as b
@@ -20,6 +21,7 @@ from ..types import Type
 from .aggregation import Aggregation as Collected
 from .aggregation import contains_aggregate
 from .expressions import ExpressionBinder
+from .imports import with_imports
 from .scope import BoundVariable, Names, Scope
 
 
@@ -30,9 +32,18 @@ class ProjectionBuilder:
         self._expressions = expressions
         self._names = names
 
-    def with_clause(self, clause: a.With, plan: LogicalNode, scope: Scope) -> tuple[LogicalNode, Scope]:
-        plan, after, _ = self.project(clause.projection, plan, scope, clause.where)
+    def with_clause(
+        self, clause: a.With, plan: LogicalNode, scope: Scope, needed: Sequence[str]
+    ) -> tuple[LogicalNode, Scope]:
+        """Bind a WITH. ``needed`` names the imported variables that later clauses mention."""
+        plan, after, _ = self.project(clause.projection, plan, scope, clause.where, needed)
         for item in clause.projection.items:
+            if item.alias is not None and item.alias.name in scope.imported and item.expression != item.alias:
+                raise VariableAlreadyBound(
+                    f"`{item.alias.name}` would shadow a variable from outside the subquery.",
+                    span=item.alias.span,
+                    hint="Choose another name.",
+                )
             if item.alias is None and not isinstance(item.expression, e.Variable):
                 raise SemanticError(
                     "An expression in WITH needs a name.",
@@ -45,7 +56,7 @@ class ProjectionBuilder:
     def return_clause(
         self, clause: a.Return, plan: LogicalNode, scope: Scope
     ) -> tuple[LogicalNode, Scope, tuple[tuple[str, str], ...]]:
-        if clause.projection.star and not list(scope.names()) and not clause.projection.items:
+        if clause.projection.star and not scope.starred() and not clause.projection.items:
             raise SemanticError(
                 "RETURN * needs at least one variable in scope.", span=clause.span, detail="NoVariablesInScope"
             )
@@ -54,7 +65,7 @@ class ProjectionBuilder:
     def _items(self, projection: a.Projection, scope: Scope) -> list[tuple[str, e.Expression]]:
         items: list[tuple[str, e.Expression]] = []
         if projection.star:
-            items.extend((name, e.Variable(name)) for name in sorted(scope.names()))
+            items.extend((name, e.Variable(name)) for name in scope.starred())
         for item in projection.items:
             items.append((item.text if item.alias is None else item.alias.name, item.expression))
         seen: set[str] = set()
@@ -70,7 +81,12 @@ class ProjectionBuilder:
         return items
 
     def project(
-        self, projection: a.Projection, plan: LogicalNode, scope: Scope, where: e.Expression | None
+        self,
+        projection: a.Projection,
+        plan: LogicalNode,
+        scope: Scope,
+        where: e.Expression | None,
+        needed: Sequence[str] = (),
     ) -> tuple[LogicalNode, Scope, tuple[tuple[str, str], ...]]:
         items = self._items(projection, scope)
         aggregating = any(contains_aggregate(x) for _, x in items)
@@ -93,18 +109,20 @@ class ProjectionBuilder:
             after.lose(
                 scope.names(), "After DISTINCT or an aggregate only projected columns are left, and `{}` is none."
             )
-        projected = _Projected(after, substitutes if projection.order_by or where is not None else [])
+        projected = _Projected(after, substitutes if projection.order_by or where is not None else [], scope)
         plan = self._sorted(projection, plan, sort_scope, _Shadow(after, scope), projected, collected, grouped)
         if where is not None:
             if grouped:
                 where, visible = projected.substitute(where), projected
             else:
                 visible = _Shadow(after, scope)
-            plan = nodes.Selection(plan, self._expressions.predicate(where, visible))
+            predicate = self._expressions.predicate(where, visible)
+            plan = nodes.Selection(with_imports(plan, (predicate,), scope), predicate)
+        after.keep_imports(scope, needed)
         after.lose(scope.names(), "`{}` is not among what the WITH before keeps: add it there.")
         columns = tuple((name, v.column) for name, _ in items if (v := after.get(name)) is not None)
-        kept = tuple(dict.fromkeys(c for _, c in columns))
-        return plan_narrowed(plan, kept), after, columns
+        kept = tuple(dict.fromkeys([*(c for _, c in columns), *(scope.imported[name].column for name in needed)]))
+        return plan_narrowed(with_imports(plan, map(b.Variable, kept), scope), kept), after, columns
 
     def _plain(
         self, items: list[tuple[str, e.Expression]], plan: LogicalNode, scope: Scope, after: Scope
@@ -162,6 +180,8 @@ class ProjectionBuilder:
             self._check_sorting(sorting, collected, _Shadow(after, scope))
         plan = nodes.Aggregation(plan, tuple(keys.items()), tuple(collected.found.values()))
         if made:
+            plan = with_imports(plan, (x for _, x in made), scope)
+            _check_grouped(made, output_columns(plan), projection, scope)
             plan = nodes.Projection(plan, tuple(made), True)
         return plan, after, list(simple), collected
 
@@ -199,7 +219,7 @@ class ProjectionBuilder:
             for item in projection.order_by:
                 bound = self._sort_key(item.expression, scope, both, projected, collected, grouped)
                 keys.append(nodes.SortKey(bound, item.descending))
-            plan = nodes.Sort(plan, tuple(keys))
+            plan = nodes.Sort(with_imports(plan, (key.expression for key in keys), both), tuple(keys))
         if projection.skip is not None:
             plan = nodes.Skip(plan, self._count(projection.skip, "SKIP"))
         if projection.limit is not None:
@@ -267,8 +287,9 @@ class _Shadow(Scope):
 class _Projected(Scope):
     """The scope after DISTINCT or an aggregate, with a placeholder variable for each projected expression."""
 
-    def __init__(self, outer: Scope, items: list[tuple[e.Expression, BoundVariable]]) -> None:
+    def __init__(self, outer: Scope, items: list[tuple[e.Expression, BoundVariable]], before: Scope) -> None:
         super().__init__(outer)
+        self.keep_imports(before, (name for name in before.imported if outer.get(name) is None))
         self._placeholders: dict[int, list[tuple[e.Expression, str]]] = {}
         for i, (expression, variable) in enumerate(checked(items)):
             self.add(name := f" substitute {i}", variable)
@@ -294,6 +315,19 @@ class _Projected(Scope):
 
         changes = {name: inside(getattr(expression, name)) for name in expression.__struct_fields__ if name != "span"}
         return replace(expression, **changes) if changes else expression
+
+
+def _check_grouped(
+    made: list[tuple[str, b.Expr]], kept: frozenset[str], projection: a.Projection, scope: Scope
+) -> None:
+    """Check that the subqueries and patterns beside an aggregate read only the columns that grouping has ``kept``."""
+    if lost := frozenset[str]().union(*(b.free_variables(x) for _, x in made)) - kept:
+        name = next(name for name, variable in scope.items() if variable.column in lost)
+        raise AmbiguousAggregation(
+            f"`{name}` is neither a grouping key nor inside an aggregate.",
+            span=projection.span,
+            hint="Project it by itself first, in a WITH.",
+        )
 
 
 def _hash(expression: e.Expression) -> int:

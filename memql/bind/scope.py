@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Mapping
 
 from msgspec import Struct
 
@@ -48,11 +48,17 @@ class Names:
 
 
 class Scope:
-    """Maps names to variables, falling back to an outer scope. Clauses add to a scope; WITH starts a new one."""
+    """Maps names to variables, falling back to an outer scope. Clauses add to a scope; WITH starts a new one.
+
+    ``imported`` holds the variables that the enclosing subquery got from outside. No WITH can drop or replace them.
+    """
 
     def __init__(self, outer: Scope | None = None) -> None:
         self._variables: dict[str, BoundVariable] = {}
         self._outer = outer
+        self.imported: Mapping[str, BoundVariable] = {} if outer is None else outer.imported
+        self._unlisted: frozenset[str] = frozenset()
+        """The imported variables that the last WITH did not list. They stay visible, but ``*`` omits them."""
         self._lost: dict[str, str] = {}
         """Error hints for names that went out of scope."""
 
@@ -92,6 +98,10 @@ class Scope:
         if self._outer is not None:
             yield from (n for n in self._outer.names() if n not in self._variables)
 
+    def starred(self) -> list[str]:
+        """Return the names that ``*`` stands for in WITH and RETURN, in order."""
+        return sorted(name for name in self.names() if name not in self._unlisted)
+
     def items(self) -> list[tuple[str, BoundVariable]]:
         """Return (name, variable) for all visible variables."""
         if self._outer is None:
@@ -112,7 +122,20 @@ class Scope:
         check_cancelled()
         scope._variables = dict(self._variables if self._outer is None else self.items())
         scope._lost = dict(self._lost)
+        scope.imported, scope._unlisted = self.imported, self._unlisted
         return scope
+
+    def of_subquery(self) -> Scope:
+        """Return the first scope of a subquery that imports all visible variables."""
+        scope = self.copy()
+        scope.imported, scope._unlisted = dict(scope._variables), frozenset()
+        return scope
+
+    def keep_imports(self, before: Scope, names: Iterable[str]) -> None:
+        """Add the imported variables ``names`` of the scope ``before`` a projection to this one, which follows it."""
+        self.imported = before.imported
+        self._unlisted = frozenset(name for name in names if name not in self._variables)
+        self._variables.update((name, self.imported[name]) for name in sorted(self._unlisted))
 
 
 def _quoting(name: str) -> str:

@@ -26,6 +26,7 @@ from ..types import Type
 from .call import CallBuilder
 from .catalog import Catalog
 from .expressions import ExpressionBinder
+from .imports import last_mentions
 from .loading import load_csv
 from .patterns import GraphBuilder, PatternBinder, with_arguments
 from .projection import ProjectionBuilder
@@ -123,14 +124,16 @@ class StatementBuilder:
         if len(clauses) == 1 and isinstance(clauses[0], a.Call) and isinstance(start, nodes.Argument):
             return self.calls.standalone(clauses[0], scope, plan)
         updates: list[a.Clause] = []
-        for clause, following in zip(clauses, (*clauses[1:], None), strict=True):
+        mentions = last_mentions(clauses, scope.imported) if a.With in map(type, clauses) else {}
+        for index, (clause, following) in enumerate(zip(clauses, (*clauses[1:], None), strict=True)):
             match clause:
                 case a.Match():
                     plan = self._match(clause, plan, scope)
                 case a.Unwind():
                     plan = self._unwind(clause, plan, scope)
                 case a.With():
-                    plan, scope = self.projections.with_clause(clause, plan, scope)
+                    needed = [name for name, last in mentions.items() if last > index]
+                    plan, scope = self.projections.with_clause(clause, plan, scope, needed)
                 case a.Return():
                     plan, scope, columns = self.projections.return_clause(clause, plan, scope)
                 case a.Call():

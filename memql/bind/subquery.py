@@ -43,12 +43,12 @@ class SubqueryBuilder:
             wanted = scope.names() if clause.import_star else [v.name for v in clause.imports or ()]
             for name in list(wanted):
                 inner_scope.add(name, scope.need(name, clause.span))
-            query = clause.query
+            query, inner_scope = clause.query, inner_scope.of_subquery()
         else:
-            query = self._importing_with(clause.query, scope, inner_scope)
+            query = _importing_with(clause.query, scope, inner_scope)
         start = nodes.Argument(inner_scope.columns())
         inner, columns, _ = self._builder.query(query, inner_scope, start)
-        if columns is None:
+        if not columns:
             return nodes.Apply(plan, inner, ApplyKind.UNIT)
         if clause.optional:
             # An empty result nulls the subquery's columns. Copy the outer variables it returns, to protect them.
@@ -69,33 +69,8 @@ class SubqueryBuilder:
             inner = with_arguments_read(inner)
         return nodes.Apply(plan, inner, kind, tuple(dict.fromkeys(c for _, c in columns)))
 
-    def _importing_with(self, query: a.Query, scope: Scope, inner: Scope) -> a.Query:
-        """Handle the legacy import syntax: move the variables of a leading ``WITH a, b`` into ``inner``."""
-        if isinstance(query, a.Union):
-            left = self._importing_with(query.left, scope, inner)
-            right = self._importing_with(query.right, scope, inner)
-            assert isinstance(right, a.SingleQuery)
-            return replace(query, left=left, right=right)
-        first = query.clauses[0]
-        if not isinstance(first, a.With) or first.where is not None or len(query.clauses) < 2:
-            return query
-        projection = first.projection
-        if projection.star:
-            for name in list(scope.names()):
-                inner.add(name, scope.need(name, first.span))
-            return replace(query, clauses=query.clauses[1:])
-        names = [
-            i.expression.name for i in projection.items if isinstance(i.expression, e.Variable) and i.alias is None
-        ]
-        if len(names) != len(projection.items) or not names:
-            return query
-        for item in projection.items:
-            assert isinstance(item.expression, e.Variable)
-            inner.add(item.expression.name, scope.need(item.expression.name, item.span))
-        return replace(query, clauses=query.clauses[1:])
-
     def expression(self, expr: e.SubqueryExpression, scope: Scope) -> Bound:
-        inner_scope = scope.copy()
+        inner_scope = scope.of_subquery()
         result: str | None = None
         if expr.query is None:
             builder = self._builder.patterns.bind_all(expr.patterns, inner_scope)
@@ -108,11 +83,9 @@ class SubqueryBuilder:
             plan, columns, _ = self._inner_query(query, inner_scope, outer)
             if writes(plan):  # through a nested CALL
                 raise _cannot_write(expr, expr.span)
-            plan = with_arguments_read(plan)
-            if expr.kind is SubqueryKind.COLLECT:
-                if columns is None or len(columns) != 1:
-                    raise SemanticError("COLLECT { } must return one column.", span=expr.span)
+            if expr.kind is SubqueryKind.COLLECT and columns is not None and len(columns) == 1:
                 result = columns[0][1]
+            plan = with_arguments_read(plan, result)
         if expr.kind is SubqueryKind.COLLECT and result is None:
             raise SemanticError("COLLECT { } must return one column.", span=expr.span)
         kinds = {SubqueryKind.EXISTS: Type.BOOLEAN, SubqueryKind.COUNT: Type.INTEGER, SubqueryKind.COLLECT: Type.LIST}
@@ -131,17 +104,52 @@ class SubqueryBuilder:
         return self._builder.query(query, scope, start)
 
     def _check_reading(self, expr: e.SubqueryExpression) -> None:
-        query = expr.query
-        parts: list[a.SingleQuery] = []
-        while isinstance(query, a.Union):
-            parts.append(query.right)
-            query = query.left
-        if query is not None:
-            parts.append(query)
-        for part in parts:
+        for part in _branches(expr.query) if expr.query else ():
             for clause in part.clauses:
                 if isinstance(clause, UPDATES):
                     raise _cannot_write(expr, clause.span)
+
+
+def _branches(query: a.Query) -> list[a.SingleQuery]:
+    """Return the branches of a UNION, last first."""
+    parts: list[a.SingleQuery] = []
+    while isinstance(query, a.Union):
+        parts.append(query.right)
+        query = query.left
+    return [*parts, query]
+
+
+def _importing_with(query: a.Query, scope: Scope, inner: Scope) -> a.Query:
+    """Handle the older syntax: add the variables of each branch's leading ``WITH a, b`` to ``inner``."""
+    for part in reversed(_branches(query)):
+        for variable in _leading_variables(part, scope):
+            inner.add(variable.name, scope.need(variable.name, variable.span))
+
+    def narrowed(part: a.SingleQuery) -> a.SingleQuery:
+        """Make the branch see only its own imports."""
+        first, own = part.clauses[0], {variable.name for variable in _leading_variables(part, scope)}
+        if not own:
+            return replace(part, clauses=(a.With(a.Projection(())), *part.clauses)) if inner.columns() else part
+        assert isinstance(first, a.With)
+        is_plain = first.projection in (a.Projection(first.projection.items), a.Projection((), star=True))
+        return replace(part, clauses=part.clauses[1:]) if is_plain and own == set(inner.names()) else part
+
+    def each(at: a.Query) -> a.Query:
+        return replace(at, left=each(at.left), right=narrowed(at.right)) if isinstance(at, a.Union) else narrowed(at)
+
+    return each(query)
+
+
+def _leading_variables(query: a.SingleQuery, scope: Scope) -> list[e.Variable]:
+    """Return the variables that a leading WITH imports, if it is of that form."""
+    first = query.clauses[0]
+    if not isinstance(first, a.With) or first.where is not None or len(query.clauses) < 2:
+        return []
+    if first.projection.star:
+        return [e.Variable(name) for name in scope.names()]
+    items = first.projection.items
+    variables = [i.expression for i in items if isinstance(i.expression, e.Variable) and i.alias is None]
+    return variables if len(variables) == len(items) else []
 
 
 def _cannot_write(expr: e.SubqueryExpression, span: Span) -> SemanticError:

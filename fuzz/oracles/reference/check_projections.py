@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
-from memoradb.core.errors import AmbiguousAggregation, SemanticError, UndefinedVariable
+from memoradb.core.errors import AmbiguousAggregation, SemanticError, UndefinedVariable, VariableAlreadyBound
 from memoradb.memql.bind.aggregation import Aggregation, contains_aggregate
 from memoradb.memql.bind.scope import BoundVariable, Scope
 from memoradb.memql.syntax import ast as a
@@ -35,17 +35,19 @@ class ProjectionChecks:
         for item in clause.projection.items:
             if item.alias is None and not isinstance(item.expression, e.Variable):
                 raise SemanticError("An expression in WITH needs a name.", span=item.span, detail="NoExpressionAlias")
+            if item.alias is not None and item.alias.name in scope.imported and item.expression != item.alias:
+                raise VariableAlreadyBound(f"`{item.alias.name}` shadows an imported variable.", span=item.span)
         return after
 
     def returning(self, clause: a.Return, scope: Scope) -> tuple[tuple[str, ...], Scope]:
         """Check a RETURN clause and return its columns and the new scope."""
-        if clause.projection.star and not clause.projection.items and not any(True for _ in scope.names()):
+        if clause.projection.star and not clause.projection.items and not scope.starred():
             raise SemanticError("RETURN * needs a variable in scope.", span=clause.span, detail="NoVariablesInScope")
         after = self._project(clause.projection, scope, None)
         return self._checks.columns[id(clause.projection)], after
 
     def _project(self, projection: a.Projection, scope: Scope, where: e.Expression | None) -> Scope:
-        items = item_names(projection, scope.names())
+        items = item_names(projection, scope.starred())
         names = [n for n, _ in items]
         for i, (name, expression) in enumerate(items):
             if name in names[:i]:
@@ -74,6 +76,7 @@ class ProjectionChecks:
             (x, v) for n, x in items if (v := after.get(n)) is not None and not isinstance(x, e.Literal)
         ]
         known = [*projected, *keys.items()]
+        after.keep_imports(scope, scope.imported)
         for item in projection.order_by:
             self._sort_key(item.expression, after, both, known if grouped else None, collected)
         for count, clause in ((projection.skip, "SKIP"), (projection.limit, "LIMIT")):

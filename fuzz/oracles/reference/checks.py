@@ -67,18 +67,22 @@ class Checks:
 
     # --- queries
 
-    def query(self, query: a.Query, scope: Scope, standalone: bool = True) -> tuple[str, ...] | None:
+    def query(self, query: a.Query, scope: Scope) -> tuple[str, ...] | None:
         """Check a query and return its columns, or None if it has no RETURN."""
+        return self._union(query, [scope.copy() for _ in _parts(query)])
+
+    def _union(self, query: a.Query, scopes: list[Scope]) -> tuple[str, ...] | None:
+        """Check each branch of a query in its own scope."""
         if isinstance(query, a.SingleQuery):
-            return self._single(query, scope.copy(), standalone)
+            return self._single(query, scopes[0])
         parts = list(_parts(query))
         if len({all for _, all in parts[1:]}) > 1:
             raise SemanticError(
                 "UNION and UNION ALL cannot be mixed.", span=query.span, detail="InvalidClauseComposition"
             )
         first: tuple[str, ...] | None = None
-        for part, _ in parts:
-            columns = self._single(part, scope.copy(), standalone) or ()
+        for (part, _), scope in zip(parts, scopes, strict=True):
+            columns = self._single(part, scope) or ()
             if first is None:
                 first = columns
             elif columns != first:
@@ -89,7 +93,7 @@ class Checks:
                 )
         return first
 
-    def _single(self, query: a.SingleQuery, scope: Scope, standalone: bool) -> tuple[str, ...] | None:
+    def _single(self, query: a.SingleQuery, scope: Scope) -> tuple[str, ...] | None:
         self._check_order(query)
         columns = None
         if len(query.clauses) == 1 and isinstance(query.clauses[0], a.Call):
@@ -153,7 +157,7 @@ class Checks:
 
     def _subquery(self, expr: e.SubqueryExpression, scope: Scope) -> Bound:
         columns = None
-        inner = scope.copy()
+        inner = scope.of_subquery()
         if expr.query is None:
             self.patterns.bind_all(expr.patterns, inner)
             if expr.where is not None:
@@ -188,7 +192,7 @@ class Checks:
             inner = Scope()
             for name in list(wanted):
                 inner.add(name, scope.need(name, clause.span))
-            columns = self.query(clause.query, inner)
+            columns = self.query(clause.query, inner.of_subquery())
         else:
             columns = self._importing(clause.query, scope)
         for name in columns or ():
@@ -204,16 +208,12 @@ class Checks:
         """Check a CALL subquery in the older syntax, where a leading WITH in each branch imports variables."""
         from .clauses import importing
 
-        imported = Scope()
-        parts = list(_parts(query))
-        for part, _ in parts:
-            if importing(part):
-                assert isinstance(part.clauses[0], a.With)
-                projection = part.clauses[0].projection
-                names = scope.names() if projection.star else [i.text for i in projection.items]
-                for name in list(names):
-                    imported.add(name.strip("`"), scope.need(name.strip("`"), part.span))
-        return self.query(query, imported)
+        scopes: list[Scope] = []
+        for part, _ in _parts(query):
+            scopes.append(Scope())
+            for name, variable in scope.items() if importing(part) else ():
+                scopes[-1].add(name, variable)
+        return self._union(query, scopes)
 
 
 def _parts(query: a.Query) -> Iterator[tuple[a.SingleQuery, bool]]:

@@ -47,16 +47,15 @@ class Clauses:
         self._run = run
         self._updates = Updates(run)
 
-    def query(self, query: a.Query, rows: Iterable[Row]) -> Table:
-        """Execute ``query`` on the input ``rows``."""
+    def query(self, query: a.Query, imported: Row) -> Table:
+        """Execute ``query`` once. The variables ``imported`` are visible in all of its clauses."""
         if isinstance(query, a.SingleQuery):
-            return self.single(query, rows)
-        start = list(rows)
-        left, right = self.query(query.left, start), self.query(query.right, start)
+            return self.single(query, [imported], imported)
+        left, right = self.query(query.left, imported), self.query(query.right, imported)
         together = _chained(left.rows, right.rows)
         return Table(left.columns, together if query.all else _distinct(together))
 
-    def single(self, query: a.SingleQuery, rows: Iterable[Row]) -> Table:
+    def single(self, query: a.SingleQuery, rows: Iterable[Row], imported: Row) -> Table:
         """Execute a query without UNION."""
         clauses = query.clauses
         if len(clauses) == 1 and isinstance(clauses[0], a.Call):
@@ -65,10 +64,11 @@ class Clauses:
         for clause in clauses:
             match clause:
                 case a.Return():
-                    projected = project(self._run, clause.projection, rows)
+                    projected = project(self._run, clause.projection, rows, imported)
                     return Table(projected.columns, projected.rows, projected.keys)
                 case a.With():
-                    rows = project(self._run, clause.projection, rows, clause.where).rows
+                    projected = project(self._run, clause.projection, rows, imported, clause.where)
+                    rows = ({**imported, **row} for row in projected.rows)
                 case a.Match():
                     rows = self._match(clause, rows)
                     if self._run.shuffle is not None:
@@ -136,9 +136,9 @@ class Clauses:
 
     def _called(self, clause: a.CallSubquery, row: Row) -> Iterator[Row]:
         if clause.import_star:
-            inner = self.query(clause.query, [dict(row)])
+            inner = self.query(clause.query, dict(row))
         elif clause.imports is not None:
-            inner = self.query(clause.query, [{v.name: row[v.name] for v in clause.imports}])
+            inner = self.query(clause.query, {v.name: row[v.name] for v in clause.imports})
         else:
             inner = self._imported(clause.query, row)
         if inner.columns is None:
@@ -159,7 +159,7 @@ class Clauses:
             left, right = self._imported(query.left, row), self._imported(query.right, row)
             together = _chained(left.rows, right.rows)
             return Table(left.columns, together if query.all else _distinct(together))
-        return self.single(query, [dict(row) if importing(query) else {}])
+        return self.single(query, [dict(row) if importing(query) else {}], {})
 
 
 def importing(query: a.SingleQuery) -> bool:
@@ -169,7 +169,7 @@ def importing(query: a.SingleQuery) -> bool:
         return False
     projection = first.projection
     plain = all(isinstance(i.expression, e.Variable) and i.alias is None for i in projection.items)
-    return plain and (projection.star or bool(projection.items))
+    return plain or projection.star
 
 
 def _chained(*parts: Iterable[Row]) -> Iterator[Row]:

@@ -304,9 +304,9 @@ class Expressions:
 
     def _subquery(self, expr: e.SubqueryExpression, row: Row, group: list[Row] | None) -> Value:
         if expr.query is None:
-            found = (m for m in self._run.matcher.match(expr.patterns, row) if self.holds(expr.where, m))
+            found = self._run.matcher.match(expr.patterns, row, expr.where)
         else:
-            table = self._run.clauses.query(expr.query, [row])
+            table = self._run.clauses.query(expr.query, row)
             if expr.kind is e.SubqueryKind.COLLECT:
                 assert table.columns is not None
                 return [read(r, table.columns[0]) for r in table.rows]

@@ -161,7 +161,7 @@ class Reference:
         return run
 
     def _rows(self, run: Run, body: a.Query, columns: tuple[str, ...]) -> Answer:
-        table = run.clauses.query(body, [{}])
+        table = run.clauses.query(body, {})
         rows = list(table.rows)
         shown = [tuple(run.graph.value(read(row, name)) for name in columns) for row in rows]
         run.graph.end_statement()

@@ -59,15 +59,17 @@ def item_names(projection: a.Projection, names: Iterable[str]) -> list[tuple[str
     return items
 
 
-def project(run: Run, projection: a.Projection, rows: Iterable[Row], where: e.Expression | None = None) -> Projected:
-    """Apply a projection, and the optional WHERE of a WITH, to ``rows``."""
+def project(
+    run: Run, projection: a.Projection, rows: Iterable[Row], imported: Row, where: e.Expression | None = None
+) -> Projected:
+    """Apply a projection, and the optional WHERE of a WITH, to ``rows``, which all contain ``imported``."""
     if run.shuffle is not None:
         rows = run.in_some_order(list(rows))
     shown = run.columns[id(projection)]
     starred = shown[: len(shown) - len(projection.items)] if projection.star else ()
     items = item_names(projection, starred)
     if any(contains_aggregate(x) for _, x in items):
-        made: Iterable[_Made] = _grouped(run, items, rows)
+        made: Iterable[_Made] = _grouped(run, items, rows, imported)
     else:
         made = _plain(run, items, rows)
     if projection.distinct:
@@ -100,7 +102,7 @@ def _plain(run: Run, items: list[tuple[str, e.Expression]], rows: Iterable[Row])
         yield _Made({name: _later(run, x, row) for name, x in items}, row)
 
 
-def _grouped(run: Run, items: list[tuple[str, e.Expression]], rows: Iterable[Row]) -> Iterator[_Made]:
+def _grouped(run: Run, items: list[tuple[str, e.Expression]], rows: Iterable[Row], imported: Row) -> Iterator[_Made]:
     """Yield one row per group. Without grouping keys there is exactly one group, even for empty input."""
     evaluate = run.expressions.evaluate
     keys = [x for _, x in items if not contains_aggregate(x)]
@@ -108,7 +110,7 @@ def _grouped(run: Run, items: list[tuple[str, e.Expression]], rows: Iterable[Row
     for row in rows:
         groups.setdefault(tuple(equivalence_key(evaluate(x, row)) for x in keys), []).append(row)
     for group in groups.values():
-        source = group[0] if group else {}
+        source = group[0] if group else imported
         yield _Made({name: _later(run, x, source, group) for name, x in items}, source, group)
 
 
