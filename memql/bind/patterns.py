@@ -16,7 +16,7 @@ from ..plan.pattern import Length, PatternGraph, PatternNode, PatternRelationshi
 from ..plan.properties import argument_variables, expressions_of, graph_variables, output_columns
 from ..syntax import ast_expr as e
 from ..syntax import ast_pattern as p
-from ..syntax.ast_expr import SubqueryKind
+from ..syntax.ast_expr import QuantifierKind, SubqueryKind
 from ..types import Type
 from .expressions import Bound, ExpressionBinder
 from .labels import plain_labels, plain_types
@@ -262,9 +262,21 @@ class PatternBinder:
         source, target = (right, left) if pattern.arrow is p.Arrow.LEFT else (left, right)
         direction = Direction.BOTH if pattern.arrow is p.Arrow.BOTH else Direction.OUT
         hop_variable, hop_predicate = None, None
-        if is_list:
+        if length is not None:
             hop_variable = self._names.fresh("hop")
             hop_predicate = self._hop_predicate(pattern, test, hop_variable, scope)
+            if column in builder.arguments and length.low == 0:
+                # An empty list has no ends to start from. Search instead, along the relationships of the list.
+                given, column = b.Variable(column), self._names.fresh("r")
+                builder.predicates.append(b.Call("=", (b.Variable(column), given)))
+                hop_predicate = b.conjunction(
+                    (b.Call("IN", (b.Variable(hop_variable), given)), *b.conjuncts(hop_predicate))
+                )
+            elif column in builder.arguments and hop_predicate is not None:
+                builder.predicates.append(
+                    b.Quantifier(QuantifierKind.ALL, hop_variable, b.Variable(column), hop_predicate)
+                )
+                hop_predicate = None
         else:
             if test is not None:
                 builder.predicates.append(self._expressions.has_labels(column, test, scope))

@@ -314,7 +314,8 @@ class _Match:
             case Count(root):
                 return frozenset((root.variable,))
             case Project(relationship):
-                return frozenset((relationship.variable, relationship.source, relationship.target))
+                apart = self._uniqueness.of(relationship.variable) & self._graph.arguments
+                return apart | {relationship.variable, relationship.source, relationship.target}
             case Follow(relationship):
                 reads = {step.source} | (self._uniqueness.of(relationship.variable) & solved)
                 if step.into:
@@ -392,7 +393,9 @@ class _Match:
             relationship.target,
             relationship.types,
             relationship.direction,
-            relationship.length is not None,
+            relationship.length,
+            relationship.reversed,
+            tuple(sorted(self._uniqueness.of(relationship.variable) & self._graph.arguments)),
         )
         labelled = [n for v in fresh if (n := self._nodes[v]).labels and v not in self._graph.arguments]
         if labelled:

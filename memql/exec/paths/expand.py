@@ -17,6 +17,7 @@ from memoradb.core.pieces import spend
 from memoradb.core.values import NodeRef, RelationshipRef, Value
 from memoradb.storage.view import Direction, Neighbours
 
+from ...plan.pattern import Length
 from ..runtime.context import Context
 from ..runtime.operator import Demand, Frame, Operator
 from ..runtime.traversal import (
@@ -317,7 +318,11 @@ class ExpandInto(Operator):
 
 
 class ProjectEndpoints(Operator):
-    """Bind the endpoints of an already bound relationship or list, or check them if they are bound too."""
+    """Bind the endpoints of an already bound relationship or list, or check them if they are bound too.
+
+    A list has a ``length``, and runs from target to source if ``reversed``. It shares no relationship with the columns
+    ``unique``.
+    """
 
     input: Operator
     relationship: str
@@ -325,19 +330,22 @@ class ProjectEndpoints(Operator):
     target: str
     types: tuple[str, ...]
     direction: Direction
-    is_list: bool = False
+    length: Length | None = None
+    reversed: bool = False
+    unique: tuple[str, ...] = ()
 
     def run(self, frame: Frame, context: Context) -> Iterator[Batch]:
         for batch in context.batches(self.input, frame):
             values = batch.columns[self.relationship].values()
             sources = batch.columns[self.source].values() if self.source in batch.columns else None
             targets = batch.columns[self.target].values() if self.target in batch.columns else None
+            others = [batch.columns[name].values() for name in self.unique]
             positions: list[int] = []
             starts: list[int] = []
             ends: list[int] = []
             for i, value in enumerate(values):
                 context.check()
-                for start, end in self._ends(value, context):
+                for start, end in self._ends(value, [other[i] for other in others], context):
                     if sources is not None and sources[i] != NodeRef(start):
                         continue
                     if targets is not None and targets[i] != NodeRef(end):
@@ -356,16 +364,17 @@ class ProjectEndpoints(Operator):
                     }
                 )
 
-    def _ends(self, value: Value, context: Context) -> list[tuple[int, int]]:
+    def _ends(self, value: Value, others: list[Value], context: Context) -> list[tuple[int, int]]:
         """Return the (source, target) slot pairs that match a relationship or a list of relationships."""
         view = context.view
-        if value is None:
+        hops, length = value if isinstance(value, list) else [value], self.length or Length(1, 1)
+        if isinstance(value, list) == (self.length is None) or any(not isinstance(h, RelationshipRef) for h in hops):
             return []
-        hops = value if isinstance(value, list) else [value]
-        if not hops or any(not isinstance(h, RelationshipRef) for h in hops):
+        if not hops or len(hops) < length.low or (length.high is not None and len(hops) > length.high):
             return []
-        slots = np.array([h.slot for h in hops], np.int64)
-        if len(distinct(slots)) < len(slots):
+        slots = np.array([h.slot for h in (hops[::-1] if self.reversed else hops)], np.int64)
+        used = (r for other in others for r in (other if isinstance(other, list) else [other]))
+        if len(distinct(slots)) < len(slots) or any(r in hops for r in used):
             return []  # a trail uses no relationship twice
         if self.types and any(t not in self.types for t in view.relationship_type(slots)):
             return []

@@ -12,6 +12,7 @@ from memoradb.memql.exec.paths.shortest_path import ShortestPath
 from memoradb.memql.exec.paths.var_expand import VarLengthExpand
 from memoradb.memql.exec.runtime.traversal import degree_slices, multiplied
 from memoradb.memql.exec.scans.node_scan import ArgumentScan, NodeScan
+from memoradb.memql.plan.pattern import Length
 from memoradb.storage.view import Direction
 from tests.memql.exec.simple_graph import SimpleGraph, a_frame, run, same_at_every_bound
 
@@ -164,7 +165,7 @@ def test_bound_relationships_give_their_ends_and_lists_their_walks():
     operator = ProjectEndpoints(ArgumentScan(("r",)), "r", "a", "b", ("T",), Direction.BOTH)
     assert run(operator, graph, "a", "b", frame=one) == [(0, NodeRef(0), NodeRef(1)), (0, NodeRef(1), NodeRef(0))]
     lists = a_frame(r=[[RelationshipRef(0), RelationshipRef(1)], [RelationshipRef(0), RelationshipRef(0)]])
-    walks = ProjectEndpoints(ArgumentScan(("r",)), "r", "a", "b", (), Direction.OUT, True)
+    walks = ProjectEndpoints(ArgumentScan(("r",)), "r", "a", "b", (), Direction.OUT, Length(1, None))
     assert run(walks, graph, "a", "b", frame=lists) == [(0, NodeRef(0), NodeRef(2))]
 
 
