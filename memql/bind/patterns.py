@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
+
 from msgspec import Struct, field, structs
 from msgspec.structs import replace
 
@@ -23,6 +25,7 @@ from .labels import plain_labels, plain_types
 from .scope import BoundVariable, Names, Scope, type_conflict
 from .search_order import SearchOrder, disjoint
 from .searched_paths import SearchBinder, is_selective, leaves, length_of, needs_search, parameter_as_map
+from .shortest import ShortestSearch, with_searches
 
 
 def _check_size(patterns: tuple[p.PathPattern, ...], before: int) -> int:
@@ -68,6 +71,27 @@ class GraphBuilder(Struct):
     searches: list[SearchedPath] = field(default_factory=list)
     """The patterns that are not part of the graph."""
     repeatable: bool = False
+    shortest: list[ShortestSearch] = field(default_factory=list)
+    """The search that each shortest path of the graph needs if it has conditions."""
+
+    def planned(self, where: b.Expr | None, match: Callable[[GraphBuilder, b.Expr | None], LogicalNode]) -> LogicalNode:
+        """Plan the MATCH with ``match``, except for the shortest paths that have conditions, which follow it."""
+        terms = (*self.predicates, *b.conjuncts(where))
+        searches = [search for search in self.shortest if search.is_needed(terms)]
+        if not searches:
+            return match(self, where)
+        late = frozenset[str]().union(*(search.variables for search in searches))
+        rest = replace(
+            self,
+            relationships=[r for r in self.relationships if r.variable not in late],
+            predicates=[term for term in self.predicates if not b.free_variables(term) & late],
+            paths=[(name, path) for name, path in self.paths if name not in late],
+        )
+        early = tuple(term for term in b.conjuncts(where) if not b.free_variables(term) & late)
+        inside = [r.hop_predicate for r in self.relationships if r.hop_predicate is not None]
+        inside += [condition for path in self.searches for condition in expressions_of(path)]
+        plan = match(rest, b.conjunction(early) if early else None)
+        return with_searches(plan, searches, [term for term in terms if b.free_variables(term) & late], inside)
 
     def searched(self, plan: LogicalNode, where: b.Expr | None) -> LogicalNode:
         """Extend ``plan`` by a MATCH that has ``searches``."""
@@ -191,6 +215,9 @@ class PatternBinder:
             scope.add(pattern.variable.name, variable)
             builder.declared[pattern.variable.name] = variable
             builder.paths.append((column, b.PathOf(tuple(columns))))
+        if shortest is not None and columns[1] not in builder.arguments:
+            path = self._names.fresh("path") if pattern.variable is None else builder.paths[-1][0]
+            builder.shortest.append(ShortestSearch(builder.relationships[-1], path, self._names.fresh))
 
     def node(
         self,
@@ -353,7 +380,6 @@ class PatternBinder:
 
     def matched(self, builder: GraphBuilder, outer: Scope, extra: b.Expr | None = None) -> nodes.LogicalNode:
         """Build a subplan that matches the pattern, projects its named paths and filters by ``extra``."""
-        graph = builder.graph()
         made = {v.column for v in builder.declared.values()} | set(builder.nodes)
         made |= {r.variable for r in builder.relationships}
         reads: set[str] = set(builder.arguments)
@@ -366,15 +392,16 @@ class PatternBinder:
             reads |= b.free_variables(extra)
         made = made.union(*(path.variables for path in builder.searches)) - builder.arguments
         needed = tuple(sorted(reads - made))
-        if builder.searches:
-            return builder.searched(nodes.Argument(needed), extra)
-        graph = PatternGraph(graph.nodes, graph.relationships, graph.predicates, graph.arguments, graph.uniqueness)
-        plan: nodes.LogicalNode = nodes.Match(nodes.Argument(needed), graph)
-        if builder.paths:
-            plan = nodes.Projection(plan, tuple(builder.paths), True)
-        if extra is not None:
-            plan = nodes.Selection(plan, extra)
-        return plan
+
+        def match(part: GraphBuilder, where: b.Expr | None) -> LogicalNode:
+            if part.searches:
+                return part.searched(nodes.Argument(needed), where)
+            plan: LogicalNode = nodes.Match(nodes.Argument(needed), part.graph())
+            if part.paths:
+                plan = nodes.Projection(plan, tuple(part.paths), True)
+            return plan if where is None else nodes.Selection(plan, where)
+
+        return builder.planned(extra, match)
 
     def exists(self, pattern: p.PathPattern, scope: Scope) -> b.Expr:
         """Bind a pattern predicate as an EXISTS subquery; it may not introduce variables."""
@@ -401,7 +428,7 @@ class PatternBinder:
         assert pattern.selector is not None
         named = structs.replace(pattern, variable=e.Variable(self._names.fresh("path"), span=pattern.span))
         builder = self.bind_all((named,), Scope(scope), fixed=True)
-        result, path = builder.paths.pop()
+        (_, path), result = builder.paths.pop(), self._names.fresh("path")
         plan = nodes.Projection(self.matched(builder, scope), ((result, path),))
         found = b.Subquery(SubqueryKind.COLLECT, plan, argument_variables(plan), result)
         if pattern.selector.kind is p.SelectorKind.ALL_SHORTEST_PATHS:

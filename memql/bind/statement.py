@@ -7,6 +7,7 @@ errors are raised along the way.
 from __future__ import annotations
 
 from collections.abc import Mapping
+from functools import partial
 from typing import Final
 
 from msgspec import structs
@@ -185,7 +186,7 @@ class StatementBuilder:
         if search is not None:
             inner, where = search.planned(inner, where)
         if builder.nodes or builder.searches:
-            inner = self._matched(inner, builder, where)
+            inner = builder.planned(where, partial(self._matched, inner))
         if not clause.optional:
             return inner
         made = tuple(

@@ -88,14 +88,12 @@ class Clauses:
         return Table(None, rows)
 
     def _match(self, clause: a.Match, rows: Iterable[Row]) -> Iterator[Row]:
-        expressions = self._run.expressions
         new = variables_of(clause.patterns)
         for row in rows:
             found = False
-            for matched in self._run.matcher.match(clause.patterns, row, clause.mode):
-                if expressions.holds(clause.where, matched):
-                    found = True
-                    yield matched
+            for matched in self._run.matcher.match(clause.patterns, row, clause.where, clause.mode):
+                found = True
+                yield matched
             if clause.optional and not found:
                 yield {**dict.fromkeys(new), **row}
 

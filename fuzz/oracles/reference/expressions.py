@@ -299,8 +299,8 @@ class Expressions:
         return found[0] if found else None
 
     def _pattern_comprehension(self, expr: e.PatternComprehension, row: Row, group: list[Row] | None) -> Value:
-        matches = self._run.matcher.match((expr.pattern,), row)
-        return [self.evaluate(expr.projection, m) for m in matches if self.holds(expr.predicate, m)]
+        matches = self._run.matcher.match((expr.pattern,), row, expr.predicate)
+        return [self.evaluate(expr.projection, m) for m in matches]
 
     def _subquery(self, expr: e.SubqueryExpression, row: Row, group: list[Row] | None) -> Value:
         if expr.query is None:

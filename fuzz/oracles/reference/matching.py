@@ -2,7 +2,8 @@
 
 A MATCH binds its patterns element by element and uses no relationship twice. Property maps and inline WHERE predicates
 are tested only on complete matches, since they may refer to any variable of the pattern. A selector lists all paths of
-its pattern, groups them by their ends and sorts each group by length.
+its pattern, groups them by their ends and sorts each group by length. The shortest-path functions choose among
+complete matches, after WHERE.
 """
 
 from __future__ import annotations
@@ -31,6 +32,10 @@ class _State(Struct, frozen=True):
     """Each element with its value and the variables of its repetition, if it is in a quantified path."""
     repeatable: bool = False
     mode: p.PathMode | None = None
+    trails: tuple[_Trail, ...] = ()
+    """The paths of the finished patterns, which identify the match, except for ``candidates``."""
+    candidates: tuple[_Trail, ...] = ()
+    """The paths of shortestPath() and allShortestPaths(), which have yet to be compared with the others."""
 
     def bound(self, name: str, value: Value) -> _State:
         return replace(self, row={**self.row, name: value})
@@ -58,11 +63,11 @@ class _Trail(Struct, frozen=True):
         return all(len(set(part)) == len(part) for part in parts)
 
 
-_FUNCTIONS = (p.SelectorKind.SHORTEST_PATH, p.SelectorKind.ALL_SHORTEST_PATHS)
+FUNCTIONS = (p.SelectorKind.SHORTEST_PATH, p.SelectorKind.ALL_SHORTEST_PATHS)
 
 
 def _selects(pattern: p.PathPattern) -> bool:
-    return pattern.selector is not None and pattern.selector.kind not in (p.SelectorKind.ALL, *_FUNCTIONS)
+    return pattern.selector is not None and pattern.selector.kind not in (p.SelectorKind.ALL, *FUNCTIONS)
 
 
 def variables_of(patterns: tuple[p.PathPattern, ...]) -> list[str]:
@@ -85,14 +90,33 @@ class Matcher:
     def __init__(self, run: Run) -> None:
         self._run = run
 
-    def match(self, patterns: tuple[p.PathPattern, ...], row: Row, mode: p.MatchMode | None = None) -> Iterator[Row]:
-        """Yield ``row`` extended by the patterns' variables, once per match."""
+    def match(
+        self,
+        patterns: tuple[p.PathPattern, ...],
+        row: Row,
+        where: e.Expression | None = None,
+        mode: p.MatchMode | None = None,
+    ) -> Iterator[Row]:
+        """Yield ``row`` extended by the patterns' variables, once per match that satisfies ``where``."""
         states = iter((_State(row, repeatable=mode is p.MatchMode.REPEATABLE_ELEMENTS),))
         for pattern in sorted(patterns, key=_selects):
             states = self._all(states, pattern)
+        states = (s for s in states if self._holds(s) and self._run.expressions.holds(where, s.row))
+        functions = [x.selector.kind for x in patterns if x.selector is not None and x.selector.kind in FUNCTIONS]
+        for i, kind in enumerate(functions):
+            states = self._shortest(states, i, kind is p.SelectorKind.ALL_SHORTEST_PATHS)
+        return (state.row for state in states)
+
+    def _shortest(self, states: Iterator[_State], i: int, every: bool) -> Iterator[_State]:
+        """Of the matches that differ only in their shortest path number ``i``, keep one or all of the shortest."""
+        rivals: dict[object, list[_State]] = {}
         for state in states:
-            if self._holds(state):
-                yield state.row
+            own, others = state.candidates[i], (*state.candidates[:i], *state.candidates[i + 1 :])
+            rivals.setdefault((state.trails, others, own.nodes[0], own.nodes[-1]), []).append(state)
+        for found in rivals.values():
+            least = min(len(state.candidates[i].nodes) for state in found)
+            kept = [state for state in found if len(state.candidates[i].nodes) == least]
+            yield from kept if every else self._run.in_some_order(kept)[:1]
 
     def _holds(self, state: _State) -> bool:
         return all(self._satisfies(element, value, {**state.row, **own}) for element, value, own in state.waiting)
@@ -101,8 +125,20 @@ class Matcher:
         for state in states:
             if _selects(pattern):
                 yield from self._selected(pattern, state)
+            elif pattern.selector is None or pattern.selector.kind not in FUNCTIONS:
+                yield from (replace(s, trails=(*s.trails, trail)) for trail, s in self._path(pattern, state))
             else:
-                yield from (ended for _, ended in self._path(pattern, state))
+                yield from self._candidates(pattern, state)
+
+    def _candidates(self, pattern: p.PathPattern, state: _State) -> Iterator[_State]:
+        """Yield all paths for a shortest-path function. They may share relationships with the other patterns."""
+        first, step, last = pattern.elements
+        assert isinstance(step, p.RelationshipPattern)
+        length = step.length or step.quantifier or p.Range(1, 1)
+        plain = replace(pattern, elements=(first, replace(step, length=length), last))
+        for trail, ended in self._path(plain, replace(state, used=frozenset(), repeatable=False)):
+            if trail.nodes[0] != trail.nodes[-1] or length.low == 0:
+                yield replace(state, row=ended.row, waiting=ended.waiting, candidates=(*state.candidates, trail))
 
     def _selected(self, pattern: p.PathPattern, state: _State) -> Iterator[_State]:
         """Select paths regardless of the other patterns, then drop those that share a relationship with them."""
@@ -115,7 +151,9 @@ class Matcher:
         by_ends: dict[tuple[int, int], list[tuple[int, _State]]] = {}
         for trail, ended in self._path(pattern, _State(state.row, repeatable=state.repeatable)):
             if self._holds(ended):
-                by_ends.setdefault((trail.nodes[0], trail.nodes[-1]), []).append((len(trail.relationships), ended))
+                by_ends.setdefault((trail.nodes[0], trail.nodes[-1]), []).append(
+                    (len(trail.relationships), replace(ended, trails=(trail,)))
+                )
         for found in by_ends.values():
             if pattern.selector.kind in (p.SelectorKind.ALL_SHORTEST, p.SelectorKind.SHORTEST_GROUPS):
                 lengths = sorted({length for length, _ in found})[:count]
@@ -124,7 +162,9 @@ class Matcher:
                 kept = sorted(self._run.in_some_order(found), key=lambda way: way[0])[:count]
             for _, ended in kept:
                 if state.repeatable or not state.used & ended.used:
-                    yield replace(state, row=ended.row, used=state.used | ended.used)
+                    yield replace(
+                        state, row=ended.row, used=state.used | ended.used, trails=state.trails + ended.trails
+                    )
 
     def _satisfies(self, element: p.PathElement, value: Value, row: Row) -> bool:
         """Test an element's property map and WHERE. A variable-length relationship is tested once per hop."""
@@ -151,11 +191,7 @@ class Matcher:
         if not isinstance(first, p.NodePattern):
             first, rest = p.NodePattern(), pattern.elements
         for node, begun in self._nodes(first, None, replace(state, mode=pattern.mode)):
-            if pattern.selector is not None and pattern.selector.kind in _FUNCTIONS:
-                found = self._shortest(pattern, _Trail((node,)), begun)
-            else:
-                found = self._steps(rest, _Trail((node,)), begun)
-            for trail, ended in found:
+            for trail, ended in self._steps(rest, _Trail((node,)), begun):
                 if pattern.variable is None:
                     yield trail, ended
                 else:
@@ -307,35 +343,3 @@ class Matcher:
             for relationship, node in self._hops(step, at, within):
                 used = replace(within, used=within.used | {relationship})
                 stack.append(((*added, relationship), at.longer(relationship, node), used))
-
-    # --- shortest paths
-
-    def _shortest(self, pattern: p.PathPattern, trail: _Trail, state: _State) -> Iterator[tuple[_Trail, _State]]:
-        """Yield one or all shortest trails to each node that matches the target pattern."""
-        _, step, target = pattern.elements
-        assert isinstance(step, p.RelationshipPattern)
-        assert isinstance(target, p.NodePattern)
-        assert pattern.selector is not None
-        every = pattern.selector.kind is p.SelectorKind.ALL_SHORTEST_PATHS
-        length = step.length or step.quantifier or p.Range(1, 1)
-        low = 1 if length.low is None else length.low
-        found: dict[int, list[tuple[tuple[int, ...], _Trail]]] = {}
-        # A shortest path is exempt from relationship uniqueness with the rest of the MATCH.
-        alone = _State(state.row)
-        for added, longer in self._trails(step, trail, alone, length.high):
-            end = longer.nodes[-1]
-            if not all(self._satisfies(step, RelationshipRef(r), state.row) for r in added):
-                continue
-            # The only shortest path from a node to itself is the empty one.
-            if end == trail.nodes[0] and added:
-                continue
-            held = found.setdefault(end, [])
-            if held and len(added) < len(held[0][0]):
-                held.clear()
-            if not held or len(added) == len(held[0][0]):
-                held.append((added, longer))
-        for node, ended in self._nodes(target, None, state):
-            ways = [way for way in found.get(node, []) if len(way[0]) >= low]
-            for added, longer in ways if every else self._run.in_some_order(ways)[:1]:
-                refs = [RelationshipRef(r) for r in added]
-                yield longer, ended if step.variable is None else ended.bound(step.variable.name, refs)
