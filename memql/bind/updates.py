@@ -137,14 +137,15 @@ class WriteBuilder:
     # --- SET, REMOVE, DELETE, FOREACH
 
     def items(self, items: tuple[a.SetItem, ...], scope: Scope) -> tuple[nodes.UpdateItem, ...]:
-        """Bind the items of a SET clause."""
+        """Bind the items of a SET clause. Adjacent assignments to properties of one subject happen at once."""
         expressions = self._builder.expressions
         found: list[nodes.UpdateItem] = []
-        for item in items:
+        for before, item in zip((None, *items), items, strict=False):
             match item:
                 case a.SetProperty(target, value):
                     subject, key = self._target(target, scope)
-                    found.append(nodes.SetPropertyItem(subject, key, expressions.bind(value, scope)[0]))
+                    simultaneous = _subject(before) == _subject(item)
+                    found.append(nodes.SetPropertyItem(subject, key, expressions.bind(value, scope)[0], simultaneous))
                 case a.SetProperties(variable, value, merge):
                     subject = self._element(variable, scope)
                     bound, kind = expressions.bind(value, scope)
@@ -223,6 +224,12 @@ class WriteBuilder:
         inner.add(clause.variable.name, BoundVariable(column))
         body: LogicalNode = nodes.Argument(tuple(dict.fromkeys((*scope.columns(), column))))
         return nodes.Foreach(plan, column, source, self.clauses(clause.updates, body, inner))
+
+
+def _subject(item: a.SetItem | None) -> e.Expression | None:
+    """Return the element of which ``item`` sets a single property."""
+    target = item.target if isinstance(item, a.SetProperty) else None
+    return target.subject if isinstance(target, (e.Property, e.Index)) else None
 
 
 def _evaluated(step: _Step) -> list[b.Expr]:

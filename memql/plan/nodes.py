@@ -353,11 +353,15 @@ class Create(Struct, frozen=True):
 
 
 class SetPropertyItem(Struct, frozen=True):
-    """``target.key = value``; ``key`` is an expression (usually a Literal)."""
+    """``target.key = value``; ``key`` is an expression (usually a Literal).
+
+    A ``simultaneous`` item is evaluated before the item that precedes it is written.
+    """
 
     target: Expr
     key: Expr
     value: Expr
+    simultaneous: bool = False
 
 
 class SetPropertiesItem(Struct, frozen=True):

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
+from itertools import groupby
 from typing import Final
 
 from memoradb.core.errors import ArgumentError, MemQLError, TypeMismatch
@@ -31,6 +32,14 @@ def label_names(labels: p.LabelExpression | None, run: Run, row: Row) -> tuple[s
             return tuple(dynamic_names(labels, run, row))
         case _:
             return ()
+
+
+def _subject(item: a.SetItem) -> e.Expression | None:
+    match item:
+        case a.SetProperty(e.Property(subject) | e.Index(subject)):
+            return subject
+        case _:
+            return None
 
 
 class Updates:
@@ -164,11 +173,23 @@ class Updates:
         raise TypeMismatch(f"Only nodes and relationships can be changed, not {type_name(value)}.")
 
     def _set(self, items: tuple[a.SetItem, ...], row: Row) -> None:
+        """Apply the items in order, but evaluate adjacent assignments to one subject before writing any of them."""
+        for subject, adjacent in groupby(items, _subject):
+            if subject is None:
+                self._set_in_turn(adjacent, row)
+                continue
+            found = [
+                (self._evaluate(i.value, row), *self._place(i.target, row))
+                for i in adjacent
+                if isinstance(i, a.SetProperty)
+            ]
+            for value, element, key in found:
+                self._set_property(element, key, value)
+
+    def _set_in_turn(self, items: Iterable[a.SetItem], row: Row) -> None:
         graph = self._run.graph
         for item in items:
             match item:
-                case a.SetProperty(target, value):
-                    self._set_property(target, self._evaluate(value, row), row)
                 case a.SetProperties(variable, value, merge):
                     subject, given = self._element(read(row, variable.name)), self._evaluate(value, row)
                     if subject is None or (given is None and merge):
@@ -190,10 +211,12 @@ class Updates:
             raise TypeMismatch("A relationship has a type, not labels that can be set.")
         return element
 
-    def _set_property(self, target: e.Expression, value: Value, row: Row) -> None:
+    def _place(self, target: e.Expression, row: Row) -> tuple[Reference | None, Value]:
         assert isinstance(target, (e.Property, e.Index))
         subject = self._element(self._evaluate(target.subject, row))
-        key = target.key if isinstance(target, e.Property) else self._evaluate(target.index, row)
+        return subject, target.key if isinstance(target, e.Property) else self._evaluate(target.index, row)
+
+    def _set_property(self, subject: Reference | None, key: Value, value: Value) -> None:
         if subject is None:
             return
         if type(key) is not str:
@@ -204,7 +227,7 @@ class Updates:
         for item in items:
             match item:
                 case a.RemoveProperty(target):
-                    self._set_property(target, None, row)
+                    self._set_property(*self._place(target, row), None)
                 case a.RemoveLabels(variable, labels):
                     node = self._labelled(read(row, variable.name))
                     if node is not None:

@@ -190,7 +190,17 @@ def _split(column: Column) -> list[tuple[Element, IntArray, IntArray | None]]:
 
 def compile_items(items: tuple[UpdateItem, ...]) -> tuple[Effect, ...]:
     """Compile the items of a SET or REMOVE for ``apply_items``."""
-    return tuple(map(_compile_item, items))
+    effects: list[Effect] = []
+    assignments: list[SetPropertyItem] = []
+    for item, following in zip(items, (*items[1:], None), strict=False):
+        if not isinstance(item, SetPropertyItem):
+            effects.append(_compile_item(item))
+            continue
+        assignments.append(item)
+        if not (isinstance(following, SetPropertyItem) and following.simultaneous):
+            effects.append(_set_properties(assignments))
+            assignments = []
+    return tuple(effects)
 
 
 def apply_items(batch: Batch, effects: tuple[Effect, ...], context: Context) -> None:
@@ -200,19 +210,9 @@ def apply_items(batch: Batch, effects: tuple[Effect, ...], context: Context) -> 
         effect(batch, context)
 
 
-def _compile_item(item: UpdateItem) -> Effect:
+def _compile_item(item: SetPropertiesItem | SetLabelsItem) -> Effect:
     target = compile_expression(item.target)
     match item:
-        case SetPropertyItem(_, Literal(str(key)), value):
-            return _set_property(target, key, compile_expression(value))
-        case SetPropertyItem(_, key, value):
-            keys, values = compile_expression(key), compile_expression(value)
-
-            def set_dynamic(batch: Batch, context: Context) -> None:
-                column, new = target(batch, context), values(batch, context)
-                _set_dynamic(column, keys(batch, context), new, context)
-
-            return set_dynamic
         case SetPropertiesItem(_, MapOf() as value, True):
             return _add_entries(target, compile_properties(value))
         case SetPropertiesItem(_, value, merge):
@@ -231,16 +231,32 @@ def _compile_item(item: UpdateItem) -> Effect:
             return lambda batch, context: _set_labels(target(batch, context), labels, remove, context)
 
 
-def _set_property(target: Evaluator, key: str, value: Evaluator) -> Effect:
+def _set_properties(items: list[SetPropertyItem]) -> Effect:
+    """Compile assignments to one target, which are all evaluated before the first is written."""
+    target = compile_expression(items[0].target)
+    entries = [(_compile_key(item.key), compile_expression(item.value)) for item in items]
+
     def effect(batch: Batch, context: Context) -> None:
-        column, values = target(batch, context), value(batch, context)
-        for element, slots, positions in _split(column):
-            if positions is not None and len(positions) < batch.length:
-                context.writer.set_property(element, slots, key, values.take(positions))
-            else:
-                context.writer.set_property(element, slots, key, values)
+        column = target(batch, context)
+        found = [
+            (value(batch, context), key if isinstance(key, str) else key(batch, context)) for key, value in entries
+        ]
+        parts = _split(column)
+        for values, key in found:
+            context.check()
+            for element, slots, positions in parts:
+                if not isinstance(key, str):
+                    _set_dynamic(element, slots, _at(key, positions), _at(values, positions), context)
+                elif positions is not None and len(positions) < batch.length:
+                    context.writer.set_property(element, slots, key, values.take(positions))
+                else:
+                    context.writer.set_property(element, slots, key, values)
 
     return effect
+
+
+def _compile_key(key: Expr) -> str | Evaluator:
+    return key.value if isinstance(key, Literal) and isinstance(key.value, str) else compile_expression(key)
 
 
 def _set_labels(column: Column, labels: tuple[str, ...], remove: bool, context: Context) -> None:
@@ -257,14 +273,11 @@ def _at(column: Column, positions: IntArray | None) -> list[Value]:
     return (column if positions is None else column.take(positions)).values()
 
 
-def _set_dynamic(column: Column, keys: Column, values: Column, context: Context) -> None:
-    for element, slots, positions in _split(column):
-        names = _at(keys, positions)
-        for key in names:
-            if type(key) is not str:
-                raise TypeMismatch(f"A property is named by a string, not {type_name(key)}.")
-        maps = [{key: value} for key, value in zip(names, _at(values, positions), strict=True)]
-        add_properties(element, slots, maps, context)
+def _set_dynamic(element: Element, slots: IntArray, keys: list[Value], values: list[Value], context: Context) -> None:
+    for key in keys:
+        if type(key) is not str:
+            raise TypeMismatch(f"A property is named by a string, not {type_name(key)}.")
+    add_properties(element, slots, [{key: value} for key, value in zip(keys, values, strict=True)], context)
 
 
 def _set_all(column: Column, values: Column, merge: bool, context: Context) -> None:
