@@ -83,21 +83,25 @@ _MODES: Final = {
 }
 
 
-@function("round", (_N, Type.INTEGER, Type.STRING), _F, required=1)
+@function("round", (_N, _N, Type.STRING), _F, required=1)
 def _round(x: Value, precision: Value = None, mode: Value = None) -> Value:
-    """The number rounded to an optional number of decimals; ties round up unless a mode is given."""
+    """The number rounded to optional decimals; without a mode, ties go up at 0 decimals, else away from 0."""
     n = float(number(x, "round"))
     if not math.isfinite(n):
         return n
-    if precision is None:
-        return float(math.floor(n + 0.5))
-    if type(precision) is not int or precision < 0:
+    if type(precision) is float and precision.is_integer():
+        precision = int(precision)
+    if precision is not None and (type(precision) is not int or precision < 0):
         raise ArgumentError("round() takes a precision of 0 or more.")
+    if not precision and mode is None:
+        return float(math.floor(n) + (n - math.floor(n) >= 0.5))  # n + 0.5 could round by itself
     chosen = "HALF_UP" if mode is None else mode
     if type(chosen) is not str or chosen not in _MODES:
         raise ArgumentError(f"round() knows no mode {reprlib.repr(chosen)}; it knows {', '.join(_MODES)}.")
     exact = Decimal(repr(n))
-    return float(exact.quantize(Decimal(1).scaleb(-min(precision, _DECIMALS_MAX)), _MODES[chosen], _ROUNDING))
+    return (
+        float(exact.quantize(Decimal(1).scaleb(-min(precision or 0, _DECIMALS_MAX)), _MODES[chosen], _ROUNDING)) + 0.0
+    )
 
 
 @function("isNaN", (_N,), Type.BOOLEAN)

@@ -48,13 +48,18 @@ def _floats(x: NDArray[Any]) -> NDArray[np.float64]:
     return x.astype(np.float64)
 
 
+def _rounded(x: NDArray[np.float64]) -> NDArray[np.float64]:
+    below = np.floor(x)
+    return below + (x - below >= 0.5)
+
+
 _FUNCTIONS: Final[dict[str, _Compute]] = {
     "unary -": _unless_least(np.negative),
     "abs": _unless_least(np.abs),
     "sign": lambda x: (x > 0).astype(np.int64) - (x < 0),
     "floor": lambda x: np.floor(_floats(x)) + 0.0,  # the sum turns -0.0 into 0.0
     "ceil": lambda x: np.ceil(_floats(x)) + 0.0,
-    "round": lambda x: np.floor(_floats(x) + 0.5),
+    "round": lambda x: _rounded(_floats(x)),
     "sqrt": lambda x: np.sqrt(_floats(x)),
     "tofloat": _floats,
     "tointeger": _integers,
