@@ -107,7 +107,15 @@ def distance(a: Point, b: Point) -> float | None:
 
 
 def within_box(point: Point, low: Point, high: Point) -> bool | None:
-    """Return whether ``point`` lies in the box between two corners, or None if the SRIDs differ."""
+    """Return whether ``point`` lies in the box between two corners, or None if the SRIDs differ.
+
+    A geographic box runs eastwards from ``low`` to ``high``, and may cross the 180th meridian.
+    """
     if not point.srid == low.srid == high.srid:
         return None
-    return all(a <= p <= b for p, a, b in zip(point.coordinates, low.coordinates, high.coordinates, strict=True))
+    sides = list(zip(low.coordinates, point.coordinates, high.coordinates, strict=True))
+    if point.srid in (WGS_84, WGS_84_3D) and sides[0][0] > sides[0][2]:
+        west, longitude, east = sides.pop(0)
+        if east < (longitude if abs(longitude) <= 180.0 else (longitude + 180.0) % 360.0 - 180.0) < west:
+            return False
+    return all(a <= p <= b for a, p, b in sides)

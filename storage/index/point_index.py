@@ -183,8 +183,10 @@ def _boxes(condition: Near | InBox) -> list[Box]:
     """Return bounding boxes that cover every point that can satisfy ``condition``."""
     if isinstance(condition, InBox):
         (left, bottom), (right, top) = condition.low.coordinates[:2], condition.high.coordinates[:2]
-        if condition.low.srid in _EARTH and not (left >= -180.0 and right <= 180.0):
+        if condition.low.srid in _EARTH and not (abs(left) <= 180.0 and abs(right) <= 180.0):
             left, right = _EVERYWHERE
+        if condition.low.srid in _EARTH and left > right:  # the box crosses the 180th meridian
+            return [(left, 180.0, bottom, top), (-180.0, right, bottom, top)]
         return [(left, right, bottom, top)]
     radius, center = condition.radius, condition.center
     if not radius >= 0.0:  # also rejects NaN

@@ -72,3 +72,11 @@ def test_few_points_are_looked_at_for_a_small_box() -> None:
     index.add(np.arange(len(points)), [ListColumn(points)], 1)
     box = InBox(Point(WGS_84, (10.0, 10.0)), Point(WGS_84, (12.0, 12.0)))
     assert len(index.candidates(box, 1)) == 5 * 9
+
+
+def test_a_box_may_cross_the_180th_meridian() -> None:
+    points = [Point(WGS_84, (float(x), 0.0)) for x in range(-180, 181)]
+    index = PointIndex(DEFINITION)
+    index.add(np.arange(len(points)), [ListColumn(points)], 1)
+    box = InBox(Point(WGS_84, (179.0, -1.0)), Point(WGS_84, (-179.0, 1.0)))
+    assert index.candidates(box, 1).tolist() == [0, 1, 359, 360]
