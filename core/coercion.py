@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import math
 import re
+from decimal import Decimal
 from typing import Final
 
 from .errors import TypeMismatch
@@ -17,8 +18,15 @@ from .strings import trimmed
 from .temporal import Date, DateTime, Duration, LocalDateTime, LocalTime, Time
 from .values import INTEGER_MAX, INTEGER_MIN, Value
 
-_INTEGER: Final = re.compile(r"[+-]?\d++")
-_NUMBER: Final = re.compile(r"[+-]?(\d++\.?\d*+|\.\d++)([eE][+-]?\d++)?")
+_DIGITS: Final = r"\d++(?:_\d++)*+"
+_DECIMAL: Final = re.compile(rf"[+-]?(?:{_DIGITS}(?:\.(?:{_DIGITS})?)?|\.{_DIGITS})(?:[eE][+-]?{_DIGITS})?")
+_PREFIXED: Final = re.compile(r"[+-]?0(?:[xX](?:_?[0-9a-fA-F])++|o(?:_?[0-7])++|b(?:_?[01])++)")
+_JAVA_FLOAT: Final = re.compile(
+    r"[+-]?(?:NaN|Infinity)|([+-]?(?:\d++\.?\d*+|\.\d++)(?:[eE][+-]?\d++)?)[fFdD]"
+    r"|([+-]?0[xX](?:[0-9a-fA-F]++\.?[0-9a-fA-F]*+|\.[0-9a-fA-F]++)[pP][+-]?[0-9]++)[fFdD]?"
+)
+"""The further forms that Java reads as floats. The groups hold a decimal or a hexadecimal one without its suffix."""
+
 _TEXT_MAX: Final = 1 << 21
 """Maximum characters in a number. A longer text cannot be parsed in one short step, and converts to null."""
 
@@ -35,8 +43,8 @@ def _refuse(function: str, value: Value) -> TypeMismatch:
 def to_integer(value: Value) -> Value:
     """Evaluate ``toInteger(value)``. A string that is not a number gives null.
 
-    >>> to_integer("12"), to_integer("1.9"), to_integer(-1.9), to_integer("x")
-    (12, 1, -1, None)
+    >>> to_integer("12"), to_integer("1.9"), to_integer(-1.9), to_integer("0x2A"), to_integer("x")
+    (12, 1, -1, 42, None)
     """
     if value is None or type(value) is int:
         return value
@@ -48,17 +56,15 @@ def to_integer(value: Value) -> Value:
         return min(max(int(value), INTEGER_MIN), INTEGER_MAX)
     if type(value) is str:
         text = value.strip() if len(value) <= CHARACTERS else _stripped(value)
-        if _INTEGER.fullmatch(text):
-            # More than 19 digits never fit in 64 bits, and Python needs a second to parse a million digits.
-            digits = text.lstrip("+-").lstrip("0") or "0"
-            if len(digits) > 19:
-                return None
-            number = -int(digits) if text[0] == "-" else int(digits)
-            return number if INTEGER_MIN <= number <= INTEGER_MAX else None
-        if _NUMBER.fullmatch(text):
-            number = float(text)
-            return int(number) if INTEGER_MIN <= number <= INTEGER_MAX else None
-        return None
+        if len(text) < 19 and text.isdecimal():
+            return int(text)
+        if _PREFIXED.fullmatch(text):
+            number = int(text, 0)
+        elif _DECIMAL.fullmatch(text) and (size := abs(float(text))) < 1e19:
+            number = int(Decimal(text)) if size >= 1 else 0  # a float would lose digits
+        else:
+            return None
+        return number if INTEGER_MIN <= number <= INTEGER_MAX else None
     raise _refuse("toInteger", value)
 
 
@@ -70,10 +76,19 @@ def to_float(value: Value) -> Value:
         return float(value)
     if type(value) is str:
         text = value.strip() if len(value) <= CHARACTERS else _stripped(value)
-        if _NUMBER.fullmatch(text):
+        if _DECIMAL.fullmatch(text):
             return float(text)
-        return {"NaN": math.nan, "Infinity": math.inf, "-Infinity": -math.inf}.get(text)
+        if found := _JAVA_FLOAT.fullmatch(text):
+            return _hexadecimal(found[2]) if found[2] else float(found[1] or text)
+        return to_float(to_integer(text))
     raise _refuse("toFloat", value)
+
+
+def _hexadecimal(text: str) -> float:
+    try:
+        return float.fromhex(text)
+    except OverflowError:
+        return -math.inf if text[0] == "-" else math.inf
 
 
 def format_float(value: float) -> str:

@@ -53,8 +53,16 @@ def test_no_text_breaks_a_conversion(text):
         ("9223372036854775807", INTEGER_MAX),
         ("9223372036854775808", None),
         ("1e400", None),
-        ("0x10", None),
-        ("1_000", None),
+        ("0x2A", 42),
+        (" -0x_2a ", -42),
+        ("0o52", 42),
+        ("0b101", 5),
+        ("010", 10),
+        ("1_000", 1000),
+        ("9007199254740993.5", 9007199254740993),
+        ("-9223372036854775808.0", INTEGER_MIN),
+        ("1e-" + "9" * 30, 0),
+        *((text, None) for text in ("0x", "0xG", "0o8", "0x8000000000000000", "1__0", "_1", "1_", "1,000", "1f")),
         ("", None),
         ("NaN", None),
         (True, 1),
@@ -72,7 +80,21 @@ def test_to_integer(value, expected):
 
 @pytest.mark.parametrize(
     ("value", "expected"),
-    [("1.5", 1.5), ("-Infinity", -math.inf), ("1e400", math.inf), ("infinity", None), ("1_0", None), (3, 3.0)],
+    [
+        ("1.5", 1.5),
+        ("-Infinity", -math.inf),
+        ("1e400", math.inf),
+        ("infinity", None),
+        (3, 3.0),
+        ("1_0.5", 10.5),
+        ("0x2A", 42.0),
+        ("0x1.8p1", 3.0),
+        ("-0x1p9999", -math.inf),
+        ("+Infinity", math.inf),
+        ("1.5f", 1.5),
+        ("1_", None),
+        ("nan", None),
+    ],
 )
 def test_to_float(value, expected):
     assert to_float(value) == expected
