@@ -1,7 +1,7 @@
 """Regular expressions from users, matched without blocking other threads or outliving their statement.
 
-Python's ``re`` defines the syntax and the results, but it backtracks while holding the interpreter lock. ``pattern``
-therefore picks an engine for each subject, using the bounds of ``cost``. ``translation`` rewrites a pattern for RE2 and
-``regex``, and ``process`` runs long matches where they can be killed. All work on the parse tree of ``re._parser``,
-whose nodes are (opcode, argument) pairs.
+Java's ``java.util.regex`` defines the syntax and the results, as in Neo4j. ``translation`` rewrites a pattern for three
+engines, with the classes of ``characters``. Python's ``re`` backtracks while holding the interpreter lock, so
+``pattern`` picks an engine for each subject, using the bounds that ``cost`` computes from the tree of ``re._parser``.
+``process`` runs long matches where they can be killed.
 """

@@ -24,7 +24,9 @@ def backtracking(tree: Any, length: int) -> tuple[int, int]:
         elif opcode.name == "GROUPREF":
             steps = length
         elif opcode.name == "IN":
-            steps = len(argument)
+            # ``re`` has a table for the first 65,536 code points, and tests the others one by one.
+            ends = (value[1] if kind.name == "RANGE" else value or 0 for kind, value in argument)
+            steps = 1 + sum(end > 0xFFFF for end in ends)
         elif opcode.name == "SUBPATTERN":
             steps += tree.state.groups // 16  # backtracking saves and restores the groups
         all_ways, all_steps = min(all_ways * ways, _ENDLESS), min(all_steps + all_ways * steps, _ENDLESS)

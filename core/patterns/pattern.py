@@ -11,7 +11,6 @@ from __future__ import annotations
 
 import re
 import sys
-import warnings
 from collections.abc import Callable, Generator, Sequence
 from contextlib import contextmanager, suppress
 from functools import lru_cache
@@ -21,8 +20,9 @@ from typing import Any, Final
 from ..cancellation import check_cancelled
 from ..errors import ArgumentError
 from ..pieces import slices, spend
+from .characters import LINE_ENDS
 from .cost import backtracking, states
-from .translation import Target, Untranslatable
+from .translation import Target, Translation, Untranslatable
 
 STEPS_MAX: Final = 2_000_000
 """Maximum backtracking steps left to ``re``; about 10 ms."""
@@ -33,12 +33,13 @@ _VISITS_MAX: Final = 10_000_000
 _STATES_MAX: Final = 20_000
 """Maximum states of a pattern for RE2 and ``regex``, which unroll repetitions while holding the interpreter lock."""
 
+_TEXT_MAX: Final = 200_000
+"""Maximum characters in a translation for RE2 and ``regex``, which hold the interpreter lock while they compile it."""
+
+_LINE_ENDS: Final = [code for low, high in LINE_ENDS for code in range(low, high + 1)]
 _TIMEOUT_S: Final = 0.05
 _SHORT: Final = 100
 """Patterns up to this many characters compile without cancellation checks."""
-
-# ``re`` warns about patterns such as ``[[a]``. A client's text must not reach the server's stderr.
-warnings.filterwarnings("ignore", "Possible (nested )?set", FutureWarning, r"memoradb\.")
 
 
 class Pattern:
@@ -46,20 +47,28 @@ class Pattern:
 
     def __init__(self, text: str) -> None:
         self._text = text
+        self._fullmatch: Callable[[str], object] | None = None
+        """The match of ``re``, unless the pattern needs ``regex``."""
         try:
-            with _cancellable(text):
-                self._tree: Any = import_module("re._parser").parse(text)
-                self._fullmatch: Callable[[str], object] = import_module("re._compiler").compile(self._tree).fullmatch
+            translation = Translation(text, Target("re"))
+            with _cancellable(translation.text):
+                self._tree: Any = import_module("re._parser").parse(translation.text)
+                with suppress(re.error):  # a look-behind of variable width
+                    compiled = import_module("re._compiler").compile(self._tree)
+                    self._fullmatch = None if translation.has_graphemes else compiled.fullmatch
             self._states = states(self._tree)
+            if self._fullmatch is None and self._states > _STATES_MAX:
+                raise ValueError("too many repetitions")
         except (re.error, RecursionError, OverflowError, ValueError) as error:
-            raise ArgumentError(f"Invalid regular expression {text[:1_000]!r}: {error}.") from None
+            cause = error.msg if isinstance(error, re.error) else error  # its position is that in the translation
+            raise ArgumentError(f"Invalid regular expression {text[:1_000]!r}: {cause}.") from None
         self._bounds: dict[int, int] = {}
         self._programs: dict[Target, Any] = {}
 
     def matches(self, subject: str) -> bool:
         """Return whether the whole of ``subject`` matches."""
         steps = self._steps(len(subject))
-        if steps > STEPS_MAX:
+        if steps > STEPS_MAX or self._fullmatch is None:
             return self._matches_unlocked(subject)
         spend(steps >> 6)
         return self._fullmatch(subject) is not None
@@ -67,7 +76,7 @@ class Pattern:
     def matches_each(self, subjects: Sequence[str]) -> list[bool]:
         """Apply ``matches`` to each subject, without a Python call for each if all are short."""
         steps = self._steps(max(map(len, subjects), default=0))
-        if steps > STEPS_MAX:
+        if steps > STEPS_MAX or self._fullmatch is None:
             return list(map(self.matches, subjects))
         found: list[bool] = []
         for some in slices(subjects, STEPS_MAX // steps):
@@ -83,18 +92,20 @@ class Pattern:
 
     def _matches_unlocked(self, subject: str) -> bool:
         check_cancelled()
-        kind = subject.isascii(), subject.endswith("\n"), not subject
+        kind = subject.isascii(), bool(subject) and not any(chr(end) in subject for end in _LINE_ENDS)
         is_short = (self._states + 1) * len(subject) <= _VISITS_MAX
-        if (linear := self._program(Target(True, *kind))) is not None:
+        if (linear := self._program(Target("re2", *kind))) is not None:
             if is_short:
                 return linear.fullmatch(subject.encode("utf-8", "surrogatepass")) is not None
-        elif is_short and (timed := self._program(Target(False, *kind))) is not None:
+        elif is_short and (timed := self._program(Target("regex", *kind))) is not None:
             with suppress(TimeoutError):
                 return timed.fullmatch(subject, concurrent=True, timeout=_TIMEOUT_S) is not None
         from .process import matches_in_process
 
-        engine, text = ("re", self._text) if linear is None else ("re2", linear.pattern)
-        return matches_in_process(engine, text, subject)
+        if linear is not None:
+            return matches_in_process("re2", linear.pattern, subject)
+        target = Target("regex" if self._fullmatch is None else "re")
+        return matches_in_process(target.engine, Translation(self._text, target).text, subject)
 
     def _program(self, target: Target) -> Any:
         """Return the pattern compiled for ``target``, or None if its engine refuses it."""
@@ -103,10 +114,12 @@ class Pattern:
         return self._programs[target]
 
     def _compiled(self, target: Target) -> Any:
-        engine = import_module("re2" if target.re2 else "regex")
-        with suppress(Untranslatable, RecursionError, engine.error):
-            text = target.text(self._tree, self._tree.state.flags, last=True)
-            if target.re2:
+        engine = import_module(target.engine)
+        with suppress(Untranslatable, RecursionError, ValueError, engine.error):
+            text = Translation(self._text, target).text
+            if len(text) > _TEXT_MAX:
+                return None
+            if target.engine == "re2":
                 options = engine.Options()
                 options.log_errors, options.never_capture, options.max_mem = False, True, 1 << 20
                 return engine.compile(text, options)

@@ -14,10 +14,9 @@ from ..pieces import text_pieces
 
 _MATCH, _NO_MATCH = 10, 11
 _PROGRAM: Final = f"""
-import os, re, sys
+import os, sys
 engine, parent, memory, length, *sys.path = sys.argv[1:]
-if engine == "re2":
-    import re2
+library = __import__(engine)
 if os.name == "posix":
     import resource, signal, threading, time
     def watch(*_):
@@ -35,17 +34,17 @@ if os.name == "posix":
 text = sys.stdin.buffer.read().decode("utf-8", "surrogatepass")
 pattern, text = text[: int(length)], text[int(length) :]
 if engine == "re2":
-    options = re2.Options()
+    options = library.Options()
     options.never_capture = True
-    found = re2.fullmatch(pattern, text.encode("utf-8", "surrogatepass"), options)
+    found = library.fullmatch(pattern, text.encode("utf-8", "surrogatepass"), options)
 else:
-    found = re.fullmatch(pattern, text)
+    found = library.fullmatch(pattern, text)
 os._exit({_MATCH} if found else {_NO_MATCH})
 """
 
 
 def matches_in_process(engine: str, pattern: str, subject: str) -> bool:
-    """Match with ``re`` or ``re2``. The child ends with the statement, and also if this process is killed."""
+    """Match with ``re``, ``regex`` or ``re2``. The child ends with the statement, or if this process is killed."""
     memory = memory_limit() + (128 << 20) + 12 * len(subject)  # for the interpreter and its copies of the subject
     arguments = map(str, (engine, os.getpid(), memory, len(pattern), *filter(None, sys.path)))
     command = [sys.executable, "-I", "-S", "-c", _PROGRAM, *arguments]
