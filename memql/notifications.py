@@ -89,6 +89,13 @@ class NotificationKind(Enum):
         "UNSUPPORTED",
         "An option without effect",
     )
+    EXTRA_FIELDS = _Kind(
+        "Neo.ClientNotification.Statement.ExtraFieldsDropped",
+        "01000",
+        "WARNING",
+        "GENERIC",
+        "A row with more fields than the header",
+    )
 
 
 class Remark(Struct, frozen=True):

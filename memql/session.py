@@ -464,6 +464,8 @@ class QueryEngine:
                     self.preparation.feedback.ran(physical, profile)
         counters = before if writer is None else writer.statement_counters(before)
         summary = Summary(text, logical.statement_type, counters, notifications=prepared.current(view))
+        if context.notifications:
+            summary.notifications = [*summary.notifications, *context.notifications.values()]
         if profile is not None and logical.mode is StatementMode.PROFILE:
             self._describe(summary, physical, profile, view)
         return StatementResult(logical.columns, [], count, summary, pieces)
@@ -528,6 +530,7 @@ class QueryEngine:
             disk_bytes_max=options.disk_bytes_max,
             engine=self,
             options=options,
+            notifications={} if caller is None else caller.notifications,
             _held_bytes=0 if caller is None else caller.held_bytes,
         )
 

@@ -23,6 +23,7 @@ from memoradb.storage.view import GraphView, GraphWriter
 
 from ...functions.registry import FunctionRegistry
 from ...kernels.per_string import Memo
+from ...notifications import Notification, NotificationKind
 from .operator import Frame, Operator
 from .spill import SYSTEM_FILES, Spill, TemporaryFiles
 
@@ -151,6 +152,8 @@ class Context:
     """The procedure that is currently running."""
     own: OwnTransaction | None = field(default=None, init=False)
     """The implicit transaction started by a procedure's first write; it ends with the statement."""
+    notifications: dict[NotificationKind, Notification] = field(default_factory=dict, repr=False)
+    """The first notification of each kind that arose at run time; shared by the contexts of one statement."""
     _held_bytes: int = field(default=0, repr=False)
     _disk_bytes: int = field(default=0, init=False, repr=False)
     _spills: tuple[Spill, ...] = field(default=(), init=False, repr=False)
@@ -161,6 +164,10 @@ class Context:
         self.kernel_rows_min, self.grouping_rows_min = _ROWS_MIN[self.kernels]
         if self.cancellation is not None:
             self.memo.check = self.cancellation.check
+
+    def notify(self, kind: NotificationKind, description: str) -> None:
+        """Add a notification to the statement's summary, unless it has one of this kind from its run."""
+        self.notifications.setdefault(kind, Notification(*kind.value, description))
 
     # --- procedures
 

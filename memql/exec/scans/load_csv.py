@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from functools import partial
 
 import numpy as np
 
@@ -12,6 +13,7 @@ from memoradb.core.errors import MemQLError, TypeMismatch
 from memoradb.core.semantics import type_name
 
 from ...kernels.compile import compile_expression
+from ...notifications import NotificationKind
 from ...plan.expr import Expr
 from ...plan.printer import show, show_variable
 from ..runtime.context import Context
@@ -41,14 +43,14 @@ class LoadCsv(Operator):
                 hint="Allow a directory: start the server with --import-directory, or pass import_directory to open().",
                 code="Neo.ClientError.Security.Forbidden",
             )
-        source = compile_expression(self.source)
+        source, warn = compile_expression(self.source), partial(context.notify, NotificationKind.EXTRA_FIELDS)
         for batch in unweighted(context.batches(self.input, frame), context):
             for i in range(batch.length):
                 url = source(batch.slice(i, i + 1), context).item(0)
                 if not isinstance(url, str):
                     raise TypeMismatch(f"LOAD CSV takes the name of a file, not {type_name(url)}.")
                 with open_inside(directory, url, context.engine.data_directory) as file:
-                    for rows in CsvRows(url, self.headers, self.terminator).blocks(file):
+                    for rows in CsvRows(url, self.headers, self.terminator, warn).blocks(file):
                         for start in range(0, len(rows), context.rows_max):
                             some = rows[start : start + context.rows_max]
                             out = batch.take(np.full(len(some), i, np.int64))
