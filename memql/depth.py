@@ -38,12 +38,30 @@ class _Room:
                 self._usual = sys.getrecursionlimit()
             sys.setrecursionlimit(max(sys.getrecursionlimit(), _FRAMES))
             self._users += 1
+        _add_c_frames(_FRAMES)
 
     def __exit__(self, *_: object) -> None:
+        _add_c_frames(-_FRAMES)
         with self._lock:
             self._users -= 1
             if not self._users and sys.getrecursionlimit() == _FRAMES:  # unless the program has set its own since
                 sys.setrecursionlimit(self._usual)
+
+
+def _add_c_frames(count: int) -> None:
+    """Change this thread's allowance for recursion through C code, on the versions of Python where it is too small.
+
+    The first releases of 3.12 allow about 500 levels of calls such as ``map``, whatever the recursion limit, and offer
+    no way to change that but the counter in ``PyThreadState``. Version 3.11 has no such allowance, and later ones a
+    larger one.
+    """
+    if not (3, 12) <= sys.version_info < (3, 12, 3) or sys.implementation.name != "cpython" or sys.platform == "win32":
+        return
+    import ctypes
+
+    state = ctypes.PYFUNCTYPE(ctypes.c_void_p)(("PyThreadState_Get", ctypes.pythonapi))()
+    # Three pointers come first; then _status, py_recursion_remaining, py_recursion_limit and c_recursion_remaining.
+    (ctypes.c_int * 4).from_address(state + 3 * ctypes.sizeof(ctypes.c_void_p))[3] += count
 
 
 STACK_ROOM: Final = _Room()
