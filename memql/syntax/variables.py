@@ -52,6 +52,8 @@ def tag_variables(row: Retagger) -> None:
 def _is_variable(row: Retagger, i: int, seen: set[str]) -> bool:
     """Return whether the word at ``i`` is a variable; ``seen`` has the spelling of those before it."""
     before, kind, after = row.type(i - 1), row.type(i), row.type(i + 1)
+    if [row.word(at) for at in range(i - 3, i)] == ["USING", "JOIN", "ON"]:
+        return True
     if after in _NEVER_AFTER_VARIABLE or (after == "IDENT" and row.word(i + 1) not in CONTEXTUAL):
         return False
     if after in ("DOT", "EQ") and (kind != "END" or before in ("MATCH", "CREATE", "MERGE", "LBRACE")):
