@@ -152,7 +152,7 @@ def stress(settings: Settings) -> Report:
 
 def _modes(wanted: Collection[str], i: int) -> list[str]:
     """Return the oracles for case ``i``: all cheap ones, and the expensive ones in rotation."""
-    turn = ("batch", "rules", "kernels", "index", "past")
+    turn = ("batch", "rules", "kernels", "index", "past", "with", "rename")
     modes = [m for m in wanted if m not in turn and m != "reopen"]
     if turn[i % len(turn)] in wanted:
         modes.append(turn[i % len(turn)])

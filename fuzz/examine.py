@@ -16,7 +16,19 @@ from .oracles.reference.run import Exhausted
 from .oracles.round_trip import printed
 from .strategies.queries import Query
 
-MODES: Final = ("reference", "batch", "rules", "kernels", "index", "partition", "print", "past", "reopen")
+MODES: Final = (
+    "reference",
+    "batch",
+    "rules",
+    "kernels",
+    "index",
+    "partition",
+    "print",
+    "past",
+    "reopen",
+    "with",
+    "rename",
+)
 """The names of the oracles. ``reference`` compares with the reference interpreter, as do the metamorphic variants."""
 
 

@@ -6,6 +6,7 @@
 * Indexes created, and dropped again.
 * The database closed and reopened.
 * AS OF a transaction that later writes followed, given as an option and in the text.
+* A WITH that changes nothing, and a renamed variable (``scoping``).
 * Ternary logic partitioning (Rigger and Su 2020): the rows where p is true, false and null add up to all rows.
 """
 
@@ -31,6 +32,8 @@ from ..strategies.queries import Query
 from .agreement import Finding
 from .engine import Bench, Prepared
 from .outcomes import Outcome
+from .reference.matching import FUNCTIONS
+from .scoping import idle_with, renamed
 
 PLAIN: Final = tuple(name for name in switches() if not name.startswith(KERNEL))
 """The switches to disable for an unoptimised plan."""
@@ -130,6 +133,8 @@ VARIANTS: Final[dict[str, Callable[[Bench, Query], Variants]]] = {
     "index": indexes,
     "past": past,
     "reopen": reopened,
+    "with": idle_with,
+    "rename": renamed,
 }
 
 
@@ -141,6 +146,8 @@ def partitioning(bench: Bench, prepared: Prepared) -> Finding | None:
     match, returned = body.clauses
     if not isinstance(match, a.Match) or not isinstance(returned, a.Return) or match.optional or match.where is None:
         return None
+    if any(pattern.selector is not None and pattern.selector.kind in FUNCTIONS for pattern in match.patterns):
+        return None  # WHERE decides which path is the shortest
     shown = returned.projection
     plain = not (shown.distinct or shown.order_by or shown.skip or shown.limit)
     if not plain or any(contains_aggregate(i.expression) for i in shown.items):

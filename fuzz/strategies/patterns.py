@@ -64,6 +64,28 @@ class Patterns:
         left, right = self._arrows()
         return Matched(f"{name} = {word}(({start}){left}[{self._type()}*..3]{right}({end}))", {name: "path"}, 1.5)
 
+    def shortest_with_conditions(self, env: Env) -> Matched:
+        """Generate a shortest path and a WHERE with conditions on it, which cannot fail."""
+        draw, found, scope = self.draw, Matched(""), dict(env)
+        path, hops, item = map(self.expressions.name, "pre")
+        start, end = (self._node(scope, found, True, True, True) for _ in range(2))
+        left, right = self._arrows()
+        length = draw.choice(("*..3", "*0..3", "*2..3", "*1..2", "*..3 {x: 1}"))
+        lists = (hops, f"relationships({path})", f"tail(nodes({path}))")
+        terms = []
+        for _ in range(draw.integer(1, 2)):
+            items = draw.choice((*lists, *(f"nodes({path}){part}" for part in ("", "[1..]", "[1..-1]"))))
+            test = f"{item}.x {draw.choice(('IS NULL', '> 0', '= 1', f'< length({path})'))}"
+            each = f"{draw.choice(('all', 'none', 'any', 'NOT any', 'single'))}({item} IN {items} WHERE {test})"
+            size = draw.choice((f"length({path})", f"size({hops})", f"size(nodes({path}))"))
+            bound = f"{size} {draw.choice(('>', '<', '=', '<=', '<>'))} {draw.choice(('1', '2', '3', 'null'))}"
+            terms.append(draw.choice((each, bound)))
+        word = draw.choice(("allShortestPaths", "allShortestPaths", "shortestPath"))
+        pattern = f"{start}{left}[{hops}{self._type()}{length}]{right}{end}"
+        found.text = f"{path} = {word}({pattern}) WHERE {' AND '.join(terms)}"
+        found.new.update({path: "path", hops: "list of rel"})
+        return found
+
     def lookup(self, name: str, env: Env, depth: int = 2) -> str:
         """Generate a condition on the element ``name`` that indexes or ids may answer."""
         draw = self.draw
@@ -162,7 +184,10 @@ class Patterns:
             length = draw.choice(("*1..2", "*0..1", "*", "*2", "*..2", "*0..", "*1..", "*2..1"))
             found.size *= 3
         name = ""
-        if naming and draw.chance(45):
+        lists = [other for other, kind in scope.items() if kind == "list of rel" and other not in found.new]
+        if length and lists and draw.chance(40):
+            name = draw.choice(lists)
+        elif naming and draw.chance(45):
             name = self.expressions.name("r")
         detail = ""
         if not plain and draw.chance(3):
@@ -239,6 +264,10 @@ class Patterns:
         where = f" WHERE {self.expressions.where(scope, 0)}" if not by_value and draw.chance(35) else ""
         if word != "COLLECT" and draw.chance(50):
             return f"{word} {{ {path.text}{where} }}"
+        if draw.chance(15):
+            name = self.expressions.name("w")
+            value = draw.choice(("1", "DISTINCT 1", "count(*)"))
+            where, scope = f"{where} WITH {value} AS {name}", {**env, name: "int"}
         item = self.expressions.expression(kind, scope, 1)
         if draw.chance(15) and word != "COLLECT":
             return f"{word} {{ MATCH {path.text}{where} }}"

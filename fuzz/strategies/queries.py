@@ -141,7 +141,7 @@ class _Queries:
         clauses = self._clauses(state, draw.integer(0, 2)) if draw.chance(85) else []
         self.projections.cutting = False
         for _ in range(draw.weighted(((5, 1), (2, 2), (1, 3)))):
-            clauses.append(self.updates.clause(state.env))
+            clauses.append(self._updating_subquery(state) if draw.chance(10) else self.updates.clause(state.env))
         if draw.chance(15):
             clauses.append(self._with(state))
             clauses.append(self._optional(state))
@@ -224,6 +224,11 @@ class _Queries:
             state.env.update(joined.new)
             state.rows *= 2
             return f"MATCH {joined.text}"
+        if self.draw.chance(3):
+            shortest = self.patterns.shortest_with_conditions(state.env)
+            state.env.update(shortest.new)
+            state.rows *= shortest.size
+            return f"MATCH {shortest.text}"
         text = f"MATCH {self._matched(state)}"
         if self.draw.chance(3) and (nodes := [name for name, of in state.env.items() if of == "node"]):
             hint = self.draw.choice(("INDEX {}:A(x)", "SCAN {}:A", "JOIN ON {}"))
@@ -272,6 +277,16 @@ class _Queries:
         state.rows *= 2
         return f"{'OPTIONAL ' if draw.chance(10) else ''}{text}{where}"
 
+    def _updating_subquery(self, state: State) -> str:
+        """Generate a CALL without RETURN, whose updates may follow a WITH that lists none of its imports."""
+        branches = []
+        for _ in range(2 if self.draw.chance(20) else 1):
+            inner = dict(state.env)
+            first = self.draw.choice(("", "WITH 1 AS {} ", "WITH count(*) AS {} ")).format(self.expressions.name("w"))
+            branches.append(first + self.updates.clause(inner))
+            state.env = {name: kind for name, kind in state.env.items() if name in inner}
+        return f"CALL (*) {{ {self.draw.choice((' UNION ', ' UNION ALL ')).join(branches)} }}"
+
     def _subquery(self, state: State) -> str:
         """Generate a CALL subquery with an import list, an importing WITH, or no imports."""
         draw = self.draw
@@ -279,7 +294,14 @@ class _Queries:
         inner = State({name: state.env[name] for name in imported}, state.rows)
         older = draw.chance(40)
         clauses = [f"WITH {', '.join(imported)}"] if older and imported else []
+        visible = {} if older else dict(inner.env)
+        if draw.chance(25):
+            clauses.append(self._with(inner))
+            inner.env.update(visible)
         clauses.append(self._match(inner) if draw.chance(70) else self._unwind(inner))
+        if draw.chance(25):
+            clauses.append(self._with(inner))
+            inner.env.update(visible)
         kind = draw.choice(("int", "str", "any", "node"))
         name = self.expressions.name("s")
         if draw.chance(35):
@@ -293,8 +315,8 @@ class _Queries:
         if draw.chance(20):
             page = f" ORDER BY {name} LIMIT {draw.integer(0, 3)}"
         query = "\n  ".join([*clauses, f"RETURN {'DISTINCT ' if draw.chance(15) else ''}{item} AS {name}{page}"])
-        if draw.chance(12) and (older or not imported):
-            other = "\n  ".join(clauses[:1] if older and imported else [])
+        if draw.chance(12):
+            other = "\n  ".join(clauses[:1] if older and imported and draw.chance(70) else [])
             query += f"\n  UNION{draw.choice((' ALL', ''))}\n  {other} RETURN {draw.choice(('1', 'null'))} AS {name}"
         state.env[name] = "any" if kind == "any" else kind
         state.rows *= max(factor, 0.5)

@@ -119,7 +119,7 @@ class Updates:
     def _set_item(self, name: str, kind: Kind) -> str:
         draw = self.draw
         own: dict[str, Kind] = {name: kind}
-        match draw.integer(0, 9):
+        match draw.integer(0, 10):
             case 0 | 1 | 2 | 3:
                 key = draw.choice(_KEYS)
                 value = self.expressions.expression(KEYS[key], own, 1) if draw.chance(85) else "null"
@@ -132,6 +132,8 @@ class Updates:
                 return f"{name} = {{x: {self.expressions.expression('int', own, 1)}, b: true}}"
             case 7:
                 return f"{name} {draw.choice(('=', '+='))} properties({name})"
+            case 8:
+                return f"{name}.x = {name}.y, {name}.y = {name}.x"
             case _:
                 if kind != "node":
                     return f"{name}.x = {draw.integer(0, 3)}"
