@@ -49,3 +49,6 @@ AGENT_MEMORY_KIT = ExternalData(
     "agent-memory-tck",
     "a checkout of https://github.com/neo4j-labs/agent-memory-tck, commit 4603b91",
 )
+CYPHER_MANUAL = ExternalData(
+    "CYPHER_MANUAL", "docs-cypher", "a checkout of https://github.com/neo4j/docs-cypher, commit ad1e5fd"
+)
