@@ -20,6 +20,10 @@ SHALLOW_DEPTH: Final = 50
 SHALLOW_CHARACTERS: Final = 600
 """Length below which a statement's depth is measured only if compiling it overflows the stack."""
 
+HAS_SHORT_C_STACK: Final = (3, 12) <= sys.version_info < (3, 12, 3)
+"""Whether Python allows only about 500 levels of recursion through C code, whatever its recursion limit is."""
+_DEPTH_WITH_SHORT_C_STACK: Final = 100
+
 _FRAMES: Final = 10 * STATEMENT_DEPTH_MAX
 """The recursion limit for deep statements. A clause is a few plan nodes, and a pass takes a few frames for each."""
 
@@ -38,30 +42,12 @@ class _Room:
                 self._usual = sys.getrecursionlimit()
             sys.setrecursionlimit(max(sys.getrecursionlimit(), _FRAMES))
             self._users += 1
-        _add_c_frames(_FRAMES)
 
     def __exit__(self, *_: object) -> None:
-        _add_c_frames(-_FRAMES)
         with self._lock:
             self._users -= 1
             if not self._users and sys.getrecursionlimit() == _FRAMES:  # unless the program has set its own since
                 sys.setrecursionlimit(self._usual)
-
-
-def _add_c_frames(count: int) -> None:
-    """Change this thread's allowance for recursion through C code, on the versions of Python where it is too small.
-
-    The first releases of 3.12 allow about 500 levels of calls such as ``map``, whatever the recursion limit, and offer
-    no way to change that but the counter in ``PyThreadState``. Version 3.11 has no such allowance, and later ones a
-    larger one.
-    """
-    if not (3, 12) <= sys.version_info < (3, 12, 3) or sys.implementation.name != "cpython" or sys.platform == "win32":
-        return
-    import ctypes
-
-    state = ctypes.PYFUNCTYPE(ctypes.c_void_p)(("PyThreadState_Get", ctypes.pythonapi))()
-    # Three pointers come first; then _status, py_recursion_remaining, py_recursion_limit and c_recursion_remaining.
-    (ctypes.c_int * 4).from_address(state + 3 * ctypes.sizeof(ctypes.c_void_p))[3] += count
 
 
 STACK_ROOM: Final = _Room()
@@ -69,6 +55,14 @@ STACK_ROOM: Final = _Room()
 
 def too_complex(span: Span | None = None) -> QueryTooComplex:
     """Build the error for a statement that exceeds the recursion limit."""
+    if HAS_SHORT_C_STACK:
+        return QueryTooComplex(
+            "The statement has too many clauses, or too many operators in a row, for Python 3.12.0 to 3.12.2.",
+            span=span,
+            limit="STATEMENT_DEPTH_MAX",
+            value=_DEPTH_WITH_SHORT_C_STACK,
+            hint=f"Split it, or use a later Python, which allows {STATEMENT_DEPTH_MAX:,}.",
+        )
     return QueryTooComplex(
         "The statement has too many clauses, or too many operators in a row.",
         span=span,

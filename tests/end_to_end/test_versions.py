@@ -14,6 +14,7 @@ pytestmark = [pytest.mark.slow, pytest.mark.timeout(900)]
 UV = (sys.executable, "-m", "uv", "--quiet")
 OF_THE_INTERPRETER = (
     "tests/test_display.py",
+    "tests/memql/test_depth.py",
     "tests/core/test_garbage.py",
     "tests/core/test_huge_text.py",
     "tests/bulk/test_jsonl.py",

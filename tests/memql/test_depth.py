@@ -7,6 +7,7 @@ import pytest
 import memoradb
 from memoradb.core.errors import QueryTooComplex
 from memoradb.core.limits import STATEMENT_DEPTH_MAX
+from memoradb.memql.depth import HAS_SHORT_C_STACK
 
 SHAPES = {
     "merge": ("", "MERGE (a#:N {i: #}) ", "RETURN a499.i", 499),
@@ -41,6 +42,7 @@ def db():
 
 
 @pytest.mark.slow
+@pytest.mark.skipif(HAS_SHORT_C_STACK, reason="this Python has a lower limit")
 @pytest.mark.parametrize("shape", SHAPES)
 def test_five_hundred_clauses_or_terms_run(db, shape):
     assert db.execute(statement(shape, 500)).value() == SHAPES[shape][-1]
@@ -51,5 +53,16 @@ def test_a_short_text_may_be_deep(db):
 
 
 def test_the_error_names_the_limit(db):
-    with pytest.raises(QueryTooComplex, match=f"STATEMENT_DEPTH_MAX = {STATEMENT_DEPTH_MAX:,}"):
+    limit = (
+        r"Python 3\.12\.0 to 3\.12\.2.* = 100"
+        if HAS_SHORT_C_STACK
+        else f"STATEMENT_DEPTH_MAX = {STATEMENT_DEPTH_MAX:,}"
+    )
+    with pytest.raises(QueryTooComplex, match=limit):
         db.execute(statement("strings", 3 * STATEMENT_DEPTH_MAX))
+
+
+@pytest.mark.skipif(not HAS_SHORT_C_STACK, reason="concerns Python 3.12.0 to 3.12.2")
+@pytest.mark.parametrize("shape", SHAPES)
+def test_the_lower_limit_of_early_python_3_12_holds(db, shape):
+    assert db.execute(statement(shape, 97).replace("a499", "a96").replace("a500", "a97")).rows
