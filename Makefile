@@ -64,7 +64,7 @@ test-long: $(VENV)/.test
 # Runs the campaigns with new seeds. SEED repeats a run, and SCALE multiplies its length.
 soak: $(VENV)/.test
 	@echo "To repeat this run: make soak SEED=$(SEED) SCALE=$(SCALE)"
-	MEMORADB_SOAK_SEED=$(SEED) MEMORADB_SOAK_SCALE=$(SCALE) $(PYTEST) -m soak --dist load
+	MEMORADB_CAMPAIGN_SEED=$(SEED) MEMORADB_CAMPAIGN_SCALE=$(SCALE) $(PYTEST) -m soak --dist load
 
 # Graphiti gets an environment of its own. Its tests come from the source archive of the installed version.
 .PHONY: test-graphiti

@@ -20,12 +20,9 @@ _JOIN_TOKEN: Final = "memoradb-[0-9a-f]{32}-[0-9a-f]{32}"
 
 _OF_TESTS: Final = (
     "campaign_",
-    "each_rule_",
     "factorised_",
     "isolation_",
     "rewrite_",
-    "scrambled_",
-    "simulate_",
     "test_",
 )
 """Prefixes of the variables that tune the test suite."""

@@ -1,7 +1,7 @@
 """Divide a campaign's seeds among the three tiers of tests.
 
 ``make test`` and ``make test-long`` take a fixed count of fixed seeds, so their verdict does not depend on the machine.
-``make soak`` sets ``MEMORADB_SOAK_SEED``, from which it takes new ones; ``MEMORADB_SOAK_SCALE`` multiplies their count.
+``make soak`` sets ``MEMORADB_CAMPAIGN_SEED``, from which it takes new ones; ``MEMORADB_CAMPAIGN_SCALE`` multiplies their count.
 """
 
 import math
@@ -9,8 +9,8 @@ import os
 
 import pytest
 
-SOAK_SEED = int(os.environ.get("MEMORADB_SOAK_SEED", "0"))
-SOAK_SCALE = float(os.environ.get("MEMORADB_SOAK_SCALE", "1"))
+SOAK_SEED = int(os.environ.get("MEMORADB_CAMPAIGN_SEED", "0"))
+SOAK_SCALE = float(os.environ.get("MEMORADB_CAMPAIGN_SCALE", "1"))
 
 
 def seeds(*, quick: int, long: int = 0, soak: int) -> pytest.MarkDecorator:

@@ -10,6 +10,7 @@ def run(*arguments):
     return CliRunner().invoke(commands, ["fuzz", *map(str, arguments)])
 
 
+@pytest.mark.slow
 def test_a_stress_campaign_prints_what_occurred():
     result = run("stress", "--iterations", 30, "--seed", 5, "--min-size", 2, "--max-size", 4)
     assert result.exit_code == 0, result.output

@@ -68,6 +68,7 @@ def short_segments(monkeypatch):
     monkeypatch.setattr("memoradb.storage.log.open_segment.SEGMENT_BYTES", 2_048)
 
 
+@pytest.mark.slow
 def test_a_store_opens_and_closes_again_and_again(tmp_path, refused):
     for number in range(5):
         with memoradb.open(tmp_path) as db:
@@ -83,6 +84,7 @@ def test_closing_compresses_a_mostly_empty_segment(tmp_path):
     assert full.compressed and last.sequence == 2
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("short_segments")
 @pytest.mark.parametrize("history", ["all", "1KB"])
 def test_what_a_reader_has_mapped_is_compressed_and_removed_later(tmp_path, history, monkeypatch):

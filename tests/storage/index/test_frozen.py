@@ -114,6 +114,7 @@ def test_an_index_with_runs_holds_what_one_without_them_holds(script: list, code
 replacements = st.dictionaries(st.integers(0, 40), st.one_of(alike.flatmap(st.sampled_from), values), max_size=25)
 
 
+@pytest.mark.slow
 @given(changes, st.lists(replacements, max_size=3), st.booleans(), st.lists(values, max_size=5))
 def test_what_changes_together_is_what_changes_one_by_one(
     script: list, rounds: list[dict[int, Value]], coded: bool, wanted: list[Value]
