@@ -303,3 +303,27 @@ def test_no_piece_of_the_log_costs_a_personal_store_its_memories(tmp_path):
     for number, stored in enumerate(objects_of(store, "/log/")):
         restored = restore(Store(store.objects | {stored: b""}), f"{tmp_path}/{number}", salvage=True)
         assert (restored.position, check(restored.directory).state_hash) == (40, check(data).state_hash)
+
+
+@pytest.mark.parametrize("repair", [False, True])
+def test_an_encrypted_backup_that_lost_its_keys_is_not_replaced_by_a_plain_one(repair, tmp_path):
+    with memoradb.open(tmp_path / "db") as db:
+        db.execute("CREATE ()")
+        db.backup(memoradb.Backup(tmp_path / "vault", key="a key"))
+    (tmp_path / "vault/keys").rename(tmp_path / "keys")
+    with pytest.raises(memoradb.MemoraDBError, match="`keys` folder is lost"):
+        memoradb.Backup(tmp_path / "vault").update(tmp_path / "db", repair=repair)
+    (tmp_path / "keys").rename(tmp_path / "vault/keys")
+    assert memoradb.Backup(tmp_path / "vault", key="a key").verify().ok
+
+
+def test_a_salvage_counts_what_it_leaves_behind_a_lost_manifest(tmp_path):
+    backup = memoradb.Backup(tmp_path / "vault")
+    with memoradb.open(tmp_path / "db") as db:
+        for _ in range(3):
+            db.execute("CREATE ()")
+            db.backup(backup)
+    for lost in (tmp_path / "vault/manifests").glob("000000000002*"):
+        lost.unlink()
+    restored = backup.restore(tmp_path / "restored", salvage=True)
+    assert (restored.position, restored.lost_positions) == (1, 2)

@@ -169,3 +169,11 @@ def test_no_new_backup_begins_below_a_disk_that_was_unmounted(db, monkeypatch):
     Path("unplugged").rename(disk)
     mounted.add(disk)
     assert db.backup(backup).sent_objects == 0
+
+
+@pytest.mark.parametrize(
+    ("slip", "meant"), [("verfy", "backup verify"), ("lst", "backup list"), ("restore", "restore")]
+)
+def test_a_misspelt_command_is_not_taken_for_a_new_folder(slip, meant, tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    assert f"Did you mean `memoradb {meant}`?" in command("backup", slip, "--data", "db").stderr

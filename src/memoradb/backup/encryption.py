@@ -111,20 +111,24 @@ def unlock(target: Target, key: bytes | None, create: bool) -> Target:
         if create and not any(map(target.list, ("keys", "manifests", "objects"))):
             target.create(_name(1), _encode(os.urandom(64), key))  # of two first backups, one decides
         if not (slots := _slots(target)):
-            if key is None and target.list("manifests"):  # a plain backup can do without its slot
+            if key is None and _is_plain(target):  # a plain backup can do without its slot
                 return target
             hint = "A new backup needs an empty place." if create else None
             raise BackupError(f"There is no backup in {target.location}, or its `keys` folder is lost.", hint=hint)
     try:
         master, raw = _open_slot(target, slots[-1], key)
     except _SlotDamaged:
-        manifests = (_read(target, name) for name in target.list("manifests"))
-        if key is not None or not any(data.startswith(zstandard.FRAME_HEADER) for data in manifests):
+        if key is not None or not _is_plain(target):
             raise
         master, raw = None, _encode(b"", None)
     if create:
         _write_slot(target, slots[-1], raw)
     return Encrypted(target, master, key, slots[-1]) if master and key else target
+
+
+def _is_plain(target: Target) -> bool:
+    """Return whether a manifest shows that the backup is not encrypted."""
+    return any(_read(target, name).startswith(zstandard.FRAME_HEADER) for name in target.list("manifests"))
 
 
 def change_key(target: Target, old: bytes | None, new: bytes) -> None:

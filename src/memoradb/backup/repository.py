@@ -82,6 +82,8 @@ class Repository:
         """What has been written or read back since the sender last emptied this set."""
         self.is_replaced = False
         """Whether the manifests do not give ``catalog``, so that the next commit must write all of it."""
+        self.furthest: Boundary | None = None
+        """In a salvage past lost manifests, the end that the backup had."""
         self._lock = threading.Lock()
 
     @staticmethod
@@ -93,7 +95,7 @@ class Repository:
         except Damaged as error:
             if not salvage:
                 raise
-            found.recover()
+            found.furthest = found.recover()
             if not found.catalog.stretches:
                 hint = "Only `memoradb backup repair` can write a new catalog, and it needs the database."
                 raise Damaged(error.message, hint=hint) from error

@@ -44,6 +44,8 @@ class Restored(Struct, frozen=True):
     transaction: int
     time_us: int
     total_bytes: int
+    lost_positions: int = 0
+    """Later log positions that the backup had, but that a salvage of the latest state could not reach."""
 
 
 def restore(
@@ -83,7 +85,8 @@ def restore(
         _vfs.make_directory(f"{stage}/metadata")
         _vfs.write_atomically(f"{stage}/{TIMELINE}", f"{timeline_prefix(end)}{uuid.uuid4().hex}".encode())
         write_identity(_vfs, stage, catalog.database)
-    return Restored(directory, end.position, end.transaction, end.time_us, size)
+    lost = max(0, repository.furthest.position - end.position) if repository.furthest and moment is None else 0
+    return Restored(directory, end.position, end.transaction, end.time_us, size, lost)
 
 
 def _fetch(

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import sys
 import time
 from collections.abc import Callable, Iterator
@@ -26,6 +27,13 @@ QUIET_SECONDS: Final = 1.0
 class _CreateByDefault(click.Group):
     def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
         is_named = not args or args[0] in (*self.commands, *ctx.help_option_names)
+        if not is_named and args[0].isalpha() and not os.path.exists(args[0]):
+            from difflib import get_close_matches
+
+            # A slip would make a whole, perhaps unencrypted copy in a new folder of that name.
+            meant = {name: f"backup {name}" for name in self.commands} | {"restore": "restore"}
+            for name in get_close_matches(args[0], meant, 1, 0.8):
+                ctx.fail(f"Did you mean `memoradb {meant[name]}`? To back up to a new folder, write ./{args[0]}.")
         return super().parse_args(ctx, args if is_named else ["create", *args])
 
 
@@ -155,6 +163,8 @@ def restore(target: Backup, directory: str, to: str | None, salvage: bool, as_js
     with _progress("Restoring") as report:
         done = target.restore(directory, to=to, salvage=salvage, progress=report)
     _show(done, as_json, "Restored {directory} to position {position} of {time}.")
+    if done.lost_positions:
+        click.echo(f"A manifest is lost, so {done.lost_positions:,} later positions could not be restored.", err=True)
 
 
 def _show(result: Any, as_json: bool, template: str, **more: object) -> None:
