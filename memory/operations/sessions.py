@@ -109,18 +109,19 @@ def _weeks(call: Call, zone: str) -> dict[str, int]:
     return dict(reversed(weeks.items()))
 
 
-_STORED: Final = """\
-MATCH (:Session {id: $session})<-[:IN_SESSION]-(m:Memory) WHERE m.status <> 'retracted'
-RETURN m.id, m.locked OR m.held OR EXISTS { (m)-[:FROM]->(e:Episode) WHERE e.session <> $session }
+_IN_SPACE: Final = "($space IS NULL OR coalesce(m.space, '') = $space)"
+_STORED: Final = f"""\
+MATCH (:Session {{id: $session}})<-[:IN_SESSION]-(m:Memory) WHERE m.status <> 'retracted' AND {_IN_SPACE}
+RETURN m.id, m.locked OR m.held OR EXISTS {{ (m)-[:FROM]->(e:Episode) WHERE e.session <> $session }}
 ORDER BY m.id DESC"""
-_REPEATED: Final = "MATCH (e:Episode {session: $session})<-[r:FROM]-(m:Memory)"
+_REPEATED: Final = f"MATCH (e:Episode {{session: $session}})<-[r:FROM]-(m:Memory) WHERE {_IN_SPACE}"
 _REOPEN: Final = f"""\
-{_REPEATED} WHERE m.ended_by IS NULL
+{_REPEATED} AND m.ended_by IS NULL
 MATCH (m)-[s:SUPERSEDES]->(old:Memory {{status: 'ended', ended_by: m.id, valid_to: e.at}})
 WHERE e.at <> m.at
 SET old.status = 'active', old.ended_by = null, old.valid_to = null DELETE s
 RETURN old.id, old.locked, old.subject, old.predicate, old.space"""
-_UNREPEAT: Final = f"{_REPEATED} WHERE NOT coalesce(m.locked, false) DELETE r RETURN m.id"
+_UNREPEAT: Final = f"{_REPEATED} AND NOT coalesce(m.locked, false) DELETE r RETURN m.id"
 
 
 class UndoneSession(Written):
@@ -136,19 +137,21 @@ def undo_session(
     call: Call,
     session: Annotated[str, "The session's name."],
     reason: Annotated[str | None, "The reason for the change, recorded in the history."] = None,
+    *,
+    space: Annotated[str | None, "Only in this space, empty for none. By default in all that use the name."] = None,
 ) -> UndoneSession:
     """Take back what a session stored, in one transaction.
 
     Its memories are retracted, those that it superseded are restored, and its repetitions no longer count as sources.
     """
-    stored = call.rows(_STORED, session=session)
+    stored = call.rows(_STORED, session=session, space=space)
     retracted, topics = [id for id, stays in stored if not stays], list[Any]()
     restored = [id for _, ids in forget_all(call, retracted, "retracted").values() for id in ids]
-    for id, locked, *topic in call.rows(_REOPEN, session=session):
+    for id, locked, *topic in call.rows(_REOPEN, session=session, space=space):
         check_lock(id, locked and call.is_by_model)
         restored.append(id)
         topics.append(tuple(topic))
-    if not call.rows(_UNREPEAT, session=session) and not retracted:
+    if not call.rows(_UNREPEAT, session=session, space=space) and not retracted:
         hint = "Memories stay if they are locked or held, or another session repeated them." if stored else None
         raise ArgumentError(f"Session `{session}` has nothing left to take back.", hint=hint)
     restored += settle_again(call, dict.fromkeys(topic for topic in topics if topic[0] is not None))

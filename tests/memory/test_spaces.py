@@ -73,3 +73,9 @@ def test_adopting_a_document_into_a_second_space_leaves_the_first(db):
         document["items"] = [{"content": "A note", "key": "k", "space": space}]
         db.execute("CALL memory.adopt([$document])", {"document": document})
     assert db.execute("MATCH (m:Memory) RETURN m.status").column("m.status") == ["active", "active"]
+
+
+def test_a_session_can_be_undone_in_one_space(db):
+    ids = [db.memory.store("A plan", space=space, session="talk").id for space in ("ada", "bo", None)]
+    assert [db.memory.undo_session("talk", space=space).retracted for space in ("ada", "")] == [[ids[0]], [ids[2]]]
+    assert status(db, ids[1]) == "active"
