@@ -398,7 +398,8 @@ class DatabaseLocked(StorageError):
         who = f" (process {number})" if number.isdigit() else ""
         return DatabaseLocked(
             f"Another process{who} has {directory} open.",
-            hint="Close it there; `memoradb status --data DIRECTORY` says what it is.",
+            hint="Close it there; `memoradb status --data DIRECTORY` says what it is."
+            + ("" if who else " If that names none, a program is reading it through a read-only mount."),
         )
 
 

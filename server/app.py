@@ -80,7 +80,7 @@ def make_application(endpoint: Endpoint) -> Application:
             (r"/api/v1/transactions", BeginHandler, base),
             (r"/api/v1/transactions/([\w-]+)/commit", CommitHandler, base),
             (r"/api/v1/transactions/([\w-]+)/rollback", RollbackHandler, base),
-            (r"/api/v1/memory/(\w+)", MemoryHandler, base),
+            (r"/api/v1/memory/([\w-]+)", MemoryHandler, base),
             (r"/api/v1/nodes", NodesHandler, base),
             (r"/api/v1/nodes/([0-9]+)", NodeHandler, base),
             (r"/api/v1/nodes/([0-9]+)/related", RelatedHandler, base),

@@ -1,7 +1,7 @@
 """Divide a campaign's seeds among the three tiers of tests.
 
 ``make test`` and ``make test-long`` take a fixed count of fixed seeds, so their verdict does not depend on the machine.
-``make soak`` sets ``MEMORADB_CAMPAIGN_SEED``, from which it takes new ones; ``MEMORADB_CAMPAIGN_SCALE`` multiplies their count.
+``make soak`` takes new ones from ``MEMORADB_CAMPAIGN_SEED`` on; ``MEMORADB_CAMPAIGN_SCALE`` multiplies their count.
 """
 
 import math

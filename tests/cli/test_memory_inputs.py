@@ -117,6 +117,7 @@ def test_an_imported_id_of_any_form_is_an_id(store):
         ("keep-all {a} {b}", "is a second one"),
         ("undo {last} 1", "takes one NUMBER"),
         ("undo-session talk other", "takes one SESSION"),
+        ("mark-checked {a} {b} still true", "Too many words from 'still' on"),
         ("update {a} two words", "Quote a text"),
         ("forget {a} 'it is wrong'", "is not one of 'retract', 'archive'"),
         ("merge {a} {b} one --content two", "--content is given already"),

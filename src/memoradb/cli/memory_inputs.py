@@ -48,10 +48,11 @@ class Words:
             words = inputs["ids"]
             ids = _existing(execute, "Memory", words[1:])
             count = next((n for n, word in enumerate(words) if n and word not in ids), len(words))
-            count = max(count, len(words) - len(self._optional))
             inputs["ids"], words = words[:count], words[count:]
         elif words and not _is_list(self._optional[0]):
             self._refuse_second(words, execute)
+        if words and not _is_list(self._optional[0]) and len(words) > len(self._optional):
+            raise click.UsageError(f"Too many words from {words[0]!r} on. Quote a text with spaces, or use its flag.")
         for place, parameter in enumerate(self._optional[: len(words)]):
             option = option_of(parameter)
             if parameter.name in inputs:
@@ -61,7 +62,7 @@ class Words:
         return inputs
 
     def _refuse_second(self, words: Sequence[str], execute: _Execute) -> None:
-        """Raise a usage error for too many words, or for a second id, session or number where one is taken."""
+        """Raise a usage error for a second id, session or number where one is taken."""
         first = self._required[0].name if self._required else None
         if first in ("id", "newest", "session"):
             second = _existing(execute, "Session" if first == "session" else "Memory", words[:1])
@@ -73,8 +74,6 @@ class Words:
                 f"`{self._command}` takes one {first.upper()}, and {words[0]!r} is a second one. "
                 f"Run the command once for each. If you mean it as text, give it with {flag}."
             )
-        if extra := words[len(self._optional) :]:
-            raise click.UsageError(f"Got unexpected extra arguments ({' '.join(extra)}). Quote a text with spaces.")
 
 
 def _existing(execute: _Execute, label: str, words: Sequence[str]) -> set[str]:
