@@ -84,7 +84,6 @@ EXCEPTIONS: Final[dict[tuple[str, str], str]] = {
     ("core/huge_text.py", "id"): "Passes a string to CPython by address; no order or answer follows from it.",
     ("core/patterns/process.py", "os"): "Tells the child who its parent is.",
     ("core/patterns/process.py", "subprocess"): "Runs a long match where it can be stopped; the answer is the same.",
-    ("storage/disk/vfs.py", "time"): "Sleeps until a reader has closed a file; reads no clock.",
     ("core/hnsw.py", "time"): "Sleeps so that other threads can run; reads no clock.",
     ("core/signals.py", "threading"): "Asks whether it runs in the main thread; computes no database state.",
     ("core/signals.py", "os"): "Resets itself after a fork; computes no database state.",

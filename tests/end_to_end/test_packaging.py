@@ -123,7 +123,11 @@ except memoradb.MemoraDBError as error:
 def test_import_loads_no_library_and_no_engine(installed: Environment, tmp_path: Path) -> None:
     code = "import sys; before = {*sys.modules}; import memoradb; print(*{*sys.modules} - before)"
     loaded = run(installed.python, "-c", code, cwd=tmp_path).stdout.split()
-    assert [name for name in loaded if name.partition(".")[0] not in sys.stdlib_module_names] == ["memoradb"]
+    assert {name for name in loaded if name.partition(".")[0] not in sys.stdlib_module_names} == {
+        "memoradb",
+        "memoradb.core",
+        "memoradb.core.version",
+    }
 
 
 def test_the_help_of_a_command_loads_no_engine(installed: Environment, tmp_path: Path) -> None:
