@@ -16,7 +16,7 @@ Start with ``values`` (the Python types of MemQL values) and ``semantics`` (how 
 - Memory: ``cache``, ``footprint`` (size estimates), ``regions`` (arrays that files can be mapped over), ``heap`` and
   ``garbage`` (allocator and collector tuning), ``byte_sizes``.
 - Environment: ``clock`` and ``rng`` are injectable for tests; ``lock_file`` and ``forks`` lock a data directory.
-  ``lazy_modules`` defers imports.
+  ``lazy_modules`` defers imports. ``repository`` finds a folder's git project and branch.
 - Long work: ``cancellation`` stops it; ``pieces`` iterates and sorts in steps that can be stopped. ``signals``
   makes Ctrl-C wait for a step that must not be stopped.
 - Transactions: ``retry`` reruns one after a conflict; ``origin`` is its audit metadata.

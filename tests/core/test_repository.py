@@ -1,0 +1,60 @@
+"""A folder's project and branch, against repositories that git has made."""
+
+import shutil
+
+import pytest
+
+from memoradb.core.repository import Place, name_of_remote, place_of
+from tests.repositories import a_repository, git
+
+pytestmark = pytest.mark.skipif(not shutil.which("git"), reason="needs git")
+
+
+@pytest.mark.parametrize(
+    "address",
+    [
+        "https://example.org/ada/ledger",
+        "https://Example.org/Ada/Ledger.git/",
+        "https://ada:p@ss/w0rd@example.org:8443/ada/ledger.git",
+        "https://example.org/ada/ledger.git?token=secret",
+        "ssh://git@example.org:22/ada/ledger.git",
+        "git@example.org:ada/ledger.git",
+        "example.org:/ada/ledger",
+    ],
+)
+def test_all_addresses_of_a_remote_give_one_name(address):
+    assert name_of_remote(address) == "example.org/ada/ledger"
+
+
+@pytest.mark.parametrize("address", ["", "/srv/ledger.git", "../ledger", "C:\\ledger", "C:/ledger", "file:///srv/a"])
+def test_a_local_remote_gives_no_name(address):
+    assert name_of_remote(address) is None
+
+
+@pytest.mark.parametrize("remote", [None, "git@example.org:ada/ledger.git"])
+def test_subfolders_and_worktrees_agree(tmp_path, remote):
+    top = a_repository(tmp_path / "ledger", remote)
+    git(top, "commit", "--allow-empty", "-m", "First")
+    git(top, "worktree", "add", "-b", "fix/sums", tmp_path / "other")
+    (top / "src").mkdir()
+    names = (*(["example.org/ada/ledger"] if remote else []), str(top))
+    assert place_of(str(top)) == place_of(str(top / "src")) == Place(names, "main")
+    assert place_of(str(tmp_path / "other")) == Place(names, "fix/sums")
+    git(top, "checkout", "--detach")
+    assert place_of(str(top)) == Place(names, "HEAD")
+
+
+def test_origin_is_preferred_to_other_remotes(tmp_path):
+    top = a_repository(tmp_path)
+    git(top, "remote", "add", "fork", "https://example.org/bo/ledger")
+    assert place_of(str(top)).project == "example.org/bo/ledger"
+    git(top, "remote", "add", "origin", "https://ada:a;b#c@example.org/ada/ledger")
+    assert place_of(str(top)).project == "example.org/ada/ledger"
+
+
+def test_a_plain_folder_and_a_repository_at_home_have_no_project(tmp_path, monkeypatch):
+    assert place_of(str(tmp_path)) == Place((), str(tmp_path))
+    monkeypatch.setenv("HOME", str(a_repository(tmp_path)))
+    (tmp_path / "notes").mkdir()
+    assert [place_of(str(folder)).project for folder in (tmp_path, tmp_path / "notes", "")] == [None] * 3
+    assert place_of(str(a_repository(tmp_path / "ledger"))).project
