@@ -12,7 +12,7 @@ Start with ``operations/``, which declares the public operations, and ``schema``
   keeps retracted and corrected claims from being learned again.
 - Imports: ``adopting`` stores what other tools exported, and ``restoring`` what MemoraDB exported.
 - Reads: ``finding``, ``similar``, ``context`` and ``exploring``, with the filters in ``selection``.
-  ``prompts`` prepares what hooks search for.
+  ``projects`` resolves the names of projects, and ``reminding/`` chooses what hooks offer unasked.
 - Provenance: ``sources`` records it, ``derivation`` walks it and caps trust, ``staleness`` finds what rests on changed
   sources, and ``explaining`` builds the answers.
 - Review: ``resembling`` finds candidates, ``comparing`` guesses at contradictions and duplicates among them, and

@@ -18,6 +18,7 @@ from .call import Call
 from .changing import Known, link_names
 from .facts import hold
 from .operations.transfer import Imported
+from .projects import placed
 from .schema import CURRENT, FORGOTTEN
 from .storing import store_items
 from .telling import Item
@@ -62,7 +63,10 @@ def adopt_documents(call: Call, documents: Sequence[Any]) -> Imported:
     counts.known = sum(len(document["items"]) for document in documents) - counts.added - counts.forgotten
 
     if new:
-        rejected = sum(stored.status == "rejected" for stored in store_items(call, new, with_similar=False))
+        rejected = sum(
+            stored.status == "rejected"
+            for stored in store_items(call, [placed(call, item) for item in new], with_similar=False)
+        )
         counts.added, counts.forgotten = counts.added - rejected, counts.forgotten + rejected
         grown = (one for one in accepted if one["title"] and any(_key(item) not in held for item in one["items"]))
         call.rows(_TITLE, rows=[[one["items"][0].get("session"), one["title"]] for one in grown])

@@ -2,13 +2,15 @@
 
 from __future__ import annotations
 
-from functools import cached_property
+from functools import cached_property, partial
 from typing import TYPE_CHECKING, Any, Final, Protocol, TypeVar
 
 from memoradb.core.origin import MODEL_TOOL, PROGRAM, WINDOW_TOOL, Origin
 from memoradb.core.rng import Random
 from memoradb.core.temporal import DateTime, at_instant
 from memoradb.core.values import Value
+
+from .reminding.conversations import Conversation
 
 if TYPE_CHECKING:
     from memoradb.memql.exec.runtime.context import Context
@@ -33,7 +35,8 @@ T = TypeVar("T", bound=_Memory)
 class Call:
     """One invocation of an operation. Its statements run in the calling statement's transaction."""
 
-    def __init__(self, context: Context, layer: MemoryLayer) -> None:
+    def __init__(self, context: Context, layer: MemoryLayer, *, is_repeat: bool = False) -> None:
+        self._is_repeat = is_repeat
         self.context = context
         self.layer = layer
         self.given: list[tuple[str, str | None]] | None = None
@@ -43,6 +46,15 @@ class Call:
         """Set ``given`` to these memories, and return them."""
         self.given = [(memory.id, memory.content) for memory in memories]
         return memories
+
+    def conversation(self, session: str | None) -> Conversation:
+        """Return what a client's session was given. A recorded question is asked again as if nothing was."""
+        if session is None or self._is_repeat:
+            return Conversation()
+        found = self.layer.conversations.of(session, partial(self.layer.question_log.of_session, session))
+        if not session:  # a client that names none may be in any
+            found.compact()
+        return found
 
     def rows(self, text: str, **parameters: Any) -> list[tuple[Value, ...]]:
         """Run a statement in the caller's transaction and return its rows."""

@@ -30,7 +30,7 @@ _SET: Final = "MATCH (m:Memory {id: $id}) SET m += $values"
 _UNLINK: Final = "MATCH (:Memory {{id: $id}})-[r:ABOUT]->(n:{}) WHERE NOT n.key IN $keys DELETE r"
 _HELD: Final = """\
 MATCH (m:Memory {id: $id})
-RETURN m {.status, .locked, .held, .ended_by, .content, .subject, .predicate, .object, .space}"""
+RETURN m {.status, .locked, .held, .ended_by, .content, .subject, .predicate, .object, .space, .project}"""
 _HAND_OVER: Final = """\
 MATCH (m:Memory {id: $id})-[:SUPERSEDES]->(old:Memory {ended_by: $id, status: 'ended'}), (next:Memory {id: $next})
 WHERE NOT coalesce(old.locked, false) AND next <> old
@@ -42,7 +42,7 @@ MATCH (m:Memory {id: $id})-[:SUPERSEDES]->(old:Memory {ended_by: $id, status: 'e
 WHERE NOT coalesce(old.locked, false)
 SET old.status = 'active', old.ended_by = null,
   old.valid_to = CASE old.valid_to WHEN coalesce(m.valid_from, m.at) THEN null ELSE old.valid_to END
-RETURN old.id, old.subject, old.predicate, old.space"""
+RETURN old.id, old.subject, old.predicate, old.space, old.project"""
 _SAME_SPACE: Final = "coalesce(m.space, '') = coalesce(old.space, '')"
 """Stores of version 0.1.0 can have ``SUPERSEDES`` and ``replaces`` that cross spaces."""
 _END_AGAIN: Final = f"""\
@@ -56,7 +56,9 @@ MERGE (m)-[:SUPERSEDES]->(old)
 SET old.status = CASE old.status WHEN 'pending' THEN 'archived' ELSE old.status END
 RETURN old.id, old.locked"""
 _SAME_KEY: Final = """\
-MATCH (m:Memory {key: $key}) WHERE m.status IN $current AND coalesce(m.space, '') = coalesce($space, '') RETURN m.id"""
+MATCH (m:Memory {key: $key}) WHERE m.status IN $current AND coalesce(m.space, '') = coalesce($space, '')
+  AND coalesce(m.project, '') = coalesce($project, '')
+RETURN m.id"""
 _ABSORB: Final = """\
 UNWIND $others AS other MATCH (m:Memory {id: $id}), (old:Memory {id: other})
 SET old.status = 'archived', old.ended_by = $id
@@ -68,7 +70,7 @@ CREATE (m)-[:FROM]->(:Episode {id: $episode, text: m.content, merged_as: $merged
 _BASIS: Final = f"""\
 MATCH (m:Memory {{id: $id}})-[:{"|".join(RESTS_ON)}]->(n:Memory) WHERE coalesce(m.space, '') = coalesce(n.space, '')
 RETURN DISTINCT n.id"""
-_CARRIED: Final = ("speaker", "role", "space", "importance", "confidence", "subject", "predicate", "object")
+_CARRIED: Final = ("speaker", "role", "space", "project", "importance", "confidence", "subject", "predicate", "object")
 """Properties that a replacement inherits from the old memory unless the caller overrides them."""
 _SAID: Final = ("content", "object", "speaker", "about", "concepts", "valid_from")
 """The inputs of ``update`` that tell something new."""
@@ -93,9 +95,9 @@ class Known:
 
     @property
     def topic(self) -> Topic | None:
-        """The subject, predicate and space, or None if the memory is not a fact."""
-        subject, predicate, space = (self.values.get(name) for name in ("subject", "predicate", "space"))
-        return None if subject is None or predicate is None else (subject, predicate, space)
+        """The subject, predicate, space and project, or None if the memory is not a fact."""
+        subject, predicate, space, project = map(self.values.get, ("subject", "predicate", "space", "project"))
+        return None if subject is None or predicate is None else (subject, predicate, space, project)
 
     @property
     def is_current(self) -> bool:
@@ -229,7 +231,8 @@ def admit(call: Call, known: Known) -> None:
     """Apply what storing a withheld memory put off. The caller makes it current, and settles its topic."""
     values = known.values
     own_key = values.get("key") if known.named_times() is None else None
-    same_key = call.rows(_SAME_KEY, key=own_key, space=values.get("space"), current=list(CURRENT))
+    scope = {name: values.get(name) for name in ("space", "project")}
+    same_key = call.rows(_SAME_KEY, key=own_key, **scope, current=list(CURRENT))
     supersede(call, known.id, [*values.get("replaces", ()), *(id for (id,) in same_key)])
     if known.topic and "functional" in values:
         Predicate.read(call, known.topic[1]).declare(call, values["functional"])
@@ -279,7 +282,10 @@ def forget_all(call: Call, ids: Iterable[str], mode: str) -> dict[str, tuple[str
             call.rows(_HAND_OVER, id=id, next=memory["ended_by"])
         restored = call.rows(_RESTORE, id=id) if mode == "retracted" else []
         outcomes[id] = mode, [old for old, *_ in restored]
-        topics = [(memory["subject"], memory["predicate"], memory["space"]), *(row[1:] for row in restored)]
+        topics = [
+            (memory["subject"], memory["predicate"], memory["space"], memory["project"]),
+            *(row[1:] for row in restored),
+        ]
         last |= {topic: id for topic in topics if None not in topic[:2]}
     for topic, id in last.items():
         outcomes[id][1].extend(settle_again(call, [topic]))

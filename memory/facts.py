@@ -34,7 +34,7 @@ GRAPH_PREFIX: Final = "import:graph:"
 _TOPIC: Final = f"""\
 MATCH (m:Memory {{subject: $subject}}) WHERE m.predicate IN $predicates
   AND m.status <> 'retracted' AND m.withheld IS NULL AND m.valid_from IS NOT NULL AND coalesce(m.space, '') = $space
-  AND ($declared OR NOT coalesce(m.key, '') STARTS WITH '{GRAPH_PREFIX}')"""
+  AND coalesce(m.project, '') = $project AND ($declared OR NOT coalesce(m.key, '') STARTS WITH '{GRAPH_PREFIX}')"""
 _SHOWN: Final = """\
 RETURN m.id, m.object, m.valid_from, m.valid_to, m.ended_by, m.status,
   EXISTS { (m)<-[:SUPERSEDES]-(n) WHERE n.status <> 'retracted' }, m.locked, m.reviewed"""
@@ -48,15 +48,15 @@ UNION
 {_TOPIC} AND m.valid_from >= $end
 WITH m ORDER BY m.valid_from, m.id LIMIT 1
 {_SHOWN}"""
-_SUBJECTS: Final = "MATCH (m:Memory) WHERE m.predicate IN $predicates RETURN DISTINCT m.subject, m.space"
+_SUBJECTS: Final = "MATCH (m:Memory) WHERE m.predicate IN $predicates RETURN DISTINCT m.subject, m.space, m.project"
 _HOLD: Final = """\
 UNWIND $rows AS row
 MATCH (m:Memory {id: row.id})
 SET m.status = row.status, m.valid_to = row.valid_to, m.ended_by = row.ended_by"""
 
 
-Topic: TypeAlias = tuple[str, str, str | None]
-"""Subject, predicate and space."""
+Topic: TypeAlias = tuple[str, str, str | None, str | None]
+"""Subject, predicate, space and project."""
 
 
 class Fact(msgspec.Struct):
@@ -164,16 +164,17 @@ def believed(call: Call, topic: Topic) -> list[Fact]:
 
 
 def _read(call: Call, statement: str, topic: Topic, predicate: Predicate, **more: Any) -> list[Fact]:
-    subject, name, space = topic
+    subject, name, space, project = topic
+    more |= {"space": space or "", "project": project or ""}
     names, declared = list(spellings(name)), bool(predicate.declared)
-    rows = call.rows(statement, subject=subject, predicates=names, space=space or "", declared=declared, **more)
+    rows = call.rows(statement, subject=subject, predicates=names, declared=declared, **more)
     return sorted((Fact(*row) for row in rows), key=lambda fact: fact.id)
 
 
 def topics_of(call: Call, predicate: str) -> list[Topic]:
     """Return all topics of a predicate."""
     rows = call.rows(_SUBJECTS, predicates=list(spellings(predicate)))
-    return [(subject, predicate, space) for subject, space in rows]
+    return [(subject, predicate, space, project) for subject, space, project in rows]
 
 
 def hold(call: Call, changed: Mapping[str, Mapping[str, Value]]) -> None:
@@ -222,8 +223,8 @@ class Told:
 
     def tell(self, fact: Fact, topic: Topic, declared: bool | None, key: str) -> Settled | None:
         """Add a fact, and settle its topic if it is small. ``declared`` is whether the caller calls it functional."""
-        subject, name, space = topic
-        topic = subject, spellings(name)[0], space
+        subject, name, space, project = topic
+        topic = subject, spellings(name)[0], space, project
         if topic[1] not in self._predicates:
             self._predicates[topic[1]] = Predicate.read(self._call, name)
         predicate = self._predicates[topic[1]]

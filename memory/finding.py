@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from typing import TYPE_CHECKING, Annotated, Any, Final
 
 import msgspec
@@ -35,12 +35,16 @@ class Found(msgspec.Struct):
     source: Annotated[str | None, "The source of the information."] = None
     trust: Annotated[int, "Reliability of the source, from 1 to 5."] = 3
     passage: Annotated[list[int], "Start and end offsets of `content`, if it is only part of the text."] = []
+    project: Annotated[str | None, "The project it belongs to; none if it holds everywhere."] = None
 
 
-_SHOWN: Final = ("at", "speaker", "status", "source", "trust")
+_SHOWN: Final = ("at", "speaker", "status", "source", "trust", "project")
+HIT: Final = "id(m), [(m)-[:IN_SESSION]->(s) | id(s)][-1], m.id, m.content"
+"""The columns that ``whole`` expects, for memories bound to ``m``."""
 _PINNED: Final = f"""\
 MATCH (m:Memory) WHERE m.pinned AND {IN_STATUSES} AND coalesce(m.space, '') = coalesce($space, '')
-RETURN id(m), [(m)-[:IN_SESSION]->(s) | id(s)][-1], m.id, m.content"""
+  AND ($projects IS NULL OR m.project IS NULL OR m.project IN $projects)
+RETURN {HIT}"""
 
 
 def find(
@@ -59,8 +63,13 @@ def find(
     return found
 
 
-def pinned(call: Call, space: str | None) -> list[Found]:
-    """Return the current pinned memories of a space."""
+def pinned(call: Call, space: str | None, projects: list[str] | None) -> list[Found]:
+    """Return the current pinned memories of a space: all, or those of some projects and of none."""
+    return whole(call, call.rows(_PINNED, space=space, projects=projects, statuses=list(CURRENT)), "pinned")
+
+
+def whole(call: Call, rows: Iterable[tuple[Any, ...]], why: str) -> list[Found]:
+    """Read the memories that a statement has chosen, except stale summaries."""
     from memoradb.storage.view import Element
 
     from .recall.ranking import Hit
@@ -68,10 +77,10 @@ def pinned(call: Call, space: str | None) -> list[Found]:
     from .staleness import is_stale_summary
 
     hits: list[Hit] = []
-    for *ids, name, content in call.rows(_PINNED, space=space, statuses=list(CURRENT)):
+    for *ids, name, content in rows:
         slot, session = (-1 if id is None else call.context.view.slot_of_id(Element.NODE, id) for id in ids)
         if not is_stale_summary(call, slot):
-            hits.append(Hit(slot, session, Passage(name, content, []), 0.0, {}, "pinned"))
+            hits.append(Hit(slot, session, Passage(name, content, []), 0.0, {}, why))
     return shown(call, 1.0, hits)
 
 
@@ -93,7 +102,7 @@ def shown(call: Call, fit: float, hits: list[Hit]) -> list[Found]:
     view, node, found = call.context.view, Element.NODE, list[Found]()
     fit = round(fit, 3)
     sessions = {slot: view.item(node, slot, "id") for slot in checked({hit.session for hit in hits}) if slot >= 0}
-    for hit, at, speaker, status, source, trust in _with_properties(call, hits):
+    for hit, at, speaker, status, source, trust, project in _with_properties(call, hits):
         types = [label for label in view.node_labels(hit.slot) if label != "Memory"]
         found.append(
             Found(
@@ -111,6 +120,7 @@ def shown(call: Call, fit: float, hits: list[Hit]) -> list[Found]:
                 source=source,
                 trust=trust or 3,
                 passage=hit.passage.offsets,
+                project=project,
             )
         )
     return found

@@ -15,8 +15,8 @@ from .call import Call, Ids
 from .embed.choice import ACTIVE, Chosen
 from .fields import memql_type, to_map
 from .operation import OPTIONS, Operation, Parameter
-from .prompts import Answered
 from .question_log import Asked, QuestionLog
+from .reminding.conversations import Conversations
 
 if TYPE_CHECKING:
     from memoradb.memql.exec.runtime.context import Context
@@ -53,7 +53,7 @@ class MemoryLayer:
         self.log_tails: dict[str, LogTail] = {}
         """What the last undo read from the log, by the graph's id. An undo takes it out while it runs."""
         self.ids = Ids()
-        self.answered = Answered()
+        self.conversations = Conversations()
         self.schema_seen: int | None = None
         """The last ``schema_version`` known to include all of the layer's indexes."""
 

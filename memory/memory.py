@@ -16,9 +16,11 @@ from .operations.inspecting import history, inspect
 from .operations.lifecycle import expire, hold, lifecycle
 from .operations.listing import browse
 from .operations.policy import policy, set_policy
+from .operations.projects import move, projects, rename_project
 from .operations.provenance import impact, mark_checked, recipients, stale, why
 from .operations.questions import ask_again, questions, record_questions
 from .operations.recall import context, recall, similar
+from .operations.remind import briefing
 from .operations.review import decide, keep_all, review
 from .operations.sessions import timeline, undo_session
 from .operations.store import store, store_all
@@ -88,6 +90,10 @@ class Memory:
     hold = hold
     lifecycle = lifecycle
     summarise = summarise
+    briefing = briefing
+    projects = projects
+    rename_project = rename_project
+    move = move
 
     # The spellings of version 0.1.0.
     storeAll = store_all

@@ -131,6 +131,13 @@ class QuestionLog:
                 if memory is None or memory in dict(asked.given):
                     yield asked
 
+    def of_session(self, session: str) -> Iterator[Asked]:
+        """Yield the questions with this input ``session``, newest first."""
+        self.flush()
+        with self._lock:
+            files = dict(self._files)
+        return _newest(files, b'"session":' + _encode(_cleaned(session)))
+
     def oldest(self) -> Asked | None:
         """Return the first question that is still recorded."""
         with self._lock:

@@ -24,7 +24,7 @@ from .texts import fold
 KEYS: Final = ("retracted_text", "retracted_fact")
 """The indexed properties that hold the ``claims`` of a retracted memory, or those that a person corrected."""
 
-_SHOWN: Final = "{.id, .content, .speaker, .space, .subject, .predicate, .object, .valid_from, .valid_to}"
+_SHOWN: Final = "{.id, .content, .speaker, .space, .project, .subject, .predicate, .object, .valid_from, .valid_to}"
 _RETRACTED: Final = {
     key: f"""\
 UNWIND $values AS value MATCH (m:Memory {{{key}: value}}) WHERE m.status IN {["retracted", *CURRENT]}
@@ -80,7 +80,7 @@ class Rejections:
             for old in self._corrected.get(claim, ()):
                 triples = {said.get("retracted_fact"), old["retracted_fact"]} - {None}
                 is_same = key == "retracted_fact" or (_is_same_speaker(new, old) and len(triples) < 2)
-                if is_same and old["space"] == new.get("space") and _is_same_period(new, old):
+                if is_same and _is_same_scope(new, old) and _is_same_period(new, old):
                     yield old["id"]
 
     def __bool__(self) -> bool:
@@ -91,7 +91,7 @@ class Rejections:
         for key, claim in claims(new).items() if self._retracted else ():
             for old in self._retracted.get(claim, ()):
                 is_same = key == "retracted_fact" or _is_same_statement(new, old)
-                if is_same and old["space"] == new.get("space") and _is_same_period(new, old):
+                if is_same and _is_same_scope(new, old) and _is_same_period(new, old):
                     yield old["id"]
 
 
@@ -99,6 +99,10 @@ def _is_same_statement(new: _Memory, old: _Memory) -> bool:
     """Return whether equal texts mean the same: not from two speakers, nor with two triples to decide it."""
     is_worded_alike = texts.is_same(str(new.get("content")), str(old["content"]))
     return is_worded_alike and _is_same_speaker(new, old) and not (new.get("subject") and old["subject"])
+
+
+def _is_same_scope(new: _Memory, old: _Memory) -> bool:
+    return old["space"] == new.get("space") and (not new.get("project") or old["project"] in (None, new["project"]))
 
 
 def _is_same_speaker(new: _Memory, old: _Memory) -> bool:

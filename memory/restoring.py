@@ -23,7 +23,9 @@ from .schema import CURRENT, FORGOTTEN, RESTS_ON, make_schema
 _FIND: Final = """\
 MATCH (n:{0}) WHERE n.{1} IN $values
 RETURN n.{1}, n {{.status, .locked, node: id(n), version: coalesce(n.version, 1)}}"""
-_BY_KEY: Final = "UNWIND $keys AS key MATCH (m:Memory {key: key}) RETURN key, m {.id, .space, .content, .status}"
+_BY_KEY: Final = (
+    "UNWIND $keys AS key MATCH (m:Memory {key: key}) RETURN key, m {.id, .space, .project, .content, .status}"
+)
 _CREATE: Final = "UNWIND $rows AS row CREATE (n:$($labels)) SET n = row"
 _EXTEND: Final = "UNWIND $rows AS row MATCH (s:Session {id: row.id}) WHERE s.last < row.last SET s.last = row.last"
 _LINKED: Final = "UNWIND $nodes AS node MATCH (a)-[r]->(b) WHERE id(a) = node RETURN node, type(r), id(b)"
@@ -35,7 +37,7 @@ CREATE (a)-[r:$($type)]->(b) SET r = row.properties"""
 _FACTS: Final = """\
 UNWIND $nodes AS node MATCH (n:Memory) WHERE id(n) = node AND n.subject IS NOT NULL WITH DISTINCT n.subject AS subject
 MATCH (m:Memory {subject: subject}) WHERE m.predicate IS NOT NULL AND m.status <> 'retracted'
-RETURN subject, m.predicate, m.space, m.ended_by"""
+RETURN subject, m.predicate, m.space, m.project, m.ended_by"""
 _WITH_LINKS: Final = "UNWIND $ids AS id MATCH (m:Memory {id: id})-[:ABOUT|SUPERSEDES]->() RETURN DISTINCT id"
 
 
@@ -105,9 +107,9 @@ def _settle_facts(call: Call, nodes: list[int]) -> None:
     A topic waits for the relationships of all that ends its facts, since they tell which ends are explicit.
     """
     enders: dict[Topic, list[Any]] = defaultdict(list)
-    for subject, predicate, space, ended_by in call.rows(_FACTS, nodes=nodes) if nodes else ():
-        if all(isinstance(value, str | None) for value in (subject, predicate, space, ended_by)):
-            enders[subject, spellings(predicate)[0], space].append(ended_by)
+    for subject, predicate, space, project, ended_by in call.rows(_FACTS, nodes=nodes) if nodes else ():
+        if all(isinstance(value, str | None) for value in (subject, predicate, space, project, ended_by)):
+            enders[subject, spellings(predicate)[0], space, project].append(ended_by)
     if forked := {topic: {*ids} - {None} for topic, ids in enders.items() if ids.count(None) > 1}:
         linked = {id for (id,) in call.rows(_WITH_LINKS, ids=sorted(set[Any]().union(*forked.values())))}
         settle_again(call, [topic for topic, ids in forked.items() if ids <= linked])
@@ -144,7 +146,8 @@ def _duplicate(node: Node, with_its_key: list[Any]) -> Any:
     """Return the memory that the store has for the same text under an id of its own, if any."""
     theirs = node["properties"]
     for ours in with_its_key:
-        is_same = ours["content"] == theirs.get("content") or theirs["key"].startswith(KEY_PREFIX)
+        is_same = all(ours[name] == theirs.get(name) for name in ("content", "project"))
+        is_same = is_same or theirs["key"].startswith(KEY_PREFIX)
         if is_same and ours["space"] == theirs.get("space") and ours["id"] not in node["same_key"]:
             return ours
     return None

@@ -13,6 +13,7 @@ from memoradb.core.temporal import DateTime, at_instant
 
 from .call import Call
 from .fields import to_value
+from .projects import present_name
 from .schema import CURRENT, Grade, MemoryType, Status
 from .telling import Moment
 
@@ -24,6 +25,7 @@ class Selection(TypedDict, total=False):
     speaker: Annotated[str | None, "Only memories from this speaker."]
     session: Annotated[str | None, "Only memories from this session."]
     space: Annotated[str | None, "The space to search. If omitted, only memories without a space."]
+    project: Annotated[str | None, "Only memories of this project; empty for those that hold everywhere."]
     since: Annotated[Moment | None, "Only memories from this time or later."]
     until: Annotated[Moment | None, "Only memories from before this time."]
     importance: Annotated[Grade | int | str | None, "Minimum importance."]
@@ -74,11 +76,12 @@ class Remembered(msgspec.Struct):
     valid_from: Annotated[DateTime | None, "When it became true."] = None
     valid_to: Annotated[DateTime | None, "When it stopped being true."] = None
     version: Annotated[int, "The value for `expected` of `update`."] = 1
+    project: Annotated[str | None, "The project it belongs to."] = None
 
 
 _OWN: Final = (
     *("id", "content", "at", "speaker", "role", "space", "status", "importance", "confidence", "source", "trust"),
-    *("subject", "predicate", "object", "valid_from", "valid_to", "version"),
+    *("subject", "predicate", "object", "valid_from", "valid_to", "version", "project"),
 )
 SHOWN: Final = f"""\
 RETURN {textwrap.fill(", ".join(f"m.{name}" for name in _OWN), 100, subsequent_indent="  ")},
@@ -123,6 +126,9 @@ def conditions(call: Call, selection: Selection) -> tuple[str, dict[str, Any]]:
         parameters["space"] = space
     else:  # a space is visible only when requested by name
         parts.append("m.space IS NULL")
+    if "project" in given:
+        parts.append("coalesce(m.project, '') = $project")
+        parameters["project"] = present_name(call, given["project"]) or ""
     if "statuses" in given:
         parts.append("m.withheld IS NULL")
     parameters["statuses"] = [str(status) for status in given.get("statuses") or CURRENT]

@@ -7,6 +7,7 @@ not judge whether there is one.
 from __future__ import annotations
 
 from collections.abc import Sequence
+from itertools import compress
 from typing import TYPE_CHECKING, Annotated, Final
 
 import msgspec
@@ -25,6 +26,8 @@ TEXT_MAX: Final = 1_000
 """Leading characters of the text that are compared."""
 _TEXTS_A_STEP: Final = 16
 """Texts whose terms are looked up together."""
+_CANDIDATES_IN_PROJECTS: Final = 40
+"""Passages ranked for each result if those of other projects are then left out."""
 _WORDS_MAX: Final = 5
 """Maximum shared words listed in ``why``."""
 
@@ -40,24 +43,38 @@ class Similar(msgspec.Struct):
     trust: Annotated[int | None, "Reliability of the source, from 1 to 5."] = None
 
 
-def similar_to(call: Call, text: str, space: str | None, limit: int = SIMILAR_MAX) -> list[Similar]:
+def similar_to(call: Call, text: str, space: str | None, limit: int, projects: Sequence[str] | None) -> list[Similar]:
     """Return the current memories most similar to a text, best first."""
-    return similar_to_each(call, [(text, limit)], space)[0]
+    return similar_to_each(call, [(text, limit)], space, projects=projects)[0]
 
 
 def similar_to_each(
-    call: Call, asked: Sequence[tuple[str, int]], space: str | None, *, explains: bool = True
+    call: Call,
+    asked: Sequence[tuple[str, int]],
+    space: str | None,
+    *,
+    explains: bool = True,
+    projects: Sequence[str] | None = None,
 ) -> list[list[Similar]]:
-    """Return ``similar_to`` for each pair of a text and a limit. Unless it ``explains``, ``why`` is empty."""
+    """Return ``similar_to`` for each pair of a text and a limit. Unless it ``explains``, ``why`` is empty.
+
+    If ``projects`` is given, only their memories count, and those that hold everywhere.
+    """
     # Imported lazily: code that only reads the declarations does not need NumPy.
+    import numpy as np
+
     from .recall.likeness import alike
     from .recall.space import Space
 
     within, found = Space(call, space, CURRENT, noted=False), list[list[Similar]]()
+    is_narrow = projects is not None and within.has_projects
     for some in slices(asked, _TEXTS_A_STEP):
         texts = [list(dict.fromkeys(within.reader.settings.analyze(text[:TEXT_MAX]))) for text, _ in checked(some)]
-        ranked = alike(within, texts, [4 * limit for _, limit in some])
+        ranked = alike(within, texts, [(_CANDIDATES_IN_PROJECTS if is_narrow else 4) * limit for _, limit in some])
         for (_, limit), terms, (passages, weights) in zip(some, texts, ranked, strict=True):
+            if is_narrow and passages:
+                are_here = within.hold_in(np.array([row for row, _ in passages]), projects or ())
+                passages = list(compress(passages, are_here))
             by_term = zip(terms, weights.tolist(), strict=True) if explains else ()
             found.append(_shown(call, within, passages, dict(by_term), limit) if passages else [])
     return found

@@ -52,7 +52,9 @@ def split_off(call: Call, known: Known, parts: list[Wording]) -> list[str]:
         check_lock(other.id, other.values.get("locked"))
         call.rows(_RELEASE, id=known.id, part=other.id)
     drop_inherited_links(call, known.id, [other.id for other in merged])
-    shared = {name: known.values.get(name) for name in ("space", "role", "importance", "confidence")} | known.names
+    shared = {
+        name: known.values.get(name) for name in ("space", "project", "role", "importance", "confidence")
+    } | known.names
     shared["type"] = known.types[0].lower() if known.types else None
     shared["valid_to"] = known.expiry
     reverted: dict[str, Any] = {"content": known.values["content"]}

@@ -1,7 +1,7 @@
 """Store a text as a new memory, or as further evidence for an existing one.
 
 Duplicates are detected by ``key``. Unless the caller supplies one, it is a hash of the normalised text
-(``texts.key_forms``), the speaker, the space and any explicit times.
+(``texts.key_forms``), the speaker, the space and any explicit times. It identifies a memory within its project.
 """
 
 from __future__ import annotations
@@ -9,7 +9,7 @@ from __future__ import annotations
 from base64 import urlsafe_b64encode
 from collections.abc import Collection, Iterable, Iterator, Sequence
 from hashlib import blake2b
-from typing import Annotated, Any, Final, cast
+from typing import Annotated, Any, Final, TypeAlias, cast
 
 from msgspec import field
 
@@ -38,11 +38,12 @@ from .writes import Node, Writes, check_lock, no_memory
 _KNOWN: Final = """\
 UNWIND $keys AS key MATCH (m:Memory {key: key})
 WHERE m.withheld IS NULL OR m.status <> 'archived'
-RETURN key, m.space, m.id, m.status, m.content, m.ended_by, m.valid_to, m.locked"""
+RETURN key, m.space, m.project, m.id, m.status, m.content, m.ended_by, m.valid_to, m.locked"""
 _TEXT: Final = "MATCH (m:Memory {id: $id}) RETURN CASE WHEN m.withheld THEN '' ELSE m.content END, m.source, m.trust"
 _SPACE: Final = "MATCH (m:Memory {id: $id}) RETURN m.space"
 _TOPICS: Final = """\
-UNWIND $ids AS id MATCH (m:Memory {id: id}) WHERE m.predicate IS NOT NULL RETURN m.subject, m.predicate, m.space"""
+UNWIND $ids AS id MATCH (m:Memory {id: id}) WHERE m.predicate IS NOT NULL
+RETURN m.subject, m.predicate, m.space, m.project"""
 _LINKED: Final = "MATCH (:Memory {id: $id})-[r]->(n) RETURN type(r), labels(n), coalesce(n.id, n.key)"
 _PUT_OFF: Final = """\
 MATCH (m:Memory {id: $id})
@@ -54,6 +55,9 @@ _DAYS: Final = range(-719_162, 2_932_897)
 """The years 1 to 9999, which clients can represent, in days since 1970."""
 _HOLDS: Final = ("status", "valid_to", "ended_by", "locked")
 _HELD: Final = "MATCH (m:Memory {id: $id}) RETURN m.status, m.valid_to, m.ended_by, m.locked"
+
+_Scope: TypeAlias = tuple[str | None, str | None]
+"""A space and a project."""
 
 
 class Stored(Written):
@@ -93,14 +97,15 @@ def store_items(
 
 
 def _add_similar(call: Call, items: Sequence[Item], all_stored: Sequence[Stored]) -> None:
-    """Complete the lists of similar memories, searching each space for all its items together."""
-    spaces: dict[str | None, list[tuple[str, Stored, set[str]]]] = {}
+    """Complete the lists of similar memories, searching each space and project for all its items together."""
+    spaces: dict[_Scope, list[tuple[str, Stored, set[str]]]] = {}
     for item, stored in zip(checked(items), all_stored, strict=True):
         if stored.status not in ("reinforced", "rejected"):
             known = {*stored.ended, *(similar.id for similar in stored.similar)}
-            spaces.setdefault(item.get("space"), []).append((item["content"], stored, known))
-    for space, new in spaces.items():
-        each = similar_to_each(call, [(text, SIMILAR_MAX + len(known)) for text, _, known in new], space)
+            spaces.setdefault(_scope(item), []).append((item["content"], stored, known))
+    for (space, project), new in spaces.items():
+        asked = [(text, SIMILAR_MAX + len(known)) for text, _, known in new]
+        each = similar_to_each(call, asked, space, projects=[project] if project else [])
         for (_, stored, known), found in zip(checked(new), each, strict=True):
             stored.similar = [*stored.similar, *(one for one in found if one.id not in known)][:SIMILAR_MAX]
 
@@ -110,16 +115,16 @@ class _Storing:
 
     def __init__(self, call: Call, keys: list[list[str]], rejectable: Sequence[Item], withhold: bool) -> None:
         self._call, self._withhold, self._policy = call, withhold, policy_of(call.context.view)
-        self._existing: dict[tuple[str, str | None], list[list[Value]]] = {}
-        """The stored memories that have one of ``keys``, by key and space."""
+        self._existing: dict[tuple[str, _Scope], list[list[Value]]] = {}
+        """The stored memories that have one of ``keys``, by key, space and project."""
         self._locked: set[Value] = set()
         present = {key: same[0] for same in keys for key in same}
         possible = possible_values(call, "key", present)
-        for key, space, *memory, locked in call.rows(_KNOWN, keys=possible) if possible else ():
+        for key, space, project, *memory, locked in call.rows(_KNOWN, keys=possible) if possible else ():
             if locked:
                 self._locked.add(memory[0])
-            if isinstance(space, str | None):
-                self._existing.setdefault((present[key], space), []).append(memory)
+            if isinstance(space, str | None) and isinstance(project, str | None):
+                self._existing.setdefault((present[key], (space, project)), []).append(memory)
         retracted = [id for same in self._existing.values() for id, status, *_ in same if status == "retracted"]
         self._rejections = Rejections(call, rejectable, retracted if rejectable else ())
         self._told: dict[str, Stored] = {}
@@ -130,8 +135,8 @@ class _Storing:
         self._facts = Told(call)
         self._new: dict[str, dict[str, Any]] = {}
         """Properties of the new memories, by id."""
-        self._keys: dict[tuple[str, str | None], str] = {}
-        """Id of the latest new memory for each key and space."""
+        self._keys: dict[tuple[str, _Scope], str] = {}
+        """Id of the latest new memory for each key, space and project."""
         self._changed: dict[str, dict[str, Value]] = {}
         """Pending validity changes of existing memories, by id."""
         self._gained: dict[str, list[str]] = {}
@@ -188,7 +193,7 @@ class _Storing:
             superseded |= dict.fromkeys(retracted)
         stored = Stored(self._call.new_id(), "pending" if waits else "created", [] if waits else [*superseded], similar)
         self._create(stored, item, key)
-        self._keys[key, item.get("space")] = stored.id
+        self._keys[key, _scope(item)] = stored.id
         if waits:
             self._put_off(stored.id, superseded)
         elif superseded:
@@ -196,13 +201,13 @@ class _Storing:
         return stored
 
     def _known(self, key: str, item: Item) -> list[tuple[str, str, str]]:
-        """Return the id, status and text of each memory with this key in the item's space."""
-        space, now_ns = item.get("space"), self._call.context.now_ns
-        if (key, space) in self._keys:
-            new = self._new[self._keys[key, space]]
+        """Return the id, status and text of each memory with this key in the item's space and project."""
+        scope, now_ns = _scope(item), self._call.context.now_ns
+        if (key, scope) in self._keys:
+            new = self._new[self._keys[key, scope]]
             return [(new["id"], new["status"], new["content"])]
         found: list[tuple[str, str, str]] = []
-        for id, status, text, ended_by, end in self._existing.get((key, space), ()):
+        for id, status, text, ended_by, end in self._existing.get((key, scope), ()):
             status = str(self._changed.get(id, {}).get("status", status))
             is_over = status == "archived" or (status in CURRENT and has_passed(end, now_ns))
             is_outlived = has_passed(end, now_ns) and not has_passed(item.get("valid_to"), now_ns)
@@ -278,6 +283,7 @@ class _Storing:
             "speaker": item.get("speaker"),
             "role": to_value(item.get("role")),
             "space": item.get("space"),
+            "project": item.get("project"),
             "at": item.get("at") or self._call.now,
             "status": "proposed" if item.get("proposed") else "active",
             "importance": int(item.get("importance") or MEDIUM),
@@ -326,7 +332,7 @@ class _Storing:
         fact = Fact(stored.id, value, start, properties["valid_to"], status=properties["status"])
         self._told[stored.id] = stored
         self._facts.superseded.update(stored.ended)
-        topic = subject, predicate, item.get("space")
+        topic = subject, predicate, *_scope(item)
         if settled := self._facts.tell(fact, topic, item.get("functional"), properties["key"]):
             self._apply(settled)
 
@@ -389,6 +395,10 @@ class _Storing:
                     self._writes.link(type, ("Memory", id), target)
                     if type in RESTS_ON:
                         self._gained.setdefault(id, []).append(target[1])
+
+
+def _scope(item: Item) -> _Scope:
+    return item.get("space"), item.get("project")
 
 
 def check(item: Item) -> None:

@@ -21,6 +21,7 @@ from memoradb.memql.changes import changes_of
 from memoradb.memql.past import Commit
 from memoradb.storage.view import Direction, Element
 
+from . import projects
 from .call import Call
 from .derivation import settle_trust
 from .facts import Topic, settle_again, topics_of
@@ -39,7 +40,7 @@ _VALIDITY: Final = frozenset(("status", "valid_to", "ended_by"))
 """The properties of a fact that ``facts.settle`` may derive. They are compared and restored together."""
 _CLAIM: Final = frozenset(("content", "object", "valid_from"))
 """The properties that other memories rest on."""
-_SETTINGS: Final = ("Predicate", POLICY)
+_SETTINGS: Final = ("Predicate", POLICY, projects.LABEL)
 """Labels of other nodes that are reverted, unless the transaction also stored memories."""
 _REVIEWED: Final = frozenset(("reviewed", "reviewed_earlier"))
 """Properties that a review sets. They do not keep an earlier change from being undone."""
@@ -249,7 +250,8 @@ class _Undoing:
         """Restore a memory's type, and return the properties to set."""
         before, after, view = mine.before, mine.after, self._call.context.view
         if "subject" in after and "predicate" in after:
-            self._topics.append((after["subject"], after["predicate"], after.get("space")))
+            fact = after["subject"], after["predicate"], after.get("space")
+            self._topics += [(*fact, state.get("project")) for state in (before, after) if state]
         if not before:
             return retraction(after)
         names, slot = self._meant(node, mine), view.slot_of_id(Element.NODE, node)

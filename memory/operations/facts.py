@@ -40,7 +40,7 @@ _WHICH: Final = {
 """The condition and the sort key of each ``Which``."""
 _SHOWN: Final = """\
 RETURN m.id, m.content, m.subject, m.predicate, m.object, m.valid_from, m.valid_to, m.ended_by, m.status, m.source,
-  m.trust"""
+  m.trust, m.project"""
 
 
 class Which(Choice):
@@ -63,6 +63,7 @@ class DatedFact(Struct):
     status: Annotated[str, "active, proposed, conflict or ended."]
     source: Annotated[str | None, "The source of the information."]
     trust: Annotated[int | None, "Reliability of the source, from 1 to 5."]
+    project: Annotated[str | None, "The project it belongs to."]
     known_from: Annotated[DateTime | None, "When it was stored."] = None
 
 

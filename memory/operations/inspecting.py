@@ -83,7 +83,7 @@ def inspect(call: Call, id: _Id) -> Inspected:
     conversation = [listed(row) for row in (*reversed(call.rows(_EARLIER, id=id)), own, *call.rows(_LATER, id=id))]
     neighbours = [Neighbour(listed(row), relation, incoming) for relation, incoming, *row in call.rows(_LINKED, id=id)]
     shown = {id, *(neighbour.memory.id for neighbour in neighbours)}
-    similar = [other.id for other in similar_to(call, text, memory.space, 5) if other.id not in shown]
+    similar = [other.id for other in similar_to(call, text, memory.space, 5, None) if other.id not in shown]
     neighbours += [Neighbour(listed(row)) for row in call.rows(_SIMILAR, ids=similar)]
     memql = with_values(_ONE, {"id": id})
     wordings = wordings_of(call, id)[-_AROUND_MAX:]

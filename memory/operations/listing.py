@@ -14,6 +14,7 @@ from ..call import Call
 from ..exploring import named_nodes
 from ..fields import Choice, to_value
 from ..operation import Limit, Skip, operation
+from ..projects import present_name
 from ..schema import CURRENT, TEXT_INDEX, Grade, MemoryType, Status
 from ..selection import HAS_LAPSED, STATUS, bound
 from ..telling import Moment
@@ -24,7 +25,7 @@ _WORDS_MAX: Final = 32
 """Leading words of a search that count."""
 _PUNCTUATION: Final = re.compile(r"""[-+!?*~^:&|/\\"(){}\[\]]""")
 """Characters that a full-text query would read as operators."""
-_FACETS: Final = {"client": "", "source": "", "space": "", "trust": 3}
+_FACETS: Final = {"client": "", "source": "", "space": "", "project": "", "trust": 3}
 """The properties whose values are counted, each with the value that stands for null."""
 _STATUS: Final = "coalesce(m.status, 'active')"
 _ORDERS: Final = {
@@ -38,7 +39,7 @@ LISTED: Final = f"""\
 m.id AS id, left(toStringOrNull(m.content), {EXCERPT}) AS content, m.at AS at,
   {STATUS} AS status,
   m.source AS source, m.trust AS trust, m.client AS client, m.speaker AS speaker, m.role AS role,
-  m.space AS space, m.pinned AS pinned, m.locked AS locked, m.version AS version"""
+  m.space AS space, m.pinned AS pinned, m.locked AS locked, m.version AS version, m.project AS project"""
 """The columns that ``listed`` expects, for memories bound to ``m``."""
 IS_MEMORY: Final = "m.id IS NOT NULL AND m.content IS NOT NULL"
 """Excludes nodes that have the label, but no id or no text."""
@@ -62,6 +63,7 @@ class Filters(TypedDict, total=False):
     client: Annotated[str | None, "Only those that this client stored; empty for an unknown one."]
     source: Annotated[str | None, "Only those of this source; empty for none."]
     space: Annotated[str | None, "Only those of this space; empty for none."]
+    project: Annotated[str | None, "Only those of this project; empty for those that hold everywhere."]
     trust: Annotated[Grade | int | str | None, "Only those with exactly this trust."]
     type: Annotated[MemoryType | str | None, "Only those of this type."]
     about: Annotated[str | None, "Only those about this topic, person or thing."]
@@ -85,6 +87,7 @@ class Listed(Struct):
     pinned: Annotated[bool, "Whether it is pinned."] = False
     locked: Annotated[bool, "Whether it is locked."] = False
     version: Annotated[int, "The value for `expected`."] = 1
+    project: Annotated[str | None, "The project it belongs to."] = None
 
 
 class Page(Struct):
@@ -93,7 +96,7 @@ class Page(Struct):
     memories: Annotated[list[Listed], "The memories of this page."]
     total: Annotated[int, "Number of memories on all pages."]
     counts: Annotated[
-        dict[str, dict[str, int]], "For state, client, source, space and trust: the total that each value would give."
+        dict[str, dict[str, int]], "For state, client, source, space, project and trust: the total for each value."
     ]
     memql: Annotated[str, "The statement that reads this page."]
 
@@ -111,6 +114,8 @@ def browse(
 ) -> Page:
     """List the memories of all spaces page by page, with counts for the filters."""
     given: dict[str, Any] = {name: to_value(value) for name, value in filters.items() if value is not None}
+    if given.get("project"):
+        given["project"] = present_name(call, given["project"])
     parameters = given | {"skip": skip, "limit": limit}
     match, conditions = "MATCH (m:Memory)", [IS_MEMORY]
     if "type" in given:

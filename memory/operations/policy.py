@@ -18,7 +18,7 @@ _SET: Final = f"MERGE (p:{POLICY} {{name: 'policy'}}) SET p += $values"
 _WITHHOLD: Final = """\
 MATCH (m:Memory {status: 'proposed'}) WHERE m.locked IS NULL
 SET m.status = 'pending', m.withheld = true, m.version = coalesce(m.version, 1) + 1
-RETURN m.subject, m.predicate, m.space"""
+RETURN m.subject, m.predicate, m.space, m.project"""
 
 
 class Rules(TypedDict, total=False):
@@ -61,5 +61,5 @@ def set_policy(
         raise ArgumentError("`memory.setPolicy` needs a setting to change, or `reset`.")
     call.rows(_SET, values=values)
     withheld = call.rows(_WITHHOLD) if values.get("proposed") else []
-    settle_again(call, [(subject, predicate, space) for subject, predicate, space in withheld if predicate])
+    settle_again(call, [(subject, predicate, *scope) for subject, predicate, *scope in withheld if predicate])
     return PolicySet(len(withheld))

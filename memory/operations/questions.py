@@ -19,12 +19,12 @@ from .entities import readEntities
 from .facts import facts
 from .provenance import impact, stale, why
 from .recall import context, recall, similar
-from .remind import remind, reminder_for
+from .remind import briefing, remind
 
 REPEATABLE: Final = {
     op.name: op
     for op in (recall, facts, context, similar, remind, recent, concepts, explore, readEntities, why, impact, stale)
-}
+} | {briefing.name: briefing}
 _WORDING: Final = ("question", "task", "to", "prompt", "names", "start", "query", "uri", "subject")
 """The inputs that hold the question itself."""
 _PRESENT: Final = "UNWIND $ids AS id MATCH (m:Memory {id: id}) RETURN m.id, m.content, m.status"
@@ -77,12 +77,8 @@ def ask_again(call: Call, number: Annotated[int, "The number of a recorded quest
         raise ArgumentError(f"Question {number} is not in the record.")
     if (repeated := REPEATABLE.get(asked.operation)) is None:
         raise ArgumentError(f"`{asked.operation}` cannot be asked again.", hint="Run its statement instead.")
-    again, inputs = Call(call.context, call.layer), repeated.checked(asked.inputs)
-    if repeated is remind:
-        del inputs["turn"]
-        reminder_for(again, **inputs)
-    else:
-        repeated.function(again, **inputs)
+    again = Call(call.context, call.layer, is_repeat=True)
+    repeated.function(again, **repeated.checked(asked.inputs))
     return mentioned(call, (again.given or [])[:ITEMS_MAX])
 
 

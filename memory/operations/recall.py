@@ -8,6 +8,7 @@ from ..call import Call
 from ..context import Context, context_of
 from ..finding import Found, find
 from ..operation import Limit, Range, Skip, operation
+from ..projects import Current, present_names
 from ..selection import Selection
 from ..similar import Similar, similar_to
 from ..stages import recall_stages
@@ -24,6 +25,7 @@ def recall(
     limit: Limit = 10,
     skip: Skip = 0,
     min_fit: _Fit = 0.0,
+    current_project: Current = None,
     **selection: Unpack[Selection],
 ) -> list[Found]:
     """Find the memories most relevant to a question, best first.
@@ -31,7 +33,8 @@ def recall(
     A low `fit` means that the store knows nothing about the question. A high `fit` means that the topic is known; check
     whether the results contain the specific detail you need.
     """
-    return call.giving(find(call, question, limit, selection, fit_min=min_fit, skip=skip))
+    chosen = {**selection, "current_project": current_project}
+    return call.giving(find(call, question, limit, chosen, fit_min=min_fit, skip=skip))
 
 
 @operation()
@@ -41,11 +44,13 @@ def similar(
     *,
     limit: Limit = 10,
     space: Annotated[str | None, "The space to search. If omitted, only memories without a space."] = None,
+    current_project: Annotated[list[str] | str | None, "Leave out the memories of other projects than this."] = None,
 ) -> list[Similar]:
     """Find memories whose wording is similar to a text or another memory, most similar first."""
     known = call.rows("MATCH (m:Memory {id: $id}) WHERE m.withheld IS NULL RETURN m.content, m.space", id=to)
     text, own = known[0] if known else (to, space)
-    found = similar_to(call, text, own if space is None else space, limit + 1)
+    projects = present_names(call, current_project) if current_project else None
+    found = similar_to(call, text, own if space is None else space, limit + 1, projects)
     return call.giving([memory for memory in found if memory.id != to][:limit])
 
 
@@ -56,7 +61,8 @@ def context(
     *,
     words: Annotated[int, "Maximum length of the text in words.", Range(0)] = 500,
     min_fit: _Fit = 0.3,
+    current_project: Current = None,
     **selection: Unpack[Selection],
 ) -> Context:
     """Assemble the memories relevant to a task into one text within a word budget; empty if nothing is known."""
-    return context_of(call, task, words, min_fit, selection)
+    return context_of(call, task, words, min_fit, {**selection, "current_project": current_project})

@@ -66,7 +66,7 @@ _ID: Final = "MATCH (m:Memory) WHERE id(m) = $node RETURN m.id"
 _EACH: Final = "UNWIND $ids AS one MATCH (m:Memory {id: one})"
 _SHORT: Final = f"""\
 {_EACH} WHERE size(m.content) <= {TEXT_MAX} AND NOT coalesce(m.valid_to <= datetime(), false)
-RETURN m.id, m {{.content, .space, .speaker, .predicate, .valid_from, .valid_to}}"""
+RETURN m.id, m {{.content, .space, .project, .speaker, .predicate, .valid_from, .valid_to}}"""
 _REPLACED: Final = f"""\
 {_EACH} UNWIND m.replaces AS id MATCH (old:Memory {{id: id}}) WHERE old.status IN {list(CURRENT)}
 RETURN m.id, collect(left(old.content, 200))"""
@@ -225,6 +225,7 @@ def _guesses(call: Call, ids: list[str]) -> dict[str, tuple[str, str, str | None
         if (
             id not in guesses
             and other in memories
+            and memories[other]["project"] == memories[id]["project"]
             and (found := guess(*map(memories.__getitem__, sorted((id, other)))))
         ):
             guesses[id] = found[0], other, found[1]

@@ -120,7 +120,7 @@ _REOPEN: Final = f"""\
 MATCH (m)-[s:SUPERSEDES]->(old:Memory {{status: 'ended', ended_by: m.id, valid_to: e.at}})
 WHERE e.at <> m.at
 SET old.status = 'active', old.ended_by = null, old.valid_to = null DELETE s
-RETURN old.id, old.locked, old.subject, old.predicate, old.space"""
+RETURN old.id, old.locked, old.subject, old.predicate, old.space, old.project"""
 _UNREPEAT: Final = f"{_REPEATED} AND NOT coalesce(m.locked, false) DELETE r RETURN m.id"
 
 

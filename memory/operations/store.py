@@ -6,6 +6,7 @@ from typing import Annotated, Any, Unpack, cast
 
 from ..call import Call
 from ..operation import operation
+from ..projects import placed
 from ..storing import Stored, store_items
 from ..telling import Item, Options
 
@@ -14,10 +15,10 @@ from ..telling import Item, Options
 def store(call: Call, content: Annotated[str, "The text to remember."], **options: Unpack[Options]) -> Stored:
     """Remember a text.
 
-    If a memory with the same wording, speaker, space and time exists, it is reinforced instead of duplicated. The
-    result lists similar memories, so you can decide whether any of them is now out of date.
+    If a memory with the same wording, speaker, space, project and time exists, it is reinforced instead of duplicated.
+    The result lists similar memories, so you can decide whether any of them is now out of date.
     """
-    return store_items(call, [Item(content=content, **options)], with_similar=True)[0]
+    return store_items(call, [placed(call, Item(content=content, **options))], with_similar=True)[0]
 
 
 @operation(writes=True)
@@ -31,4 +32,4 @@ def store_all(
 
     Unlike `store`, this searches for similar memories only on request.
     """
-    return store_items(call, cast("list[Item]", items), with_similar=similar)
+    return store_items(call, [placed(call, item) for item in cast("list[Item]", items)], with_similar=similar)

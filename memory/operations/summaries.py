@@ -29,7 +29,7 @@ _SOURCES: Final = f"""\
 WHERE {IN_STATUSES} AND NOT m:Summary
   AND {IS_MEMORY} AND m.at IS NOT NULL AND coalesce(m.space, '') = coalesce($space, '')
 WITH m, min(coalesce(n.title, n.name, n.id)) AS title ORDER BY m.at DESC, m.id DESC LIMIT {SOURCES_MAX}
-RETURN m {{.id, .at, .speaker, .importance, title, day: toString(date(m.at)), node: id(m)}}"""
+RETURN m {{.id, .at, .speaker, .importance, .project, title, day: toString(date(m.at)), node: id(m)}}"""
 _EARLIER: Final = f"""\
 MATCH (m:Memory {{key: $key}}) WHERE coalesce(m.space, '') = coalesce($space, '')
   AND (m.status IN {[*CURRENT, "pending"]} OR m.status = 'archived' AND m.withheld IS NULL)
@@ -79,6 +79,8 @@ def summarise(
         else:
             earlier.append(id)
     item = Item(content=content, type="summary", source="computed", trust=5, key=key, space=space, at=last["at"])
+    # A summary that quotes several projects is offered in none of them.
+    item["project"] = " + ".join(sorted({str(one["project"]) for one, _ in quoted if one["project"]})) or None
     item["based_on"], item["supersedes"] = sources, earlier
     (stored,) = store_items(call, [item], with_similar=False, withhold=True)
     return Summarised(stored.id, stored.status, content, sources)

@@ -23,6 +23,7 @@ IDENTITY: Final = {
     "Concept": "key",
     "Predicate": "name",
     "MemoryPolicy": "name",
+    "MemoryProject": "origin",
     "ImportedDocument": "id",
 }
 """The property that identifies the nodes of each label. Of a node's labels, the first one listed counts."""

@@ -1,7 +1,7 @@
 """Rank memories by relevance to a question, and estimate whether the store knows anything about it.
 
     score = 1.0 text + 0.6 session + 0.5 speaker + 0.9 date + 0.4 time + 0.2 standing + 2.0 exact - 0.8 assistant
-            - 0.01 faded
+            + 0.8 project - 0.01 faded
 
 Before weighting, every component except ``meaning`` is between 0 and 1:
 
@@ -17,6 +17,7 @@ standing   A person states a lasting habit, preference or instruction.
 exact      The passage has an identifier of the question as a whole, in any spelling. Its value is the
            IDF-weighted share of the question's terms that are in identifiers, so a passing mention counts little.
 assistant  The assistant said it and the question is not about its replies. Most questions concern what people said.
+project    If the caller works in one: 1 in that project, 0.5 for what holds everywhere, and 0 in another.
 faded      One minus the strength in ``fading``, unless the question names a date. It decides only close calls.
 meaning    With an embedder only: z-score of the cosine similarity, with weight 0.1.
 =========  =========================================================================================================
@@ -30,7 +31,7 @@ still be among the best.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from functools import partial, reduce
 from heapq import heappush, heappushpop
 from typing import TYPE_CHECKING, Any, Final, TypeAlias
@@ -46,6 +47,7 @@ from memoradb.storage.text.scoring import Scorer
 from memoradb.storage.text.tokens import tokens
 
 from ..fading import strengths
+from ..projects import present_name, present_names
 from ..schema import CURRENT
 from .candidates import candidates
 from .filters import Filter, are_memories, are_not_withheld, filters_of, have_lapsed, passing
@@ -79,10 +81,13 @@ WEIGHTS: Final = {
     "standing": 0.2,
     "exact": 2.0,
     "assistant": -0.8,
+    "project": 0.8,
     "meaning": 0.1,
     "faded": -0.01,
 }
 """Weights of the score components, tuned on conversations between people and with assistants."""
+EVERYWHERE: Final = 0.5
+"""The ``project`` component of a memory that holds everywhere."""
 COVERED: Final = 0.7
 """The share of a question's terms from which matching words keep their full weight beside meaning."""
 
@@ -114,7 +119,7 @@ class Recalled(Struct, frozen=True):
 def recall(call: Call, question: str, k: int, selection: Mapping[str, Any], lap: Lap | None = None) -> Recalled:
     """Return the ``k`` selected memories most relevant to a question, best first. Ties go to the newer memory.
 
-    Apart from ``space`` and ``statuses``, the selection does not affect scores.
+    Apart from ``space``, ``statuses`` and ``current_project``, the selection does not affect scores.
     """
     statuses = {*(selection.get("statuses") or CURRENT)}
     searched = {*statuses, *CURRENT} if "ended" in statuses else statuses
@@ -124,11 +129,14 @@ def recall(call: Call, question: str, k: int, selection: Mapping[str, Any], lap:
     if k < 1 or not space.corpus.size:
         return Recalled(0.0, [])
     filters = list(filters_of(space, selection))
+    if (project := selection.get("project")) is not None:
+        filters.append(partial(space.in_projects, projects=[present_name(call, project)]))
     if not statuses.issubset(CURRENT):
         filters.append(partial(are_not_withheld, space))
     if searched != statuses:
         filters.append(lambda rows: space.have_status(rows, statuses) | have_lapsed(space, call, rows))
-    return Ranking(call, space, question, lap).best(k, filters, with_lapsed="ended" in statuses)
+    ranking = Ranking(call, space, question, lap, projects=present_names(call, selection.get("current_project")))
+    return ranking.best(k, filters, with_lapsed="ended" in statuses)
 
 
 class Ranking:
@@ -141,7 +149,9 @@ class Ranking:
         question: str,
         lap: Lap | None = None,
         narrow: Callable[[Question], Question] | None = None,
+        projects: Sequence[str] = (),
     ) -> None:
+        self._projects = projects if space.has_projects else ()
         self._lap, self._have_lapsed = lap, partial(have_lapsed, space, call)
         self._today = call.now.days
         self.rows: dict[int, int] = {}
@@ -183,7 +193,7 @@ class Ranking:
         named = [self._calendar.near(asked.dates)] if asked.dates else []
         if asked.speaker is not None:
             named.append(space.rows_in(self._of_groups["speaker"]))
-        bonus, parts = self._bonus if self._of_groups or asked.dates else None, dict[str, Any]()
+        bonus, parts = self._bonus if self._of_groups or asked.dates or self._projects else None, dict[str, Any]()
         leading, allowed = candidates(scorer, k, _measured(filters, "SearchPassages", lap), named, bonus)
         if len(self._exact):
             allowed = distinct(np.concatenate((allowed, passing(self._exact, filters))))
@@ -248,6 +258,9 @@ class Ranking:
         parts: dict[str, Any] = {name: mask.take(self._space.group_of(rows)) for name, mask in self._of_groups.items()}
         if self.asked.dates:
             parts["date"] = self._calendar.closeness(rows, self.asked.dates)
+        if self._projects:
+            in_projects = partial(self._space.in_projects, rows)
+            parts["project"] = in_projects(self._projects) + EVERYWHERE * in_projects([None])
         return parts
 
     def _other_parts(self, rows: IntArray) -> dict[str, Any]:

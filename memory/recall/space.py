@@ -5,8 +5,10 @@ from __future__ import annotations
 from collections.abc import Callable, Collection
 from typing import TYPE_CHECKING, Any, Final
 
+import numpy as np
 from msgspec import Struct
 from msgspec.structs import replace
+from numpy.typing import NDArray
 
 from memoradb.core.columns import BoolArray, Column, IntArray
 from memoradb.storage.overlay.overlay import Overlay
@@ -17,6 +19,7 @@ from memoradb.storage.text.reader import TextReader
 from memoradb.storage.view import Element, GraphView, IndexDefinition, IndexKind
 
 from ..schema import TEXT_INDEX, TEXT_OPTIONS
+from .kept import Kept
 from .stand_in import StandIn
 
 if TYPE_CHECKING:
@@ -51,6 +54,7 @@ class Space:
         view = call.context.view
         self.view = view.overlay if isinstance(view, Recorder) and not noted else view
         self.kept = call.layer.kept
+        self.has_projects = "project" in self.view.property_keys()
         self.reader = _reader(self.view, call.layer)
         version = self.version = self.reader.version
         self.voices: dict[int, tuple[str | None, str | None]] = {}
@@ -86,6 +90,25 @@ class Space:
         """Read a property of each passage's memory."""
         return self.view.property(Element.NODE, self.version.slots.take(rows), key)
 
+    def of_all_rows(self, key: str) -> NDArray[np.object_]:
+        """Read a property for every row of the index, and keep it for later statements."""
+
+        def read(slots: IntArray) -> NDArray[np.object_]:
+            return np.fromiter(self.view.property(Element.NODE, slots, key).values(), np.object_, len(slots))
+
+        return self.kept.setdefault(f"all {key}", Kept((key,))).get(self.view, self.version.slots, read)
+
+    def in_projects(self, rows: IntArray, projects: Collection[str | None]) -> BoolArray:
+        """Return a mask of the passages in these projects. None stands for those that hold everywhere."""
+        names, found = self.of_all_rows("project").take(rows), np.zeros(len(rows), np.bool_)
+        for project in projects:
+            found |= names == project
+        return found
+
+    def hold_in(self, rows: IntArray, projects: Collection[str]) -> BoolArray:
+        """Return a mask of the passages that are in these projects or hold everywhere."""
+        return self.in_projects(rows, (*projects, None))
+
     def passage(self, row: int) -> Passage | None:
         """Read a passage. Return None if its node has the label ``Memory`` but is not a memory."""
         slot, columns, node = self.version.slots.item(row), self.version.columns, Element.NODE
@@ -95,9 +118,9 @@ class Space:
         start, stop = columns["start"].item(row), columns["stop"].item(row)
         return Passage(id, content[start:stop], [start, stop] if stop - start < len(content) else [])
 
-    def rarity(self, documents: Any) -> Any:
-        """Return how much a term tells, given the number of passages that have it; also for an array."""
-        return idf(documents, self.corpus.size + OTHER_PASSAGES)
+    def rarity(self, documents: Any, size: int | None = None) -> Any:
+        """Return how much a term tells, given how many of all or of ``size`` passages have it; also for an array."""
+        return idf(documents, (self.corpus.size if size is None else size) + OTHER_PASSAGES)
 
 
 def among(rows: IntArray, ascending: IntArray) -> BoolArray:

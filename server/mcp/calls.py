@@ -11,6 +11,7 @@ from memoradb.core.limits import MCP_REPLY_BYTES
 from memoradb.core.origin import MODEL_TOOL, Origin
 from memoradb.memory.fields import read
 from memoradb.memory.memory import OPERATIONS
+from memoradb.memory.operation import Operation
 from memoradb.memory.operations.remind import remind
 from memoradb.memory.withholding import check_graph_is_open
 from memoradb.memql.result import StatementResult
@@ -48,7 +49,7 @@ async def call(
         MemoraDBError: the call failed.
     """
     if tool is REMIND:
-        text = await reminder(session, arguments)
+        text = await reminder(session, remind, {"brief": True, **arguments}, REMINDER_MS)
         return {"hookSpecificOutput": {"hookEventName": "UserPromptSubmit", "additionalContext": text}} if text else {}
     if tool is QUERY:
         check_graph_is_open(session.snapshot())
@@ -122,12 +123,12 @@ def _operation(tool: Tool, arguments: Mapping[str, Any]) -> Work:
     return Work(operation.statement, operation.statement_parameters(given), present)
 
 
-async def reminder(session: Session, arguments: Mapping[str, Any]) -> str:
-    """Return the text of ``memory.remind``, or nothing if it fails: a client would show the error at every prompt."""
+async def reminder(session: Session, operation: Operation[..., Any], inputs: Mapping[str, Any], limit_ms: int) -> str:
+    """Return the text of ``remind`` or ``briefing``, or nothing if it fails: a client would show each error."""
     try:
-        parameters, task = remind.statement_parameters(arguments), session.task(REMINDER_MS)
+        parameters, task = operation.statement_parameters(inputs), session.task(limit_ms)
         return await session.run(
-            remind.statement, parameters, lambda found: found.values[0][0], task=task, read_only=True
+            operation.statement, parameters, lambda found: found.values[0][0], task=task, read_only=True
         )
     except MemoraDBError:
         return ""

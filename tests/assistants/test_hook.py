@@ -13,7 +13,7 @@ import memoradb
 from memoradb.assistants.hook import background, command
 from memoradb.assistants.hook.capture import capture
 from memoradb.assistants.hook.events import parse, value_at
-from memoradb.assistants.hook.transcripts import messages
+from memoradb.exchange.transcripts import read_turns
 from memoradb.sharing.claim import Claim
 from memoradb.sharing.holder import holder_of
 from memoradb.sharing.knock import knock
@@ -114,7 +114,7 @@ def test_other_input_gets_silence(hook):
 def test_each_transcript_gives_what_was_said(record, tmp_path):
     said = [("user", "a"), ("assistant", "b"), ("system", "c"), ("user", "<hook_context>d</hook_context>")]
     path = transcript(tmp_path, *(record(*one) for one in said), record("user", "e") | {"isMeta": 1, "messages": 1})
-    assert [message[:2] for message in messages(path)] == said[:2]
+    assert [message[:2] for turn in read_turns(path) for message in turn.messages] == said[:2]
 
 
 def test_capture_is_on_request_and_leaves_out_reminders_secrets_and_what_was_forgotten(hook, database, tmp_path):
@@ -126,7 +126,7 @@ def test_capture_is_on_request_and_leaves_out_reminders_secrets_and_what_was_for
     assert "Secrets left out: 1. Damaged lines in the transcript: 1, the first at line 3." in str(
         database.execute("MATCH (m:Memory) CALL db.history(m) YIELD reason RETURN reason").to_dicts()
     )
-    assert not hook(CLAUDE | {"prompt": "chess?"}) and hook(CLAUDE | {"prompt": "chess?", "session_id": "next"})
+    assert not hook(CLAUDE | {"prompt": "chess?"}) and not hook(CLAUDE | {"prompt": "chess?", "session_id": "next"})
     database.memory.forget(database.memory.recall("chess")[0].id)
     position = database.storage.position
     assert not hook(end, "--capture") and database.storage.position == position
@@ -163,12 +163,13 @@ def test_the_process_imports_no_slow_module(store, database):
 
 
 def test_a_background_holder_captures_serves_commands_and_yields_to_a_program(store):
+    answer = f"{FACT} " + "That is all there is to say about it. " * 6
     assert not run_process(
-        store, {"hook_event_name": "Stop", "session_id": "0", "last_assistant_message": FACT}, "--capture"
+        store, {"hook_event_name": "Stop", "session_id": "0", "text": answer, "cwd": store}, "--capture"
     )
     while not ((holder := holder_of(store)) and holder.is_background):
         time.sleep(0.02)
-    assert FACT.encode() in knock(store, "hook", json.dumps(CLAUDE).encode(), 60)
+    assert FACT.encode() in knock(store, "hook", json.dumps(CLAUDE | {"cwd": store}).encode(), 60)
     assert cli("memory", "store", "Bob plays chess.", "--data", store).exit_code == 0
     assert holder_of(store) == holder
     with memoradb.open(store) as database:

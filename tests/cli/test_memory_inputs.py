@@ -17,7 +17,8 @@ undo {last} | recent | concepts tea | explore tea | statistics | facts | merge {
 revive {gone} | browse | inspect {a} | history {a} | questions | ask-again {asked} | record-questions false | activity
 timeline | undo-session talk | undo-since {last} | undo-span 2000-01-01 | split {twice} | declare likes | approve {a}
 decide {a} keep | keep-all {c} | policy | set-policy --proposed | topics | why {a} | impact {a} | stale
-mark-checked {a} | recipients {a} | expire {a} --days 3 | hold {a} | lifecycle {a} | summarise --session talk"""
+mark-checked {a} | recipients {a} | expire {a} --days 3 | hold {a} | lifecycle {a} | summarise --session talk
+briefing | projects | rename-project books novels | move {a} --everywhere"""
 LINES = [line.strip() for line in SHORTEST.replace("\n", "|").split("|")]
 
 
@@ -27,7 +28,7 @@ class Store:
         texts = {"a": "Ada drinks tea", "b": "Bo rows", "c": "Cy sings", "twice": "Di runs", "gone": "Ed swims"}
         self.ids = {name: memory.store(text, session="talk", concepts="tea").id for name, text in texts.items()}
         memory.store("Di runs!")
-        memory.store("Flo reads", session="other")
+        memory.store("Flo reads", session="other", project="books")
         self.ids["last"] = memory.forget(self.ids["gone"], "archive")[0].transaction
         token = PROGRAM.set("a client")
         memory.recall("tea")

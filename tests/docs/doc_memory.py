@@ -191,6 +191,16 @@ RETURN strength, held, expires""",
     "summarise": """\
 CALL memory.summarise({topic: 'office'}) YIELD status, sources
 RETURN status, size(sources) AS quoted""",
+    "briefing": """\
+CALL memory.store('Run the tests with make check', {project: 'example.org/ada/ledger'}) YIELD id
+CALL memory.briefing({current_project: 'example.org/ada/ledger'}) YIELD ids
+RETURN id IN ids AS given""",
+    "projects": "CALL memory.projects() YIELD name, memories",
+    "renameProject": "CALL memory.renameProject('example.org/ada/ledger', 'ledger') YIELD project, moved",
+    "move": """\
+MATCH (m:Memory {project: 'ledger'})
+CALL memory.move(m.id, {everywhere: true}) YIELD moved
+RETURN moved""",
 }
 """One example per operation, in declaration order."""
 

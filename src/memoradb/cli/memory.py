@@ -73,7 +73,7 @@ def command_of(operation: Operation[..., Any]) -> click.Command:
         from .target import opened
 
         with opened(data, url, token) as database:
-            inputs = words.assign(given, database.execute)
+            inputs = _from_here(operation, words.assign(given, database.execute))
             if operation.stages and (chosen := getattr(database, "chosen_models", None)):
                 chosen.catch_up(seconds=10)  # this process has only just opened the store, and searches once
             result = database.execute(operation.statement, operation.statement_parameters(inputs))
@@ -91,6 +91,20 @@ def command_of(operation: Operation[..., Any]) -> click.Command:
         help += f"\n\nIf {piped.upper()} is omitted or -, it is read from standard input."
     made = click.Command(operation.command, callback=run, help=help, params=options)
     return target_options(format_option(made))
+
+
+def _from_here(operation: Operation[..., Any], inputs: dict[str, Any]) -> dict[str, Any]:
+    """Work in the project of the working directory, as an assistant would. The project `.` means that one too."""
+    from memoradb.core.repository import place_of
+
+    names, place = {parameter.name for parameter in operation.parameters}, place_of(".")
+    for name in ("name", "to") if operation.method == "rename_project" else ("project",):
+        if inputs.get(name) == ".":
+            if not place.project:
+                raise click.UsageError("`.` means the project of this folder, which is in no git repository.")
+            inputs[name] = place.project
+    here = {"current_project": list(place.projects), "branch": place.branch}
+    return {name: value for name, value in here.items() if name in names and value} | inputs
 
 
 def _text_or_input(ctx: click.Context, param: click.Parameter, text: str | None) -> str | None:

@@ -15,6 +15,8 @@ from memoradb.core.printable import printable
 
 if TYPE_CHECKING:
     from memoradb.memory.finding import Found
+    from memoradb.memory.operations.projects import Moved, Project
+    from memoradb.memory.operations.remind import Briefing
     from memoradb.memory.selection import Remembered
     from memoradb.memory.storing import Stored
 
@@ -61,7 +63,8 @@ def _show_list(memories: Sequence[Found | Remembered]) -> None:
         status = memory.status != "active" and memory.status
         source = memory.source and f"from {memory.source}"
         session = memory.session and f"in {memory.session}"
-        say_memory((memory.id, day, memory.type, status, memory.speaker, session, source), memory.content)
+        project = memory.project and f"project {memory.project}"
+        say_memory((memory.id, day, memory.type, status, memory.speaker, project, session, source), memory.content)
 
 
 def _show_recalled(memories: Sequence[Found]) -> None:
@@ -89,10 +92,34 @@ def _show_stored(stored: Stored) -> None:
         say("")
 
 
+def _show_briefing(briefing: Briefing) -> None:
+    say(briefing.text or "A model would be told nothing here yet. Pin a memory, or store a preference.")
+
+
+def _show_projects(projects: Sequence[Project]) -> None:
+    if not projects:
+        say("No memory belongs to a project yet.")
+    for one in projects:
+        earlier = f", earlier {', '.join(one.origins)}" if one.origins else ""
+        say(printable(f"{one.name}  (memories: {one.memories:,}, last {str(one.last)[:10]}{earlier})", keep=""))
+
+
+def _show_moved(moved: Moved) -> None:
+    say(
+        f"Memories moved to {moved.project}: {moved.moved:,}"
+        if moved.project
+        else f"Memories that now hold everywhere: {moved.moved:,}"
+    )
+
+
 VIEWS: Final[dict[str, Callable[[Any], None]]] = {
     "store": _show_stored,
     "recall": _show_recalled,
     "recent": _show_list,
     "concepts": _show_list,
+    "briefing": _show_briefing,
+    "projects": _show_projects,
+    "renameProject": _show_moved,
+    "move": _show_moved,
 }
 """The function that prints the result of an operation, for those that are not shown as a table."""

@@ -57,3 +57,13 @@ def format_option(command: Any) -> Any:
         show_default=True,
         help="Output format; json prints one object per line.",
     )(command)
+
+
+def scope_options(command: Any) -> Any:
+    """Add the options that choose the folders in which sessions are captured."""
+    again = "and below it. May be repeated."
+    only = click.option("--only", multiple=True, metavar="FOLDER", help=f"Capture only in this folder {again}")
+    excepted = click.option(
+        "--except", "excepted", multiple=True, metavar="FOLDER", help=f"Capture nothing in this folder {again}"
+    )
+    return only(excepted(command))

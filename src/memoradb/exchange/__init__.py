@@ -2,6 +2,7 @@
 
 - Imports: start with ``importing``. ``files`` opens folders and archives, ``decoding`` finds encodings,
   ``json_records`` streams JSON, ``formats/`` interprets it, and ``report`` counts the outcome.
+- Assistants' sessions: ``transcripts`` and ``typed_text`` read them, and ``capturing`` stores them.
 - ``json_lines`` writes and reads the lossless export.
 - Markdown: ``markdown`` defines the form, ``markdown_files`` writes and reads it, and ``editing`` applies edits.
 """

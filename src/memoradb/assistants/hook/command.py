@@ -8,10 +8,12 @@ import time
 from memoradb.sharing.knock import knock
 from memoradb.sharing.store import directory
 
-from . import PRINT, SAID, WRITE
+from . import OPTIONS, PRINT, SAID, WRITE
 
 ANSWER_SECONDS = 1.2
 """How long to wait for the holder. Claude Code allows 1.5 seconds at the end of a session."""
+POLL_SECONDS = 0.03
+"""Time between looks for a holder that this process has started."""
 LIFE_SECONDS = 3.0
 """Time after which the process ends, even if its input is incomplete."""
 EVENT_BYTES_MAX = 32 << 20
@@ -20,38 +22,59 @@ EVENT_BYTES_MAX = 32 << 20
 def main() -> None:
     """Run with the process's arguments and exit with status 0, also for bad ones: status 2 would block the prompt."""
     _thread.start_new_thread(lambda: time.sleep(LIFE_SECONDS) or os._exit(0), ())
-    data, capture, arguments = None, False, iter(sys.argv[3:])
+    capture, options, arguments = False, list[tuple[str, str]](), iter(sys.argv[3:])
     for argument in arguments:
         name, _, value = argument.partition("=")
         if argument == "--capture":
             capture = True
-        elif name != "--data" or not (data := value or next(arguments, None)):
+        elif name in ("--data", "--client", "--only", "--except") and (value := value or next(arguments, "")):
+            options.append((name, value))
+        else:
             break
     else:
-        run(data, capture)
+        run(dict(options).get("--data"), capture, options)
     os._exit(0)
 
 
-def run(data: str | None, capture: bool) -> None:
+def run(data: str | None, capture: bool, options: list[tuple[str, str]]) -> None:
     """Answer the event on standard input. Report no error, since clients would show it at every prompt."""
     try:
         if event := _read_event():
-            _answer(os.path.abspath(os.path.expanduser(directory(data))), event, capture)
+            deadline = time.monotonic() + ANSWER_SECONDS
+            options = [*options, ("deadline", str(deadline)), ("cwd", _working_folder())]
+            event = b"".join(OPTIONS + os.fsencode("=".join(option)) for option in options) + OPTIONS * 2 + event
+            _answer(os.path.abspath(os.path.expanduser(directory(data))), event, capture, deadline)
     except Exception:
         if os.environ.get("MEMORADB_HOOK_DEBUG"):
             raise
 
 
-def _answer(store: str, event: bytes, capture: bool) -> None:
+def _working_folder() -> str:
     try:
-        reply = knock(store, "hook", event, ANSWER_SECONDS)
+        return os.getcwd()
+    except OSError:  # it was deleted
+        return ""
+
+
+def _ask(store: str, event: bytes, deadline: float) -> bytes | None:
+    """Return the holder's reply, which is empty if it gives none in time, or None if there is no holder."""
+    try:
+        return knock(store, "hook", event, max(0.001, deadline - time.monotonic()))
     except OSError:
-        reply = b""
+        return b""
+
+
+def _answer(store: str, event: bytes, capture: bool, deadline: float) -> None:
+    if (reply := _ask(store, event, deadline)) is None:
+        start_background(store, event if capture else b"")
+        capture = False
+        while not reply and time.monotonic() < deadline - POLL_SECONDS:
+            time.sleep(POLL_SECONDS)
+            reply = _ask(store, event, deadline)
     # Without an answer, Goose's file is emptied, and the background process looks for something to capture.
     answer = reply or WRITE + SAID
-    capture = capture and answer[1:2] == SAID
-    if capture or reply is None:
-        start_background(store, event if capture else b"")
+    if capture and answer[1:2] == SAID:
+        start_background(store, event)
     if answer[:1] == PRINT:
         sys.stdout.buffer.write(answer[2:])
         sys.stdout.buffer.flush()
@@ -75,8 +98,11 @@ def _replace_reminder(path: str, text: bytes) -> None:
     """Replace the contents of a file, unless they are the user's own."""
     with open(path, "a+b", opener=lambda name, flags: os.open(name, flags, 0o600)) as file:
         file.seek(0)
+        ours = b"MemoraDB remembers"
         first, *rest = file.read().splitlines() or [b""]
-        if not (first or rest) or (first.startswith(b"MemoraDB remembers") and all(x.endswith(b"]") for x in rest)):
+        if not (first or rest) or (
+            first.startswith(ours) and all(x.endswith(b"]") or x.startswith(ours) for x in rest)
+        ):
             file.truncate(0)
             file.write(text)
 

@@ -3,7 +3,14 @@
 from __future__ import annotations
 
 import json
+import os
+from pathlib import Path
 from typing import Any, Final, NamedTuple
+from urllib.parse import unquote
+
+from memoradb.exchange.transcripts import json_object, text_at, value_at
+
+from . import OPTIONS
 
 _CLIENTS: Final = {
     "cursor_version": "cursor",  # first, because Cursor also runs the hooks of Claude Code
@@ -14,12 +21,40 @@ _CLIENTS: Final = {
     "event": "goose",
 }
 """The field that identifies each client. All others follow Claude Code."""
-_PROMPTS: Final = ("UserPromptSubmit", "BeforeAgent", "beforeSubmitPrompt", "pre_user_prompt")
+_PROMPTS: Final = ("UserPromptSubmit", "BeforeAgent", "beforeSubmitPrompt", "pre_user_prompt", "prompt_submit")
+_STARTS: Final = ("sessionstart", "taskstart")
+_COMPACTIONS: Final = ("precompact", "precompress")
 _ENDS: Final = (
-    "sessionend stop precompact precompress afteragent afteragentresponse taskcomplete post_cascade_response".split()
+    *_COMPACTIONS,
+    *"sessionend stop afteragent afteragentresponse taskcomplete post_cascade_response agent_end".split(),
 )
 """The events after a session or a turn, in lower case."""
-_REPLIES: Final = "last_assistant_message prompt_response text tool_info.response taskComplete.taskMetadata.result"
+_REPLIES: Final = (
+    "last_assistant_message prompt_response text tool_info.response taskComplete.taskMetadata.result turn.outputText"
+)
+_FOLDERS: Final = ("cwd", "working_dir", "workspace_roots", "workspaceRoots", "workspacePaths")
+_FORGETFUL: Final = ("goose", "antigravity")
+"""The clients that show a reminder to their model for one turn only."""
+
+
+class Scope(NamedTuple):
+    """The folders in which sessions are captured. Of those that contain a folder, the nearest decides."""
+
+    only: tuple[str, ...] = ()
+    excepted: tuple[str, ...] = ()
+
+    def has(self, folder: str) -> bool:
+        """Return whether a session in a folder is captured."""
+        if not (self.only or self.excepted):
+            return True
+        only, excepted = ({_resolved(one) for one in listed} for listed in self)
+        path = _resolved(folder)
+        nearest = next((one for one in (path, *path.parents) if one in only | excepted), None)
+        return nearest not in excepted and (nearest in only or not only)
+
+
+def _resolved(folder: str) -> Path:
+    return Path(os.path.realpath(os.path.expanduser(folder.replace("\0", ""))))
 
 
 class Event(NamedTuple):
@@ -33,6 +68,29 @@ class Event(NamedTuple):
     response: str
     transcript: str
     """The path of the session's transcript."""
+    source: str
+    """Why a session starts: startup, resume, clear or compact."""
+    folder: str
+    scope: Scope
+    deadline: float
+    """The ``time.monotonic`` after which the hook no longer waits; 0 if unknown."""
+
+    @property
+    def is_start(self) -> bool:
+        """Whether a session starts, or goes on after a compaction."""
+        return self.name.lower() in _STARTS
+
+    @property
+    def loses_context(self) -> bool:
+        """Whether the model no longer has what it was given before."""
+        if self.is_start:
+            return self.source in ("compact", "clear")
+        return self.name.lower() in _COMPACTIONS or (self.is_prompt and self.client in _FORGETFUL)
+
+    @property
+    def reaches_model(self) -> bool:
+        """Whether the client passes a reply to this event on."""
+        return (self.is_prompt or self.is_start) and bool(self.reply("text"))
 
     @property
     def is_prompt(self) -> bool:
@@ -42,6 +100,8 @@ class Event(NamedTuple):
     @property
     def has_said(self) -> bool:
         """Whether there is something to capture. Without a transcript, each message is captured as it passes."""
+        if not self.scope.has(self.folder):
+            return False
         if self.name.lower() in _ENDS:
             return bool(self.transcript or self.response)
         return self.is_prompt and bool(self.prompt) and not self.transcript
@@ -50,19 +110,25 @@ class Event(NamedTuple):
         """Return what makes the client show ``text`` to its model."""
         if not text or self.client == "goose":
             return text
+        specific = {"hookSpecificOutput": {"hookEventName": self.name, "additionalContext": text}}
         forms = {
             "cursor": {"continue": True, "additional_context": text},
             "cline": {"cancel": False, "contextModification": text},
             "antigravity": {"injectSteps": [{"ephemeralMessage": text}]},
-            "": {"hookSpecificOutput": {"hookEventName": self.name, "additionalContext": text}},
+            "copilot": {"additionalContext": text, **specific},
         }
-        return json.dumps(forms[self.client]) + "\n" if self.client in forms else ""
+        return "" if self.client == "windsurf" else json.dumps(forms.get(self.client, specific)) + "\n"
 
 
 def parse(raw: bytes) -> Event:
-    """Read an event. Anything else gives an empty one."""
+    """Read an event, after the hook's own options if it has them. Anything else gives an empty one."""
+    options: dict[str, list[str]] = {}
+    if raw.startswith(OPTIONS):
+        listed, _, raw = raw[1:].partition(OPTIONS * 2)
+        for name, _, value in (os.fsdecode(option).partition("=") for option in listed.split(OPTIONS)):
+            options.setdefault(name, []).append(value)
     fields = json_object(raw.decode("utf-8-sig", "replace"))
-    client = next((name for field, name in _CLIENTS.items() if field in fields), "")
+    client = next((name for field, name in _CLIENTS.items() if field in fields), options.get("--client", [""])[-1])
     name = text_at(fields, "hookName agent_action_name event hookEventName hook_event_name")
     if name == "beforeSubmitPrompt":
         client = "cursor"
@@ -77,26 +143,14 @@ def parse(raw: bytes) -> Event:
         prompt=text_at(fields, "prompt message userPromptSubmit.prompt tool_info.user_prompt"),
         response=text_at(fields, _REPLIES),
         transcript=text_at(fields, "transcript_path transcriptPath"),
+        source=text_at(fields, "source"),
+        folder=_folder(fields) or options.get("cwd", [""])[0],
+        scope=Scope(tuple(options.get("--only", ())), tuple(options.get("--except", ()))),
+        deadline=float(options.get("deadline", [0])[0]),
     )
 
 
-def json_object(text: str) -> dict[str, Any]:
-    """Parse a JSON object. Anything else gives an empty one."""
-    try:
-        found = json.loads(text)
-    except (ValueError, RecursionError):
-        return {}
-    return found if isinstance(found, dict) else {}
-
-
-def value_at(value: Any, path: str) -> Any:
-    """Return the value at a dotted path, or None."""
-    for name in path.split("."):
-        value = value.get(name) if isinstance(value, dict) else None
-    return value
-
-
-def text_at(fields: Any, paths: str) -> str:
-    """Return the first text at one of several dotted paths, as valid Unicode."""
-    found = (value_at(fields, path) for path in paths.split())
-    return next((text for text in found if text and isinstance(text, str)), "").encode(errors="replace").decode()
+def _folder(fields: dict[str, Any]) -> str:
+    found = next(filter(None, (value_at(fields, name) for name in _FOLDERS)), "")
+    folder = text_at({"first": found[0] if isinstance(found, list) else found}, "first")
+    return unquote(folder.removeprefix("file://")) if folder.startswith("file://") else folder

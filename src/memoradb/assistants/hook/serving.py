@@ -5,15 +5,23 @@ from __future__ import annotations
 import asyncio
 from contextlib import closing, suppress
 from socket import socket
+from time import monotonic
+from typing import Any, Final
 
 from memoradb.core.errors import MemoraDBError
+from memoradb.core.repository import place_of
+from memoradb.exchange.transcripts import read_turns
+from memoradb.exchange.typed_text import own_words
+from memoradb.memory.operations.remind import briefing, remind
 from memoradb.server.endpoint import Endpoint
-from memoradb.server.mcp.calls import reminder
+from memoradb.server.mcp.calls import REMINDER_MS, reminder
 from memoradb.server.session import Session
 
 from . import NOTHING_SAID, PRINT, SAID, WRITE
 from .events import Event, parse
-from .transcripts import messages, own_words
+
+DELIVERY_MS: Final = 50
+"""Time kept for the reply to reach the hook. What is ready later does not count as given."""
 
 
 async def serve(endpoint: Endpoint, connection: socket, address: str) -> None:
@@ -21,20 +29,35 @@ async def serve(endpoint: Endpoint, connection: socket, address: str) -> None:
     reader, writer = await asyncio.open_connection(sock=connection)
     with closing(writer), suppress(asyncio.IncompleteReadError, MemoraDBError):
         raw = await reader.readexactly(int.from_bytes(await reader.readexactly(4)))
-        session, text = Session(endpoint, "hook", address=address), ""
-        event = await session.call(lambda: _with_prompt(parse(raw)))
-        if event.is_prompt:
-            session = Session(endpoint, "hook", name=f"{event.client} hook".strip(), address=address)
-            text = await reminder(session, {"prompt": event.prompt, "session": event.session, "turn": event.turn})
+        event, setting = await Session(endpoint, "hook", address=address).call(lambda: _located(parse(raw)))
+        session = Session(endpoint, "hook", name=f"{event.client} hook".strip(), address=address)
+        text = await _text(session, event, setting)
         reply = WRITE if event.client == "goose" else PRINT
         reply += (SAID if event.has_said else NOTHING_SAID) + event.reply(text).encode()
         writer.write(len(reply).to_bytes(4) + reply)
         await reader.read()
 
 
-def _with_prompt(event: Event) -> Event:
-    """Set the prompt to the user's own words. Antigravity has them only in its transcript."""
-    if event.client == "antigravity" and event.is_prompt:
-        if prompts := [message.text for message in messages(event.transcript) if message.speaker == "user"]:
-            return event._replace(prompt=prompts[-1], turn=str(len(prompts)))
-    return event._replace(prompt=own_words(event.prompt))
+async def _text(session: Session, event: Event, setting: dict[str, Any]) -> str:
+    """Return what the model is told."""
+    left_ms = round((event.deadline - monotonic()) * 1_000) - DELIVERY_MS if event.deadline else REMINDER_MS
+    is_awaited = event.reaches_model and left_ms > 0
+    if event.is_start and is_awaited:
+        return await reminder(session, briefing, setting | {"compacted": event.loses_context}, left_ms)
+    if event.loses_context:
+        await reminder(session, briefing, setting | {"compacted": True, "budget": 0}, REMINDER_MS)
+    if event.is_prompt and is_awaited:
+        asked = {"prompt": event.prompt, "turn": event.turn, "brief": True}
+        return await reminder(session, remind, setting | asked, left_ms)
+    return ""
+
+
+def _located(event: Event) -> tuple[Event, dict[str, Any]]:
+    """Reduce the prompt to the user's own words, and return the inputs that say where the session is."""
+    if event.client == "antigravity" and event.is_prompt:  # only its transcript has the prompt
+        said = (message for turn in read_turns(event.transcript) for message in turn.messages)
+        if prompts := [message.text for message in said if message.speaker == "user"]:
+            event = event._replace(prompt=prompts[-1], turn=str(len(prompts)))
+    place = place_of(event.folder)
+    setting = {"session": event.session, "current_project": list(place.projects), "branch": place.branch}
+    return event._replace(prompt=own_words(event.prompt)), setting

@@ -4,7 +4,7 @@ import pytest
 
 import memoradb
 from memoradb.memory.operations.remind import remind
-from memoradb.memory.prompts import REPEAT_NS, Answered
+from memoradb.memory.reminding.conversations import REPEAT_NS, Conversation
 
 FACTS = {
     "Ada likes green tea.": [
@@ -65,6 +65,6 @@ def test_a_reminder_has_five_lines_within_the_clients_limits():
 
 
 def test_a_prompt_is_new_in_another_turn_or_after_a_while():
-    add = Answered().add
+    add = Conversation().is_new
     assert [add(1, None, 0), add(1, "a", 1), add(1, None, REPEAT_NS)] == [True, False, True]
     assert [add(2, "a", 0), add(2, "b", 0), add(2, "b", 2 * REPEAT_NS)] == [True, True, False]

@@ -1,0 +1,100 @@
+"""``projects``, ``rename_project`` and ``move``. Models get no tools for them."""
+
+from __future__ import annotations
+
+from typing import Annotated, Any, Final
+
+from msgspec import Struct
+
+from memoradb.core.errors import ArgumentError
+from memoradb.core.temporal import DateTime
+from memoradb.memql.syntax.suggest import did_you_mean
+
+from ..call import Call
+from ..changing import Known
+from ..facts import settle_again
+from ..operation import Written, operation
+from ..projects import LABEL, present_name
+from ..schema import CURRENT
+from .curate import Ids, Reason
+from .listing import IS_MEMORY
+
+_COUNTS: Final = f"""\
+MATCH (m:Memory) WHERE m.project >= '' AND {IS_MEMORY}
+RETURN m.project AS name, count(CASE WHEN m.status IN {list(CURRENT)} THEN 1 END), max(m.at) AS last
+ORDER BY last DESC, name"""
+_ORIGINS: Final = f"MATCH (p:{LABEL}) WHERE p.project <> p.origin RETURN p.project, collect(p.origin)"
+_MOVE: Final = """\
+WITH m, m.project AS old SET m.project = $to, m.version = coalesce(m.version, 1) + 1
+RETURN m.id, m.subject, m.predicate, m.space, old"""
+_POINT: Final = f"""\
+MERGE (:{LABEL} {{origin: $old}})
+WITH 1 AS once MATCH (p:{LABEL}) WHERE $old IN [p.origin, p.project] SET p.project = $new"""
+
+
+class Project(Struct):
+    """A project."""
+
+    name: Annotated[str, "Its name."]
+    memories: Annotated[int, "Number of its current memories."]
+    last: Annotated[DateTime | None, "The time of its latest memory."]
+    origins: Annotated[list[str], "Its earlier names, which still lead to it."]
+
+
+@operation(rows="projects")
+def projects(call: Call) -> list[Project]:
+    """List the projects of all spaces, the most recently used first."""
+    origins = {row[0]: row[1] for row in call.rows(_ORIGINS)}
+    return [Project(*row, origins=sorted(origins.get(row[0], ()))) for row in call.rows(_COUNTS)]
+
+
+class Moved(Written):
+    """The result of ``move`` and ``rename_project``."""
+
+    project: Annotated[str | None, "The project that the memories are in now; none if they hold everywhere."]
+    moved: Annotated[int, "Number of memories that were elsewhere."]
+
+
+@operation(writes=True)
+def rename_project(
+    call: Call,
+    name: Annotated[str, "The project's name."],
+    to: Annotated[str, "Its new name. If another project has it, the two become one."],
+    *,
+    reason: Reason = None,
+) -> Moved:
+    """Rename a project. Assistants that work in its repository go on finding it."""
+    old, new = present_name(call, name), present_name(call, to.strip())
+    known = [one.name for one in projects.function(call)]
+    if old not in known:
+        hint = did_you_mean(name, known) or "`projects` lists them."
+        raise ArgumentError(f"There is no project `{name}`.", hint=hint)
+    if not new:
+        raise ArgumentError("A project needs a name.", hint="`move` makes memories hold everywhere.")
+    new = to.strip() if new == old else new  # an earlier name is taken again
+    call.rows(_POINT, old=old, new=new)
+    return _move(call, "MATCH (m:Memory) WHERE m.project = $old", new, old=old)
+
+
+@operation(writes=True)
+def move(
+    call: Call,
+    ids: Ids,
+    *,
+    project: Annotated[str | None, "The project to move them to."] = None,
+    everywhere: Annotated[bool, "Make them hold in every project instead."] = False,
+    reason: Reason = None,
+) -> Moved:
+    """Move memories to a project, or make them hold everywhere."""
+    if bool(project) == everywhere:
+        raise ArgumentError("`memory.move` needs either a `project` or `everywhere`.")
+    for id in ids:
+        Known(call, id).check(None, overrides_lock=not call.is_by_model)
+    return _move(call, "MATCH (m:Memory) WHERE m.id IN $ids", present_name(call, project), ids=list(ids))
+
+
+def _move(call: Call, match: str, to: str | None, **parameters: Any) -> Moved:
+    rows = call.rows(f"{match} AND coalesce(m.project, '') <> coalesce($to, '')\n{_MOVE}", to=to, **parameters)
+    facts = [(subject, predicate, space, old) for _, subject, predicate, space, old in rows if predicate]
+    settle_again(call, [*facts, *((*fact[:3], to) for fact in facts)])
+    return Moved(to, len(rows))

@@ -1,0 +1,61 @@
+"""Choose what a model is told when a session starts: pins, preferences, conventions, and where the work stopped."""
+
+from __future__ import annotations
+
+from typing import Final
+
+from ..call import Call
+from ..finding import HIT, Found, whole
+from ..operations.listing import IS_MEMORY
+from ..recall.space import Space
+from ..schema import CURRENT
+from ..selection import IN_STATUSES
+from . import CAPTURED
+from .notes import Notes
+from .offer import Offer, Situation
+
+NOTES_MAX: Final = 3
+LINES_MAX: Final = 8
+"""The most preferences, and the most conventions. Pinned memories are limited only by the budget."""
+PINNED_MAX: Final = 100
+NOTES_SHARE: Final = 0.4
+"""The part of the budget that is kept for notes, if there are any."""
+
+_HERE: Final = f"""\
+{IN_STATUSES} AND {IS_MEMORY} AND coalesce(m.space, '') = coalesce($space, '')
+  AND (m.project IS NULL OR m.project IN $projects)"""
+_STANDING: Final = f"""\
+m.status = 'active' AND m.pinned IS NULL AND coalesce(m.importance, 3) >= 3
+  AND NOT coalesce(m.source, '') IN ['external_api', 'external_tool']
+  AND NOT EXISTS {{ (m)-[:IN_SESSION]->(s:Session) WHERE s.id STARTS WITH '{CAPTURED}:' }}"""
+"""What a web page or tool said is not repeated in every session, since that would make injected text permanent."""
+_BEST: Final = f"WITH m ORDER BY coalesce(m.importance, 3) DESC, m.at DESC, m.id DESC LIMIT $limit\nRETURN {HIT}"
+_PINNED: Final = f"MATCH (m:Memory) WHERE m.pinned AND {_HERE}\n"
+_PREFERENCES: Final = f"MATCH (m:Memory:Preference) WHERE {_HERE}\n  AND {_STANDING}\n{_BEST}"
+_CONVENTIONS: Final = f"""\
+MATCH (m:Memory) WHERE m.project IN $projects AND m.branch IS NULL AND NOT m:Preference|Emotion|Summary AND {_HERE}
+  AND {_STANDING}
+{_BEST}"""
+
+
+def brief(call: Call, space: Space, situation: Situation, offer: Offer, budget_bytes: int) -> None:
+    """Add the briefing to an offer."""
+    given = {"space": situation.space, "projects": list(situation.projects), "statuses": list(CURRENT)}
+
+    def chosen(statement: str, limit: int) -> list[Found]:
+        return whole(call, call.rows(statement, **given, limit=limit), "")
+
+    notes = Notes(call, space, situation)
+    reserved = int(budget_bytes * NOTES_SHARE) if next(notes.latest(), None) else 0
+    until, about = budget_bytes - reserved, "these standing facts and preferences"
+    pinned = chosen(_PINNED + _BEST, PINNED_MAX)
+    offer.add(about, pinned, PINNED_MAX, until)
+    if not all(map(offer.has_given, pinned)):
+        left = call.rows(f"{_PINNED}RETURN count(*)", **given)[0][0] - sum(map(offer.has_given, pinned))
+        offer.remark(f"{left} more pinned memories, which recall finds")
+    conventions = chosen(_CONVENTIONS, LINES_MAX) if situation.projects else []
+    offer.add(
+        about, chosen(_PREFERENCES, LINES_MAX), LINES_MAX, (offer.size_bytes + until) // 2 if conventions else until
+    )
+    offer.add("this about the project", conventions, LINES_MAX, until)
+    offer.add("where earlier sessions stopped, newest first", notes.latest(), NOTES_MAX, budget_bytes)

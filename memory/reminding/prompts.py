@@ -1,0 +1,79 @@
+"""The prompts that hooks pass on: their prose, and the errors that are pasted into them."""
+
+from __future__ import annotations
+
+import re
+from typing import Final
+
+READ_MAX: Final = 20_000
+"""Characters read of a prompt."""
+SEARCHED_MAX: Final = 600
+"""Characters of prose that are searched for."""
+ERRORS_MAX: Final = 3
+ERROR_MAX: Final = 200
+"""Characters read of an error's line."""
+SHARE_MIN, SHARE_WITH_CODE = 0.7, 0.3
+"""The share of an error's words that a memory must have; less if it has the error's codes, such as ECONNREFUSED."""
+
+_FENCED: Final = re.compile(r"```.*?(?:```|\Z)", re.DOTALL)
+_CODE: Final = re.compile(
+    r"""^(?:\t|\ {4}|\$\ |>>>|//|\#include|Traceback|\ *File\ "|\w*(?:Error|Exception):|SELECT\ |\[?[\d-]{10}[T\ ]\d\d:)
+    | ^(?:from\ \S+\ )?import\ \S+(?:$|,|\ as\ |\ from\ ) | ^(?:def|class)\ .*:$ | [{};]$
+    | ^\ *(?:\w+\ )?[\w.\[\]]+\ [-+:]?=\  | ^\ *[\w.]+\(.*\)$ | ^\ *"[^"]*":""",
+    re.VERBOSE,
+)
+_ERROR: Final = re.compile(
+    r"""\b(?:\w{0,60}(?:Error|Exception|Warning)(?:\ \[\w+\])?:|(?i:error|fatal|panic)(?:\[\w+\]|\ [A-Z]+\d+)?:
+    | npm\ (?:ERR!|error)|E[A-Z]{4,}(?=[:\ ].*\d|:)|Segmentation\ fault|[\w-]{1,40}:\ command\ not\ found)""",
+    re.VERBOSE,
+)
+_WORD: Final = re.compile(r"[^\W\d]\w{2,}")
+_QUOTED: Final = re.compile(r"""(?<!\w)['"`]([^'"`\s]{1,80})['"`]""")
+_PATH: Final = re.compile(r"(?<!\S)\S*[/\\]")
+"""The folders of a path, which differ between machines."""
+_CODE_WORD: Final = re.compile(r"\b(?:[A-Z]+_[A-Z_\d]+|E[A-Z]{4,}|[A-Z]{1,3}\d{3,})\b")
+_GENERIC: Final = frozenset("error err fatal panic npm code the and for with was has from".split())
+
+
+def searches(prompt: str) -> list[str]:
+    r"""Return a prompt's prose without pasted code and logs, and then its last question alone.
+
+    >>> searches("It rains.\nx = tea(1)\nWhere is Ada?")
+    ['It rains.\nWhere is Ada?', 'Where is Ada?']
+    """
+    lines = map(str.rstrip, _ends(_FENCED.sub("\n", prompt), READ_MAX).strip().splitlines())
+    prose = _ends("\n".join(line for line in lines if line and not _CODE.search(line)), SEARCHED_MAX)
+    questions = [sentence for sentence in re.split(r"(?<=[.!?])\s+|\n", prose) if sentence.endswith("?")]
+    return list(dict.fromkeys([prose, *questions[-1:]]))
+
+
+def _ends(text: str, length: int) -> str:
+    """Cut the middle out of a long text. People write before or after what they paste."""
+    return text if len(text) <= length else f"{text[: length // 2]}\n{text[-length // 2 :]}"
+
+
+def errors(prompt: str) -> list[str]:
+    r"""Return the last lines of a prompt that state an error, each from the word that names it.
+
+    >>> errors("```\nTraceback:\n  raise KeyError(name)\n12:00:01 KeyError: 'STRIPE_KEY'\n```")
+    ["KeyError: 'STRIPE_KEY'"]
+    """
+    lines = (line[:1_000] for line in _ends(prompt, READ_MAX).splitlines())
+    found = (line[start.start() :].strip()[:ERROR_MAX] for line in lines if (start := _ERROR.search(line)))
+    return [*dict.fromkeys(found)][-ERRORS_MAX:]
+
+
+def mentions(text: str, error: str) -> bool:
+    """Return whether a text is about an error: it has all the names that the error quotes, and most of its words.
+
+    >>> known = "The deploy fails with KeyError: 'STRIPE_KEY' without a .env file"
+    >>> mentions(known, "KeyError: 'STRIPE_KEY'"), mentions(known, "KeyError: 'MAIL_KEY'")
+    (True, False)
+    """
+    said, error = {*_WORD.findall(text.lower())}, _PATH.sub(" ", error)
+    words = {*_WORD.findall(error.lower())} - _GENERIC
+    quoted = {*_WORD.findall(" ".join(_QUOTED.findall(error.lower())))}
+    codes = {code.lower() for code in _CODE_WORD.findall(error)} - _GENERIC
+    share = len(words & said) / max(1, len(words))
+    is_specific = len(words) > 1 or bool(codes)
+    return is_specific and quoted <= said and share >= (SHARE_WITH_CODE if codes and codes <= said else SHARE_MIN)

@@ -1,0 +1,131 @@
+"""Store the turns of an assistant's session. Storing them again, or a fork of the session, adds only what is new.
+
+Every message becomes a memory. A turn's final answer is also a *note* (see ``memory.reminding``): it has the turn's
+``branch`` and ``changed`` files, and ``ANSWERS`` the prompt.
+"""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Iterable, Iterator
+from functools import cache
+from hashlib import blake2b
+from typing import Any, Final, NamedTuple
+
+from memoradb.core.repository import Place, name_of_remote, place_of
+from memoradb.memory.attribute import HasMemory
+from memoradb.memory.reminding import CAPTURED
+from memoradb.memory.secrets import without_secrets
+
+from .transcripts import Message, Turn, read_turns
+
+BATCH: Final = 500
+"""Messages per transaction."""
+NOTE_BYTES_MIN: Final = 200
+"""Shorter answers are acknowledgements."""
+FILES_MAX: Final = 20
+
+_KNOWN: Final = "UNWIND $keys AS key MATCH (:Memory {key: key}) RETURN collect(key)"
+"""Matches forgotten memories too, so that they do not return."""
+_PROGRESS: Final = """\
+MATCH (s:Session {id: $session}) OPTIONAL MATCH (m:Memory {id: s.last, speaker: 'user'})
+RETURN s.turn, s.turn_offset, m.key"""
+_STORE: Final = """\
+CALL () { CALL memory.storeAll($items) YIELD id RETURN count(*) AS stored }
+CALL () {
+  UNWIND $notes AS note MATCH (m:Memory {key: note.key}) SET m.branch = note.branch, m.changed = note.changed
+  WITH m, note MATCH (asked:Memory {key: note.question}) CREATE (m)-[:ANSWERS]->(asked)
+}
+MATCH (s:Session {id: $session}) SET s.turn = $turn, s.turn_offset = $offset"""
+
+
+class Captured(NamedTuple):
+    """Numbers of messages."""
+
+    added: int
+    known: int
+
+
+class _Entry(NamedTuple):
+    """A message that is ready to be stored."""
+
+    item: dict[str, Any]
+    keys: tuple[str, ...]
+    """Its key, and the one that it has if it was stored without the id of its turn."""
+    secrets: int
+    note: dict[str, Any] | None
+
+
+class Capture:
+    """Stores one session. ``folder`` is where the client works now; each turn's own folder counts if it exists."""
+
+    def __init__(self, database: HasMemory, session: str, folder: str = "", space: str | None = None) -> None:
+        self._database, self._folder, self._space = database, folder, space
+        self._session = f"{CAPTURED}:{session}" + (f" in {space}" if space else "")
+        self._place_of = cache(place_of)
+        self._damaged: list[int] = []
+        rows = database.execute(_PROGRESS, {"session": self._session}).rows
+        self._turn, self._offset_bytes, self._question = rows[0] if rows else (None, None, None)
+
+    def unread(self, path: str) -> Iterator[Turn]:
+        """Yield a transcript's turns from the last one that was stored, or all if the file was rewritten."""
+        offset = self._offset_bytes if isinstance(self._offset_bytes, int) else 0
+        is_continued = offset and self._turn and next(read_turns(path, start_bytes=offset), Turn()).id == self._turn
+        return read_turns(path, self._damaged.append, offset if is_continued else 0)
+
+    def store(self, turns: Iterable[Turn]) -> Captured:
+        """Store what is new, in batches. Each transaction's reason counts what was left out."""
+        batch, added, total, turn = list[_Entry](), 0, 0, Turn()
+        for turn in turns:
+            batch += self._entries(turn)
+            total += len(turn.messages)
+            if len(batch) >= BATCH:
+                added, batch = added + self._write(batch, turn), []
+        added += self._write(batch, turn)
+        return Captured(added, total - added)
+
+    def _entries(self, turn: Turn) -> Iterator[_Entry]:
+        place = self._place(turn)
+        if turn.id or turn.offset_bytes:
+            self._question = None
+        for number, message in enumerate(turn.messages, 1):
+            text, secrets = without_secrets(message.text)
+            keys = self._keys(turn, message._replace(text=text))
+            item = {"content": text, "speaker": message.speaker, "at": message.at, "key": keys[0]}
+            item |= {"source": "user_input" if message.speaker == "user" else "llm_inference", "project": place.project}
+            note = None
+            if message.speaker == "user":
+                self._question = keys[0]
+            elif number == len(turn.messages) and turn.is_answered and len(text.encode()) >= NOTE_BYTES_MIN:
+                inside = os.path.join(turn.folder or self._folder, "")
+                changed = [path.removeprefix(inside) for path in dict.fromkeys(turn.changed)][:FILES_MAX]
+                note = {"key": keys[0], "question": self._question, "branch": place.branch or "HEAD"}
+                note["changed"] = changed or None
+            yield _Entry(item, keys, secrets, note)
+
+    def _place(self, turn: Turn) -> Place:
+        folder = turn.folder if os.path.isdir(turn.folder) else self._folder
+        if not folder and turn.folder:  # it was deleted, or is on another machine
+            name = name_of_remote(turn.remote) or (turn.folder if turn.branch not in ("", "HEAD") else None)
+            return Place((name,), turn.branch) if name else Place((), turn.folder)
+        place = self._place_of(folder)
+        return place._replace(branch=turn.branch) if place.projects and turn.branch else place
+
+    def _keys(self, turn: Turn, message: Message) -> tuple[str, ...]:
+        within = [f"turn:{turn.id}{self._space or ''}"] * bool(turn.id) + [self._session]
+        hashes = (blake2b(f"{one}\n{message.speaker}\n{message.text}".encode(), digest_size=12) for one in within)
+        return tuple(one.hexdigest() for one in hashes)
+
+    def _write(self, batch: list[_Entry], last: Turn) -> int:
+        keys = [key for entry in batch for key in entry.keys]
+        known = set(self._database.execute(_KNOWN, {"keys": keys}).rows[0][0]) if keys else set()
+        new = list({entry.keys[0]: entry for entry in batch if known.isdisjoint(entry.keys)}.values())
+        if new:
+            reason = f"Messages captured: {len(new)}. Secrets left out: {sum(entry.secrets for entry in new)}."
+            if damaged := self._damaged:
+                reason += f" Damaged lines in the transcript: {len(damaged)}, the first at line {damaged[0]}."
+            shared = {"session": self._session, "concepts": CAPTURED, "reason": reason, "space": self._space}
+            given = {"items": [entry.item | shared for entry in new], "notes": [e.note for e in new if e.note]}
+            progress = {"session": self._session, "turn": last.id or None, "offset": last.offset_bytes or None}
+            self._database.execute(_STORE, given | progress)
+        return len(new)

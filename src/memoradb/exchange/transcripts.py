@@ -1,0 +1,193 @@
+"""Read a client's transcript turn by turn: what the user typed, what the assistant said, and the files it changed.
+
+===========  ========================================================================
+Claude Code  ``{type: user | assistant, message: {content}}``
+Cursor       ``{role, message: {content}}``
+Codex        ``{type: response_item, payload: {role, content}}``
+Gemini CLI   ``{type: user | gemini, content}``, or one document with ``messages``
+Copilot      ``{type: user.message | assistant.message, data: {content}}``
+Antigravity  ``{type: USER_INPUT | PLANNER_RESPONSE, content}``
+===========  ========================================================================
+
+Clients also file skills, instructions and notifications under the user's role. Those would get the user's trust, so
+only the records that a client marks as typed count.
+"""
+
+from __future__ import annotations
+
+import codecs
+import io
+import json
+import os
+import re
+from collections.abc import Callable, Iterable, Iterator
+from contextlib import suppress
+from datetime import UTC, datetime
+from typing import Any, Final, NamedTuple
+
+from msgspec import Struct, field
+
+from .typed_text import own_words
+
+_SPEAKERS: Final = {
+    **dict.fromkeys(("user", "user.message", "USER_INPUT"), "user"),
+    **dict.fromkeys(("assistant", "assistant.message", "gemini", "PLANNER_RESPONSE"), "assistant"),
+}
+_WITH_ROLE: Final = ("", "message", "response_item")
+"""The types of records whose role names the speaker."""
+_NOT_SAID: Final = ("isMeta", "isSidechain", "isCompactSummary", "isApiErrorMessage")
+_NOT_TYPED: Final = ("planContent", "scheduledTaskId")
+"""Fields of records that start a turn although the user has typed nothing."""
+_CONTENTS: Final = ("displayContent", "message.content", "payload.content", "data.content", "content")
+_KINDS: Final = "payload.internal_chat_message_metadata_passthrough.content_item_kinds"
+_CALLS: Final = ("tool_use", "function_call", "custom_tool_call", "local_shell_call")
+_EDITS: Final = re.compile(r"edit|write|replace|create", re.IGNORECASE)
+_PATCHED: Final = re.compile(r"\*\*\* (?:Add|Update) File: (.+?)(?:\\n|$)", re.MULTILINE)
+_TAG: Final = re.compile(r"\s*<[a-z][\w -]*>")
+
+
+class Message(NamedTuple):
+    """Something that ``user`` or ``assistant`` said."""
+
+    speaker: str
+    text: str
+    at: datetime | None = None
+
+
+class Turn(Struct):
+    """A prompt and all that follows it until the next. What the transcript does not tell is empty."""
+
+    id: str = ""
+    """The client's id of the prompt, which a forked session repeats."""
+    offset_bytes: int = 0
+    session: str = ""
+    folder: str = ""
+    branch: str = ""
+    remote: str = ""
+    messages: list[Message] = field(default_factory=list)
+    changed: list[str] = field(default_factory=list)
+    is_answered: bool = False
+    """Whether the last message is the assistant's, with no tool call after it."""
+
+    def add(self, message: Message) -> None:
+        """Append a message."""
+        self.messages.append(message)
+        self.is_answered = message.speaker == "assistant"
+
+
+def read_turns(path: str, on_damaged: Callable[[int], None] = lambda _: None, start_bytes: int = 0) -> Iterator[Turn]:
+    """Yield a file's turns from an offset, and pass each damaged line's number to ``on_damaged``.
+
+    A file that is missing or unreadable is empty.
+    """
+    return turns(_records(os.path.expanduser(path), on_damaged, start_bytes))
+
+
+def turns(records: Iterable[tuple[int, Any]]) -> Iterator[Turn]:
+    """Yield the turns in some records, each given with its offset."""
+    turn, next_id = Turn(), ""
+    for offset, record in records:
+        if not isinstance(record, dict) or any(map(record.get, _NOT_SAID)):
+            continue
+        kind, content = text_at(record, "type"), next(filter(None, (value_at(record, at) for at in _CONTENTS)), "")
+        speaker = _SPEAKERS.get(text_at(record, "payload.role message.role role") if kind in _WITH_ROLE else kind)
+        parts = content if isinstance(content, list) else [content]
+        texts = list(map(_text, parts)) if speaker else []
+        if speaker == "user" and any(texts):
+            texts = _typed(record, texts)
+            if turn.messages:
+                yield turn
+            id = text_at(record, "uuid id") or next_id
+            turn = Turn(id, offset, turn.session, turn.folder, turn.branch, turn.remote)
+        if text := "\n".join(filter(None, map(own_words, texts))):
+            turn.add(Message(speaker or "", text, _time(record)))
+        for call in _calls(record, parts):
+            turn.is_answered = False
+            turn.changed += _changed(call)
+        next_id = text_at(record, "payload.turn_id") or next_id
+        turn.session = (
+            text_at(record, "sessionId payload.id" if kind == "session_meta" else "sessionId") or turn.session
+        )
+        turn.folder = text_at(record, "cwd payload.cwd") or turn.folder
+        turn.branch = text_at(record, "gitBranch payload.git.branch") or turn.branch
+        turn.remote = text_at(record, "payload.git.repository_url") or turn.remote
+    if turn.messages:
+        yield turn
+
+
+def _typed(record: Any, texts: list[str]) -> list[str]:
+    """Return the texts of a record with the user's role that the user has typed."""
+    if any(map(record.get, _NOT_TYPED)) or text_at(record, "origin.kind") not in ("", "human"):
+        return []
+    if "payload" not in record:
+        return texts
+    if isinstance(kinds := value_at(record, _KINDS) or value_at(record, "payload.content_item_kinds"), list):
+        return [text for text, kind in zip(texts, kinds, strict=False) if kind == "user.text"]
+    return [text for text in texts if not _TAG.match(text)]
+
+
+def _calls(record: Any, parts: list[Any]) -> Iterator[Any]:
+    yield from (part for part in (*parts, record.get("payload")) if text_at(part, "type") in _CALLS)
+    for listed in (record.get("toolCalls"), value_at(record, "data.toolRequests")):
+        yield from listed if isinstance(listed, list) else ()
+
+
+def _changed(call: Any) -> list[str]:
+    """Return the paths that a tool call writes."""
+    if patched := _PATCHED.findall(text_at(call, "input arguments")):
+        return patched
+    path = text_at(call, "input.file_path input.notebook_path input.path args.file_path arguments.path")
+    return [path] if path and _EDITS.search(text_at(call, "name")) else []
+
+
+def _records(path: str, on_damaged: Callable[[int], None], offset: int) -> Iterator[tuple[int, Any]]:
+    if not os.path.isfile(path):
+        return
+    with suppress(OSError), open(path, "rb") as file:
+        lines: Any = file
+        if file.read(2) in (codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE):  # saved again by an editor
+            file.seek(0)
+            lines = io.BytesIO(file.read().decode("utf-16", "replace").encode())
+        lines.seek(offset)
+        for number, raw in enumerate(lines, 1):
+            line = raw.decode("utf-8-sig", "replace").strip()
+            record = json_object(line + lines.read().decode(errors="replace") if not offset and line == "{" else line)
+            if not record and line not in ("", "{}"):
+                on_damaged(number)
+            inner = record.get("messages") or value_at(record, "$set.messages")
+            yield from ((offset, one) for one in (inner if isinstance(inner, list) else [record]))
+            offset += len(raw)
+
+
+def _text(part: Any) -> str:
+    part = part if isinstance(part, dict) else {"text": part}
+    is_text = part.get("type") in (None, "text", "input_text", "output_text") and not part.get("thought")
+    return text_at(part, "text") if is_text else ""
+
+
+def _time(record: Any) -> datetime | None:
+    with suppress(ValueError, OverflowError, OSError):
+        return datetime.fromisoformat(text_at(record, "timestamp created_at")).astimezone(UTC)
+    return None
+
+
+def json_object(text: str) -> dict[str, Any]:
+    """Parse a JSON object. Anything else gives an empty one."""
+    try:
+        found = json.loads(text)
+    except (ValueError, RecursionError):
+        return {}
+    return found if isinstance(found, dict) else {}
+
+
+def value_at(value: Any, path: str) -> Any:
+    """Return the value at a dotted path, or None."""
+    for name in path.split("."):
+        value = value.get(name) if isinstance(value, dict) else None
+    return value
+
+
+def text_at(fields: Any, paths: str) -> str:
+    """Return the first text at one of several dotted paths, as valid Unicode."""
+    found = (value_at(fields, path) for path in paths.split())
+    return next((text for text in found if text and isinstance(text, str)), "").encode(errors="replace").decode()

@@ -1,0 +1,47 @@
+"""Separate a person's or an assistant's own words from what a client or the hook has added to a message."""
+
+from __future__ import annotations
+
+import re
+from typing import Final
+
+from memoradb.memory.reminding.offer import CLOSING, OPENING
+
+_REQUEST: Final = re.compile(r"<(user_query|USER_REQUEST)>(.*?)(?:</\1>|\Z)", re.DOTALL)
+_COMMAND: Final = re.compile(
+    r"<command-name>([^<]*)</command-name>.{0,300}?<command-args>(.*?)</command-args>", re.DOTALL
+)
+_INJECTED: Final = re.compile(
+    r"<(system[-_]reminder|hook_context|user-prompt-submit-hook|(?:environment|session)_context|user_instructions"
+    r"|turn_aborted|task-notification|scheduled-task|teammate-message|(?:local-command|command|bash)-[a-z]+"
+    r"|ide_[a-z_]+)(?: [^<>]*)?>(?:(?!<\1>).)*?</\1>"
+    r"|\A(?:# AGENTS\.md instructions|\[Request interrupted|\[SYSTEM\]|Operation stopped by hook:|<scheduled-task\b).*",
+    re.DOTALL,
+)
+_REMINDER: Final = re.compile(
+    rf'{OPENING} [^\n]{{1,100}}{CLOSING[:-1]}[:.]|^[> ]*- .*" \[[^"\n]* trust=\d\]\r?$\n?', re.MULTILINE
+)
+_PRIVATE: Final = re.compile(r"(</?private>)", re.IGNORECASE)
+
+
+def own_words(text: str) -> str:
+    """Return a message without injected context, reminders and the parts that are marked as private.
+
+    >>> own_words("<command-name>/deploy</command-name><command-args>it <private>to Ada's</private></command-args>")
+    '/deploy it'
+    """
+    if request := _REQUEST.search(text):
+        text = request[2]
+    text = _COMMAND.sub(lambda found: f"{found[1]} {found[2]}" if found[2].strip() else "", text)
+    return _without_private(_REMINDER.sub("", _INJECTED.sub("", text))).strip()
+
+
+def _without_private(text: str) -> str:
+    """Remove ``<private>`` parts. They may nest, and one that is not closed lasts to the end."""
+    kept, depth = list[str](), 0
+    for piece in _PRIVATE.split(text):
+        if _PRIVATE.fullmatch(piece):
+            depth = max(0, depth - 1 if piece[1] == "/" else depth + 1)
+        elif not depth:
+            kept.append(piece)
+    return "".join(kept)
