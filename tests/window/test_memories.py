@@ -87,3 +87,27 @@ def test_many_are_paged_merged_and_brought_back_and_text_stays_text(db, window, 
     page.get_by_role("button", name="Bring it back").click()
     expect(page.get_by_role("status")).to_contain_text("Brought back")
     assert db.memory.browse().total == 52
+
+
+def test_projects_are_filtered_renamed_and_moved_between(db, window, axe):
+    for name in ("ledger", "shop"):
+        db.memory.store(f"Test the {name} with make", project=f"example.org/ada/{name}")
+    page = window()
+    page.get_by_label("Project", exact=True).select_option("example.org/ada/ledger")
+    expect(page.get_by_text("1 memory found.")).to_be_visible()
+    page.get_by_role("button", name="Rename…").click()
+    page.get_by_label("New name").fill("books")
+    axe(page)
+    page.keyboard.press("Enter")
+    expect(page.get_by_label("Project", exact=True)).to_have_value("books")
+    page.get_by_label("Select the whole page").check()
+    page.get_by_role("button", name="Move…").click()
+    page.get_by_label("To the project").fill("example.org/ada/shop")
+    page.keyboard.press("Enter")
+    expect(page.get_by_text("No memories here")).to_be_visible()
+    page.get_by_role("link", name="Clear").click()
+    page.get_by_role("link", name="Test the ledger with make").click()
+    page.get_by_role("button", name="Move…").click()
+    page.get_by_role("button", name="Holds everywhere").click()
+    expect(page.get_by_text("Moved. It holds everywhere.")).to_be_visible()
+    assert [(one.name, one.memories) for one in db.memory.projects()] == [("example.org/ada/shop", 1)]

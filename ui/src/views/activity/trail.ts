@@ -51,6 +51,9 @@ export async function read(filters: object, cursor: string | undefined, limit: n
 const BY_OPERATION = new Map(
   Object.entries({
     remind: 'was reminded',
+    briefing: 'was briefed',
+    move: 'moved',
+    renameProject: 'renamed the project of',
     query: 'queried',
     resource: 'read',
     recent: 'listed the latest',

@@ -9,19 +9,21 @@
   /** The inputs of `browse` that the address asks for. */
   export function inputs() {
     const { q: search, state, order, trust, type, about, session, days } = route.params;
-    const [client, source, space] = ['client', 'source', 'space'].map((name) =>
+    const [client, source, space, project] = ['client', 'source', 'space', 'project'].map((name) =>
       route.params[name] === NONE ? '' : route.params[name],
     );
     const since = days === 'visit' ? lastVisit : days && new Date(Date.now() - Number(days) * 864e5);
-    return { search, state, order, trust, type, about, session, client, source, space, since };
+    return { search, state, order, trust, type, about, session, client, source, space, project, since };
   }
 </script>
 
 <script lang="ts">
+  import { change } from '../../lib/changes.svelte';
   import Icon from '../../lib/Icon.svelte';
   import { keys } from '../../lib/keys.svelte';
   import { figure } from '../../lib/words';
   import { sourceWords, STATES, TRUST, who, type Page } from './memory';
+  import ProjectForm from './ProjectForm.svelte';
 
   const TYPING_MS = 60;
   const TYPES = 'Concept Context Decision Emotion Experience Fact Intention Observation Preference Skill Summary'.split(
@@ -50,6 +52,16 @@
 
   const set = (params: Params, replace = false) =>
     go('memories', route.id, { ...route.params, page: '', ...params }, replace);
+
+  const project = $derived(route.params.project === NONE ? '' : route.params.project);
+  let isRenaming = $state(false);
+
+  async function rename(to: string) {
+    const inputs = { name: project, to, reason: 'Decided in the window' };
+    const renamed = await change<{ project: string }>('renameProject', inputs, 'Renamed. Assistants go on finding it.');
+    if (renamed) set({ project: renamed.project }, true);
+    isRenaming = !renamed;
+  }
 
   function oninput() {
     clearTimeout(typing);
@@ -128,6 +140,15 @@
       counted('space', (space) => space || 'No space'),
     )}
   {/if}
+  {#if route.params.project || Object.keys(counts.project ?? {}).some(Boolean)}
+    {@render choice(
+      'project',
+      'Project',
+      'Any project',
+      counted('project', (name) => name || 'Holds everywhere'),
+    )}
+    {#if project}<button class="quiet" onclick={() => (isRenaming = !isRenaming)}>Rename…</button>{/if}
+  {/if}
   {@render choice('days', 'Time', 'Any time', Object.entries(DAYS))}
   {#each Object.entries({ about: 'About', session: 'Conversation' }) as [name, label]}
     {#if route.params[name]}
@@ -146,6 +167,9 @@
     Object.entries(ORDERS).slice(query || route.params.order === 'newest' ? 0 : 1),
   )}
 </div>
+{#if project && isRenaming}
+  <ProjectForm label="New name" action="Rename" value={project} submit={rename} cancel={() => (isRenaming = false)} />
+{/if}
 
 <style>
   .search {

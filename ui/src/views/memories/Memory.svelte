@@ -18,6 +18,7 @@
   import {
     archive,
     isCurrent,
+    moveTo,
     retract,
     revive,
     sourceWords,
@@ -29,6 +30,7 @@
   } from './memory';
   import type { Inspected, Listed } from './memory';
   import Neighbours from './Neighbours.svelte';
+  import ProjectForm from './ProjectForm.svelte';
   import Trust from './Trust.svelte';
   import Wordings from './Wordings.svelte';
 
@@ -50,6 +52,7 @@
   const rival = $derived(found?.neighbours?.find((one) => one.relation === 'contradicts' && isCurrent(one.memory)));
   const draft = $derived(drafts[id]);
   let wantsEdit = $state(false);
+  let isMoving = $state(false);
   let body: HTMLElement;
 
   $effect(() => {
@@ -138,6 +141,9 @@
         {#if memory.space}<a class="chip" href={address('memories', '', { space: memory.space })}>
             Space <bdi>{memory.space}</bdi>
           </a>{/if}
+        {#if memory.project}<a class="chip" href={address('memories', '', { project: memory.project })}>
+            Project <bdi>{memory.project}</bdi>
+          </a>{/if}
         {#each found?.about ?? [] as about}<a class="chip" dir="auto" href={address('memories', '', { about })}>
             {about}
           </a>{/each}
@@ -160,7 +166,20 @@
             <Icon name="lock" />
             {memory.locked ? 'Locked' : 'Lock'} <kbd>L</kbd>
           </button>
+          <button onclick={() => (isMoving = !isMoving)} aria-pressed={isMoving} title="Move it to a project">
+            Move…
+          </button>
         </p>
+        {#if isMoving}
+          <ProjectForm
+            label="To the project"
+            action="Move"
+            value={memory.project}
+            mayBeNone
+            submit={async (name) => (isMoving = !(await moveTo([memory], name)))}
+            cancel={() => (isMoving = false)}
+          />
+        {/if}
       {/if}
 
       {#if found}

@@ -35,6 +35,9 @@
       </span>
       {#if drafts[memory.id]}<span class="tag">Unsaved edit</span>{/if}
       {#if memory.space}<bdi class="tag" title="Space">{memory.space}</bdi>{/if}
+      {#if memory.project}<bdi class="tag" title="Project {memory.project}">
+          {memory.project.split(/[/\\]/).at(-1)}
+        </bdi>{/if}
       {#if memory.status !== 'active'}<span class={['tag', { waiting: isWaiting(memory) }]}>
           {STATES[memory.status] ?? memory.status}
         </span>{/if}

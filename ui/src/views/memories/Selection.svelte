@@ -2,10 +2,12 @@
 <script lang="ts">
   import Icon from '../../lib/Icon.svelte';
   import { figure } from '../../lib/words';
-  import { archive, isCurrent, merge, retract, revive, toggleLock, togglePin, type Listed } from './memory';
+  import { archive, isCurrent, merge, moveTo, retract, revive, toggleLock, togglePin, type Listed } from './memory';
+  import ProjectForm from './ProjectForm.svelte';
 
   let { memories, clear }: { memories: Listed[]; clear: () => void } = $props();
   let isMerging = $state(false);
+  let isMoving = $state(false);
   const canMerge = $derived(memories.length > 1 && memories.every(isCurrent));
 
   async function run(action: typeof merge, ordered = memories) {
@@ -19,6 +21,7 @@
     <button class="quiet" onclick={clear}>Select none</button>
     <span class="space"></span>
     {#if canMerge}<button aria-pressed={isMerging} onclick={() => (isMerging = !isMerging)}>Merge…</button>{/if}
+    <button aria-pressed={isMoving} onclick={() => (isMoving = !isMoving)}>Move…</button>
     {#if !memories.every(isCurrent)}<button onclick={() => run(revive)}><Icon name="undo" /> Bring back</button>{/if}
     {#if memories.some(isCurrent)}
       <button onclick={() => run(retract)}><Icon name="wrong" /> Wrong</button>
@@ -33,6 +36,15 @@
       {memories.every(({ locked }) => locked) ? 'Unlock' : 'Lock'}
     </button>
   </p>
+  {#if isMoving}
+    <ProjectForm
+      label="To the project"
+      action="Move"
+      mayBeNone
+      submit={(name) => run((some) => moveTo(some, name))}
+      cancel={() => (isMoving = false)}
+    />
+  {/if}
   {#if canMerge && isMerging}
     <p class="lead">Which wording stays? It takes over the topics of the others, which are put away.</p>
     <ul>

@@ -14,6 +14,7 @@ export interface Listed {
   speaker?: string;
   role?: string;
   space?: string;
+  project?: string;
   pinned: boolean;
   locked: boolean;
   version: number;
@@ -95,6 +96,11 @@ export const revive = (memories: Listed[]) => unlessLocked('revive', memories, {
 /** The first one remains. */
 export const merge = (memories: Listed[]) =>
   apply('merge', memories, { expected: memories.map(({ version }) => version) }, 'Merged');
+/** Without a project, they hold everywhere. */
+export const moveTo = (memories: Listed[], project: string) =>
+  project
+    ? apply('move', memories, { project }, 'Moved', 'It is offered only in that project.')
+    : apply('move', memories, { everywhere: true }, 'Moved', 'It holds everywhere.');
 export const togglePin = (memories: Listed[]) =>
   memories.every(({ pinned }) => pinned)
     ? apply('pin', memories, { pinned: false }, 'Unpinned')

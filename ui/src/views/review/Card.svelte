@@ -44,6 +44,10 @@
       <dt>Space</dt>
       <dd><bdi>{memory.space}</bdi></dd>
     {/if}
+    {#if memory.project}
+      <dt>Project</dt>
+      <dd><bdi>{memory.project}</bdi></dd>
+    {/if}
     <dt>Given to</dt>
     <dd>
       {#if asked}
