@@ -55,6 +55,13 @@ def test_an_edit_is_one_transaction_that_can_be_undone(db, edit):
     assert list(entries(db)) == before
 
 
+def test_a_project_is_shown_and_kept_and_a_new_paragraph_joins_it(db, edit):
+    db.memory.store("Use make", project="ledger")
+    assert "memoradb memory move" in edit({'"project": "ledger"': '"project": "shop"'}, "n").stderr
+    edit({"Use make": "Use just\n\nUse tabs"}, "y")
+    assert {one.content for one in db.memory.recent(project="ledger")} == {"Use just", "Use tabs"}
+
+
 def test_closing_without_saving_leaves_nothing(edit, tmp_path):
     assert "Nothing was changed" in edit({}, "").stdout
     assert not list(tmp_path.glob("memoradb-*"))

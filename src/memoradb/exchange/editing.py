@@ -29,8 +29,8 @@ MATCH (m:Memory) WHERE coalesce(m.status, 'active') IN $statuses RETURN m.id ORD
 _READ: Final = """\
 UNWIND $ids AS id MATCH (m:Memory {id: id}) WHERE toStringOrNull(id) = id AND toStringOrNull(m.content) = m.content
 RETURN id, m.content, coalesce(m.status, 'active'), coalesce(m.version, 1), m {
-  .speaker, .role, .space, .source, .importance, .confidence, .trust, .pinned, .locked, .subject, .predicate, .object,
-  at: toString(m.at), valid_from: toString(m.valid_from), valid_to: toString(m.valid_to),
+  .speaker, .role, .space, .project, .source, .importance, .confidence, .trust, .pinned, .locked,
+  .subject, .predicate, .object, at: toString(m.at), valid_from: toString(m.valid_from), valid_to: toString(m.valid_to),
   type: [label IN labels(m) WHERE toLower(label) IN $types | toLower(label)][0],
   session: [(m)-[:IN_SESSION]->(s) | s.id][0],
   about: [(m)-[:ABOUT]->(e:Entity) | e.name], concepts: [(m)-[:ABOUT]->(c:Concept) | c.name]}"""
@@ -96,7 +96,7 @@ def _read(db: HasMemory, ids: Sequence[str]) -> Iterator[Held]:
 
 
 def compare(db: HasMemory, documents: Iterable[Document], space: str | None = None) -> Plan:
-    """Find what was edited. New paragraphs go into ``space``, or else into that of the memory above them.
+    """Find what was edited. New paragraphs join the memory above them in its project and, by default, its space.
 
     Raises:
         MemQLError: an edit is invalid; the message names its line.
@@ -141,7 +141,8 @@ def _with_spaces(written: list[Entry], space: str | None) -> Iterator[Entry]:
     above = next((entry.fields for entry in written if entry.id is not None), {})
     for entry in written:
         if entry.id is None:
-            yield replace(entry, fields=without_defaults({"space": space or above.get("space")}))
+            scope = {"space": space or above.get("space"), "project": above.get("project")}
+            yield replace(entry, fields=without_defaults(scope))
         else:
             above = entry.fields
             yield entry
@@ -156,7 +157,8 @@ def _changes(old: Entry, new: Entry) -> dict[str, Any]:
     for name, value in changes.items():
         if value is None or name not in Changes.__annotations__:
             verb = "removed" if value is None else "changed"
-            raise ArgumentError(f"`{name}` cannot be {verb}; it was {before[name]!r}.")
+            hint = "`memoradb memory move` does that." if name == "project" else None
+            raise ArgumentError(f"`{name}` cannot be {verb}; it was {before[name]!r}.", hint=hint)
     return changes | {"reason": REASON}
 
 

@@ -25,7 +25,7 @@ HEADER: Final = """\
 """
 DEFAULTS: Final[dict[str, Any]] = {
     "type": "observation",
-    **dict.fromkeys(("at", "speaker", "role", "session", "space", "source")),
+    **dict.fromkeys(("at", "speaker", "role", "session", "space", "project", "source")),
     **{"about": [], "concepts": [], "importance": 3, "confidence": 3, "trust": 3, "pinned": False, "locked": False},
     **dict.fromkeys(("subject", "predicate", "object", "valid_from", "valid_to")),
 }
