@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any, Final
 import click
 
 from .memory_inputs import Words, option_of
-from .options import format_option, target_options
+from .options import format_option, project_named, target_options
 
 if TYPE_CHECKING:
     from memoradb.memory.operation import Operation
@@ -99,10 +99,8 @@ def _from_here(operation: Operation[..., Any], inputs: dict[str, Any]) -> dict[s
 
     names, place = {parameter.name for parameter in operation.parameters}, place_of(".")
     for name in ("name", "to") if operation.method == "rename_project" else ("project",):
-        if inputs.get(name) == ".":
-            if not place.project:
-                raise click.UsageError("`.` means the project of this folder, which is in no git repository.")
-            inputs[name] = place.project
+        if name in inputs:
+            inputs[name] = project_named(inputs[name])
     here = {"current_project": list(place.projects), "branch": place.branch}
     return {name: value for name, value in here.items() if name in names and value} | inputs
 

@@ -9,12 +9,13 @@ from typing import Any, Final
 import click
 import msgspec
 
+from memoradb.exchange import history
 from memoradb.exchange.formats.documents import Reading
 from memoradb.exchange.importing import Import
 from memoradb.exchange.report import Report
 
 from .memory_output import say
-from .options import target_options
+from .options import project_named, target_options
 from .progress import progress
 from .target import opened
 
@@ -35,22 +36,34 @@ def _encoding(ctx: click.Context, param: click.Parameter, name: str | None) -> s
 
 
 @click.command("import")
-@click.argument("paths", metavar="PATH...", nargs=-1, required=True, type=click.Path(exists=True, path_type=Path))
+@click.argument("paths", metavar="[PATH]...", nargs=-1, type=click.Path(exists=True, path_type=Path))
+@click.option("--assistants", is_flag=True, help="Import the sessions and memory files in your home folder.")
 @click.option("--space", help="The space to store the memories in.")
+@click.option("--project", help="The project of memories whose source tells none; `.` is that of this folder.")
 @click.option("--encoding", callback=_encoding, help="The encoding of files that are not Unicode, such as cp1251.")
 @click.option("--branches", is_flag=True, help="Also import prompts that were edited and answers that were replaced.")
 @click.option("--format", "form", type=click.Choice(["text", "json"]), default="text", help="The form of the report.")
 @target_options
 def command(
-    paths: tuple[Path, ...], form: str, data: str | None, url: str | None, token: str | None, **options: Any
+    paths: tuple[Path, ...],
+    assistants: bool,
+    form: str,
+    data: str | None,
+    url: str | None,
+    token: str | None,
+    **options: Any,
 ) -> None:
-    """Import exports of other tools, or notes.
+    """Import assistants' sessions, exports of other tools, or notes.
 
-    PATH is a file, folder or zip archive from ChatGPT, Claude, server-memory, mem0, Letta or `memory export`, or of
-    Markdown notes. Importing again adds only what is new.
+    PATH is a file, folder or zip archive from Claude Code, Codex, ChatGPT, Claude, server-memory, mem0, Letta or
+    `memory export`, or of Markdown notes. Importing again adds only what is new.
 
     The exit status is 0 if everything was read, 3 if only a part was, and 1 if nothing was or the import stopped.
     """
+    if not (paths := (*paths, *(history.found() if assistants else ()))):
+        missing = "No assistant has sessions or memory files in your home folder."
+        raise click.UsageError(missing if assistants else "Give a PATH, or --assistants.")
+    options["project"] = project_named(options["project"])
     reading = Reading(**options)
     with opened(data, url, token) as db:
         try:

@@ -59,6 +59,15 @@ def format_option(command: Any) -> Any:
     )(command)
 
 
+def project_named(name: str | None) -> str | None:
+    """Return the project that an option names, where ``.`` is that of the working directory."""
+    from memoradb.core.repository import place_of
+
+    if name == "." and not (name := place_of(".").project):
+        raise click.UsageError("`.` means the project of this folder, which is in no git repository.")
+    return name
+
+
 def scope_options(command: Any) -> Any:
     """Add the options that choose the folders in which sessions are captured."""
     again = "and below it. May be repeated."

@@ -3,6 +3,7 @@
 - Imports: start with ``importing``. ``files`` opens folders and archives, ``decoding`` finds encodings,
   ``json_records`` streams JSON, ``formats/`` interprets it, and ``report`` counts the outcome.
 - Assistants' sessions: ``transcripts`` and ``typed_text`` read them, and ``capturing`` stores them.
+  ``history`` finds them, and the assistants' memory files.
 - ``json_lines`` writes and reads the lossless export.
 - Markdown: ``markdown`` defines the form, ``markdown_files`` writes and reads it, and ``editing`` applies edits.
 """

@@ -5,8 +5,10 @@ Each batch is a transaction, so an interrupted import keeps its work and the nex
 
 from __future__ import annotations
 
+import os
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack
+from itertools import chain
 from pathlib import Path
 from typing import Any, Final
 
@@ -15,10 +17,12 @@ from msgspec.structs import asdict
 
 from memoradb.core.errors import ArgumentError, ConstraintError, LimitError, TypeMismatch
 from memoradb.core.heap import give_back_freed_memory
+from memoradb.core.repository import place_of
 from memoradb.memory.attribute import HasMemory
 from memoradb.memory.operations.transfer import Document, adopt, restore
 
-from . import json_lines
+from . import history, json_lines
+from .capturing import Capture
 from .decoding import decode
 from .files import READ_ERRORS, File, files_of
 from .formats import notes, recognise
@@ -26,6 +30,7 @@ from .formats.documents import Reading
 from .json_records import Partial, is_json, records
 from .markdown import is_export
 from .report import Report
+from .transcripts import Turn, turns
 
 BATCH_MEMORIES: Final = 1_000
 BATCH_CHARACTERS: Final = 1 << 20
@@ -34,6 +39,10 @@ BATCH_CHARACTERS: Final = 1 << 20
 _JSON_SUFFIXES: Final = (".json", ".jsonl", ".ndjson", ".af", ".json.gz", ".jsonl.gz")
 _DAMAGED: Final = "damaged places; the whole records before them were read"
 _UNKNOWN: Final = "files in no known format"
+_WORKING: Final = "transcripts of sub-agents, and other working files of assistants"
+_ELSEWHERE: Final = "turns and memory files in folders that are left out"
+_REFUSED: Final = "records that the store refused"
+_REFUSALS: Final = (ArgumentError, TypeMismatch, ConstraintError, LimitError)
 
 
 class Import:
@@ -41,8 +50,10 @@ class Import:
 
     def __init__(self, db: HasMemory, reading: Reading, progress: Callable[[str, float], None]) -> None:
         self._reading, self._report, self._progress = reading, reading.report, progress
-        self._batch = _Batch(db, reading.report)
+        self._db, self._batch = db, _Batch(db, reading.report)
         self._read_bytes, self._total_bytes = 0, 1
+        self._personal = {str(path.resolve()) for path in history.personal_files()}
+        self._worked_in: set[str] = set()
 
     def run(self, path: Path) -> None:
         """Import everything at a path."""
@@ -52,7 +63,9 @@ class Import:
             vault, names = notes.Vault(files, self._reading), {file.name for file in files}
             wanted: list[File] = []
             for file in files:
-                if not (file.is_named or file.name.name.lower().endswith((*notes.SUFFIXES, *_JSON_SUFFIXES))):
+                if not file.is_named and history.is_working_file(file.origin):
+                    report.skipped.add(_WORKING)
+                elif not (file.is_named or file.name.name.lower().endswith((*notes.SUFFIXES, *_JSON_SUFFIXES))):
                     report.skipped.add(_UNKNOWN, str(file.name))
                 elif file.name.name != "memories.json" or file.name.with_suffix(".jsonl.gz") not in names:
                     wanted.append(file)  # OpenMemory's archive has its memories twice
@@ -79,10 +92,44 @@ class Import:
         elif is_export(text := "".join((head, *pieces))):
             report.failed.add("Markdown exports, which `memoradb memory edit PATH` reads", name)
         elif not errors:  # the missing part of a note must not be ended
-            report.read["notes"] += 1
-            self._add(vault.read(file, text))
+            self._note(file, vault, text)
         for error in errors:
             report.failed.add("unreadable files", f"{name}: {error}")
+
+    def _note(self, file: File, vault: notes.Vault, text: str) -> None:
+        is_personal = file.origin in self._personal
+        folder = "" if is_personal else history.folder_of(Path(file.origin), self._worked_in)
+        self._report.read["notes" if folder is None else "memory files"] += 1
+        if folder is None:
+            self._add(vault.read(file, text))
+        elif folder and not self._reading.has_folder(folder):
+            self._report.skipped.add(_ELSEWHERE)
+        else:  # like a session, it keeps the name of a folder that is gone
+            project = place_of(folder).project if os.path.isdir(folder) else folder
+            self._add(vault.read_rules(file, text, project=project, type="preference" if is_personal else None))
+
+    def _session(self, file: File, first: Any, rest: Iterator[Any]) -> None:
+        report = self._report
+        report.read["sessions"] += 1
+        if history.is_of_subagent(first):
+            report.skipped.add(_WORKING)
+            return
+        found = self._wanted(turns((0, record) for record in chain([first], rest)))
+        if turn := next(found, None):
+            name = history.session_in(file.name.name) or turn.session or file.origin
+            try:
+                stored = Capture(self._db, name, space=self._reading.space).store(chain([turn], found))
+                report.memories.update(stored._asdict())
+            except _REFUSALS as error:
+                report.failed.add(_REFUSED, f"{file.name}: {error.message}")
+
+    def _wanted(self, found: Iterator[Turn]) -> Iterator[Turn]:
+        for turn in found:
+            self._worked_in.add(turn.folder)
+            if self._reading.has_folder(turn.folder):
+                yield turn
+            else:
+                self._report.skipped.add(_ELSEWHERE)
 
     def _chunks(self, file: File, errors: list[Exception]) -> Iterator[bytes]:
         try:
@@ -103,6 +150,9 @@ class Import:
             is_own = type(record) is dict and "memoradb" in record
             if is_own and (refusal := self._refusal(record)):
                 report.failed.add(refusal, name)
+                return
+            if history.is_of_session(record):
+                self._session(file, record, found)
                 return
             try:
                 if is_own:
@@ -126,7 +176,8 @@ class Import:
     def _refusal(self, line: dict[str, Any]) -> str | None:
         if line["memoradb"] not in ("node", "links", "end") and line.get("version") != json_lines.HEADER["version"]:
             return "exports that were altered, or written by a newer MemoraDB"
-        return self._reading.space and "MemoraDB exports, which keep their spaces; leave out --space"
+        option = "space" if self._reading.space else self._reading.project and "project"
+        return option and f"MemoraDB exports, which keep their {option}s; leave out --{option}"
 
     def _restore(self, line: dict[str, Any]) -> None:
         if line["memoradb"] == "node":
@@ -172,9 +223,9 @@ class _Batch:
         given = {name: [] for name in operation.arguments} | {self._argument: [value for value, _ in some]}
         try:
             self._report.memories.update(asdict(self._db.memory.run(operation, given)))
-        except (ArgumentError, TypeMismatch, ConstraintError, LimitError) as error:
+        except _REFUSALS as error:
             if len(some) == 1:
-                self._report.failed.add("records that the store refused", f"{some[0][1]}: {error.message}")
+                self._report.failed.add(_REFUSED, f"{some[0][1]}: {error.message}")
             else:
                 self._store(some[: len(some) // 2])
                 self._store(some[len(some) // 2 :])

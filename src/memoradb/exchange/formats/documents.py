@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 from base64 import urlsafe_b64encode
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from datetime import UTC, datetime, timedelta
 from hashlib import blake2b
 from typing import Any, Final, TypeVar
@@ -36,6 +36,10 @@ class Reading(Struct):
     space: str | None = None
     encoding: str | None = None
     branches: bool = False
+    project: str | None = None
+    """The project of whatever does not tell its own."""
+    has_folder: Callable[[str], bool] = lambda _: True
+    """Whether to import the sessions and memory files of a folder."""
     report: Report = field(default_factory=Report)
     place: str = ""
     """The file and record being read."""
@@ -49,7 +53,9 @@ class Reading(Struct):
             return None
 
     def item(self, scope: object, content: str, at: Any = None, **options: Any) -> dict[str, Any]:
-        """Build an item. Equal texts are one memory if their ``scope`` is equal too."""
+        """Build an item. Equal texts are one memory if their ``scope`` and project are equal too."""
+        if project := options.get("project") or self.project:
+            scope, options["project"] = (scope, project), project
         if self.space and options.get("session"):  # spaces share the names of sessions
             options["session"] = f"{self.space}/{options['session']}"
         item = {"source": "memory_transfer", "space": self.space, "at": self.time(at), **options}

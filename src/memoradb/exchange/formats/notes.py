@@ -1,6 +1,7 @@
 """Read Markdown and Obsidian notes.
 
 Each paragraph is a memory about its note and the notes it links to, so links meet at entities. Tags become concepts.
+In an assistant's memory file, each list item is a memory too, so that one rule can be corrected.
 """
 
 from __future__ import annotations
@@ -29,6 +30,12 @@ _ATTACHMENT: Final = re.compile(r"\.(?:png|jpe?g|gif|svg|webp|avif|bmp|pdf|mp[34
 _TAG: Final = re.compile(r"(?<!\S)#(?!\d+\b)(\w[\w/-]*)")
 _DAY: Final = re.compile(r"\d{4}-\d\d-\d\d")
 _INTERPRETED: Final = ("title", "tags", "tag", "date", "created")
+_NO_RULE: Final = re.compile(
+    r"(?s:<!--.*?-->)|^@\S+$|^[-*] \[[^]\n]*\]\([\w./-]+\.md\).*|(?s:^## What's in Memory$.*)"
+    r"|\n(?=\n(?:\*\*(?:Why|How to apply)\b| +\S))",
+    re.MULTILINE,
+)
+"""Comments, pointers to other files, and the blank line between a rule and its explanation."""
 
 
 class Vault:
@@ -41,7 +48,7 @@ class Vault:
     def read(self, file: File, text: str) -> Document:
         """Convert a note."""
         reading, name = self._reading, file.name.stem
-        fields, body = self._front_matter(normalize("NFC", re.sub(r"\r*\n|\r", "\n", text.rstrip("\0\x1a"))))
+        fields, body = self._front_matter(text, _INTERPRETED, keeps_others=True)
         tags = re.findall(r"[^\s,#][^,#]*", ",".join(fields["tags"] + fields["tag"]))
         times = (*fields["date"], *fields["created"], *_DAY.findall(name), file.modified)
         at = next(filter(None, map(reading.time, times)), None)
@@ -56,9 +63,17 @@ class Vault:
             reading.report.skipped.add("empty notes", reading.place)
         return reading.document(items, id=file.origin)
 
-    def _front_matter(self, text: str) -> tuple[dict[str, list[str]], str]:
-        """Return the interpreted fields, and the text with the other fields as its first paragraph."""
-        fields: dict[str, list[str]] = {name: [] for name in _INTERPRETED}
+    def read_rules(self, file: File, text: str, **options: Any) -> Document:
+        """Convert an assistant's memory file."""
+        fields, body = self._front_matter(text, ("name", "paths"), keeps_others=False)
+        rules = paragraphs(", ".join(fields["name"] + fields["paths"]), _NO_RULE.sub("", body), split_lists=True)
+        items = (self._reading.item("rule", rule, file.modified, **options) for rule in rules)
+        return self._reading.document(items, id=file.origin)
+
+    def _front_matter(self, text: str, names: Sequence[str], keeps_others: bool) -> tuple[dict[str, list[str]], str]:
+        """Return the named fields, and the text, in which the other fields may be the first paragraph."""
+        text = normalize("NFC", re.sub(r"\r*\n|\r", "\n", text.rstrip("\0\x1a")))
+        fields: dict[str, list[str]] = {name: [] for name in names}
         if not (found := _FRONT_MATTER.match(text)):
             return fields, text
         try:
@@ -73,7 +88,7 @@ class Vault:
             if isinstance(key.value, str) and key.value.lower() in fields:
                 values = value.value if isinstance(value, yaml.SequenceNode) else [value]
                 fields[key.value.lower()] = [one.value for one in values if isinstance(one, yaml.ScalarNode)]
-            elif value.value:
+            elif value.value and keeps_others:
                 others.append(found[1][key.start_mark.index : value.end_mark.index].strip())
         return fields, "\n".join((*others, text[found.end() :]))
 

@@ -1,0 +1,100 @@
+"""Find the sessions and memory files that coding assistants keep, and the folder that each memory file is about."""
+
+from __future__ import annotations
+
+import os
+import re
+from collections.abc import Iterable
+from contextlib import suppress
+from pathlib import Path
+from typing import Any, Final
+
+from .transcripts import value_at
+
+_INSTRUCTIONS: Final = ("CLAUDE.md", "CLAUDE.local.md", "AGENTS.md", "AGENTS.override.md", "GEMINI.md")
+_SLUG: Final = r"(?:[A-Za-z]-)?-[A-Za-z0-9-]*"
+"""Claude Code names a project's directory by its path, with a dash for all but ASCII letters and digits."""
+_UUID: Final = r"[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}"
+_WORKING_FILE: Final = re.compile(rf"/{_SLUG}/(?:{_UUID}/|sessions-index\.json$)")
+_SESSION_MARKS: Final = (
+    {"type", "sessionId"},
+    {"type", "leafUuid"},
+    {"type", "messageId", "snapshot"},
+    {"id", "timestamp", "instructions"},  # starts the sessions of early versions of Codex
+)
+
+
+def found() -> list[Path]:
+    """Return the files and folders to import from this home folder: memory files first, then sessions."""
+    claude, codex, gemini = _homes()
+    folders = [claude / "projects", codex / "sessions", codex / "archived_sessions", *gemini.glob("tmp/*/memory")]
+    return [*personal_files(), *(one for one in folders if any(one.rglob("*.jsonl")) or any(one.rglob("*.md")))]
+
+
+def personal_files() -> list[Path]:
+    """Return the memory files that assistants read in every folder."""
+    claude, codex, gemini = _homes()
+    files = [claude / "CLAUDE.md", *sorted(claude.glob("rules/**/*.md")), gemini / "GEMINI.md"]
+    files += [codex / name for name in ("AGENTS.md", "AGENTS.override.md", "memories/memory_summary.md")]
+    return list(filter(os.path.isfile, files))
+
+
+def _homes() -> tuple[Path, Path, Path]:
+    defaults = {"CLAUDE_CONFIG_DIR": "~/.claude", "CODEX_HOME": "~/.codex", "GEMINI_CLI_HOME": "~"}
+    claude, codex, gemini = (Path(os.path.expanduser(os.environ.get(name) or at)) for name, at in defaults.items())
+    return claude, codex, gemini / ".gemini"
+
+
+def is_working_file(path: str) -> bool:
+    """Return whether Claude Code keeps a file beside a session, such as a tool's output or a sub-agent's transcript."""
+    return bool(_WORKING_FILE.search(Path(path).as_posix()))
+
+
+def is_of_session(record: Any) -> bool:
+    """Return whether a record is from a transcript of Claude Code or Codex."""
+    if not isinstance(record, dict):
+        return False
+    return record.get("type") in ("session_meta", "response_item") or any(map(set(record).issuperset, _SESSION_MARKS))
+
+
+def is_of_subagent(record: Any) -> bool:
+    """Return whether a transcript that starts with this record has a model in the user's role."""
+    return bool(record.get("isSidechain") or value_at(record, "payload.source.subagent"))
+
+
+def session_in(file_name: str) -> str | None:
+    """Return the id in a transcript's name, by which the hook knows it. A fork's records may have its parent's id."""
+    return next(reversed(re.findall(_UUID, file_name)), None)
+
+
+def folder_of(path: Path, worked_in: Iterable[str]) -> str | None:
+    """Return the folder that a memory file is about, ``""`` if that is unknown, or None for any other file.
+
+    ``worked_in`` has the folders of sessions, for those that are not on this machine.
+    """
+    directory = path.parent.parent
+    if path.parent.name == "memory" and re.fullmatch(_SLUG, directory.name):
+        known = (folder for folder in worked_in if _slug(folder) == directory.name)
+        root = f"{directory.name[0]}:\\" if directory.name[0] != "-" else "/"
+        return _unslugged(root, directory.name) or next(known, directory.name.replace("-", "/"))
+    if path.parent.name == "memory":
+        with suppress(OSError):  # Gemini CLI
+            return os.fsdecode((directory / ".project_root").read_bytes()).strip()
+    if path.name in _INSTRUCTIONS or path.parts[-3:-1] == (".claude", "rules"):
+        return str(path.parent) if os.path.isfile(path) else ""
+    return None
+
+
+def _slug(folder: str) -> str:
+    return re.sub("[^A-Za-z0-9]", "-", folder)
+
+
+def _unslugged(folder: str, slug: str) -> str | None:
+    """Return the folder at or below ``folder`` that has this slug."""
+    if _slug(folder) == slug:
+        return folder
+    with suppress(OSError):
+        for path in (os.path.join(folder, name) for name in sorted(os.listdir(folder))):
+            if f"{slug}-".startswith(f"{_slug(path)}-") and os.path.isdir(path) and (below := _unslugged(path, slug)):
+                return below
+    return None
