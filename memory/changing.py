@@ -236,7 +236,7 @@ def admit(call: Call, known: Known) -> None:
     supersede(call, known.id, [*values.get("replaces", ()), *(id for (id,) in same_key)])
     if known.topic and "functional" in values:
         Predicate.read(call, known.topic[1]).declare(call, values["functional"])
-    call.rows(_SET, id=known.id, values=dict.fromkeys(("withheld", "replaces", "functional")))
+    call.rows(_SET, id=known.id, values=dict.fromkeys(("withheld", "hidden", "replaces", "functional")))
 
 
 def replace(call: Call, known: Known, given: dict[str, Any], withhold: bool) -> Stored:

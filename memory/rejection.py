@@ -24,7 +24,8 @@ from .texts import fold
 KEYS: Final = ("retracted_text", "retracted_fact")
 """The indexed properties that hold the ``claims`` of a retracted memory, or those that a person corrected."""
 
-_SHOWN: Final = "{.id, .content, .speaker, .space, .project, .subject, .predicate, .object, .valid_from, .valid_to}"
+_SHOWN: Final = """\
+{.id, .content, .speaker, .space, .project, .subject, .predicate, .object, .valid_from, .valid_to, .hidden}"""
 _RETRACTED: Final = {
     key: f"""\
 UNWIND $values AS value MATCH (m:Memory {{{key}: value}}) WHERE m.status IN {["retracted", *CURRENT]}
@@ -70,7 +71,8 @@ class Rejections:
                 if former["status"] != "retracted":
                     if former[key] not in own:
                         self._corrected[former[key]].append({**old, **former})
-                elif all(own.isdisjoint(claims(other).values()) for other in successors):  # else told again on purpose
+                elif old["hidden"] or all(own.isdisjoint(claims(other).values()) for other in successors):
+                    # Otherwise it was told again on purpose.
                     for claim in own:
                         self._retracted[claim].append(old)
 
@@ -86,13 +88,15 @@ class Rejections:
     def __bool__(self) -> bool:
         return bool(self._retracted or self._corrected)
 
-    def of(self, new: _Memory) -> Iterator[str]:
-        """Yield the ids of the retracted memories that say the same as one of the new ones."""
+    def of(self, new: _Memory) -> Iterator[tuple[str, bool]]:
+        """Yield the id of each retracted memory that says the same as one of the new ones, and whether it is hidden."""
         for key, claim in claims(new).items() if self._retracted else ():
             for old in self._retracted.get(claim, ()):
                 is_same = key == "retracted_fact" or _is_same_statement(new, old)
-                if is_same and _is_same_scope(new, old) and _is_same_period(new, old):
-                    yield old["id"]
+                if old["hidden"] and old["space"] == new.get("space"):  # from any speaker, and in any project
+                    yield old["id"], True
+                elif is_same and _is_same_scope(new, old) and _is_same_period(new, old):
+                    yield old["id"], False
 
 
 def _is_same_statement(new: _Memory, old: _Memory) -> bool:

@@ -62,7 +62,7 @@ def restore_nodes(call: Call, nodes: Sequence[Node]) -> Imported:
         elif label == "Memory" and (same := ours or _duplicate(node, by_key[str(theirs.get("key"))])):
             counts.forgotten += same["status"] in FORGOTTEN
             counts.known += same["status"] not in FORGOTTEN
-        elif label == "Memory" and {*rejections.of(_as_told(theirs))} - {*node["same_key"]}:
+        elif label == "Memory" and dict(rejections.of(_as_told(theirs))).keys() - {*node["same_key"]}:
             counts.forgotten += 1
         elif ours is None:
             new[tuple(node["labels"])].append(theirs)

@@ -88,9 +88,9 @@ class Mode(Choice):
 
 
 class Forgetting(Choice):
-    """Why a memory is forgotten: it is wrong, or no longer needed."""
+    """Why a memory is forgotten: it is wrong, no longer needed, or not to be kept."""
 
-    NAMES = ("retract", "archive")
+    NAMES = ("retract", "archive", "hide")
 
 
 class Relation(Choice):

@@ -50,6 +50,7 @@ MATCH (m:Memory {id: $id})
 SET m.replaces = [id IN coalesce(m.replaces, []) WHERE NOT id IN $others] + $others,
   m.version = coalesce(m.version, 1) + 1"""
 _WAY_BACK: Final = "if the user says that it is true, store again with this id in `supersedes`"
+WAS_HIDDEN: Final = "the user did not want this kept; only they can restore it, with `memoradb memory revive`"
 TIMES: Final = ("at", "valid_from", "valid_to")
 _DAYS: Final = range(-719_162, 2_932_897)
 """The years 1 to 9999, which clients can represent, in days since 1970."""
@@ -185,7 +186,10 @@ class _Storing:
             elif is_same:
                 similar.append(self._similar(id, f"the same text, {status}"))
         if self._rejections:
-            retracted = dict.fromkeys(self._rejections.of(item), "retracted as wrong")
+            are_hidden = dict(self._rejections.of(item))
+            if (hidden := [id for id in are_hidden if are_hidden[id]]) and not is_by_person(self._call, item):
+                return Stored(hidden[0], "rejected", [], [self._similar(hidden[0], WAS_HIDDEN)])
+            retracted = dict.fromkeys(are_hidden, "retracted as wrong")
             wrong = dict.fromkeys(self._rejections.corrections_of(item), "the user's correction of it") | retracted
             if wrong and not is_by_person(self._call, item) and superseded.keys().isdisjoint(wrong):
                 id, why = max(wrong.items())

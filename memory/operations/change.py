@@ -12,6 +12,7 @@ from ..call import Call
 from ..changing import Known, correct, forget_all, needs_approval, rejected_claims, replace, restated
 from ..operation import Written, operation
 from ..schema import FORGOTTEN, Forgetting, Grade, MemoryType, Mode, Role, Source
+from ..similar import Similar
 from ..telling import Moment
 from .review import Decided, decide
 
@@ -103,8 +104,9 @@ class Forgotten(Written):
     """The result of ``forget`` for one memory."""
 
     id: Annotated[str, "The memory's id."]
-    status: Annotated[str, "retracted or archived."]
+    status: Annotated[str, "retracted, archived or hidden."]
     restored: Annotated[list[str], "Ids of memories that are current again."] = field(default_factory=list)
+    same: Annotated[list[Similar], "After `hide`, other memories that may say the same."] = field(default_factory=list)
 
 
 @operation(writes=True)
@@ -112,14 +114,20 @@ def forget(
     call: Call,
     ids: Annotated[list[str] | str, "Ids of the memories to forget."],
     mode: Annotated[
-        Forgetting | str, "`retract` if it is wrong; `archive` if it is true but no longer needed."
+        Forgetting | str,
+        "`retract` if it is wrong; `archive` if it is true but no longer needed; `hide` if it must not be kept.",
     ] = "retract",
     reason: Annotated[str | None, "The reason for the change, recorded in the history."] = None,
 ) -> list[Forgotten]:
-    """Retract or archive memories so that they are no longer recalled. If one fails, none is changed.
+    """Retract, archive or hide memories so that they are no longer recalled. If one fails, none is changed.
 
     They stay in the store and its history. Retracting a memory restores those it had ended, and `store` rejects it.
+    Hiding restores nothing, and keeps the text from every model until a person revives it.
     """
+    if mode == "hide":
+        from ..hiding import hide_all  # loads NumPy
+
+        return [Forgotten(id, "hidden", same=same) for id, same in hide_all(call, ids).items()]
     status = "retracted" if mode == "retract" else "archived"
     return [Forgotten(id, *outcome) for id, outcome in forget_all(call, ids, status).items()]
 

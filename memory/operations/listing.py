@@ -27,6 +27,7 @@ _PUNCTUATION: Final = re.compile(r"""[-+!?*~^:&|/\\"(){}\[\]]""")
 """Characters that a full-text query would read as operators."""
 _FACETS: Final = {"client": "", "source": "", "space": "", "project": "", "trust": 3}
 """The properties whose values are counted, each with the value that stands for null."""
+_FLAGS: Final = ("pinned", "locked", "hidden")
 _STATUS: Final = "coalesce(m.status, 'active')"
 _ORDERS: Final = {
     "best": "score DESC, id(m) DESC",
@@ -39,7 +40,8 @@ LISTED: Final = f"""\
 m.id AS id, left(toStringOrNull(m.content), {EXCERPT}) AS content, m.at AS at,
   {STATUS} AS status,
   m.source AS source, m.trust AS trust, m.client AS client, m.speaker AS speaker, m.role AS role,
-  m.space AS space, m.pinned AS pinned, m.locked AS locked, m.version AS version, m.project AS project"""
+  m.space AS space, m.pinned AS pinned, m.locked AS locked, m.version AS version, m.project AS project,
+  m.hidden AS hidden"""
 """The columns that ``listed`` expects, for memories bound to ``m``."""
 IS_MEMORY: Final = "m.id IS NOT NULL AND m.content IS NOT NULL"
 """Excludes nodes that have the label, but no id or no text."""
@@ -54,7 +56,7 @@ class Order(Choice):
 class State(Choice):
     """A status, a flag, or a group of statuses."""
 
-    NAMES = ("current", "all", "pinned", "locked", *Status.NAMES)
+    NAMES = ("current", "all", *_FLAGS, *Status.NAMES)
 
 
 class Filters(TypedDict, total=False):
@@ -88,6 +90,7 @@ class Listed(Struct):
     locked: Annotated[bool, "Whether it is locked."] = False
     version: Annotated[int, "The value for `expected`."] = 1
     project: Annotated[str | None, "The project it belongs to."] = None
+    hidden: Annotated[bool, "Whether it is kept from all models, because it was not to be kept."] = False
 
 
 class Page(Struct):
@@ -136,7 +139,7 @@ def browse(
     elif search:
         conditions.append("toLower(toStringOrNull(m.content)) CONTAINS toLower($search)")
     distinct = "DISTINCT " * ("about" in given)  # an entity and a concept may share a name
-    keys = ", ".join(f"m.{name}" for name in ("status", "pinned", "locked", *_FACETS))
+    keys = ", ".join(f"m.{name}" for name in ("status", *_FLAGS, *_FACETS))
     counting = f"{match}\nWHERE {' AND '.join(conditions)}\nRETURN count({distinct}m), {HAS_LAPSED}, {keys}"
     groups: list[tuple[Any, ...]] = []
     for text in searches or [search]:
@@ -149,7 +152,7 @@ def browse(
         if name in given:
             equal = f"m.{name} = ${name}"
             conditions.append(f"(m.{name} IS NULL OR {equal})" if given[name] == null else equal)
-    if state in ("pinned", "locked"):
+    if state in _FLAGS:
         conditions.append(f"m.{state} = true")
     elif state == "ended":
         conditions.append(f"(m.status = 'ended' OR {HAS_LAPSED})")
@@ -179,9 +182,10 @@ def _searches(call: Call, search: str) -> list[str]:
 def _counts(groups: list[tuple[Any, ...]], chosen: dict[str, str]) -> dict[str, dict[str, int]]:
     """Count each filter's values among the groups that pass all the other filters."""
     counts = {name: Counter[str]() for name in ("state", *_FACETS)}
-    for count, has_lapsed, status, pinned, locked, *facets in groups:
+    for count, has_lapsed, status, pinned, locked, hidden, *facets in groups:
         status = "ended" if has_lapsed else str(status or "active")
         states = {"all": True, status: True, "current": status in CURRENT, "pinned": pinned, "locked": locked}
+        states["hidden"] = hidden
         values = {"state": [state for state, holds in states.items() if holds is True]}
         values |= {name: [str(value or null)] for (name, null), value in zip(_FACETS.items(), facets, strict=True)}
         failed = {name for name, value in chosen.items() if value not in values[name]}

@@ -74,8 +74,13 @@ def _show_recalled(memories: Sequence[Found]) -> None:
 
 
 def _show_stored(stored: Stored) -> None:
+    from memoradb.memory.storing import WAS_HIDDEN
+
     if stored.status == "rejected":
-        say(f"{stored.id}  rejected: it was retracted. If it is true, store again with --supersedes {stored.id}.")
+        if stored.similar[0].why == WAS_HIDDEN:
+            say(f"{stored.id}  rejected: it was hidden. `memoradb memory revive {stored.id}` restores it.")
+        else:
+            say(f"{stored.id}  rejected: it was retracted. If it is true, store again with --supersedes {stored.id}.")
         return
     note = {
         "reinforced": ": it was already known",

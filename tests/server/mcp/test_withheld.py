@@ -1,4 +1,4 @@
-"""No tool, hook, prompt or resource gives a model what the policy withholds."""
+"""No tool, hook, prompt or resource gives a model what the policy withholds, or what is hidden."""
 
 import pytest
 from mcp.client import Client  # noqa: F401 - before a server's thread imports it
@@ -9,9 +9,9 @@ from tests.server.mcp.test_app import call, talk
 from tests.server.served import serve
 
 
-@pytest.mark.parametrize("verdict", [None, "retract", "keep"])
+@pytest.mark.parametrize("verdict", [None, "retract", "keep", "hide"])
 def test_a_text_is_given_only_once_it_is_kept(verdict, monkeypatch):
-    monkeypatch.setattr(catalogue, "_CORE", {**catalogue._CORE, **catalogue._MORE})
+    monkeypatch.setattr(catalogue, "_STANDARD", {**catalogue._STANDARD, **catalogue._MORE})
     with serve(mcp=True) as served:
         memory, text = served.database.memory, "Ada breeds zebras"
         source = memory.store("Ada has a farm", session="s").id
@@ -20,7 +20,11 @@ def test_a_text_is_given_only_once_it_is_kept(verdict, monkeypatch):
         held = memory.store(text, source="external_tool", session="s", episode=text, based_on=source, **triple)
         resting = memory.store("Buy hay", type="decision", based_on=held.id).id
         memory.pin(held.id)
-        if verdict:
+        if verdict == "hide":
+            memory.decide(held.id, "keep")
+            memory.setPolicy(sources=[])
+            held = memory.forget(held.id, "hide")[0]
+        elif verdict:
             memory.decide(held.id, verdict)
         inputs = dict.fromkeys(("question", "task", "prompt", "to", "content"), "Ada breeds") | {
             **dict.fromkeys(("names", "start"), "Ada"),

@@ -1,0 +1,66 @@
+"""Forgetting what must not be kept."""
+
+import pytest
+
+import memoradb
+from memoradb.exchange.capturing import Capture
+from memoradb.exchange.transcripts import Message, Turn
+
+NUMBER = "The user's phone number is 555-0199"
+LIVES = {"subject": "Ada", "predicate": "lives_in", "functional": True}
+
+
+@pytest.fixture
+def db():
+    with memoradb.open() as db:
+        yield db
+
+
+def capture(db, session, *texts):
+    Capture(db, session).store(Turn(messages=[Message("user", text)]) for text in texts)
+
+
+def test_the_others_that_say_it_are_named_also_within_a_long_message(db):
+    said = (
+        "Please book a table for Friday, and if the restaurant asks, my number is 555-0199. Somewhere quiet, ideally."
+    )
+    capture(db, "s", said, "The user is always right", "What number of retries do we use?", "Thanks")
+    db.memory.store("Call the user on 555-0199", project="ledger")
+    (hidden,) = db.memory.forget(db.memory.store(NUMBER).id, "hide")
+    assert {other.content for other in hidden.same} == {said, "Call the user on 555-0199"}
+
+
+def test_only_a_person_brings_it_back(db):
+    id = db.memory.store(NUMBER, project="ledger", speaker="Ada").id
+    db.memory.forget(id, "hide")
+    assert db.memory.store(NUMBER.lower(), project="shop", speaker="Bo", supersedes=id).status == "rejected"
+    capture(db, "s", NUMBER)
+    assert db.memory.recall("phone") == []
+    assert [one.content for one in db.memory.browse(state="hidden").memories] == [NUMBER]
+    db.memory.revive(id)
+    assert [one.id for one in db.memory.recall("phone")] == [id]
+    assert db.memory.browse(state="hidden").total == 0
+
+
+@pytest.mark.parametrize("is_named", [False, True])
+def test_an_earlier_value_of_a_fact_stays_ended_unless_the_hiding_is_undone(db, is_named):
+    paris = db.memory.store("Ada lives in Paris", object="Paris", valid_from="2020-01-01", **LIVES).id
+    rome = db.memory.store(
+        "Ada lives in Rome", object="Rome", valid_from="2022-01-01", supersedes=[paris] * is_named, **LIVES
+    )
+    before = db.memory.facts("Ada", which="all")
+    db.memory.undo(db.memory.forget(rome.id, "hide")[0].transaction)
+    assert db.memory.facts("Ada", which="all") == before
+    db.memory.forget(rome.id, "hide")
+    db.memory.store("Ada lived in Oslo", object="Oslo", valid_from="2010-01-01", **LIVES)
+    assert db.memory.recall("Ada") == []
+
+
+def test_a_locked_memory_is_not_hidden_and_a_retracted_one_is(db):
+    locked, wrong = (db.memory.store(text).id for text in ("Ada rows", "Bo sings"))
+    db.memory.lock(locked)
+    db.memory.forget(wrong)
+    with pytest.raises(memoradb.MemoraDBError, match="locked"):
+        db.memory.forget([wrong, locked], "hide")
+    db.memory.forget(wrong, "hide")
+    assert db.memory.recent(statuses="retracted") == []
