@@ -13,7 +13,7 @@ from __future__ import annotations
 
 import inspect
 import typing
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from functools import cached_property
 from typing import (
     TYPE_CHECKING,
@@ -139,7 +139,7 @@ class Operation(Generic[P, R]):
         Raises:
             ArgumentError: an input is unknown or missing.
         """
-        self._check_names(given)
+        self.check_names(given)
         found = {name: given.get(name) for name in self.arguments}
         if OPTIONS in found:
             found[OPTIONS] = {name: value for name, value in given.items() if name not in found}
@@ -152,7 +152,7 @@ class Operation(Generic[P, R]):
             ArgumentError: an input is unknown, missing or has an invalid value.
             TypeMismatch: a value has the wrong type.
         """
-        self._check_names(given)
+        self.check_names(given)
         found: dict[str, Any] = {}
         for parameter in self.parameters:
             name = parameter.name
@@ -168,21 +168,20 @@ class Operation(Generic[P, R]):
                 found[name] = parameter.default
         return found
 
-    def _check_names(self, given: Mapping[str, Any]) -> None:
-        """Raise ``ArgumentError`` for an unknown input, or else for a missing one. Null counts as omitted."""
+    def check_names(self, given: Mapping[str, Any], offered: Collection[str] | None = None) -> None:
+        """Raise ``ArgumentError`` for an input that is not ``offered``, or a missing one. Null counts as omitted."""
+        names = self._names if offered is None else offered
         missing = [p for p in self._required if given.get(p.name) is None]
-        if not self._names.issuperset(given):
-            if unknown := [name for name, value in given.items() if name not in self._names and value is not None]:
-                raise ArgumentError(
-                    f"`memory.{self.name}` takes no `{min(unknown)}`.", hint=self._meant(unknown, given)
-                )
+        if unknown := [name for name, value in given.items() if name not in names and value is not None]:
+            hint = self._meant(unknown, given, offered)
+            raise ArgumentError(f"`memory.{self.name}` takes no `{min(unknown)}`.", hint=hint)
         if missing:
             raise ArgumentError(f"`memory.{self.name}` needs `{missing[0].name}`: {missing[0].description}")
 
-    def _meant(self, unknown: Sequence[str], given: Mapping[str, Any]) -> str:
+    def _meant(self, unknown: Sequence[str], given: Mapping[str, Any], offered: Collection[str] | None = None) -> str:
         """Suggest the input that is spelled like the first unknown one, or else a required one that is missing."""
         missing = (f"Did you mean `{p.name}`?" for p in self._required if given.get(p.name) is None)
-        names = [p.name for p in self.parameters]
+        names = [p.name for p in self.parameters] if offered is None else list(offered)
         return did_you_mean(min(unknown), names) or next(missing, f"It takes {', '.join(names) or 'no inputs'}.")
 
     def input_schema(self) -> dict[str, Any]:

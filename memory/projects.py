@@ -17,6 +17,11 @@ Current = Annotated[
     list[str] | str | None, "The project being worked in, or its several names. Its memories come first."
 ]
 
+PRESENT_NAMES: Final = (
+    f"[name IN $origins | coalesce(COLLECT {{ MATCH (p:{LABEL} {{origin: name}}) RETURN p.project }}[0], name)]"
+)
+"""``present_names`` as an expression."""
+_PROJECT: Final = "MATCH (m:Memory {id: $id}) RETURN m.project"
 _NAME: Final = f"MATCH (p:{LABEL} {{origin: $origin}}) WHERE p.project IS NOT NULL RETURN p.project"
 
 
@@ -33,11 +38,16 @@ def present_names(call: Call, names: Iterable[str] | None) -> list[str]:
 
 
 def placed(call: Call, item: Item) -> Item:
-    """Return an item with the project that it goes into. By default, a model's preference is about the person."""
-    everywhere = item.get("everywhere")
-    if everywhere is None:
-        everywhere = call.is_by_model and item.get("type") == "preference"
-    if item.get("project") is None:
+    """Return an item with the project that it goes into.
+
+    Unless a model says otherwise, its correction goes where the outdated memory was, and its preference everywhere.
+    """
+    project, everywhere = item.get("project"), item.get("everywhere")
+    if everywhere is None and call.is_by_model:
+        outdated = item.get("supersedes")
+        found = call.rows(_PROJECT, id=outdated[0]) if outdated else []
+        project, everywhere = found[0][0] if found else project, not found and item.get("type") == "preference"
+    if project is None and item.get("project") is None:
         return item
-    moved: Any = item | {"project": None if everywhere else present_name(call, item.get("project"))}
+    moved: Any = item | {"project": None if everywhere else present_name(call, project)}
     return moved

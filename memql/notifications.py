@@ -96,6 +96,13 @@ class NotificationKind(Enum):
         "GENERIC",
         "A row with more fields than the header",
     )
+    EMBEDDER_LATE = _Kind(
+        "Neo.ClientNotification.Statement.EmbedderLate",
+        "01000",
+        "WARNING",
+        "GENERIC",
+        "A recall by words alone",
+    )
 
 
 class Remark(Struct, frozen=True):

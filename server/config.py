@@ -26,7 +26,7 @@ class ServerConfig:
     query_timeout_ms: int = limits.QUERY_TIMEOUT_MS
     body_bytes_max: int = limits.HTTP_BODY_BYTES_MAX
     grace_seconds: float = 5.0
-    mcp_tools: str = "core"
+    mcp_tools: str = "standard"
     mcp_read_only: bool = False
     log_statements: bool = False
     slow_statement_ms: int = 1_000

@@ -12,6 +12,7 @@ from typing import Any, Final, NamedTuple
 from memoradb.core.errors import ConfigurationError
 
 from .config import ServerConfig
+from .mcp.relay import TOOL_SETS
 
 PREFIX: Final = "MEMORADB_"
 FILE_VARIABLE: Final = "MEMORADB_CONFIG"
@@ -107,10 +108,7 @@ _DECLARED: Final = (
     Setting("wire_port", _SERVER.wire_port, "Port of the memoradb:// protocol; 0 turns it off.", bounds=_PORT),
     Setting("mcp_port", _SERVER.mcp_port, "MCP port, served at /mcp; 0 turns it off.", bounds=_PORT),
     Setting(
-        "mcp_tools",
-        _SERVER.mcp_tools,
-        "The MCP tool set: core, all or server-memory.",
-        choices=("core", "all", "server-memory"),
+        "mcp_tools", _SERVER.mcp_tools, "The MCP tool set: standard, core, all or server-memory.", choices=TOOL_SETS
     ),
     Setting("mcp_read_only", _SERVER.mcp_read_only, "Offer only read-only MCP tools."),
     Setting("token", None, "A single token with full access. It has no flag.", is_secret=True),

@@ -43,6 +43,7 @@ from msgspec.structs import replace
 from memoradb.core.arrays import distinct
 from memoradb.core.columns import BoolArray, FloatArray, IntArray
 from memoradb.core.pieces import checked
+from memoradb.memql.notifications import NotificationKind
 from memoradb.storage.text.scoring import Scorer
 from memoradb.storage.text.tokens import tokens
 
@@ -90,6 +91,7 @@ EVERYWHERE: Final = 0.5
 """The ``project`` component of a memory that holds everywhere."""
 COVERED: Final = 0.7
 """The share of a question's terms from which matching words keep their full weight beside meaning."""
+_ONLY_WORDS: Final = "The embedder did not answer in time, so only words were compared. Try other words if need be."
 
 
 class Hit(Struct, frozen=True):
@@ -136,6 +138,8 @@ def recall(call: Call, question: str, k: int, selection: Mapping[str, Any], lap:
     if searched != statuses:
         filters.append(lambda rows: space.have_status(rows, statuses) | have_lapsed(space, call, rows))
     ranking = Ranking(call, space, question, lap, projects=present_names(call, selection.get("current_project")))
+    if ranking.meaning is None and question.strip() and call.layer.questions():
+        call.context.notify(NotificationKind.EMBEDDER_LATE, _ONLY_WORDS)
     return ranking.best(k, filters, with_lapsed="ended" in statuses)
 
 

@@ -1,7 +1,8 @@
 """The Model Context Protocol server, built on the official SDK.
 
-Start with ``catalogue``, which lists the tools, resources and prompt. ``app`` registers them with the SDK and serves
-HTTP. ``calls`` runs tools, ``resources`` reads resources, and ``replies`` limits and escapes the output.
+Start with ``catalogue``, which lists the tools, resources and prompt; ``core_tools`` has the small set. ``app``
+registers them with the SDK and serves HTTP. ``folders`` finds where the client works.
+``calls`` runs tools, ``resources`` reads resources, and ``replies`` limits and escapes the output.
 ``server_memory`` offers the reference memory server's tools instead, and ``memory_file`` imports its data.
 
 For stdio, ``memoradb mcp`` forwards messages to the process that has the store open. ``relay`` is the state of the

@@ -22,7 +22,9 @@ from memoradb.core.errors import ArgumentError, AuthenticationError, EntityNotFo
 from memoradb.core.origin import Origin
 from memoradb.core.version import __version__
 
-from .catalogue import INSTRUCTIONS, PROMPT, QUERY, RESOURCES, TEMPLATES, Resource, Tool, tools_of
+from . import core_tools
+from .catalogue import INSTRUCTIONS, PROMPT, QUERY, REMIND, RESOURCES, TEMPLATES, Resource, Tool, tools_of
+from .folders import Folder
 from .large import attached
 from .relay import Client, key
 
@@ -45,6 +47,7 @@ class Handlers:
         self._imports = client.import_directory
         self._repeated = dict(client.repeated)
         self._tools = {tool.name: tool for tool in tools_of(client)}
+        self.folder = Folder(client.folder)
 
     async def _session(self, context: Context) -> Session:
         """Return the session for one request, under the name that the client gave."""
@@ -76,9 +79,9 @@ class Handlers:
         from .replies import both_forms, error_text
 
         try:
-            tool, origin = find(self._tools, params.name), self._origin(context, params)
+            tool, origin = find(self._tools | {REMIND.name: REMIND}, params.name), self._origin(context, params)
             first_sent_us = self._repeated.pop(key(context.request_id), None)
-            answer = await call(session, tool, arguments, origin, first_sent_us)
+            answer = await call(session, tool, arguments, await self.folder.place(context), origin, first_sent_us)
         except MemoraDBError as error:
             return types.CallToolResult(content=[types.TextContent(text=error_text(error))], is_error=True)
         text, structured = both_forms(answer)
@@ -110,7 +113,7 @@ class Handlers:
         from .replies import error_text
 
         try:
-            text = await context_text(session, params.arguments or {})
+            text = await context_text(session, params.arguments or {}, await self.folder.place(context))
         except MemoraDBError as error:
             code = types.INVALID_PARAMS if isinstance(error, ArgumentError) else types.INTERNAL_ERROR
             raise MCPError(code, error_text(error)) from error
@@ -177,11 +180,11 @@ def make_server(endpoint: Callable[[], Awaitable[Endpoint]], client: Client, add
 
         return GraphHandlers(endpoint, client, address).server()
     handlers = Handlers(endpoint, client, address)
-    return Server(
+    server = Server(
         "memoradb",
         title="MemoraDB",
         version=__version__,
-        instructions=INSTRUCTIONS,
+        instructions=core_tools.INSTRUCTIONS if client.tools == "core" else INSTRUCTIONS,
         on_list_tools=handlers.list_tools,
         on_call_tool=handlers.call_tool,
         on_list_prompts=handlers.list_prompts,
@@ -190,6 +193,9 @@ def make_server(endpoint: Callable[[], Awaitable[Endpoint]], client: Client, add
         on_list_resource_templates=handlers.list_templates,
         on_read_resource=handlers.read_resource,
     )
+    changed = "notifications/roots/list_changed"
+    server.add_notification_handler(changed, types.NotificationParams, handlers.folder.roots_changed)
+    return server
 
 
 # --- streamable HTTP

@@ -9,11 +9,14 @@ from typing import Any, Final, NamedTuple, TypeVar
 from memoradb.core.errors import ArgumentError, MemoraDBError, TypeMismatch
 from memoradb.core.limits import MCP_REPLY_BYTES
 from memoradb.core.origin import MODEL_TOOL, Origin
+from memoradb.core.repository import Place
 from memoradb.memory.fields import read
 from memoradb.memory.memory import OPERATIONS
 from memoradb.memory.operation import Operation
 from memoradb.memory.operations.remind import remind
+from memoradb.memory.projects import PRESENT_NAMES
 from memoradb.memory.withholding import check_graph_is_open
+from memoradb.memql.notifications import NotificationKind
 from memoradb.memql.result import StatementResult
 from memoradb.memql.syntax.suggest import did_you_mean
 
@@ -21,10 +24,12 @@ from ..retried import CLOCK_STEP_US, kept_result
 from ..session import Session
 from ..terms import Terms
 from .catalogue import QUERY, REMIND, SKIP, Tool
+from .core_tools import brief
 from .replies import first_part, model_value, shortened
 
 REMINDER_MS: Final = 3_000
 """The time limit of a reminder, for which the user's prompt waits."""
+_LATE: Final = NotificationKind.EMBEDDER_LATE.value[0]
 
 T = TypeVar("T")
 
@@ -39,7 +44,12 @@ class Work(NamedTuple):
 
 
 async def call(
-    session: Session, tool: Tool, arguments: Mapping[str, Any], origin: Origin, first_sent_us: int | None = None
+    session: Session,
+    tool: Tool,
+    arguments: Mapping[str, Any],
+    place: Place,
+    origin: Origin,
+    first_sent_us: int | None = None,
 ) -> dict[str, Any]:
     """Run a tool and return its reply.
 
@@ -49,11 +59,11 @@ async def call(
         MemoraDBError: the call failed.
     """
     if tool is REMIND:
-        text = await reminder(session, remind, {"brief": True, **arguments}, REMINDER_MS)
+        text = await reminder(session, remind, {**arguments, **_here(remind, place), "brief": True}, REMINDER_MS)
         return {"hookSpecificOutput": {"hookEventName": "UserPromptSubmit", "additionalContext": text}} if text else {}
     if tool is QUERY:
         check_graph_is_open(session.snapshot())
-    work = _operation(tool, arguments) if tool.operation else _query(arguments)
+    work = _operation(tool, arguments, place) if tool.operation else _query(arguments)
     return await perform(session, work, tool.writes, origin, first_sent_us)
 
 
@@ -101,26 +111,57 @@ def _parts(next_skip: int | None, cut: Iterable[str]) -> dict[str, Any]:
 # --- the memory layer
 
 
-def _operation(tool: Tool, arguments: Mapping[str, Any]) -> Work:
-    operation = OPERATIONS[tool.operation]
+def _here(operation: Operation[..., Any], place: Place) -> dict[str, Any]:
+    """Return the inputs that tell an operation where the client works."""
+    read_in = {"current_project": list(place.projects), "branch": place.branch}
+    here = {"project": place.project} if operation.writes else read_in
+    return {p.name: here[p.name] for p in operation.parameters if here.get(p.name)}
+
+
+def _inputs(tool: Tool, arguments: Mapping[str, Any], place: Place) -> dict[str, Any]:
+    """Return the inputs of a tool's operation, or raise ``ArgumentError`` for one that the tool does not have."""
+    operation, offered = OPERATIONS[tool.operation], tool.input_schema["properties"]
+    operation.check_names(arguments, offered)
+    given = {**arguments, **_here(operation, place)}
+    if isinstance(items := given.get("items"), list):
+        given["items"] = [item | {"project": place.project} if isinstance(item, dict) else item for item in items]
+    if "wrong" in offered:
+        given["mode"] = "retract" if read(bool | None, given.pop("wrong", None)) else "hide"
+    return given
+
+
+def _operation(tool: Tool, arguments: Mapping[str, Any], place: Place) -> Work:
+    operation, is_brief = OPERATIONS[tool.operation], tool.output_schema is None
     is_paged = operation.is_list and not operation.writes
     start = integer(arguments, SKIP) if is_paged else 0
-    given, skipped = dict(arguments), 0
+    given, skipped = _inputs(tool, arguments, place), 0
     if is_paged and all(parameter.name != SKIP for parameter in operation.parameters):
         given.pop(SKIP, None)
         skipped = start  # the operation has no ``skip``, so drop the rows from its result
 
     def present(result: StatementResult) -> dict[str, Any]:
         rows = [dict(zip(result.columns, map(model_value, row), strict=True)) for row in result.rows()]
-        answer = operation.json(rows, result.summary.transaction)
+        answer, remarks = operation.json(rows, result.summary.transaction), {}
+        if is_brief:
+            first = rows[0] if rows else {}
+            answer = brief(answer, first.get("here", ()))
+            late = (n.description for n in result.summary.notifications if n.code == _LATE)
+            remarks = {
+                name: value
+                for name, value in (("fit", first.get("fit")), ("note", next(late, None)))
+                if value is not None
+            }
         if not is_paged:
             short, cut = shortened(answer, "")
             return {**short, **_parts(None, cut)}
         found = answer[operation.rows][skipped:]
         kept, cut = first_part(found, operation.rows)
-        return {operation.rows: kept, **_parts(start + len(kept) if len(kept) < len(found) else None, cut)}
+        return {operation.rows: kept, **_parts(start + len(kept) if len(kept) < len(found) else None, cut), **remarks}
 
-    return Work(operation.statement, operation.statement_parameters(given), present)
+    text, parameters = operation.statement, operation.statement_parameters(given)
+    if is_brief and place.projects:
+        text, parameters = f"{text}, {PRESENT_NAMES} AS here", parameters | {"origins": list(place.projects)}
+    return Work(text, parameters, present)
 
 
 async def reminder(session: Session, operation: Operation[..., Any], inputs: Mapping[str, Any], limit_ms: int) -> str:
@@ -134,12 +175,12 @@ async def reminder(session: Session, operation: Operation[..., Any], inputs: Map
         return ""
 
 
-async def context_text(session: Session, arguments: Mapping[str, str]) -> str:
+async def context_text(session: Session, arguments: Mapping[str, str], place: Place) -> str:
     """Return the text of the ``memory_context`` prompt."""
     if not arguments.get("topic"):
         raise ArgumentError("`memory_context` needs `topic`.")
     operation = OPERATIONS["context"]
-    given = {"task": arguments["topic"], "space": arguments.get("space") or None}
+    given = {"task": arguments["topic"], "space": arguments.get("space") or None, **_here(operation, place)}
 
     def present(result: StatementResult) -> str:
         text = result.values[result.columns.index("text")][0]

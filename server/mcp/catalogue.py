@@ -42,6 +42,9 @@ PARTS: Final[dict[str, Any]] = {
 }
 """Pagination and truncation fields of every output schema. Complete replies omit them."""
 
+INTERNAL: Final = frozenset(("current_project", "branch", "brief", "keep_secrets"))
+"""The inputs that only the server or a program gives. So is ``project``, for an operation that writes."""
+
 
 class Tool(NamedTuple):
     """A tool definition. ``operation`` names the memory operation it is generated from, if any."""
@@ -50,7 +53,8 @@ class Tool(NamedTuple):
     title: str
     description: str
     input_schema: dict[str, Any]
-    output_schema: dict[str, Any]
+    output_schema: dict[str, Any] | None
+    """None for a tool with a short reply; see ``core_tools``."""
     operation: str = ""
     writes: bool = False
     destroys: bool = False
@@ -104,11 +108,21 @@ QUERY: Final = Tool(
 )
 
 
+def _offered(schema: dict[str, Any], writes: bool) -> dict[str, Any]:
+    """Remove the internal inputs from a schema, and from that of its ``items``."""
+    inputs = {name: one for name, one in schema["properties"].items() if name not in INTERNAL}
+    if writes:
+        inputs.pop("project", None)
+    if "items" in inputs:
+        inputs["items"]["items"] = _offered(inputs["items"]["items"], writes)
+    return schema | {"properties": inputs}
+
+
 REMIND: Final = Tool(
     "remind",
     "Remind (for hooks)",
     f"For the client's prompt hook; call recall_memories instead. {remind.summary}",
-    remind.input_schema(),
+    _offered(remind.input_schema(), writes=False),
     {"type": "object", "properties": {"hookSpecificOutput": {"type": "object", "description": "The hook's reply."}}},
 )
 
@@ -122,7 +136,7 @@ class _Named(NamedTuple):
     destroys: bool = False
 
 
-_CORE: Final[Mapping[str, _Named]] = {
+_STANDARD: Final[Mapping[str, _Named]] = {
     "recall": _Named(
         "recall_memories",
         "Recall memories",
@@ -181,17 +195,22 @@ _MORE: Final[Mapping[str, _Named]] = {
 
 
 def tools_of(client: Client) -> list[Tool]:
-    """Return the tools offered to a client."""
-    names = _CORE if client.tools == "core" else {**_CORE, **_MORE}
-    found = [_tool(name, names[name]) for name in names]
-    return [QUERY, *(tool for tool in found if not (client.read_only and tool.writes)), REMIND]
+    """Return the tools that are listed to a client. ``REMIND`` can be called even if it is not among them."""
+    if client.tools == "core":
+        from .core_tools import TOOLS
+
+        found = TOOLS
+    else:
+        names = _STANDARD if client.tools == "standard" else {**_STANDARD, **_MORE}
+        found = [QUERY, *(_tool(name, names[name]) for name in names), REMIND]
+    return [tool for tool in found if not (client.read_only and tool.writes)]
 
 
 @cache
 def _tool(name: str, named: _Named) -> Tool:
     """Build the tool for a memory operation, adding the pagination fields to its schemas."""
     operation = OPERATIONS[name]
-    inputs, outputs = operation.input_schema(), operation.output_schema()
+    inputs, outputs = _offered(operation.input_schema(), operation.writes), operation.output_schema()
     if operation.is_list and not operation.writes:
         inputs["properties"].setdefault(SKIP, {"type": "integer", "minimum": 0, "description": "Results to skip."})
     outputs["properties"].update(PARTS)

@@ -24,12 +24,14 @@ REPEATED: Final = "memoradb-relay"
 SERVERS_MAX: Final = 10
 """Server exits during one request after which the relay fails the request as their likely cause."""
 
+TOOL_SETS: Final = ("standard", "core", "all", "server-memory")
+
 
 class Client(NamedTuple):
     """Client settings that MCP does not carry. The relay sends them as its first line."""
 
-    tools: str = "core"
-    """The tool set to offer: ``core``, ``all`` or ``server-memory``."""
+    tools: str = "standard"
+    """The tool set to offer, one of ``TOOL_SETS``."""
     read_only: bool = False
     """Whether to offer only read-only tools."""
     session: str = ""
@@ -40,6 +42,8 @@ class Client(NamedTuple):
     """The absolute path that LOAD CSV may read below; empty turns it off."""
     memory_file: str = ""
     """The file that the ``server-memory`` tools import first, from MEMORY_FILE_PATH."""
+    folder: str = ""
+    """The folder that the client works in, if known."""
 
     @property
     def line(self) -> bytes:
@@ -50,6 +54,8 @@ class Client(NamedTuple):
     def of(cls, line: bytes) -> Self:
         """Decode ``line``, ignoring fields added by other versions."""
         message = _read(line)
+        if message.get("tools") == "core" and "folder" not in message:  # version 0.1.0 calls the standard set so
+            message["tools"] = "standard"
         return cls(**{name: message[name] for name in cls._fields if name in message})
 
 

@@ -261,10 +261,11 @@ def status(data: str | None, as_json: bool) -> None:
 @store_option()
 @click.option(
     "--tools",
-    type=click.Choice(["core", "all", "server-memory"]),
-    default="core",
+    type=click.Choice(["standard", "core", "all", "server-memory"]),
+    default="standard",
     show_default=True,
-    help="core: query and the eight main memory tools; all: every operation of the memory layer; "
+    help="standard: thirteen tools, with query; core: five small tools with short replies; all: the standard tools "
+    "and six more, such as undo; "
     "server-memory: the tools of MCP's reference memory server, with the data in MEMORY_FILE_PATH.",
 )
 @click.option("--read-only", is_flag=True, help="Offer only read-only tools.")
@@ -273,7 +274,7 @@ def mcp(data: str | None, tools: str, read_only: bool, import_directory: str | N
     """Serve MCP over standard input and output.
 
     Configure an MCP client to start this command to give its model long-term memory. Any number of clients and other
-    programs can use the same store at once.
+    programs can use the same store at once. What a model stores belongs to the project of the client's folder.
     """
     import secrets
 

@@ -39,9 +39,19 @@ def run(directory: str, client: Client) -> None:
     Raises:
         MemoraDBError: the store can be neither opened nor joined.
     """
-    conversation = Conversation(directory, client._replace(memory_file=os.environ.get("MEMORY_FILE_PATH", "")))
+    client = client._replace(memory_file=os.environ.get("MEMORY_FILE_PATH", ""), folder=_folder())
+    conversation = Conversation(directory, client)
     with ended_from_outside(conversation.close):
         conversation.run()
+
+
+def _folder() -> str:
+    """Return the client's folder. Claude Code and Cursor name it, and a plugin's server may start in the plugin."""
+    named = os.environ.get("CLAUDE_PROJECT_DIR") or os.environ.get("WORKSPACE_FOLDER_PATHS", "").partition(",")[0]
+    with suppress(OSError):  # the working directory may have been deleted
+        if named or not (plugin := os.environ.get("PLUGIN_ROOT")) or os.path.realpath(plugin) != os.getcwd():
+            return os.path.abspath(named)
+    return ""
 
 
 class Conversation:

@@ -1,0 +1,45 @@
+"""Find the project and branch that a client works in: from its first root, or else from the folder of its relay."""
+
+from __future__ import annotations
+
+from contextlib import suppress
+from typing import Any, Final
+from urllib.parse import urlsplit
+from urllib.request import url2pathname
+
+import mcp_types as types
+from mcp.shared.exceptions import MCPError
+
+from memoradb.core.repository import Place, place_of
+
+ROOTS_SECONDS: Final = 5.0
+"""How long the first call waits for a client's roots."""
+
+
+class Folder:
+    """The folder of one client."""
+
+    def __init__(self, started_in: str) -> None:
+        self._started_in = started_in
+        self._root: str | None = None
+        """None until the client has been asked."""
+
+    async def place(self, context: Any) -> Place:
+        """Return the place now; the branch can change between calls. An HTTP client may be on another machine."""
+        if context.request is not None:
+            return Place()
+        if self._root is None:
+            self._root = await _first_root(context.session)
+        return place_of(self._root or self._started_in)
+
+    async def roots_changed(self, context: Any, params: Any) -> None:
+        """Handle ``notifications/roots/list_changed``."""
+        self._root = None
+
+
+async def _first_root(session: Any) -> str:
+    if session.client_capabilities and session.client_capabilities.roots and session.can_send_request:
+        with suppress(MCPError, ValueError):
+            answer = await session.send_request(types.ListRootsRequest(), types.ListRootsResult, ROOTS_SECONDS)
+            return next((url2pathname(urlsplit(str(root.uri)).path) for root in answer.roots), "")
+    return ""

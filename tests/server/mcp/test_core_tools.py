@@ -1,0 +1,165 @@
+"""The small tool set, and the project that the server works out for every tool set."""
+
+import json
+import sys
+import threading
+from pathlib import Path
+
+import mcp_types as types
+import pytest
+from mcp.client.stdio import StdioServerParameters
+
+import memoradb
+from memoradb.cli.mcp import _folder
+from memoradb.server.app import running
+from memoradb.server.config import ServerConfig
+from memoradb.server.mcp.catalogue import tools_of
+from memoradb.server.mcp.core_tools import INSTRUCTIONS
+from memoradb.server.mcp.relay import Client
+from tests.ports import free_port
+from tests.repositories import a_repository, git
+from tests.server.mcp.test_app import call, refused, talk
+from tests.server.served import Served, serve
+
+LEDGER, SHOP = "example.org/ledger", "example.org/shop"
+
+
+def test_five_tools_fit_in_5_000_characters_and_the_instructions_name_only_them():
+    tools = tools_of(Client("core"))
+    assert len(tools) == 5
+    assert len(json.dumps([(tool.name, tool.description, tool.input_schema) for tool in tools])) < 5_000
+    assert {word for word in INSTRUCTIONS.split() if "_" in word} <= {tool.name for tool in tools}
+    assert len(INSTRUCTIONS) < 512
+
+
+@pytest.mark.parametrize("tools", ["core", "all"])
+def test_no_tool_shows_an_internal_input(tools):
+    for tool in tools_of(Client(tools)):
+        internal = ("current_project", "branch", "brief", "keep_secrets", *["project"] * tool.writes)
+        assert not [name for name in internal if f'"{name}":' in json.dumps(tool.input_schema)]
+
+
+def test_a_relay_of_the_last_release_keeps_its_tools():
+    assert Client.of(b'{"tools": "core"}').tools == Client().tools == "standard"
+    assert Client.of(Client("core").line).tools == "core"
+
+
+def test_replies_have_only_what_a_model_can_use():
+    async def work(client):
+        first = await call(client, "store_memory", content="Ada lives in Paris", source="user_input")
+        assert first == {"id": first["id"], "status": "created"}
+        second = await call(client, "store_memory", content="Ada lives in Rome")
+        assert second["similar"] == [{"id": first["id"], "content": "Ada lives in Paris", "trust": 4}]
+        await call(client, "update_memory", id=second["id"], pinned=True)
+        found = await call(client, "recall_memories", question="Rome")
+        day = str(served.database.memory.recent()[0].at)[:10]
+        assert found == {"memories": [{"id": second["id"], "content": "Ada lives in Rome", "at": day}], "fit": 1.0}
+        assert "Rome" in (await call(client, "get_briefing"))["text"]
+        assert "Paris" in str(await call(client, "remind", prompt="Does Ada live in Paris?"))
+        assert "Did you mean `question`?" in await refused(client, "recall_memories", query="Rome")
+        assert "takes no `project`" in await refused(client, "store_memory", content="x", project="other")
+        assert "no tool" in await refused(client, "query", query="RETURN 1")
+
+    with serve(mcp=True, mcp_tools="core") as served:
+        talk(served.mcp_url, work)
+        assert served.database.memory.projects() == []
+
+
+def test_a_former_value_returns_only_if_the_new_one_was_wrong():
+    async def work(client):
+        old = (await call(client, "store_memory", content="Bo's number is 555-0101"))["id"]
+        wrong = (await call(client, "store_memory", content="Bo's number is 555-0102", supersedes=[old]))["id"]
+        assert (await call(client, "forget_memory", ids=[wrong], wrong=True))["memories"][0]["restored"] == [old]
+        new = (await call(client, "store_memory", content="Bo's number is 555-0199", supersedes=[old]))["id"]
+        (hidden,) = (await call(client, "forget_memory", ids=[new]))["memories"]
+        assert hidden["status"] == "hidden" and {other["id"] for other in hidden["same"]} == {old, wrong}
+        assert (await call(client, "recall_memories", question="Bo's number"))["memories"] == []
+        again = await call(client, "store_memory", content="Bo's number is 555-0199", supersedes=[new])
+        assert again["status"] == "rejected" and "did not want" in again["similar"][0]["why"]
+
+    with serve(mcp=True, mcp_tools="core") as served:
+        talk(served.mcp_url, work)
+
+
+def test_recall_says_when_it_had_to_do_without_the_embedder():
+    released = threading.Event()
+
+    def late(texts):
+        released.wait()
+        return [[1.0, 0.0]] * len(texts)
+
+    async def work(client):
+        try:
+            return await call(client, "recall_memories", question="What is my job?")
+        finally:
+            released.set()
+
+    config = ServerConfig(http_port=0, wire_port=0, mcp_port=free_port(), mcp_tools="core")
+    with memoradb.open(embedder=late) as db, running(db, config) as server:
+        db.execute("CREATE (:Memory {id: 'a', content: 'Ada works as a nurse', status: 'active'})")
+        found = talk(Served(db, server).mcp_url, work)
+    assert found["memories"] == [] and "only words" in found["note"]
+
+
+@pytest.mark.slow
+def test_the_server_stores_and_recalls_in_the_project_of_its_folder(tmp_path):
+    ledger, shop = (a_repository(tmp_path / name, f"https://example.org/{name}") for name in ("ledger", "shop"))
+    roots = [shop]
+
+    def server(tools):
+        arguments = ["-m", "memoradb", "mcp", "--data", str(tmp_path / "data"), "--tools", tools]
+        environment = {"PYTHONPATH": str(Path(memoradb.__file__).parents[1])}
+        return StdioServerParameters(command=sys.executable, args=arguments, env=environment, cwd=ledger)
+
+    async def list_roots(context):
+        return types.ListRootsResult(roots=[types.Root(uri=folder.as_uri()) for folder in roots])
+
+    async def by_roots(client):
+        await call(client, "store_memories", items=[{"content": "Test with vitest", "project": "other"}])
+        roots.clear()
+        await client.session.send_notification(types.RootsListChangedNotification())
+        await call(client, "store_memory", content="Test with pytest")
+        context = str(await client.get_prompt("memory_context", {"topic": "test"}))
+        assert SHOP in context and LEDGER not in context
+        reminder = str(await call(client, "remind", prompt="test with what?"))
+        assert "pytest" in reminder and "vitest" not in reminder
+
+    async def by_directory(client):
+        await call(client, "store_memory", content="Ada rows", everywhere=True)
+        await call(client, "store_memory", content="Ada likes tea", type="preference")
+        await call(client, "store_memory", content="Ada lives in Rome", supersedes=[paris])
+        memory.rename_project(LEDGER, "books")
+        found = (await call(client, "recall_memories", question="test"))["memories"]
+        assert [(one["content"], one.get("project")) for one in found] == [
+            ("Test with pytest", None),
+            ("Test with vitest", SHOP),
+        ]
+        note = memory.store("The sums were rounded twice", project="books").id
+        db.execute("MATCH (m:Memory {id: $id}) SET m.branch = 'sums'", {"id": note})
+        assert "rounded" not in (await call(client, "get_briefing"))["text"]
+        git(ledger, "checkout", "-b", "sums")
+        assert "rounded" in (await call(client, "get_briefing"))["text"]
+
+    with memoradb.open(tmp_path / "data", durability="relaxed") as db:
+        memory = db.memory
+        paris = memory.store("Ada lives in Paris").id
+        talk(server("all"), by_roots, list_roots_callback=list_roots, mode="legacy")
+        talk(server("core"), by_directory)
+        assert {one.content for one in memory.recent(project="")} == {"Ada rows", "Ada likes tea", "Ada lives in Rome"}
+
+
+@pytest.mark.parametrize(
+    ("name", "value", "expected"),
+    [
+        ("CLAUDE_PROJECT_DIR", "a", "a"),
+        ("WORKSPACE_FOLDER_PATHS", "a,b", "a"),
+        ("PLUGIN_ROOT", "a", ""),
+        ("PLUGIN_ROOT", "", None),
+    ],
+)
+def test_a_client_that_starts_the_server_elsewhere_says_so(tmp_path, monkeypatch, name, value, expected):
+    monkeypatch.chdir(tmp_path)
+    for other in ("CLAUDE_PROJECT_DIR", "WORKSPACE_FOLDER_PATHS"):
+        monkeypatch.delenv(other, raising=False)
+    monkeypatch.setenv(name, str(tmp_path / value))
+    assert _folder() == ("" if expected is None else str(tmp_path / expected))
