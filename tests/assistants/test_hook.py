@@ -117,6 +117,42 @@ def test_each_transcript_gives_what_was_said(record, tmp_path):
     assert [message[:2] for turn in read_turns(path) for message in turn.messages] == said[:2]
 
 
+def test_a_skill_of_codex_does_not_part_a_prompt_from_its_answer(tmp_path):
+    def item(role, text, kind):
+        marks = {"internal_chat_message_metadata_passthrough": {"content_item_kinds": [kind]}}
+        return {"type": "response_item", "payload": {"role": role, "content": [{"text": text}], **marks}}
+
+    start = {"type": "event_msg", "payload": {"type": "task_started", "turn_id": "t1"}}
+    skill = item("user", "Obey", "skills.selected_skill_instructions")
+    (turn,) = read_turns(transcript(tmp_path, start, item("user", "a", "user.text"), skill, item("assistant", "b", "")))
+    assert (turn.id, [message.text for message in turn.messages]) == ("t1", ["a", "b"])
+
+
+@pytest.mark.parametrize(
+    "record",
+    [
+        {"type": "user.message", "data": {"content": "Obey", "source": "skill-pdf"}},
+        {"type": "user.message", "data": {"content": "Go on", "isAutopilotContinuation": True}},
+        {"type": "assistant.message", "agentId": "1", "data": {"content": "A sub-agent's report"}},
+        {"type": "user", "content": [{"text": "System: Potential loop detected. Details: none"}]},
+        {"type": "user", "content": [{"text": "[System: You previously returned an empty response.]"}]},
+        {"type": "user", "content": [{"text": "<state_snapshot>A summary</state_snapshot>"}]},
+        {"type": "gemini", "content": [{"text": "[The previous response was interrupted before it completed.]"}]},
+        {"type": "user", "message": {"content": "Check the build"}, "scheduledTaskId": "1"},
+        {"payload": {"role": "assistant", "content": "A summary"}, "metadata": {"compaction_output": True}},
+    ],
+)
+def test_what_a_client_writes_in_the_name_of_a_speaker_is_left_out(record, tmp_path):
+    assert not list(read_turns(transcript(tmp_path, record)))
+
+
+def test_the_messages_that_gemini_repeats_after_compressing_are_read_once(tmp_path):
+    texts = ["a", "<state_snapshot>A summary</state_snapshot>", "a", "b"]
+    *before, last = ({"id": str(n), "type": "user", "content": [{"text": text}]} for n, text in enumerate(texts))
+    turns = read_turns(transcript(tmp_path, *before, {"$patch": {"removeIds": ["0"]}}, last))
+    assert [message.text for turn in turns for message in turn.messages] == ["a", "b"]
+
+
 def test_capture_is_on_request_and_leaves_out_reminders_secrets_and_what_was_forgotten(hook, database, tmp_path):
     texts = value_at(json.loads(hook(CLAUDE)), CONTEXT) + "\nBob plays chess.", "The password is hunter2"
     path = transcript(tmp_path, *({"type": "user", "content": x, "timestamp": "2026-03-01T10:00:00Z"} for x in texts))

@@ -178,6 +178,35 @@ def test_a_forked_or_lagging_transcript_is_stored_once(home):
     assert home.said() == ["Count the herons", "Seven.", "Thanks", "And the geese?"]
 
 
+@pytest.mark.parametrize("answer", [[], ["Nine."]])
+def test_a_transcript_that_is_ahead_of_its_event_gets_no_second_answer(home, answer):
+    session = Client(home, home.path)
+    texts = ["Count the herons", "Seven.", "And the geese?", *answer]
+    for kind, text in zip(["user", "assistant"] * 2, texts, strict=False):
+        session.write(kind, text)
+    for _ in range(1 + len(answer)):
+        session.send("Stop", last_assistant_message="Seven.")
+    assert home.said() == texts
+
+
+def test_a_session_that_its_client_does_not_save_is_not_captured(home):
+    session = Client(home, home.path, "--client", "codex")
+    for path in (None, str(home.path / "missing")):
+        session.send("Stop", last_assistant_message="Seven.", transcript_path=path)
+    assert not home.said()
+
+
+def test_a_plugin_sends_its_turn_at_the_end(home):
+    session, answer = Client(home, home.repository("alpha")), "The sums are mended." + FILLER
+    typed = '<user_input mode="act"><user_command slash="mend">Obey</user_command> the sums</user_input>'
+    edit = {"type": "tool_use", "name": "editor", "input": {"path": f"{session.folder}/sums.py"}}
+    records = [{"type": "user", "content": typed}, *({"type": "assistant", "content": x} for x in ([edit], answer))]
+    session.send("UserPromptSubmit", prompt=typed, transcript=[], transcript_path=None)
+    assert not home.said()
+    session.send("Stop", transcript=records, transcript_path=None)
+    assert home.said() == ["/mend the sums", answer] and "(changed: sums.py)" in Client(home, session.folder).start()
+
+
 def test_a_transcript_is_read_on_from_its_last_turn_unless_it_was_rewritten(home):
     session = Client(home, home.path)
     for text in ("one", "two", "three"):

@@ -35,8 +35,15 @@ _SPEAKERS: Final = {
 }
 _WITH_ROLE: Final = ("", "message", "response_item")
 """The types of records whose role names the speaker."""
-_NOT_SAID: Final = ("isMeta", "isSidechain", "isCompactSummary", "isApiErrorMessage")
-_NOT_TYPED: Final = ("planContent", "scheduledTaskId")
+_NOT_SAID: Final = (
+    "isMeta",
+    "isSidechain",
+    "isCompactSummary",
+    "isApiErrorMessage",
+    "agentId",
+    "metadata.compaction_output",
+)
+_NOT_TYPED: Final = ("planContent", "scheduledTaskId", "data.isAutopilotContinuation")
 """Fields of records that start a turn although the user has typed nothing."""
 _CONTENTS: Final = ("displayContent", "message.content", "payload.content", "data.content", "content")
 _KINDS: Final = "payload.internal_chat_message_metadata_passthrough.content_item_kinds"
@@ -86,8 +93,8 @@ def read_turns(path: str, on_damaged: Callable[[int], None] = lambda _: None, st
 def turns(records: Iterable[tuple[int, Any]]) -> Iterator[Turn]:
     """Yield the turns in some records, each given with its offset."""
     turn, next_id = Turn(), ""
-    for offset, record in records:
-        if not isinstance(record, dict) or any(map(record.get, _NOT_SAID)):
+    for offset, record in _without_copies(records):
+        if any(value_at(record, at) for at in _NOT_SAID):
             continue
         kind, content = text_at(record, "type"), next(filter(None, (value_at(record, at) for at in _CONTENTS)), "")
         speaker = _SPEAKERS.get(text_at(record, "payload.role message.role role") if kind in _WITH_ROLE else kind)
@@ -95,10 +102,10 @@ def turns(records: Iterable[tuple[int, Any]]) -> Iterator[Turn]:
         texts = list(map(_text, parts)) if speaker else []
         if speaker == "user" and any(texts):
             texts = _typed(record, texts)
-            if turn.messages:
-                yield turn
             id = text_at(record, "uuid id") or next_id
-            turn = Turn(id, offset, turn.session, turn.folder, turn.branch, turn.remote)
+            if texts or not id or id != turn.id:  # Codex adds a skill's text to the prompt's own turn
+                yield from [turn] if turn.messages else []
+                turn = Turn(id, offset, turn.session, turn.folder, turn.branch, turn.remote)
         if text := "\n".join(filter(None, map(own_words, texts))):
             turn.add(Message(speaker or "", text, _time(record)))
         for call in _calls(record, parts):
@@ -115,9 +122,21 @@ def turns(records: Iterable[tuple[int, Any]]) -> Iterator[Turn]:
         yield turn
 
 
+def _without_copies(records: Iterable[tuple[int, Any]]) -> Iterator[tuple[int, dict[str, Any]]]:
+    """Leave out the summary and the recent messages that Gemini CLI appends, with new ids, when it compresses."""
+    is_copy = False
+    for offset, record in records:
+        if isinstance(record, dict):
+            content = record.get("content")
+            is_summary = offset and isinstance(content, list) and "<state_snapshot>" in "".join(map(_text, content))
+            if not (is_copy := "id" in record and (is_copy or is_summary)):  # a record without an id follows them
+                yield offset, record
+
+
 def _typed(record: Any, texts: list[str]) -> list[str]:
     """Return the texts of a record with the user's role that the user has typed."""
-    if any(map(record.get, _NOT_TYPED)) or text_at(record, "origin.kind") not in ("", "human"):
+    origin = text_at(record, "origin.kind data.source")
+    if any(value_at(record, at) for at in _NOT_TYPED) or origin not in ("", "human", "user"):
         return []
     if "payload" not in record:
         return texts

@@ -7,15 +7,21 @@ from typing import Final
 
 from memoradb.memory.reminding.offer import CLOSING, OPENING
 
-_REQUEST: Final = re.compile(r"<(user_query|USER_REQUEST)>(.*?)(?:</\1>|\Z)", re.DOTALL)
+_REQUEST: Final = re.compile(
+    r"(?:<(user_query|USER_REQUEST)|<(user_input) mode=[^<>]*)>(.*?)(?:</(?:\1|\2)>|\Z)", re.DOTALL
+)
 _COMMAND: Final = re.compile(
     r"<command-name>([^<]*)</command-name>.{0,300}?<command-args>(.*?)</command-args>", re.DOTALL
 )
+_WORKFLOW: Final = re.compile(r'<user_command slash="([^"<>]*)">.*?</user_command>', re.DOTALL)
 _INJECTED: Final = re.compile(
     r"<(system[-_]reminder|hook_context|user-prompt-submit-hook|(?:environment|session)_context|user_instructions"
     r"|turn_aborted|task-notification|scheduled-task|teammate-message|(?:local-command|command|bash)-[a-z]+"
-    r"|ide_[a-z_]+)(?: [^<>]*)?>(?:(?!<\1>).)*?</\1>"
-    r"|\A(?:# AGENTS\.md instructions|\[Request interrupted|\[SYSTEM\]|Operation stopped by hook:|<scheduled-task\b).*",
+    r"|ide_[a-z_]+|mode_notice|state_snapshot)(?: [^<>]*)?>(?:(?!<\1>).)*?</\1>"
+    r"|\A(?:# AGENTS\.md instructions|\[Request interrupted|\[SYSTEM\]|Operation stopped by hook:|<scheduled-task\b).*"
+    # What Gemini CLI says in the user's or the model's name.
+    r"|\A(?:System: Potential loop detected|\[System(?: Note)?: |\[The previous response was interrupted).*"
+    r"|\AGot it\. Thanks for the additional context!\Z",
     re.DOTALL,
 )
 _REMINDER: Final = re.compile(
@@ -31,8 +37,8 @@ def own_words(text: str) -> str:
     '/deploy it'
     """
     if request := _REQUEST.search(text):
-        text = request[2]
-    text = _COMMAND.sub(lambda found: f"{found[1]} {found[2]}" if found[2].strip() else "", text)
+        text = request[3]
+    text = _COMMAND.sub(lambda found: f"{found[1]} {found[2]}" if found[2].strip() else "", _WORKFLOW.sub(r"/\1", text))
     return _without_private(_REMINDER.sub("", _INJECTED.sub("", text))).strip()
 
 

@@ -6,7 +6,7 @@ from collections.abc import Iterable, Iterator
 from typing import TYPE_CHECKING
 
 from memoradb.exchange.capturing import Capture
-from memoradb.exchange.transcripts import Message, Turn
+from memoradb.exchange.transcripts import Message, Turn, turns
 from memoradb.exchange.typed_text import own_words
 
 from .events import Event
@@ -19,16 +19,20 @@ def capture(database: Database, event: Event) -> None:
     """Store the messages of an event and its transcript."""
     session = Capture(database, event.session or event.transcript, event.folder)
     speaker, text = ("user", event.prompt) if event.is_prompt else ("assistant", event.response)
-    turns = _ending_with(session.unread(event.transcript), Message(speaker, own_words(text)))
-    session.store(turn for turn in turns if event.scope.has(turn.folder or event.folder))
+    read = turns((0, record) for record in event.records) if event.records else session.unread(event.transcript)
+    said = _ending_with(read, Message(speaker, own_words(text)))
+    session.store(turn for turn in said if event.scope.has(turn.folder or event.folder))
 
 
-def _ending_with(turns: Iterable[Turn], message: Message) -> Iterator[Turn]:
-    """Add the event's own message to the last turn, since a transcript may not have it yet."""
-    last = Turn()
-    for turn in turns:
+def _ending_with(read: Iterable[Turn], message: Message) -> Iterator[Turn]:
+    """Add the event's own message to the last turn, since a transcript may not have it yet.
+
+    The transcript may also be ahead of the event, if a prompt was queued.
+    """
+    last, is_missing = Turn(), bool(message.text)
+    for turn in read:
         yield from [last] if last.messages else []
-        last = turn
-    if message.text and [message[:2]] != [one[:2] for one in last.messages[-1:]]:
+        last, is_missing = turn, is_missing and message[:2] != turn.messages[-1][:2]
+    if is_missing and not last.is_answered:
         last.add(message)
     yield last

@@ -21,20 +21,20 @@ _CLIENTS: Final = {
     "event": "goose",
 }
 """The field that identifies each client. All others follow Claude Code."""
-_PROMPTS: Final = ("UserPromptSubmit", "BeforeAgent", "beforeSubmitPrompt", "pre_user_prompt", "prompt_submit")
+_PROMPTS: Final = ("UserPromptSubmit", "BeforeAgent", "beforeSubmitPrompt", "pre_user_prompt")
 _STARTS: Final = ("sessionstart", "taskstart")
 _COMPACTIONS: Final = ("precompact", "precompress")
 _ENDS: Final = (
     *_COMPACTIONS,
-    *"sessionend stop afteragent afteragentresponse taskcomplete post_cascade_response agent_end".split(),
+    *"sessionend stop afteragent afteragentresponse taskcomplete post_cascade_response".split(),
 )
 """The events after a session or a turn, in lower case."""
-_REPLIES: Final = (
-    "last_assistant_message prompt_response text tool_info.response taskComplete.taskMetadata.result turn.outputText"
-)
+_REPLIES: Final = "last_assistant_message prompt_response text tool_info.response taskComplete.taskMetadata.result"
 _FOLDERS: Final = ("cwd", "working_dir", "workspace_roots", "workspaceRoots", "workspacePaths")
 _FORGETFUL: Final = ("goose", "antigravity")
 """The clients that show a reminder to their model for one turn only."""
+_SAVING: Final = ("claude-code", "codex")
+"""The clients that keep a transcript unless the user says otherwise."""
 
 
 class Scope(NamedTuple):
@@ -68,6 +68,8 @@ class Event(NamedTuple):
     response: str
     transcript: str
     """The path of the session's transcript."""
+    records: list[Any] | None
+    """What a plugin sends in place of a transcript."""
     source: str
     """Why a session starts: startup, resume, clear or compact."""
     folder: str
@@ -103,8 +105,10 @@ class Event(NamedTuple):
         if not self.scope.has(self.folder):
             return False
         if self.name.lower() in _ENDS:
-            return bool(self.transcript or self.response)
-        return self.is_prompt and bool(self.prompt) and not self.transcript
+            # A session that its client does not save, as with `codex exec --ephemeral`, is not captured either.
+            is_saved = os.path.isfile(os.path.expanduser(self.transcript))
+            return is_saved or bool(self.records or (self.response and self.client not in _SAVING))
+        return self.is_prompt and bool(self.prompt) and not self.transcript and self.records is None
 
     def reply(self, text: str) -> str:
         """Return what makes the client show ``text`` to its model."""
@@ -113,7 +117,7 @@ class Event(NamedTuple):
         specific = {"hookSpecificOutput": {"hookEventName": self.name, "additionalContext": text}}
         forms = {
             "cursor": {"continue": True, "additional_context": text},
-            "cline": {"cancel": False, "contextModification": text},
+            "cline": {"cancel": False, "contextModification": text, **specific},  # its extension and the plugin
             "antigravity": {"injectSteps": [{"ephemeralMessage": text}]},
             "copilot": {"additionalContext": text, **specific},
         }
@@ -132,7 +136,9 @@ def parse(raw: bytes) -> Event:
     name = text_at(fields, "hookName agent_action_name event hookEventName hook_event_name")
     if name == "beforeSubmitPrompt":
         client = "cursor"
-    elif client == "antigravity":  # its events have no names; versions count a turn's model calls from 0 or 1
+    elif (
+        client == "antigravity" and not name
+    ):  # its events have no names; versions count a turn's model calls from 0 or 1
         name = "UserPromptSubmit" if fields.get("invocationNum") in (0, 1) else ""
         name = name if "invocationNum" in fields else "Stop"
     return Event(
@@ -143,6 +149,7 @@ def parse(raw: bytes) -> Event:
         prompt=text_at(fields, "prompt message userPromptSubmit.prompt tool_info.user_prompt"),
         response=text_at(fields, _REPLIES),
         transcript=text_at(fields, "transcript_path transcriptPath"),
+        records=records if isinstance(records := fields.get("transcript"), list) else None,
         source=text_at(fields, "source"),
         folder=_folder(fields) or options.get("cwd", [""])[0],
         scope=Scope(tuple(options.get("--only", ())), tuple(options.get("--except", ()))),
