@@ -22,7 +22,8 @@ NAMESPACE = ""
 ABOUT = {"name": NAME, "version": VERSION, "description": DESCRIPTION}
 OWNER = {"name": TITLE}
 PLUGIN = {**ABOUT, "author": OWNER, "license": PROJECT["license"], "keywords": ["memory", "knowledge-graph"]}
-SERVERS = {"mcpServers": {NAME: {"command": NAME, "args": ["mcp"]}}}
+SERVE = ["mcp", "--tools", "core"]
+SERVERS = {"mcpServers": {NAME: {"command": NAME, "args": SERVE}}}
 HOOK = {"command": f"{NAME} memory hook", "timeout": 10}
 
 BUNDLE_PROJECT = f"""\
@@ -44,10 +45,11 @@ runpy.run_module("{NAME}", run_name="__main__")
 '''
 
 
-def hooks(prompt_event: str, units_per_second: int = 1) -> dict[str, Any]:
+def hooks(matchers: dict[str, str], units_per_second: int = 1) -> dict[str, Any]:
     """Return a hooks file in the form that Claude Code, Codex and Gemini CLI share."""
     hook = {"type": "command", **HOOK, "timeout": HOOK["timeout"] * units_per_second}
-    return {"hooks": {prompt_event: [{"hooks": [hook]}]}}
+    groups = {event: {"matcher": matcher} if matcher else {} for event, matcher in matchers.items()}
+    return {"hooks": {event: [group | {"hooks": [hook]}] for event, group in groups.items()}}
 
 
 def marketplace(folder: str) -> dict[str, Any]:
@@ -80,13 +82,16 @@ MANIFESTS = {
     f"plugins/{NAME}/.claude-plugin/plugin.json": PLUGIN,
     f"plugins/{NAME}/.codex-plugin/plugin.json": {**PLUGIN, "mcpServers": "./.mcp.json"},
     f"plugins/{NAME}/.mcp.json": SERVERS,
-    f"plugins/{NAME}/hooks/hooks.json": hooks("UserPromptSubmit"),
+    f"plugins/{NAME}/hooks/hooks.json": hooks({"SessionStart": "", "UserPromptSubmit": ""}),
     "plugins/gemini/gemini-extension.json": ABOUT | SERVERS,
-    "plugins/gemini/hooks/hooks.json": hooks("BeforeAgent", 1000),
+    "plugins/gemini/hooks/hooks.json": hooks({"BeforeAgent": "", "PreCompress": "manual"}, 1000),
     ".cursor-plugin/marketplace.json": marketplace("cursor"),
     "plugins/cursor/.cursor-plugin/plugin.json": PLUGIN,
     "plugins/cursor/mcp.json": SERVERS,
-    "plugins/cursor/hooks/hooks.json": {"version": 1, "hooks": {"beforeSubmitPrompt": [HOOK]}},
+    "plugins/cursor/hooks/hooks.json": {
+        "version": 1,
+        "hooks": {event: [HOOK] for event in ("sessionStart", "beforeSubmitPrompt", "preCompact")},
+    },
     "plugins/claude-desktop/manifest.json": {
         "manifest_version": "0.4",
         **PLUGIN,
@@ -94,7 +99,7 @@ MANIFESTS = {
         "server": {
             "type": "uv",
             "entry_point": "main.py",
-            "mcp_config": {"command": "uv", "args": ["run", "--directory", "${__dirname}", "main.py", "mcp"]},
+            "mcp_config": {"command": "uv", "args": ["run", "--directory", "${__dirname}", "main.py", *SERVE]},
         },
         "tools_generated": True,
         "prompts_generated": True,

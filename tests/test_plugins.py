@@ -32,7 +32,8 @@ def test_the_plugins_start_remember_and_remind(tmp_path):
         await call(client, "store_memory", content="Ada likes green tea.")
         await call(client, "recall_memories", question="tea")
         for plugin, extra in (("memoradb", {}), ("gemini", {}), ("cursor", {"cursor_version": "3"})):
-            ((name, (entry,)),) = DECLARED["MANIFESTS"][f"plugins/{plugin}/hooks/hooks.json"]["hooks"].items()
+            hooks = DECLARED["MANIFESTS"][f"plugins/{plugin}/hooks/hooks.json"]["hooks"]
+            ((name, (entry,)),) = (item for item in hooks.items() if "Prompt" in item[0] or "Agent" in item[0])
             (hook,) = entry.get("hooks", [entry])
             event = json.dumps({"hook_event_name": name, "session_id": plugin, "prompt": "Does Ada like tea?", **extra})
             assert "green tea" in subprocess.check_output(hook["command"], shell=True, input=event, env=env, text=True)

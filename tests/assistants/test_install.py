@@ -2,6 +2,7 @@
 
 import json
 import os
+import re
 import shutil
 import subprocess
 import sys
@@ -16,11 +17,11 @@ import memoradb
 from memoradb.assistants.install import files, json_text
 from memoradb.assistants.install.clients import clients
 from memoradb.assistants.install.entries import Document, Entry, Hook
-from memoradb.assistants.install.launch import Launch, is_hook_line, shell_line
+from memoradb.assistants.install.launch import Launch, is_hook_line, shell_line, shell_words, this_program
 from memoradb.cli import install as command
 from tests.cli.command import memoradb as cli
 
-LAUNCH, NODE = Launch(["/bin/memoradb"], [], True), shutil.which("node")
+LAUNCH, NODE = Launch(["/bin/memoradb"], [], ["--capture"]), shutil.which("node")
 FACT, ASKED = "Ada likes tea.", "Who likes tea?"
 THEIRS = {
     ".json": """// mine
@@ -35,17 +36,7 @@ THEIRS = {
     ".yaml": "# mine\nextensions: # why\n    # first\n    other:\n        text: |\n            é\n\nmodel: 'x'",
 }
 
-
-@pytest.fixture(autouse=True)
-def home(tmp_path, monkeypatch):
-    for name in "XDG_CONFIG_HOME APPDATA LOCALAPPDATA CLAUDE_CONFIG_DIR CODEX_HOME GEMINI_CLI_HOME".split():
-        monkeypatch.delenv(name, raising=False)
-    for name in ("HOME", "USERPROFILE", "PATH"):
-        monkeypatch.setenv(name, str(tmp_path / "Zoë's home"))
-    for name in ("MEMORADB_DATA", "GOOSE_MOIM_MESSAGE_FILE"):
-        monkeypatch.setenv(name, "")
-    monkeypatch.setattr(os, "fsync", Mock())
-    return Path.home()
+pytestmark = pytest.mark.usefixtures("home")
 
 
 def install(*arguments, status=0):
@@ -75,7 +66,7 @@ def only_adds(before, after):
 def test_all_clients_files_are_restored_byte_for_byte(form, options):
     known = clients(LAUNCH)
     for file in (file for client in known.values() for file in client.files):
-        if isinstance(file, files.SharedFile) and form != "missing":
+        if isinstance(file, files.SharedFile) and form != "missing" and not file.path.exists():
             text = THEIRS[file.path.suffix]
             put(file.path, {"empty": "", "windows": files.BOM + text.replace("\n", "\r\n")}.get(form, text)).chmod(
                 0o640
@@ -145,6 +136,53 @@ def test_installing_only_adds_and_removing_undoes_it(suffix, data, word):
     assert "".join(file.removed(comment + installed, text).split()) == "".join((comment + text).split())
 
 
+def install_first_release(home):
+    """Write the entries of release 0.1 for Claude Code, with its backups."""
+    tool = {"type": "mcp_tool", "server": "memoradb", "tool": "remind", "input": {"prompt": "${prompt}"}}
+    end = {"type": "command", "command": f"{shell_line(this_program(), 'sh')} memory hook --capture", "timeout": 3}
+    program, *arguments = this_program()
+    server = Entry(("mcpServers", "memoradb"), {"type": "stdio", "command": program, "args": [*arguments, "mcp"]})
+    hooks = [Hook(("hooks", name), {"hooks": [one]}) for name, one in (("UserPromptSubmit", tool), ("SessionEnd", end))]
+    files.apply(files.SharedFile(home / ".claude.json", [server]), False)
+    files.apply(files.SharedFile(home / ".claude/settings.json", hooks), False)
+
+
+@pytest.mark.parametrize("text", [None, "{}", '{"hooks": {"SessionEnd": []}}', THEIRS[".json"]])
+def test_the_entries_of_the_first_release_are_replaced(home, text):
+    path = put(home / ".claude/settings.json", text) if text else home / ".claude/settings.json"
+    before = snapshot()
+    install_first_release(home)
+    install("--yes", "--capture")
+    hooks = json_text.load(path.read_text("utf-8"))["hooks"]
+    assert not hooks.get("SessionEnd") and "mcp_tool" not in str(hooks) and "--capture" in str(hooks["Stop"])
+    assert b'"core"' in (home / ".claude.json").read_bytes()
+    install("--yes", "--remove")
+    assert snapshot() == before
+
+
+def test_the_output_is_a_few_lines_with_something_to_try():
+    lines = install("claude-code", "codex", "zed", "--yes").splitlines()
+    assert "claude-code  ~/.claude.json, ~/.claude/settings.json".replace("/", os.sep) in lines and len(lines) < 10
+    assert all(text in "".join(lines) for text in ("mcp__memoradb", "Remember that", "memoradb doctor"))
+
+
+def test_only_the_capturing_hook_gets_the_folders(home):
+    install("claude-code", "--yes", "--capture", "--only", "~/my work", "--except", "~/my work/secret")
+    hooks = json.loads((home / ".claude/settings.json").read_bytes())["hooks"]
+    assert [name for name, groups in hooks.items() if "my work" in str(groups)] == ["Stop"]
+    assert "--except" in str(hooks) and "~" not in str(hooks)
+    install("--yes", "--remove")
+    assert not snapshot()
+
+
+def test_a_file_of_two_clients_goes_with_the_last(home):
+    assert "Installed: copilot, vscode." in install("copilot", "vscode", "--yes")
+    install("vscode", "--yes", "--remove")
+    assert set(snapshot()) == {home / ".copilot/mcp-config.json", home / ".copilot/hooks/memoradb.json"}
+    install("copilot", "--yes", "--remove")
+    assert not snapshot()
+
+
 def test_later_edits_survive_an_update_and_a_removal(home):
     install("gemini", "--yes")
     path = home / ".gemini/settings.json"
@@ -153,7 +191,7 @@ def test_later_edits_survive_an_update_and_a_removal(home):
     edited["hooks"]["BeforeAgent"][0]["hooks"].append({"command": "mine"})
     put(path, json.dumps(edited))
     install("--yes", "--data", "elsewhere")
-    assert path.read_bytes().count(b"elsewhere") == 2 and b'"env": {"A": "1"}' in path.read_bytes()
+    assert path.read_bytes().count(b"elsewhere") == 3 and b'"env": {"A": "1"}' in path.read_bytes()
     install("--yes", "--remove")
     assert json.loads(path.read_bytes()) == {"hooks": {"BeforeAgent": [{"hooks": [{"command": "mine"}]}]}}
 
@@ -173,7 +211,7 @@ def test_a_file_that_cannot_be_edited_is_left_alone_with_text_to_paste(client, t
     path = put(clients(LAUNCH)[client].files[0].path, text)
     before = snapshot()
     output = install(client, "zed", "--yes", status=1)
-    assert f"Cannot edit {path}" in output and "add this by hand" in output and "zed: installed" in output
+    assert f"Cannot edit {path}" in output and "add this by hand" in output and "Installed: zed." in output
     assert before.items() < snapshot().items() and len(snapshot()) == 2
 
 
@@ -196,6 +234,33 @@ def test_what_a_client_writes_during_the_question_is_kept(home, monkeypatch):
     assert list(json.loads((home / ".claude.json").read_bytes())) == ["new", "mcpServers"]
 
 
+@pytest.mark.parametrize(
+    ("options", "answers", "is_imported"),
+    [
+        (["--yes"], "", False),
+        (["--yes", "--import"], "", True),
+        (["--no-import"], "y", False),
+        ([], "yy", True),
+        ([], "yn", False),
+    ],
+)
+def test_history_is_imported_only_on_request_and_from_the_chosen_folders(
+    home, monkeypatch, options, answers, is_imported
+):
+    for name in ("open", "secret"):
+        record = {"type": "user", "sessionId": name, "cwd": str(put(home / name / "file", "").parent)}
+        put(
+            home / f".claude/projects/-{name}/{name}.jsonl", json.dumps(record | {"message": {"content": f"In {name}"}})
+        )
+    monkeypatch.setattr(command, "sys", Mock())  # a terminal
+    ran = cli("install", "--data", home / "store", "--except", "~/secret", *options, stdin="\n".join(answers) + "\n")
+    assert ran.exit_code == 0 and ran.output.endswith(command.TRY + "\n") and (home / "store").exists() == is_imported
+    assert ("install --import" in ran.output) == (not is_imported and "--no-import" not in options)
+    if is_imported:
+        assert "Memories: 1 added." in ran.output
+        assert cli("query", "--data", home / "store", "MATCH (m:Memory) RETURN m.content").output.count("In ") == 1
+
+
 def test_windows_has_its_own_paths_and_quoting(home, monkeypatch):
     with monkeypatch.context() as patch:
         patch.setattr(sys, "platform", "win32")
@@ -204,7 +269,8 @@ def test_windows_has_its_own_paths_and_quoting(home, monkeypatch):
         ]
         known = clients(LAUNCH)
     assert lines[:2] == ["& 'C:/O''B x/memoradb.exe' memory hook", '"C:/O\'B x/memoradb.exe" memory hook']
-    assert all(map(is_hook_line, lines)) and known["cline"].files[1].path.suffix == ".ps1"
+    assert {shell_words(line)[0] for line in lines} == {"C:/O'B x/memoradb.exe"}
+    assert all(map(is_hook_line, lines)) and known["cline"].files[2].path.suffix == ".ps1"
     assert known["zed"].files[0].path == home / "AppData/Roaming/Zed/settings.json"
 
 
@@ -224,8 +290,14 @@ def output_of(line, *events):
 
 @pytest.mark.skipif(sys.platform == "win32", reason="needs a POSIX shell")
 def test_the_installed_commands_remind(installed, home, monkeypatch):
-    for path in (".gemini/settings.json", ".cursor/hooks.json", ".copilot/hooks/memoradb.json"):
-        [(name, [item])] = installed(path)["hooks"].items()
+    for path in (
+        ".claude/settings.json",
+        ".codex/hooks.json",
+        ".gemini/settings.json",
+        ".cursor/hooks.json",
+        ".copilot/hooks/memoradb.json",
+    ):
+        [(name, [item])] = [hook for hook in installed(path)["hooks"].items() if re.search("Prompt|Agent", hook[0])]
         event = {"hook_event_name": name, "session_id": path, "prompt": ASKED}
         assert FACT in output_of(item.get("hooks", [item])[0]["command"], event)
     event = {"hookName": "UserPromptSubmit", "taskId": "cline", "userPromptSubmit": {"prompt": ASKED}}
@@ -239,15 +311,13 @@ def test_the_installed_commands_remind(installed, home, monkeypatch):
     assert FACT in (home / "goose.txt").read_text("utf-8")
 
 
-def test_the_installed_server_answers_the_installed_tool_hooks(installed):
+def test_the_installed_server_answers_the_tool_hooks_of_the_first_release(installed):
     hello = {"protocolVersion": "2025-11-25", "capabilities": {}, "clientInfo": {"name": "test", "version": "1"}}
     calls = [{"id": 0, "method": "initialize", "params": hello}, {"method": "notifications/initialized"}]
-    for path in (".claude/settings.json", ".codex/hooks.json"):
-        [hook] = installed(path)["hooks"]["UserPromptSubmit"][0]["hooks"]
-        event = {"${prompt}": ASKED, "${session_id}": path, "${turn_id}": "1"}
-        call = {"name": hook["tool"], "arguments": {key: event[field] for key, field in hook["input"].items()}}
-        calls.append({"id": path, "method": "tools/call", "params": call})
-    server = installed(".claude.json")["mcpServers"][hook["server"]]
+    for fields in ({"session": "claude"}, {"session": "codex", "turn": "1"}):
+        call = {"name": "remind", "arguments": {"prompt": ASKED, **fields}}
+        calls.append({"id": fields["session"], "method": "tools/call", "params": call})
+    server = installed(".claude.json")["mcpServers"]["memoradb"]
     replies = output_of([server["command"], *server["args"]], *({"jsonrpc": "2.0"} | call for call in calls))
     assert sum(FACT in reply for reply in replies.splitlines()) == 2
 
@@ -259,3 +329,14 @@ def test_the_opencode_plugin_adds_a_part(installed, home):
         await (await MemoraDB())["chat.message"]({{sessionID: "s"}}, {{message: {{id: "m"}}, parts}});
         console.log(parts[1].text);"""
     assert FACT in output_of([NODE, put(home / "plugin.mjs", script)])
+
+
+@pytest.mark.skipif(not NODE, reason="needs Node.js")
+def test_the_cline_plugin_adds_context_except_for_a_subagent(installed, home):
+    put(home / "plugin.mjs", (home / ".cline/plugins/memoradb.js").read_text("utf-8"))
+    script = f"""import plugin from "./plugin.mjs";
+        const messages = [{{role: "user", content: [{{type: "text", text: '<user_input mode="act">{ASKED}'}}]}}];
+        for (const parentAgentId of ["a", null])
+            console.log(await plugin.hooks.beforeRun({{snapshot: {{parentAgentId, messages}}}}));"""
+    first, _, second = output_of([NODE, put(home / "run.mjs", script)]).partition("\n")
+    assert first == "undefined" and FACT in second

@@ -9,51 +9,103 @@ import sys
 import tempfile
 from collections.abc import Callable
 from pathlib import Path
+from typing import Final
 
 import click
 
+from memoradb.assistants.hook.events import Scope
 from memoradb.assistants.install import NAME, files
 from memoradb.assistants.install.clients import Client, clients
 from memoradb.assistants.install.launch import Launch, this_program
 from memoradb.core.printable import printable
+from memoradb.exchange import history
 from memoradb.sharing.store import VARIABLE
 
+TRY: Final = """Restart your assistants. Then try it: say "Remember that I like short answers", and in a new session ask
+"What do you know about me?". If that fails, `memoradb doctor` says why."""
 
-def run(names: tuple[str, ...], data: str | None, capture: bool, remove: bool, yes: bool, dry_run: bool) -> bool:
-    """Install into the named clients, or all that are present. Return whether every file could be edited."""
+
+def run(
+    names: tuple[str, ...],
+    data: str | None,
+    capture: bool,
+    scope: Scope,
+    imports: bool | None,
+    remove: bool,
+    yes: bool,
+    dry_run: bool,
+) -> bool:
+    """Install into the named clients, or all that are present. Return whether every step succeeded."""
     data = data or os.environ.get(VARIABLE)  # clients do not pass the variable on
-    launch = Launch(this_program(), ["--data", os.path.abspath(os.path.expanduser(data))] if data else [], capture)
+    capturing = ["--capture", *_paths("--only", *scope.only), *_paths("--except", *scope.excepted)]
+    launch = Launch(this_program(), _paths("--data", data) if data else [], capturing if capture else [])
     chosen = _choose(names, launch, remove)
+    done, is_complete = _edit(chosen, launch, remove, yes, dry_run)
+    if not (remove or dry_run):
+        if imports or (done and imports is None):
+            is_complete &= _offer_import(data and launch.options[1], scope, imports, yes)
+        if done:
+            click.echo("\n".join([*(f"{name}: {chosen[name].note}" for name in done if chosen[name].note), TRY]))
+    return is_complete
+
+
+def _edit(chosen: dict[str, Client], launch: Launch, remove: bool, yes: bool, dry_run: bool) -> tuple[list[str], bool]:
+    """Change the clients' files. Return the clients that were changed, and whether no file was refused."""
     refused: list[files.File] = []
 
-    def attempt(client: Client, step: Callable[[files.File, bool], bool]) -> bool:
-        """Run a step on each file of a client, and return whether one of them changes."""
-        changes = False
+    def attempt(client: Client, step: Callable[[files.File, bool], bool]) -> list[Path]:
+        """Run a step on each file of a client, and return those that change."""
+        changed = list[Path]()
         for file in [file for file in client.files if file not in refused]:
             try:
                 if client.files[0] in refused and not remove and file.installed(None, None):
                     raise ValueError("the server must be added first")
-                changes |= step(file, remove)
+                changed += [file.path] * step(file, remove)
             except (ValueError, OSError) as error:
                 refused.append(file)
                 _explain(file, error, remove)
-        return changes
+        return changed
 
-    pending = {name: client for name, client in chosen.items() if attempt(client, _show)}
+    pending = {name: paths for name, one in chosen.items() if (paths := attempt(one, _show if dry_run else _changes))}
     if not pending:
         click.echo("Nothing was changed." if refused or remove else f"Up to date: {', '.join(chosen)}.")
-        return not refused
+        return [], not refused
     if not remove and _is_temporary(Path(launch.program[0])):
         click.echo(f"Warning: {launch.program[0]} is in a temporary folder, and assistants need it to stay.", err=True)
-    if not dry_run:
-        if not yes:
-            _confirm(f"Change these files of {', '.join(pending)}?")
-        for name, client in pending.items():
-            if attempt(client, files.apply):
-                click.echo(f"{name}: removed." if remove else f"{name}: installed; restart it. {client.note}".strip())
-        if files.backups().exists():
-            click.echo(f"Backups are in {files.backups()}.")
-    return not refused
+    if dry_run:
+        return [], not refused
+    for name, paths in pending.items():
+        click.echo(printable(f"{name:<{max(map(len, pending))}}  {', '.join(map(files.shown, paths))}"))
+    if not yes:
+        _confirm("Change these files? (--dry-run shows how.)")
+    for name in pending:
+        attempt(chosen[name], files.apply)
+    if done := [name for name in pending if not any(file in refused for file in chosen[name].files)]:
+        backups = files.shown(files.backups())
+        click.echo(printable(f"{'Removed' if remove else 'Installed'}: {', '.join(done)}. Backups are in {backups}."))
+    return done, not refused
+
+
+def _offer_import(data: str | None, scope: Scope, imports: bool | None, yes: bool) -> bool:
+    """Import the assistants' history if the user wants that. Return False if nothing could be read."""
+    if not (found := history.found()):
+        return True
+    if imports is None:
+        click.echo(printable(f"Earlier sessions and memory files are in {', '.join(map(files.shown, found))}."))
+        if yes or not click.confirm("Import them, each into its project?"):
+            click.echo("To import them later, run `memoradb install --import` with the same options.")
+            return True
+    from . import memory_import  # loads the engine
+
+    try:
+        click.get_current_context().invoke(memory_import.command, paths=found, data=data, has_folder=scope.has)
+    except SystemExit as end:  # the report has said what was skipped
+        return end.code != 1
+    return True
+
+
+def _paths(option: str, *paths: str) -> list[str]:
+    return [word for path in paths for word in (option, os.path.abspath(os.path.expanduser(path)))]
 
 
 def _choose(names: tuple[str, ...], launch: Launch, remove: bool) -> dict[str, Client]:
@@ -65,7 +117,18 @@ def _choose(names: tuple[str, ...], launch: Launch, remove: bool) -> dict[str, C
         entry = json.dumps({"mcpServers": {NAME: {"command": launch.server[0], "args": launch.server[1:]}}}, indent=2)
         advice = "" if remove else f"\nFor another client, paste this into its MCP settings:\n{entry}"
         raise click.ClickException(f"{problem} Name one of {', '.join(known)}.{advice}")
-    return {name: known[name] for name in chosen}
+    # VS Code and Copilot CLI share the hooks' file, which goes with the last of the two.
+    kept = [
+        file for name, one in known.items() if remove and name not in chosen and one.is_installed for file in one.files
+    ]
+    return {
+        name: known[name]._replace(files=[file for file in known[name].files if file not in kept]) for name in chosen
+    }
+
+
+def _changes(file: files.File, remove: bool) -> bool:
+    before, after = files.plan(file, remove)
+    return before != after
 
 
 def _show(file: files.File, remove: bool) -> bool:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import sys
+from typing import Any
 
 import click
 
@@ -15,7 +16,7 @@ from .cluster import cluster
 from .config import config, with_settings
 from .fuzz import fuzz
 from .memory import memory
-from .options import data_option, format_option, import_option, read_option, store_option, target_options
+from .options import data_option, format_option, import_option, read_option, scope_options, store_option, target_options
 from .tokens import token as token_command
 from .transfer import export_command, import_command
 
@@ -32,7 +33,7 @@ def commands() -> None:
       memoradb shell --data ./other-data
     """  # noqa: D301 - click wants the backspace character itself
     context = click.get_current_context()
-    if context.invoked_subcommand in ("query", "shell", "memory", "import", "export"):
+    if context.invoked_subcommand in ("query", "shell", "memory", "import", "export", "install", "doctor"):
         from memoradb.core.origin import PROGRAM
 
         previous = PROGRAM.set(f"memoradb {context.invoked_subcommand}")
@@ -290,18 +291,26 @@ def mcp(data: str | None, tools: str, read_only: bool, import_directory: str | N
 @click.argument("clients", nargs=-1, metavar="[CLIENT]...")
 @store_option()
 @click.option("--capture", is_flag=True, help="Also store what is said in each session.")
+@scope_options
+@click.option(
+    "--import/--no-import",
+    "imports",
+    default=None,
+    help="Import the assistants' earlier sessions and memory files. The default is to ask, or with --yes not to.",
+)
 @click.option("--remove", is_flag=True, help="Remove the server and the hook. Your memories stay.")
 @click.option("--yes", "-y", is_flag=True, help="Do not ask; required without a terminal.")
-@click.option("--dry-run", is_flag=True, help="Only show the changes.")
-def install(clients: tuple[str, ...], data: str | None, capture: bool, remove: bool, yes: bool, dry_run: bool) -> None:
+@click.option("--dry-run", is_flag=True, help="Only show the changes, line by line.")
+def install(clients: tuple[str, ...], only: tuple[str, ...], excepted: tuple[str, ...], **options: Any) -> None:
     """Add the MCP server and the hook to your assistants.
 
-    Shows the changes to their files, and asks first. CLIENT is antigravity, claude-code, claude-desktop, cline, codex,
-    continue, cursor, gemini, goose, lm-studio, opencode, vscode, windsurf or zed; the default is all that are found.
+    Names the files that it would change, and asks first. CLIENT is antigravity, claude-code, claude-desktop, cline,
+    codex, continue, copilot, cursor, devin, gemini, goose, lm-studio, opencode, vscode, windsurf or zed; the default is
+    all that are found.
     """
-    from .install import run
+    from .install import Scope, run
 
-    if not run(clients, data, capture, remove, yes, dry_run):
+    if not run(clients, scope=Scope(only, excepted), **options):
         sys.exit(1)
 
 

@@ -5,16 +5,17 @@ from __future__ import annotations
 import os
 import shutil
 import sys
+from contextlib import suppress
 from pathlib import Path
 from typing import Any, Final, NamedTuple
 
 from . import NAME, scripts
 from .entries import Default, Entry, Hook
-from .files import File, OwnFile, SharedFile
+from .files import File, OwnFile, SharedFile, read
 from .launch import Launch, Shell, shell_line
 
 HOOK_SECONDS: Final = 3
-"""A hook's timeout. The hook ends by itself by then, and Codex allows no more at the end of a session."""
+"""A hook's timeout. The hook ends by itself by then."""
 
 
 class Client(NamedTuple):
@@ -32,6 +33,13 @@ class Client(NamedTuple):
         """Whether the client is on this machine."""
         return any(shutil.which(sign) if isinstance(sign, str) else os.path.exists(sign) for sign in self.signs)
 
+    @property
+    def is_installed(self) -> bool:
+        """Whether the client has MemoraDB's server."""
+        with suppress(ValueError, OSError, RecursionError):
+            return self.files[0].is_installed(read(self.files[0].path))
+        return False
+
 
 def clients(launch: Launch) -> dict[str, Client]:
     """Return all clients by name."""
@@ -47,6 +55,8 @@ def clients(launch: Launch) -> dict[str, Client]:
     cline = _existing(home / ".cline/data", apps / "Code/User/globalStorage/saoudrizwan.claude-dev")
     cline_hooks, script = home / "Documents/Cline/Hooks", ".ps1" if windows else ""
     codex = _folder("CODEX_HOME", home / ".codex")
+    copilot = _folder("COPILOT_HOME", home / ".copilot")
+    devin = (roaming if windows else home / ".config") / "devin"
     desktop = _existing(*packages.glob("Claude_*/LocalCache/Roaming/Claude"), apps / "Claude")
     gemini = _folder("GEMINI_CLI_HOME", home) / ".gemini"
     goose, goose_plugin = roaming / "Block/goose/config" if windows else xdg / "goose", home / ".agents/plugins" / NAME
@@ -63,12 +73,9 @@ def clients(launch: Launch) -> dict[str, Client]:
     def file(path: Path, *entries: Entry) -> SharedFile:
         return SharedFile(path, list(entries))
 
-    def run(shell: Shell = "powershell", captures: bool = False, timeout: int = HOOK_SECONDS) -> dict[str, Any]:
-        return {"type": "command", "command": shell_line(launch.hook(captures), shell), "timeout": timeout}
-
-    def remind(**fields: str) -> dict[str, Any]:
-        fields = {"prompt": "${prompt}", "session": "${session_id}", **fields}
-        return {"type": "mcp_tool", "server": NAME, "tool": "remind", "input": fields, "timeout": 10}
+    def run(client: str, shell: Shell = "powershell", captures: bool = False) -> dict[str, Any]:
+        timeout = HOOK_SECONDS * (1000 if client == "gemini" else 1)
+        return {"type": "command", "command": shell_line(launch.hook(client, captures), shell), "timeout": timeout}
 
     def group(handler: dict[str, Any]) -> dict[str, Any]:
         return {"hooks": [handler]}
@@ -79,7 +86,18 @@ def clients(launch: Launch) -> dict[str, Client]:
     def capture_on(event: str, item: dict[str, Any], section: str = "hooks") -> Hook:
         return Hook((section, event), item if launch.capture else None)
 
-    hidden = {"command": run(captures=True)["command"], "show_output": False}
+    def grouped(client: str, shell: Shell, events: str = "SessionStart UserPromptSubmit Stop") -> list[Hook]:
+        """Return hooks in the form of Claude Code; the last event captures. Release 0.1 did at ``SessionEnd``."""
+        *before, stop = events.split()
+        reminding = [on(event, group(run(client, shell))) for event in before]
+        return [*reminding, capture_on(stop, group(run(client, shell, True))), Hook(("hooks", "SessionEnd"), None)]
+
+    def copilot_hooks(folder: Path) -> SharedFile:
+        # Its SessionStart runs at the same time as the first prompt's hook, and a resumed session loses the reply.
+        reminding = [on(event, run("copilot")) for event in ("UserPromptSubmit", "PreCompact")]
+        return file(folder / f"hooks/{NAME}.json", *reminding, capture_on("Stop", run("copilot", captures=True)))
+
+    hidden = {"command": run("windsurf", captures=True)["command"], "show_output": False}
     return {
         "antigravity": Client(
             [antigravity, home / ".gemini/antigravity-cli", "agy"],
@@ -87,8 +105,8 @@ def clients(launch: Launch) -> dict[str, Client]:
                 file(antigravity / "mcp_config.json", server),
                 file(
                     antigravity / "hooks.json",
-                    on("PreInvocation", run("cmd"), NAME),
-                    capture_on("Stop", run("cmd", captures=True), NAME),
+                    on("PreInvocation", run("antigravity", "cmd"), NAME),
+                    capture_on("Stop", run("antigravity", "cmd", captures=True), NAME),
                 ),
             ],
         ),
@@ -96,18 +114,16 @@ def clients(launch: Launch) -> dict[str, Client]:
             [claude, claude_servers, "claude"],
             [
                 file(claude_servers, Entry(server.keys, {"type": "stdio", **stdio})),
-                file(
-                    claude / "settings.json",
-                    on("UserPromptSubmit", group(remind())),
-                    capture_on("SessionEnd", group(run("sh", captures=True))),
-                ),
+                file(claude / "settings.json", *grouped("claude-code", "sh")),
             ],
+            f"To allow its tools, add mcp__{NAME} in /permissions.",
         ),
         "claude-desktop": Client([desktop], [file(desktop / "claude_desktop_config.json", server)]),
         "cline": Client(
             [cline, home / ".cline", "cline"],
             [
-                file(cline / "settings/cline_mcp_settings.json", server),
+                file(cline / "settings/cline_mcp_settings.json", server, Default((*server.keys, "timeout"), 60)),
+                OwnFile(home / f".cline/plugins/{NAME}.js", scripts.plugin(launch, "cline")),  # for its command line
                 OwnFile(cline_hooks / f"UserPromptSubmit{script}", scripts.cline_hook(launch)),
                 OwnFile(cline_hooks / f"TaskComplete{script}", scripts.cline_hook(launch) if launch.capture else None),
             ],
@@ -116,16 +132,24 @@ def clients(launch: Launch) -> dict[str, Client]:
             [codex, "codex"],
             [
                 file(codex / "config.toml", Entry(("mcp_servers", NAME), stdio)),
-                file(
-                    codex / "hooks.json",
-                    on("UserPromptSubmit", group(remind(turn="${turn_id}"))),
-                    capture_on("SessionEnd", group(run(captures=True))),
-                ),
+                file(codex / "hooks.json", *grouped("codex", "powershell")),
             ],
-            "Approve the hooks with /hooks.",
+            'Approve the hooks with /hooks. To allow its tools, set default_tools_approval_mode = "approve" for it.',
         ),
         "continue": Client(
             [home / ".continue"], [OwnFile(home / f".continue/mcpServers/{NAME}.yaml", scripts.continue_block(launch))]
+        ),
+        "copilot": Client(
+            [copilot / "config.json", copilot / "mcp-config.json", "copilot"],
+            [
+                file(
+                    copilot / "mcp-config.json",
+                    Entry(server.keys, {"type": "stdio", **stdio}),
+                    Default((*server.keys, "tools"), ["*"]),
+                ),
+                copilot_hooks(copilot),
+            ],
+            f"To allow its tools, start it with --allow-tool {NAME}.",
         ),
         "cursor": Client(
             [home / ".cursor", "cursor"],
@@ -134,21 +158,25 @@ def clients(launch: Launch) -> dict[str, Client]:
                 file(
                     home / ".cursor/hooks.json",
                     Default(("version",), 1),
-                    on("beforeSubmitPrompt", run()),
-                    capture_on("stop", run(captures=True)),
+                    *(on(event, run("cursor")) for event in ("sessionStart", "beforeSubmitPrompt", "preCompact")),
+                    capture_on("stop", run("cursor", captures=True)),
                 ),
             ],
         ),
+        "devin": Client([devin], [file(devin / "mcp_config.json", server)]),
         "gemini": Client(
             [gemini / "settings.json", "gemini"],
             [
                 file(
                     gemini / "settings.json",
                     server,
-                    on("BeforeAgent", group(run(timeout=HOOK_SECONDS * 1000))),
-                    capture_on("SessionEnd", group(run(captures=True, timeout=HOOK_SECONDS * 1000))),
+                    # After a reply to SessionStart, a resumed `gemini -p` would lose the user's first prompt.
+                    *grouped("gemini", "powershell", "BeforeAgent AfterAgent"),
+                    # With the trigger "auto", the event comes before every request, whether it compresses or not.
+                    on("PreCompress", {"matcher": "manual", **group(run("gemini"))}),
                 )
             ],
+            f'To allow its tools, add "trust": true to {NAME} in settings.json.',
         ),
         "goose": Client(
             [goose],
@@ -157,8 +185,8 @@ def clients(launch: Launch) -> dict[str, Client]:
                 file(goose_plugin / "plugin.json", Entry(("name",), NAME)),
                 file(
                     goose_plugin / "hooks/hooks.json",
-                    on("UserPromptSubmit", group(run("sh", captures=True))),
-                    capture_on("Stop", group(run("sh", captures=True))),
+                    on("UserPromptSubmit", group(run("goose", "sh", captures=True))),
+                    capture_on("Stop", group(run("goose", "sh", captures=True))),
                 ),
             ],
             f"For reminders, set GOOSE_MOIM_MESSAGE_FILE to {goose / 'memoradb.txt'} in its environment.",
@@ -172,18 +200,14 @@ def clients(launch: Launch) -> dict[str, Client]:
                     Entry(("mcp", NAME), {"type": "local", "command": launch.server}),
                     Default(("mcp", NAME, "timeout"), 30_000),
                 ),
-                OwnFile(opencode.parent / f"plugins/{NAME}.js", scripts.opencode_plugin(launch)),
+                OwnFile(opencode.parent / f"plugins/{NAME}.js", scripts.plugin(launch, "opencode")),
             ],
         ),
         "vscode": Client(
             [apps / "Code/User"],
             [
                 file(apps / "Code/User/mcp.json", Entry(("servers", NAME), {"type": "stdio", **stdio})),
-                file(
-                    home / f".copilot/hooks/{NAME}.json",
-                    on("UserPromptSubmit", run()),
-                    capture_on("Stop", run(captures=True)),
-                ),
+                copilot_hooks(home / ".copilot"),
             ],
         ),
         "windsurf": Client(

@@ -7,21 +7,25 @@ added. The latter tells a removal whether the file and its empty containers were
 from __future__ import annotations
 
 import os
+import re
 import sys
 import tempfile
 from contextlib import suppress
 from hashlib import blake2b
 from pathlib import Path
-from typing import Final, NamedTuple
+from typing import Any, Final, NamedTuple
 
 from memoradb.sharing.store import own_store
 from memoradb.storage.disk.vfs import sync_descriptor
 
 from . import NAME
-from .entries import Document, Entry, remove
-from .scripts import MARK
+from .entries import Document, Entry, Hook, remove
+from .launch import shell_words
+from .scripts import MARK, hook_commands
 
 BOM: Final = "\ufeff"
+_CLOSING: Final = re.compile(r"\r?\n[ \t]*(?=[\]}])")
+"""A line break before a closing bracket. Whether a removal leaves one depends on the order of earlier changes."""
 
 
 class SharedFile(NamedTuple):
@@ -50,9 +54,21 @@ class SharedFile(NamedTuple):
         entries = [entry._replace(value=entry.value or {"server": NAME, "tool": "remind"}) for entry in self.entries]
         with suppress(ValueError):
             fresh = self._replace(entries=entries)._edited(original, original, removes=False)
-            if rest == self._edited(fresh, original, removes=True):
+            if _CLOSING.sub("", rest) == _CLOSING.sub("", self._edited(fresh, original, removes=True)):
                 return original
         return rest
+
+    def server(self, text: str | None) -> dict[str, Any]:
+        """Return the server's entry, if this is the server's file."""
+        found = self._parse(text).get(self.entries[0].keys)
+        return found if isinstance(found, dict) else {}
+
+    def hook_commands(self, text: str | None) -> list[list[str]]:
+        """Return the commands of MemoraDB's hooks."""
+        document = self._parse(text)
+        places = (place for entry in self.entries if isinstance(entry, Hook) for place in entry.places(document))
+        lines = (document.get((*at, "command")) or document.get((*at, "hooks", 0, "command")) for at in places)
+        return [shell_words(line) for line in lines if line]
 
     def _edited(self, text: str | None, original: str | None, removes: bool) -> str:
         document, first = self._parse(text), self._parse(original)
@@ -87,15 +103,23 @@ class OwnFile(NamedTuple):
         """Return None, unless the text is the user's own."""
         return None if self.is_installed(text) else text
 
+    def server(self, text: str | None) -> dict[str, Any]:
+        """Return the server's entry, if this is Continue's block."""
+        return Document(text or "", self.path.suffix).get(("mcpServers", 0), {})
+
+    def hook_commands(self, text: str | None) -> list[list[str]]:
+        """Return the hook's command, if this is a script or plugin."""
+        return hook_commands(text) if text and self.is_installed(text) else []
+
 
 File = SharedFile | OwnFile
 
 
 def plan(file: File, removes: bool) -> tuple[str | None, str | None]:
     """Return the file's text before and after the change. Raise ``ValueError`` or ``OSError`` to refuse the file."""
-    before = _read(file.path)
+    before = read(file.path)
     try:
-        after = (file.removed if removes else file.installed)(before, _read(_backup(file, "original")))
+        after = (file.removed if removes else file.installed)(before, read(_backup(file, "original")))
     except RecursionError:
         raise ValueError("it is nested too deeply") from None
     if before not in (None, after) and not (os.access(file.path, os.W_OK) and file.path.stat().st_mode & 0o222):
@@ -132,7 +156,13 @@ def _backup(file: File, kind: str) -> Path:
     return backups() / f"{file.path.parent.name.lstrip('.')}-{file.path.name}-{digest}.{kind}"
 
 
-def _read(path: Path) -> str | None:
+def shown(path: Path) -> str:
+    """Return a path with ``~`` for the home folder."""
+    return str("~" / path.relative_to(Path.home()) if path.is_relative_to(Path.home()) else path)
+
+
+def read(path: Path) -> str | None:
+    """Return a file's text. Raise ``ValueError`` or ``OSError`` if it is unreadable."""
     try:
         return path.read_bytes().decode()
     except FileNotFoundError:

@@ -15,7 +15,7 @@ Shell = Literal["sh", "powershell", "cmd"]
 
 _WORD: Final = r"""(?:'[^']*'|"[^"]*"|[^\s'";&|])+"""
 _HOOK_LINE: Final = re.compile(
-    rf"(?:& )?({_WORD}(?: -P)?(?: -m {NAME})?) memory hook(?: --capture| --data[ =]{_WORD})*"
+    rf"(?:& )?({_WORD}(?: -P)?(?: -m {NAME})?) memory hook(?: --capture| --(?:data|client|only|except)[ =]{_WORD})*"
 )
 
 
@@ -25,16 +25,17 @@ class Launch(NamedTuple):
     program: list[str]
     options: list[str]
     """Options for both the server and the hook."""
-    capture: bool
+    capture: list[str]
+    """The hook's options for capturing; empty if that is off."""
 
     @property
     def server(self) -> list[str]:
         """The MCP server's command."""
-        return [*self.program, "mcp", *self.options]
+        return [*self.program, "mcp", "--tools", "core", *self.options]
 
-    def hook(self, captures: bool = True) -> list[str]:
+    def hook(self, client: str, captures: bool = True) -> list[str]:
         """Return the hook's command; ``captures`` says whether its event has something to capture."""
-        return [*self.program, "memory", "hook", *self.options, *(["--capture"] if captures and self.capture else [])]
+        return [*self.program, "memory", "hook", "--client", client, *self.options, *(self.capture if captures else [])]
 
 
 def this_program() -> list[str]:
@@ -56,6 +57,11 @@ def shell_line(command: list[str], windows_shell: Shell) -> str:
 
     line = " ".join(word if re.fullmatch(r"[\w./:-]+", word) else quoted(word) for word in words)
     return f"& {line}" if line.startswith("'") else line
+
+
+def shell_words(line: str) -> list[str]:
+    """Return the command that ``shell_line`` has quoted."""
+    return shlex.split(re.sub(r"(?<=\w)''", "'\"'\"'", line[2:]) if line.startswith("& ") else line)
 
 
 def is_hook_line(line: str) -> bool:

@@ -3,17 +3,18 @@
 from __future__ import annotations
 
 import json
+import re
 import sys
 from typing import Final
 
 import yaml
 
 from . import NAME
-from .launch import Launch, shell_line
+from .launch import Launch, is_hook_line, shell_line, shell_words
 
 MARK: Final = "Written by `memoradb install`, which may replace or remove this file."
 
-_OPENCODE: Final = """
+_ASK: Final = """
 // Resolves to the reminder, or to nothing after any failure.
 const ask = (event) =>
   new Promise((resolve) => {
@@ -23,32 +24,102 @@ const ask = (event) =>
     .then((output) => JSON.parse(output).hookSpecificOutput.additionalContext)
     .catch(() => {});
 
-export const MemoraDB = async () => ({
-  "chat.message": async ({ sessionID }, { message, parts }) => {
-    const typed = parts.filter((part) => part.type === "text" && !part.synthetic);
-    if (!typed.length) return;
-    const prompt = typed.map((part) => part.text).join("\\n");
-    const text = await ask({ hook_event_name: "UserPromptSubmit", session_id: sessionID, turn_id: message.id, prompt });
-    const id = `${typed.at(-1).id}m`; // parts are sorted by id
-    if (text) parts.push({ id, sessionID, messageID: message.id, type: "text", synthetic: true, text });
-  },
-  "experimental.text.complete": async ({ sessionID }, { text }) => {
-    if (args.includes("--capture")) await ask({ hook_event_name: "Stop", session_id: sessionID, text });
-  },
-});
+// A turn is sent with its end, as the records of a transcript.
+const prompted = (event) => ask({ hook_event_name: "UserPromptSubmit", transcript: [], ...event });
+const stopped = (event) => args.includes("--capture") && ask({ hook_event_name: "Stop", ...event });
+const said = (type, content, id) => ({ type, content, id });
+const called = (name, input) => said("assistant", [{ type: "tool_use", name, input }]);
 """
+_OPENCODE: Final = """
+export const MemoraDB = async ({ directory: cwd } = {}) => {
+  const turns = new Map(), commands = new Map(), subagents = new Set(), compacting = new Set();
+  let stopping;
+  const stop = (session_id) => {
+    const transcript = turns.get(session_id);
+    if (turns.delete(session_id)) stopping = stopped({ session_id, cwd, transcript });
+  };
+  return {
+    "command.execute.before": async (input) => {
+      commands.set(input.sessionID, `/${input.command} ${input.arguments}`);
+    },
+    "chat.message": async ({ sessionID }, { message, parts }) => {
+      const typed = parts.filter((part) => part.type === "text" && !part.synthetic);
+      const prompt = commands.get(sessionID) ?? typed.map((part) => part.text).join("\\n");
+      commands.delete(sessionID);
+      if (!typed.length || subagents.has(sessionID)) return;
+      turns.set(sessionID, [...(turns.get(sessionID) ?? []), said("user", prompt, message.id)]);
+      const text = await prompted({ session_id: sessionID, turn_id: message.id, cwd, prompt });
+      const id = `${typed.at(-1).id}m`; // parts are sorted by id
+      if (text) parts.push({ id, sessionID, messageID: message.id, type: "text", synthetic: true, text });
+    },
+    "experimental.text.complete": async ({ sessionID }, { text }) => {
+      if (!compacting.delete(sessionID)) turns.get(sessionID)?.push(said("assistant", text));
+    },
+    "tool.execute.after": async ({ sessionID, tool, args }) => {
+      turns.get(sessionID)?.push(called(tool, args?.patchText ?? { path: args?.filePath }));
+    },
+    "experimental.session.compacting": async ({ sessionID }) => {
+      compacting.add(sessionID); // the next text is the summary
+      await ask({ hook_event_name: "PreCompact", session_id: sessionID, cwd });
+    },
+    event: async ({ event: { type, properties } }) => {
+      if (type === "session.created" && properties.info.parentID) subagents.add(properties.info.id);
+      if (type === "session.idle") stop(properties.sessionID);
+    },
+    dispose: async () => stopping,
+  };
+};
+"""
+_CLINE: Final = """
+let cwd;
+const textOf = ({ content }) => content.flatMap((part) => (part.type === "text" ? [part.text] : [])).join("\\n");
+const isTyped = (message) => message.role === "user" && /<user_(input|command) /.test(textOf(message));
+
+export default {
+  name: "memoradb",
+  manifest: { capabilities: ["hooks"] },
+  setup(_, context) {
+    cwd = context?.workspaceInfo?.rootPath;
+  },
+  hooks: {
+    async beforeRun({ snapshot: { parentAgentId, conversationId, messages } }) {
+      const last = messages.at(-1);
+      if (parentAgentId || !last || !isTyped(last)) return;
+      const event = { session_id: conversationId, turn_id: last.id, cwd, prompt: textOf(last) };
+      return { appendContext: await prompted(event) };
+    },
+    async afterRun({ snapshot: { parentAgentId, conversationId }, result: { messages } }) {
+      const start = messages.findLastIndex(isTyped);
+      if (parentAgentId || start < 0) return;
+      const answers = messages.slice(start).flatMap(({ role, content }) => (role === "assistant" ? content : []));
+      const transcript = answers.map(({ type, text, toolName, input }) =>
+        toolName ? called(toolName, input?.input ?? { path: input?.path }) : said("assistant", [{ type, text }]),
+      );
+      transcript.unshift(said("user", textOf(messages[start]), messages[start].id));
+      await stopped({ session_id: conversationId, cwd, transcript });
+    },
+  },
+};
+"""
+_PLUGINS: Final = {"opencode": _OPENCODE, "cline": _CLINE}
 
 
-def opencode_plugin(launch: Launch) -> str:
-    """Return a plugin that passes OpenCode's messages to the hook as Claude Code's events."""
+def plugin(launch: Launch, client: str) -> str:
+    """Return a plugin that passes a client's messages to the hook as Claude Code's events."""
     head = f'// {MARK}\nimport {{ execFile }} from "node:child_process";\n\n'
-    return f"{head}const [program, ...args] = {json.dumps(launch.hook())};\n{_OPENCODE}"
+    return f"{head}const [program, ...args] = {json.dumps(launch.hook(client))};\n{_ASK}{_PLUGINS[client]}"
 
 
 def cline_hook(launch: Launch) -> str:
-    """Return a script that runs the hook. Windows PowerShell reads UTF-8 only after a byte order mark."""
-    line = shell_line(launch.hook(), "powershell")
+    """Return a script for Cline's extensions. Windows PowerShell reads UTF-8 only after a byte order mark."""
+    line = shell_line(launch.hook("cline"), "powershell")
     return f"\ufeff# {MARK}\n{line}\n" if sys.platform == "win32" else f"#!/bin/sh\n# {MARK}\nexec {line}\n"
+
+
+def hook_commands(text: str) -> list[list[str]]:
+    """Return the command in the text of ``plugin`` or ``cline_hook``."""
+    lines = filter(is_hook_line, (line.removeprefix("exec ") for line in text.splitlines()))
+    return [*map(json.loads, re.findall(r"\.\.\.args\] = (.*);", text)), *map(shell_words, lines)]
 
 
 def continue_block(launch: Launch) -> str:
