@@ -1,1 +1,1 @@
-"""Connect MemoraDB to the assistants on this machine: ``install/`` configures them, ``hook/`` reminds them."""
+"""Connect MemoraDB to assistants: ``install/`` configures them, ``hook/`` reminds them, ``doctor`` checks both."""

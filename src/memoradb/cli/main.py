@@ -315,6 +315,19 @@ def install(clients: tuple[str, ...], only: tuple[str, ...], excepted: tuple[str
 
 
 @commands.command()
+def doctor() -> None:
+    """Check that your assistants can reach their memory.
+
+    Runs the server and the hook as each assistant's files say, stores no memory, and tells when the assistant last
+    called. The exit status is 1 if there is a problem.
+    """
+    from .doctor import run
+
+    if not run():
+        sys.exit(1)
+
+
+@commands.command()
 def version() -> None:
     """Print the version, and which optional libraries are installed."""
     from importlib.util import find_spec

@@ -17,7 +17,7 @@ from memoradb.server.endpoint import Endpoint
 from memoradb.server.mcp.calls import REMINDER_MS, reminder
 from memoradb.server.session import Session
 
-from . import NOTHING_SAID, PRINT, SAID, WRITE
+from . import NOTHING_SAID, PRINT, PROBE, SAID, WRITE
 from .events import Event, parse
 
 DELIVERY_MS: Final = 50
@@ -34,6 +34,8 @@ async def serve(endpoint: Endpoint, connection: socket, address: str) -> None:
         text = await _text(session, event, setting)
         reply = WRITE if event.client == "goose" else PRINT
         reply += (SAID if event.has_said else NOTHING_SAID) + event.reply(text).encode()
+        if event.name == PROBE:
+            reply = PRINT + NOTHING_SAID + PROBE.encode()
         writer.write(len(reply).to_bytes(4) + reply)
         await reader.read()
 

@@ -1,0 +1,218 @@
+"""``memoradb doctor``: check an assistant from its files to an answer of the commands in them."""
+
+from __future__ import annotations
+
+import json
+import os
+import re
+import shlex
+import shutil
+import subprocess
+import tempfile
+import threading
+from collections.abc import Callable
+from contextlib import ExitStack, suppress
+from datetime import datetime
+from typing import IO, Any, Final, NamedTuple, TypeVar
+
+import memoradb
+from memoradb.core.errors import MemoraDBError
+from memoradb.core.version import __version__
+from memoradb.exchange.transcripts import json_object, text_at, value_at
+from memoradb.sharing.call import Unreachable, ask
+from memoradb.sharing.holder import holder_of
+from memoradb.sharing.store import VARIABLE, own_store
+
+from .hook import PROBE
+from .install import NAME
+from .install.clients import clients
+from .install.entries import Hook
+from .install.files import File, SharedFile, read, shown
+from .install.launch import Launch, shell_line
+
+T = TypeVar("T")
+
+SERVER_SECONDS: Final = 60
+HOOK_ATTEMPTS: Final = 5
+"""The hook is silent if the holder takes over a second, as it may while it loads."""
+_MCP_NAMES: Final = {"claude-desktop": "claudeai", "vscode": "visualstudiocode"}
+"""The letters in a client's name for itself, where they differ from the installer's name."""
+_HELLO: Final = {
+    "protocolVersion": "2025-11-25",
+    "capabilities": {},
+    "clientInfo": {"name": "memoradb doctor", "version": __version__},
+}
+
+
+class Problem(Exception):
+    """What is wrong, and what to do about it."""
+
+
+class Health(NamedTuple):
+    """An assistant that works. A time is None if no call is recorded."""
+
+    store: str
+    tools: int
+    tool_called: datetime | None
+    has_hook: bool
+    captures: bool
+    hook_called: datetime | None
+
+
+class Doctor(ExitStack):
+    """Checks assistants. Each server that it starts runs until the end, and holds the store for the hooks."""
+
+    def __init__(self) -> None:
+        super().__init__()
+        self.known = clients(Launch([NAME], [], ["--capture"]))
+        self._tools: dict[str, int] = {}
+
+    def check(self, name: str) -> Health | None:
+        """Return None if an assistant is not set up. Raise ``Problem`` at the first that it has."""
+        files = self.known[name].files
+        first = files[0]
+        if NAME not in (_parsed(first, lambda text: text) or "") or not (entry := _parsed(first, first.server)):
+            return None
+        program = entry.get("command") or entry.get("cmd")
+        server = list(map(str, program if isinstance(program, list) else [program, *(entry.get("args") or ())]))
+        if not program or "mcp" not in server:
+            raise Problem(f"Its entry in {shown(first.path)} does not run `memoradb mcp`. Remove it and install again.")
+        hooks = sorted({tuple(one) for file in files for one in _parsed(file, file.hook_commands)})
+        data = _option(server, "--data")
+        capture = next((list(hook[hook.index("--capture") :]) for hook in hooks if "--capture" in hook), [])
+        launch = Launch(server[: server.index("mcp")], ["--data", data] if data else [], capture)
+        again = f"Run `{shell_line([NAME, 'install', name, *launch.options, *capture], 'powershell')}`."
+
+        for command in (server, *hooks):
+            if not shutil.which(command[0]):
+                raise Problem(f"{command[0]} was moved or removed. {again}")
+        if entry.get("disabled") or entry.get("enabled") is False:
+            raise Problem(f"The server is turned off in {shown(first.path)}. Turn it on.")
+        if not _option(server, "--tools"):
+            raise Problem(f"{shown(first.path)} has the entries of an earlier version. {again}")
+        for file in clients(launch)[name].files:
+            if isinstance(file, SharedFile) or file.path != first.path:
+                _check_hooks(file, again)
+
+        # Clients pass few of the shell's variables on.
+        environment = {key: value for key, value in os.environ.items() if not key.startswith((VARIABLE, "GOOSE_"))}
+        added = next((one for key in ("env", "envs", "environment") if isinstance(one := entry.get(key), dict)), {})
+        store = os.path.abspath(os.path.expanduser(data or str(added.get(VARIABLE, "")) or own_store()))
+        if hooks and not data and store != own_store():
+            raise Problem(
+                f"The server has another store than the hook. Install again with --data {shlex.quote(store)}."
+            )
+        _check_holder(store)
+        if (key := repr((server, added))) not in self._tools:
+            self._tools[key] = self._serve(server, environment | {key: str(value) for key, value in added.items()})
+        for hook in hooks:
+            _check_answer(list(hook), environment)
+        hook_name = f"{_option(list(hooks[0]), '--client')} hook" if hooks else ""
+        tool_called, hook_called = _last_calls(store, _MCP_NAMES.get(name, name.replace("-", "")), hook_name)
+        return Health(store, self._tools[key], tool_called, bool(hooks), bool(capture), hook_called)
+
+    def _serve(self, command: list[str], environment: dict[str, str]) -> int:
+        """Start a server, recall something, and return the number of its tools."""
+        errors, pipe = self.enter_context(tempfile.TemporaryFile()), subprocess.PIPE  # noqa: SIM115 - closed with self
+        try:
+            server = subprocess.Popen(command, bufsize=0, stdin=pipe, stdout=pipe, stderr=errors, env=environment)
+        except OSError as error:
+            raise Problem(f"{command[0]} cannot be started: {error.strerror}. Install MemoraDB again.") from None
+        self.enter_context(server)
+        watchdog = threading.Timer(SERVER_SECONDS, server.kill)
+        watchdog.start()
+        try:
+            _request(server, errors, "initialize", _HELLO)
+            _request(server, errors, "notifications/initialized", {})
+            tools = [tool["name"] for tool in _request(server, errors, "tools/list", {})["tools"]]
+            if "recall_memories" in tools:
+                _request(server, errors, "tools/call", {"name": "recall_memories", "arguments": {"question": PROBE}})
+        finally:
+            watchdog.cancel()
+        return len(tools)
+
+
+def _request(server: subprocess.Popen[bytes], errors: IO[bytes], method: str, parameters: dict[str, Any]) -> Any:
+    """Send an MCP message, and return its result unless it is a notification."""
+    assert server.stdin and server.stdout
+    id = {} if method.startswith("notifications/") else {"id": method}
+    with suppress(OSError):  # the server has ended, which the read shows
+        server.stdin.write(json.dumps({"jsonrpc": "2.0", "method": method, "params": parameters} | id).encode() + b"\n")
+    if not id:
+        return None
+    replies = (json_object(line.decode(errors="replace")) for line in server.stdout)
+    reply = next((reply for reply in replies if reply.get("id") == method), {})
+    if "result" in reply and not value_at(reply, "result.isError"):
+        return reply["result"]
+    errors.seek(0)
+    last_lines = " ".join(errors.read().decode(errors="replace").splitlines()[-3:])
+    told = text_at(reply, "error.message") or text_at((value_at(reply, "result.content") or [{}])[0], "text")
+    silent = "It gives no answer. Run the command in its entry to see why."
+    raise Problem(f"The server fails. {told or last_lines or silent}")
+
+
+def _parsed(file: File, parse: Callable[[str | None], T]) -> T:
+    try:
+        return parse(read(file.path))
+    except (ValueError, OSError, RecursionError) as error:
+        raise Problem(f"{shown(file.path)} cannot be read: {error}. Mend it, or restore its backup.") from None
+
+
+def _option(command: list[str], name: str) -> str:
+    words = [part for word in command for part in (word.split("=", 1) if word.startswith("--") else [word])]
+    return words[words.index(name) + 1] if name in words[:-1] else ""
+
+
+def _check_hooks(file: File, advice: str) -> None:
+    """Compare a file's hooks with those that the installer would write."""
+    if isinstance(file, SharedFile):
+        file = file._replace(entries=[entry for entry in file.entries if isinstance(entry, Hook)])
+    if _parsed(file, lambda text: file.installed(text, None) != text):
+        state = "is outdated" if _parsed(file, file.is_installed) else "is missing"
+        raise Problem(f"The hook in {shown(file.path)} {state}. {advice}")
+
+
+def _check_holder(store: str) -> None:
+    try:
+        holder = holder_of(store)
+    except OSError as error:
+        raise Problem(f"{store} cannot be opened: {error.strerror}. Install again with another --data.") from None
+    if holder is not None:
+        try:
+            ask(holder, "status")[0].close()
+        except Unreachable as error:
+            raise Problem(f"The store is open in {holder}, but {error.reason}. {error.hint}") from None
+        if holder.version != __version__:
+            raise Problem(f"The store is open in {holder}, which is MemoraDB {holder.version}. Restart that program.")
+
+
+def _check_answer(hook: list[str], environment: dict[str, str]) -> None:
+    event, debugging = json.dumps({"hook_event_name": PROBE}), environment | {"MEMORADB_HOOK_DEBUG": "1"}
+    with tempfile.TemporaryFile() as errors:  # a background process would keep a pipe open
+        for _ in range(HOOK_ATTEMPTS):
+            with suppress(OSError, subprocess.SubprocessError):
+                printed = subprocess.check_output(
+                    hook, input=event.encode(), stderr=errors, env=debugging, timeout=SERVER_SECONDS
+                )
+                if printed == PROBE.encode():
+                    return
+        errors.seek(0)
+        why = errors.read().decode(errors="replace").splitlines()[-1:] or ["Restart your assistants, and try again."]
+    raise Problem(f"The hook gets no answer from the store. {why[0]}")
+
+
+def _last_calls(store: str, mcp_name: str, hook_name: str) -> tuple[datetime | None, datetime | None]:
+    """Return when a client last called a tool, and when its hook last gave it something."""
+    try:
+        with memoradb.open(store) as database:
+            activity = database.memory.activity
+
+            def last(names: list[str]) -> datetime | None:
+                entries = (entry for name in names for entry in activity(client=name, limit=1).entries)
+                calls = filter(None, (entry.question or entry.change for entry in entries))
+                return max((call.at.to_python() for call in calls), default=None)
+
+            names = [name for name in activity(limit=100).clients if not name.endswith("hook")]
+            return last([name for name in names if mcp_name in re.sub("[^a-z]", "", name.lower())]), last([hook_name])
+    except MemoraDBError as error:
+        raise Problem(f"{error.message} {error.hint or ''}".strip()) from None

@@ -1,0 +1,45 @@
+"""``memoradb doctor``: print what works in each assistant, and what to do about the rest."""
+
+from __future__ import annotations
+
+from datetime import datetime
+from pathlib import Path
+
+import click
+
+from memoradb.assistants.doctor import Doctor, Health, Problem
+from memoradb.assistants.install.files import shown
+from memoradb.core.printable import printable
+
+
+def run() -> bool:
+    """Check every assistant. Return whether some are set up, and none has a problem."""
+    works, absent = list[bool](), list[str]()
+    with Doctor() as doctor:
+        for name, client in doctor.known.items():
+            try:
+                if health := doctor.check(name):
+                    works.append(True)
+                    click.echo(printable(f"{name}: works, with {shown(Path(health.store))}\n{_details(health)}"))
+                    if client.note and not (health.tool_called and (health.hook_called or not health.has_hook)):
+                        click.echo(printable(f"  If you have not yet: {client.note}"))
+                elif client.is_present:
+                    absent.append(name)
+            except Problem as problem:
+                works.append(False)
+                click.secho(printable(f"{name}: has a problem\n  {problem}"), fg="red")
+    if absent or not works:
+        which = f"Not set up: {', '.join(absent)}." if absent else "No assistant is set up."
+        click.echo(f"{which} Run `memoradb install`, unless you use a plugin.")
+    return bool(works) and all(works)
+
+
+def _details(health: Health) -> str:
+    def when(what: str, time: datetime | None) -> str:
+        return f"last {what} {time.astimezone():%Y-%m-%d %H:%M}" if time else f"never {what} so far"
+
+    lines = [f"  server  {health.tools} tools; {when('called', health.tool_called)}"]
+    if health.has_hook:
+        capture = "on" if health.captures else "off"
+        lines.append(f"  hook    answers, capture is {capture}; {when('gave a memory', health.hook_called)}")
+    return "\n".join(lines)

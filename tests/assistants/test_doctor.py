@@ -1,0 +1,106 @@
+"""``memoradb doctor`` on installations that work, and on each kind that does not."""
+
+import json
+import signal
+import subprocess
+import sys
+
+import pytest
+
+import memoradb
+from memoradb.assistants import doctor
+from memoradb.assistants.install.clients import clients
+from memoradb.sharing.knock import knock
+from tests.cli.command import memoradb as cli
+
+from .test_install import LAUNCH, install, install_first_release, put, snapshot
+
+
+def checked(status):
+    ran = cli("doctor")
+    assert ran.exit_code == status, ran.output
+    return ran.output
+
+
+def replace(path, old, new):
+    assert old in path.read_text("utf-8")
+    put(path, path.read_text("utf-8").replace(old, new))
+
+
+@pytest.mark.slow
+def test_every_client_is_checked_without_a_trace_in_its_last_calls(home):
+    known, store = clients(LAUNCH), home / "my store"
+    install(*known, "--yes", "--capture", "--only", "~/a b", "--data", store)
+    with memoradb.open(store) as database:
+        database.memory.pin(database.memory.store("Ada likes tea.").id)
+        position, report = database.storage.position, checked(0)
+        assert report.count(": works, with") == report.count("never called") == len(known)
+        assert report.count("capture is on; never gave a memory") == 11 and "/hooks" in report
+        event = b"\0--client=codex\0\0" + json.dumps({"hook_event_name": "SessionStart", "session_id": "1"}).encode()
+        assert b"tea" in knock(str(store), "hook", event, 60)
+        report = checked(0)
+        assert report.count("never called") == len(known) and report.count("last gave a memory 20") == 1
+        assert database.storage.position == position
+
+
+def test_without_an_installation_it_says_how_to_make_one(home):
+    assert "No assistant is set up. Run `memoradb install`" in checked(1)
+    put(home / ".cursor/mcp.json", "{ invalid, but not ours")
+    assert "Not set up: cursor." in checked(1) and len(snapshot()) == 1
+
+
+@pytest.mark.parametrize(
+    ("path", "old", "new", "told"),
+    [
+        (
+            ".claude.json",
+            '"command": "',
+            '"command": "gone',
+            "was moved or removed. Run `memoradb install claude-code --capture`",
+        ),
+        (".claude.json", '"type"', "type", ".claude.json cannot be read"),
+        (".claude.json", '"type"', '"disabled": true, "type"', "turned off"),
+        (".claude.json", '"type"', '"env": {"MEMORADB_DATA": "other"}, "type"', "another store"),
+        (".claude.json", '"command"', '"url"', "does not run `memoradb mcp`"),
+        (".claude/settings.json", '"hooks": {', '"hooks": {,', "settings.json cannot be read"),
+        (".claude/settings.json", '"hooks": {', '"other": {', "is missing"),
+        (".claude/settings.json", "SessionStart", "Other", "is outdated"),
+    ],
+)
+def test_a_fault_in_a_file_is_named_with_advice(home, path, old, new, told):
+    install("claude-code", "--yes", "--capture")
+    replace(home / path, old, new)
+    assert told in checked(1)
+
+
+def test_the_first_release_is_told_to_install_again_with_its_options(home):
+    install_first_release(home)
+    assert "earlier version. Run `memoradb install claude-code --capture`." in checked(1)
+
+
+@pytest.mark.slow
+def test_a_server_that_fails_is_quoted(home):
+    install("zed", "--yes", "--data", put(home / "store/memoradb.json", "damaged").parent)
+    assert "The server fails" in (report := checked(1)) and "memoradb.json" in report
+
+
+def test_a_holder_of_another_version_has_to_be_restarted(home, monkeypatch):
+    install("zed", "--yes", "--data", home / "store")
+    monkeypatch.setattr(doctor, "__version__", "99")
+    with memoradb.open(home / "store"):
+        assert "Restart that program" in checked(1)
+
+
+@pytest.mark.slow
+@pytest.mark.skipif(sys.platform != "linux", reason="only Linux tells that a process is stopped")
+def test_a_suspended_holder_is_named(home):
+    install("zed", "--yes", "--data", home / "store")
+    program = "import memoradb, sys; database = memoradb.open(sys.argv[1]); print(flush=True); input()"
+    pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE}
+    with subprocess.Popen([sys.executable, "-c", program, home / "store"], **pipes) as holder:
+        try:
+            holder.stdout.readline()
+            holder.send_signal(signal.SIGSTOP)
+            assert f"process {holder.pid}" in (report := checked(1)) and "it is stopped" in report
+        finally:
+            holder.kill()
