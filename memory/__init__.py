@@ -17,6 +17,7 @@ Start with ``operations/``, which declares the public operations, and ``schema``
   sources, and ``explaining`` builds the answers.
 - Review: ``resembling`` finds candidates, ``comparing`` guesses at contradictions and duplicates among them, and
   ``withholding`` defines the policy. ``hiding`` withholds what a person does not want kept.
+- ``secrets`` masks credentials in the inputs of every write.
 - Lifecycle: ``fading`` computes strength, and ``extracting`` chooses the sentences of a summary.
 - Audit: ``question_log`` records what clients asked and were given; ``journal`` reads their changes from the log.
 - ``entities`` maps the graph of MCP's reference memory server to memories.

@@ -17,6 +17,7 @@ from .fields import memql_type, to_map
 from .operation import OPTIONS, Operation, Parameter
 from .question_log import Asked, QuestionLog
 from .reminding.conversations import Conversations
+from .secrets import mask_inputs
 
 if TYPE_CHECKING:
     from memoradb.memql.exec.runtime.context import Context
@@ -96,13 +97,17 @@ class MemoryLayer:
             options = given.pop(OPTIONS, None)
             inputs = _joined(given, options)
             checked = operation.checked(inputs)
+            call, secrets = Call(context, self), []
             if operation.writes:
+                secrets = [] if checked.get("keep_secrets") and not call.is_by_model else mask_inputs(checked)
                 context.origin(tool=f"memory.{operation.name}", reason=checked.get("reason"))
-            call = Call(context, self)
             answer = operation.function(call, **checked)
             if call.given is not None and (client := call.client) and not call.is_by_window:
                 self.question_log.add(Asked(context.now_ns // 1_000, client, operation.name, inputs, call.given))
             results = answer if operation.is_list else [answer]
+            if any(secrets) and "masked" in operation.fields:
+                for result, count in zip(results, secrets if operation.is_list else [sum(secrets)], strict=True):
+                    result.masked = count or None
             return [to_map(msgspec.structs.asdict(result)) for result in results]
 
         inputs = [(p.name, _argument_type(p)) for p in operation.parameters if not p.is_option]

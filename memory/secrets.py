@@ -1,4 +1,4 @@
-"""Leave strings that look like credentials out of text that is stored without review.
+"""Leave strings that look like credentials out of what is stored, and of what is offered unasked.
 
 The patterns are heuristics, and take linear time. Commit hashes, UUIDs, paths and names in code are kept.
 """
@@ -6,10 +6,15 @@ The patterns are heuristics, and take linear time. Commit hashes, UUIDs, paths a
 from __future__ import annotations
 
 import re
-from collections.abc import Callable
-from typing import Final
+from collections.abc import Callable, Iterable
+from typing import Annotated, Any, Final
+
+from memoradb.core.cancellation import check_cancelled
+from memoradb.core.pieces import checked
 
 MARK: Final = "[secret]"
+Keep = Annotated[bool, "Store what looks like a key or password as it is. Models cannot."]
+Masked = Annotated[int | None, "Number of secrets that were replaced by [secret], if any."]
 
 _TOKENS: Final = r"""(?x)(?<![\w-])(
     (?:sk|xai|pplx)-(?=[\w-]*[A-Z\d])[\w-]{20,} | [sr]k_(?:live|test)_\w{10,}
@@ -19,6 +24,7 @@ _TOKENS: Final = r"""(?x)(?<![\w-])(
 _NAME: Final = (
     r"(?i)(?:pass(?:wor[dt]|wd|phrase)|_pass|_pwd|secret|token|(?:api|access|secret|private|account)[ _-]?key)"
 )
+_IS: Final = r"""(?:["']? {0,9}[:=] *|(?: (?:for|of|to)(?: \S{1,40}){1,3})? ist?:? )"""
 _VALUE: Final = r"""("[^"\n]{4,200}"|'[^'\n]{4,200}'|[^\s"'`]{3,}[^\s"'`,;.)])"""
 _REFERENCE: Final = re.compile(r"""["']?(?:\$\{|\$[A-Z_]+\b|[<{\[]|\*\*\*)|[a-z_][\w.]*[(\[]""")
 
@@ -37,21 +43,26 @@ def _is_random(text: str) -> bool:
     return all(runs) and sum(runs) > 0.45 * len(text)
 
 
-_RULES: Final[tuple[tuple[str, Callable[[str], bool]], ...]] = (
-    (r"(?s)(-----BEGIN [A-Z ]{0,20}PRIVATE KEY.*?(?:-----END [A-Z ]{1,40}-----|\Z))", bool),
-    (_TOKENS, bool),
-    (r"://[^\s:/@]*:([^\s/]+)@", _is_literal),
-    (r"(?i)(?:bearer|authorization: (?:basic|token)) +([\w.~+/=-]{16,})", bool),
-    (rf"(?:PASSWORD|SECRET|TOKEN|_KEY|_PASS|--password)={_VALUE}", _is_literal),
-    (rf"(?im)password(?:: | is ){_VALUE}\.?\r?$", lambda value: _is_literal(value) and len(value) > 8),
-    (rf"""{_NAME}(?:["']? {{0,9}}[:=] *|(?: (?:for|of|to)(?: \S{{1,40}}){{1,3}})? ist?:? )`?{_VALUE}""", _is_no_word),
-    (rf"(?i)(?:password(?: to)?|--token|--api-key) `?{_VALUE}", _is_no_word),
-    (r"(?<![\w+/-])([\w+/-]{32,}={0,2})", _is_random),
+_NAMED: Final = ("pass", "_pwd", "secret", "token", "key")
+_RULES: Final[tuple[tuple[tuple[str, ...], str, Callable[[str], bool]], ...]] = (
+    (("private key",), r"(?s)(-----BEGIN [A-Z ]{0,20}PRIVATE KEY.*?(?:-----END [A-Z ]{1,40}-----|\Z))", bool),
+    (("",), _TOKENS, bool),
+    (("://",), r"://[^\s:/@]*:([^\s/]+)@", _is_literal),
+    (("bearer", "authorization"), r"(?i)(?:bearer|authorization: (?:basic|token)) +([\w.~+/=-]{16,})", bool),
+    (("=",), rf"(?:PASSWORD|SECRET|TOKEN|_KEY|_PASS|--password)={_VALUE}", _is_literal),
+    (("password",), rf"(?im)password(?:: | is ){_VALUE}\.?\r?$", lambda value: _is_literal(value) and len(value) > 8),
+    (_NAMED, rf"{_NAME}{_IS}`?{_VALUE}", _is_no_word),
+    (("password", "--"), rf"(?i)(?:password(?: to)?|--token|--api-key) `?{_VALUE}", _is_no_word),
+    (("",), r"(?<![\w+/-])([\w+/-]{32,}={0,2})", _is_random),
 )
-"""Patterns whose group is a secret if it passes the test."""
-_HINT: Final = re.compile("pass|_pwd|secret|token|key|@")
+"""Patterns whose group is a secret if it passes the test. Each is tried only if one of its hints is in the text."""
+_HINTS: Final = (*_NAMED, "@")
 _TOKEN_MIN: Final = 13
-"""Every rule needs a ``_HINT`` or a word of this many characters. Testing that first is ten times faster."""
+"""Every rule needs one of ``_HINTS`` or a word of this many characters. Testing that first is ten times faster."""
+_TEXTS: Final = frozenset(("content", "object", "episode", "task", "steps", "reason", "title"))
+_NAMES: Final = frozenset(("subject", "predicate", "speaker", "about", "concepts"))
+"""The inputs that are masked. A name may be a program's random id, so it is a secret only by another rule."""
+_ENTITY_NAMES: Final = ("name", "entityName", "from", "to")
 
 
 def without_secrets(text: str) -> tuple[str, int]:
@@ -60,14 +71,69 @@ def without_secrets(text: str) -> tuple[str, int]:
     >>> without_secrets("The password is hunter2, and the token is expired.")
     ('The password is [secret], and the token is expired.', 1)
     """
-    if not _HINT.search(text.lower()) and max(map(len, text.split()), default=0) < _TOKEN_MIN:
-        return text, 0
-    count = 0
-    for pattern, is_secret in _RULES:
-        kept, start = list[str](), 0
-        for match in re.finditer(pattern, text, re.ASCII):
-            if is_secret(match[1]):
-                kept.append(text[start : match.start(1)])
-                start = match.end(1)
-        text, count = MARK.join([*kept, text[start:]]), count + len(kept)
-    return text, count
+    found: list[str] = []
+    return _masked_text(text, found), len(found)
+
+
+def _masked_text(text: str, found: list[str], is_name: bool = False) -> str:
+    """Mask a text, and append its secrets to ``found``."""
+    has = text.lower().__contains__
+    if not any(map(has, _HINTS)) and max(map(len, text.split()), default=0) < _TOKEN_MIN:
+        return text
+    for hints, pattern, is_secret in _RULES:
+        if any(map(has, hints)) and not (is_name and is_secret is _is_random):
+            check_cancelled()
+            kept, start = list[str](), 0
+            for match in re.finditer(pattern, text, re.ASCII):
+                if is_secret(match[1]):
+                    kept.append(text[start : match.start(1)])
+                    found.append(match[1].strip("\"'"))
+                    start = match.end(1)
+            text = MARK.join([*kept, text[start:]])
+    return text
+
+
+def masked(value: Any, found: list[str], label: str = "", is_name: bool = False) -> Any:
+    """Mask all texts within a value, and append the secrets to ``found``. A ``label`` or map key can reveal one."""
+    if isinstance(value, str):
+        if label and _masked_text(f"{label}: {value[:300]}", []) == f"{label}: {MARK}" and value != MARK:
+            found.append(value)
+            return MARK
+        return _masked_text(value, found, is_name)
+    if isinstance(value, list):
+        return [masked(one, found, label, is_name) for one in value]
+    return (
+        {key: masked(one, found, key, key in _ENTITY_NAMES) for key, one in value.items()}
+        if isinstance(value, dict)
+        else value
+    )
+
+
+def mask_inputs(inputs: dict[str, Any]) -> list[int]:
+    """Mask an operation's checked inputs in place. Return the number of secrets in each item, or in all if it has none.
+
+    >>> inputs = {"content": "Ada logs in with hunter2", "predicate": "password", "object": "hunter2"}
+    >>> mask_inputs(inputs), inputs["content"]
+    ([1], 'Ada logs in with [secret]')
+    """
+    found: list[str] = []
+    for name, value in inputs.items():
+        if value and (name in _TEXTS or name in _NAMES):
+            label = inputs.get("predicate") or "" if name == "object" else ""
+            inputs[name] = masked(value, found, label, name in _NAMES)
+    if elsewhere := [secret for secret in set(found) if len(secret) > 5 and not secret.isalpha()]:
+        inputs |= {name: _replaced(inputs[name], elsewhere) for name in inputs.keys() & (_TEXTS | _NAMES)}
+    parts = inputs.get("documents") or inputs.get("items") or ()
+    counts = [sum(mask_inputs(part)) for part in checked(parts) if isinstance(part, dict)] or [0]
+    counts[0] += len(set(found))
+    return counts
+
+
+def _replaced(value: Any, secrets: Iterable[str]) -> Any:
+    """Mask secrets that only another input has revealed."""
+    if isinstance(value, str):
+        for secret in secrets:
+            value = value.replace(secret, MARK)
+    elif isinstance(value, list):
+        return [_replaced(one, secrets) for one in value]
+    return {key: _replaced(one, secrets) for key, one in value.items()} if isinstance(value, dict) else value

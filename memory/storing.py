@@ -28,6 +28,7 @@ from .operation import Written
 from .predicates import predicate_name
 from .rejection import Rejections
 from .schema import CURRENT, MEDIUM, RESTS_ON, make_schema, possible_values
+from .secrets import Masked
 from .selection import has_passed
 from .similar import SIMILAR_MAX, Similar, similar_to_each
 from .sources import accept_sources, basis_of, record_origin
@@ -72,6 +73,7 @@ class Stored(Written):
     similar: Annotated[list[Similar], "Similar memories. If one is outdated, store again with `supersedes`."] = field(
         default_factory=list
     )
+    masked: Masked = None
 
 
 @collection_deferred()  # the planned writes would survive young collections, and so bring on full ones

@@ -12,6 +12,7 @@ from ..call import Call
 from ..changing import Known, correct, forget_all, needs_approval, rejected_claims, replace, restated
 from ..operation import Written, operation
 from ..schema import FORGOTTEN, Forgetting, Grade, MemoryType, Mode, Role, Source
+from ..secrets import Keep, Masked
 from ..similar import Similar
 from ..telling import Moment
 from .review import Decided, decide
@@ -46,6 +47,7 @@ class Updated(Written):
     version: Annotated[int, "The memory's new version."]
     ended: Annotated[list[str], "Ids of the memories it superseded."] = field(default_factory=list)
     note: Annotated[str | None, "Present if the corrected memory is not recalled."] = None
+    masked: Masked = None
 
 
 @operation(writes=True)
@@ -57,6 +59,7 @@ def update(
     mode: Annotated[Mode | str, "`correct` if it was wrong; `changed` if it was true but no longer is."] = "correct",
     expected: Annotated[int | None, "Fail unless the memory is current at this version."] = None,
     reason: Annotated[str | None, "The reason for the change, recorded in the history."] = None,
+    keep_secrets: Keep = False,
     **changes: Unpack[Changes],
 ) -> Updated:
     """Correct a memory, or replace one that is out of date.
@@ -90,6 +93,7 @@ def approve(
     object: Annotated[str | None, "The corrected value of a fact."] = None,
     expected: Annotated[int | None, "Fail unless the memory is at this version."] = None,
     reason: Annotated[str | None, "The reason for the change, recorded in the history."] = None,
+    keep_secrets: Keep = False,
 ) -> Decided:
     """Keep a memory, as `decide` does, and correct it in the same transaction. Models get no tool for this."""
     if given := {name: value for name, value in {"content": content, "object": object}.items() if value is not None}:

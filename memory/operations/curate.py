@@ -10,6 +10,7 @@ from ..call import Call
 from ..changing import Known, merge_into, revive_one, set_flag
 from ..facts import settle_again
 from ..operation import Written, operation
+from ..secrets import Keep, Masked
 from ..splitting import split_off, wordings_of
 
 Ids = Annotated[list[str] | str, "Ids of the memories."]
@@ -21,6 +22,7 @@ class Merged(Written):
 
     id: Annotated[str, "Id of the memory that remains."]
     merged: Annotated[list[str], "Ids of the memories that were merged into it."]
+    masked: Masked = None
 
 
 @operation(writes=True)
@@ -31,6 +33,7 @@ def merge(
     *,
     expected: Annotated[list[int] | None, "Fail unless the memories are at these versions."] = None,
     reason: Reason = None,
+    keep_secrets: Keep = False,
 ) -> Merged:
     """Merge memories into the first one, and archive the others.
 

@@ -13,6 +13,7 @@ from ..entities import CHANGES, Graph
 from ..fields import Choice
 from ..operation import Written, operation
 from ..schema import CURRENT
+from ..secrets import Masked, masked
 
 
 class Change(Choice):
@@ -32,6 +33,7 @@ class Changed(Written):
     """The result of ``changeEntities``."""
 
     added: Annotated[list[dict[str, Any]], "What was new."]
+    masked: Masked = None
 
 
 @operation()
@@ -56,12 +58,16 @@ def changeEntities(
 ) -> Changed:
     """Change the knowledge graph of the server-memory tools."""
     kind, apply = CHANGES[change]
+    found: list[str] = []
+    stored = masked(items, found)
+    if found and change.startswith("delete"):  # it may have been stored before secrets were masked
+        stored, found = [*items, *stored], []
     try:
-        given = convert(items, kind)
+        given = convert(stored, kind)
     except ValidationError as error:
         raise ArgumentError(f"Invalid arguments for `{change}`: {error}") from None
     call.context.origin(reason=str(change))
     graph = Graph(call, (*CURRENT, "pending"))
     added = apply(graph, given)
     graph.write()
-    return Changed(to_builtins(added or []))
+    return Changed(to_builtins(added or []), len(set(found)) or None)

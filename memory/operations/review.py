@@ -24,6 +24,7 @@ from ..facts import believed, contradict, settle_again
 from ..fields import Choice
 from ..operation import Limit, Written, operation
 from ..schema import CURRENT
+from ..secrets import Masked
 from ..similar import TEXT_MAX
 from ..withholding import policy_of
 from ..writes import no_memory
@@ -242,6 +243,7 @@ class Decided(Written):
     """The result of ``decide`` and ``keep_all``."""
 
     ids: Annotated[list[str], "The given ids."]
+    masked: Masked = None
 
 
 @operation(writes=True)

@@ -7,12 +7,19 @@ from typing import Annotated, Any, Unpack, cast
 from ..call import Call
 from ..operation import operation
 from ..projects import placed
+from ..secrets import Keep
 from ..storing import Stored, store_items
 from ..telling import Item, Options
 
 
 @operation(writes=True)
-def store(call: Call, content: Annotated[str, "The text to remember."], **options: Unpack[Options]) -> Stored:
+def store(
+    call: Call,
+    content: Annotated[str, "The text to remember."],
+    *,
+    keep_secrets: Keep = False,
+    **options: Unpack[Options],
+) -> Stored:
     """Remember a text.
 
     If a memory with the same wording, speaker, space, project and time exists, it is reinforced instead of duplicated.
@@ -27,6 +34,7 @@ def store_all(
     items: Annotated[list[Item] | list[dict[str, Any]], "The memories, each with the inputs of `store`."],
     *,
     similar: Annotated[bool, "Also list similar memories stored before this call."] = False,
+    keep_secrets: Keep = False,
 ) -> list[Stored]:
     """Remember several texts in one transaction. If one fails, none is stored.
 

@@ -8,6 +8,7 @@ from msgspec import Struct
 
 from ..call import Call
 from ..operation import operation
+from ..secrets import Keep, Masked
 from ..telling import Item, Moment
 
 KEY_PREFIX: Final = "import:"
@@ -61,10 +62,13 @@ class Imported(Struct):
     known: Annotated[int, "Already in the store."] = 0
     forgotten: Annotated[int, "Retracted or archived in the store, and left so."] = 0
     ended: Annotated[int, "No longer current in their source."] = 0
+    masked: Masked = None
 
 
 @operation(writes=True)
-def adopt(call: Call, documents: Annotated[list[Document], "The conversations or notes."]) -> Imported:
+def adopt(
+    call: Call, documents: Annotated[list[Document], "The conversations or notes."], *, keep_secrets: Keep = False
+) -> Imported:
     """Store the items whose keys are new. Known memories are neither reinforced nor revived."""
     from ..adopting import adopt_documents
 
@@ -77,7 +81,7 @@ def restore(
     nodes: Annotated[list[Node], "Nodes from `memoradb memory export`."],
     links: Annotated[list[Links], "Relationships between nodes restored so far."],
 ) -> Imported:
-    """Add the exported nodes and relationships that the store lacks, keeping their ids."""
+    """Add the exported nodes and relationships that the store lacks, keeping their ids and any secrets."""
     from ..restoring import restore_links, restore_nodes
 
     counts = restore_nodes(call, nodes)

@@ -50,7 +50,7 @@ TOOLS: Final = (
         "Remember one thing that will matter in later conversations: a preference, a decision and its reason, a fact, "
         "a fix. Write a sentence that can be understood alone. It belongs to the current project, unless it is a "
         "preference or you pass `everywhere`. If a `similar` memory in the reply is now outdated, store again with "
-        "its id in `supersedes`.",
+        "its id in `supersedes`. Passwords and keys are not kept; `masked` counts them.",
         content="",
         type="Preferences are given at the start of every session.",
         everywhere="True if it holds outside this project too, as facts about the user do. False keeps a preference "

@@ -152,7 +152,10 @@ class GraphHandlers(Handlers):
             return types.CallToolResult(content=[types.TextContent(text=error.message)], is_error=True)
         if operation.writes and _connection(context) in self._subscribers:
             await context.session.send_resource_updated(URI)
-        return types.CallToolResult(content=[types.TextContent(text=reply["text"])], structured_content=reply["data"])
+        texts = [reply["text"], *([f"Secrets replaced by [secret]: {reply['masked']}"] if reply.get("masked") else [])]
+        return types.CallToolResult(
+            content=[types.TextContent(text=t) for t in texts], structured_content=reply["data"]
+        )
 
     async def list_resources(self, context: Context, params: Any) -> types.ListResourcesResult:
         graph = types.Resource(
@@ -219,10 +222,11 @@ def _inputs(name: str, tool: _Tool, arguments: dict[str, Any]) -> dict[str, Any]
 
 
 def _reply(name: str, result: StatementResult) -> dict[str, Any]:
-    """Return a reply's ``text`` and its structured ``data``."""
+    """Return a reply's ``text``, its structured ``data``, and how many secrets were ``masked``."""
     outputs, (row,) = _TOOLS[name].outputs, result.rows()
     if outputs is _DELETED:
         text = f"{name.removeprefix('delete_').capitalize()} deleted successfully"
         return {"text": text, "data": {"success": True, "message": text}}
-    data = dict(zip(outputs, row, strict=True))
-    return {"text": json.dumps(data if outputs is _GRAPH else row[0], indent=2, ensure_ascii=False), "data": data}
+    data, masked = dict(zip(outputs, row, strict=False)), None if outputs is _GRAPH else row[1]
+    text = json.dumps(data if outputs is _GRAPH else row[0], indent=2, ensure_ascii=False)
+    return {"text": text, "data": data, "masked": masked}

@@ -132,3 +132,10 @@ def test_the_commands_work_on_a_server(db, edit):
             url = ("--url", f"{scheme}://127.0.0.1:{port}")
             assert f"undo {number}`" in edit({"rows": f"rows {number}"}, "y", *url).stdout
             assert f"2020-02-01  observation\n  Bo rows {number}" in memoradb("memory", "recall", "Bo", *url).stdout
+
+
+def test_a_new_secret_is_masked_and_one_that_was_kept_survives_a_change_of_its_fields(db, edit):
+    db.memory.store("The password is hunter2", importance=4, keep_secrets=True)
+    changes = {'"importance": 4': '"importance": 5', "Bo rows": "Bo's password is row1\n\nCy's password is sing2"}
+    assert "[secret]: 2" in edit(changes, "y").stdout
+    assert texts(db)[1:] == ["Bo's password is [secret]", "Cy's password is [secret]", "The password is hunter2"]

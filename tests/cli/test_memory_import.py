@@ -216,3 +216,13 @@ def test_import_and_export_work_on_a_server(db):
             db.execute("MATCH (n) DETACH DELETE n")
             bring(scheme, to=url)
             assert graph(db) == before
+
+
+def test_secrets_are_masked_and_counted_unless_they_are_kept_and_an_export_keeps_them(db):
+    assert "secrets replaced by [secret] (1)" in bring(write("a.md", "The password is hunter2"))
+    assert "0 added" in bring("a.md")
+    bring(write("b.md", "The password is hunter3"), "--keep-secrets")
+    assert memoradb("memory", "export", "all.jsonl", "--data", "data").exit_code == 0
+    bring("all.jsonl", to=("--data", "copy"))
+    with open_database("copy") as copy:
+        assert list(current(copy)) == list(current(db)) == ["a\nThe password is [secret]", "b\nThe password is hunter3"]

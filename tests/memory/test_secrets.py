@@ -1,5 +1,6 @@
 import pytest
 
+import memoradb
 from memoradb.memory.secrets import MARK, without_secrets
 
 
@@ -29,3 +30,55 @@ def test_ordinary_text_is_kept():
     src/components/UserProfile2/AccountSettingsPage.tsx token = read_token2(path) API_KEY=$API_KEY
     The secret is patience. Use a password manager. http://localhost:8080/@ada"""
     assert without_secrets(text) == (text, 0)
+
+
+TOKEN = "ghp_" + "a1B2" * 9
+TEXT = f"Deploy with {TOKEN}"
+
+
+@pytest.fixture
+def db():
+    with memoradb.open() as db:
+        yield db
+
+
+def everything(db):
+    rows = db.execute("MATCH (n) CALL db.history(n) YIELD after, reason RETURN after, reason").rows
+    return str(rows)
+
+
+def test_no_text_of_a_new_memory_keeps_a_secret(db):
+    steps = [{"thought": TEXT, "tool": "sh", "arguments": {"env": [TOKEN], "password": "hunter2"}, "result": TEXT}]
+    names = dict.fromkeys(("subject", "predicate", "object", "speaker", "about", "concepts"), TOKEN)
+    stored = db.memory.store(TEXT, episode=TEXT, task=TEXT, reason=TEXT, steps=steps, **names)
+    assert stored.masked == 2
+    assert "a1b2" not in everything(db).lower() and "hunter2" not in everything(db)
+
+
+@pytest.mark.parametrize("keeps", [False, True])
+@pytest.mark.parametrize(
+    "write",
+    [
+        lambda memory, ids, **how: memory.store(TEXT, **how),
+        lambda memory, ids, **how: memory.store_all([{"content": "Hi"}, {"content": TEXT}], **how)[1],
+        lambda memory, ids, **how: memory.update(ids[0], TEXT, **how),
+        lambda memory, ids, **how: memory.update(ids[0], TEXT, mode="changed", **how),
+        lambda memory, ids, **how: memory.approve(ids[0], TEXT, **how),
+        lambda memory, ids, **how: memory.merge(ids, TEXT, **how),
+    ],
+)
+def test_each_write_masks_and_says_so_unless_a_program_turns_that_off(db, write, keeps):
+    ids = [db.memory.store(text).id for text in ("Ada rows", "Bo sings")]
+    assert write(db.memory, ids, keep_secrets=keeps).masked == (None if keeps else 1)
+    assert (TOKEN in everything(db)) == keeps
+
+
+def test_ids_and_common_words_stay_beside_a_secret(db):
+    id = "aB3dE5gH7jK9mN1pQ3sT5vW7yZ9bC1dE3f"
+    db.memory.store("We use postgres://app:postgres@db", about=["postgres", id], speaker=id, session=id)
+    (memory,) = db.memory.recent(session=id)
+    assert (memory.content, memory.speaker, {*memory.about}) == (
+        f"We use postgres://app:{MARK}@db",
+        id,
+        {"postgres", id},
+    )

@@ -24,7 +24,7 @@ from memoradb.exchange.editing import Plan, apply, compare, entries
 from memoradb.exchange.markdown import Entry
 from memoradb.exchange.markdown_files import Export, write_file
 
-from .memory_output import say, say_memory, say_undo
+from .memory_output import say, say_masked, say_memory, say_undo
 from .options import target_options
 from .target import opened
 
@@ -133,6 +133,7 @@ class _Edit(Struct):
                 applied = apply(db, plan, retract=retract)
             if applied is not None:
                 say(f"Done: {summary}.")
+                say_masked(applied.masked)
                 say_undo(applied.transaction)
                 export.refresh(applied.stored)
                 return True

@@ -53,6 +53,12 @@ def say_undo(transaction: int) -> None:
     say(f"`memoradb memory undo {transaction}` takes it back.")
 
 
+def say_masked(count: int | None) -> None:
+    """Warn that secrets were not stored, if any."""
+    if count:
+        say(f"Secrets replaced by [secret]: {count:,}. `store` and `update` keep them with --keep-secrets.")
+
+
 def _show_list(memories: Sequence[Found | Remembered]) -> None:
     if not memories:
         say("No memories found.")
@@ -88,6 +94,7 @@ def _show_stored(stored: Stored) -> None:
         "pending": ": it waits for `memoradb memory review`",
     }
     say(f"{stored.id}  {stored.status}{note.get(stored.status, '')}")
+    say_masked(stored.masked)
     if stored.ended:
         say(f"It replaces {', '.join(stored.ended)}.")
     if stored.similar:

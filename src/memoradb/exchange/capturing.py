@@ -31,7 +31,7 @@ _PROGRESS: Final = """\
 MATCH (s:Session {id: $session}) OPTIONAL MATCH (m:Memory {id: s.last, speaker: 'user'})
 RETURN s.turn, s.turn_offset, m.key"""
 _STORE: Final = """\
-CALL () { CALL memory.storeAll($items) YIELD id RETURN count(*) AS stored }
+CALL () { CALL memory.storeAll($items, {keep_secrets: true}) YIELD id RETURN count(*) AS stored }
 CALL () {
   UNWIND $notes AS note MATCH (m:Memory {key: note.key}) SET m.branch = note.branch, m.changed = note.changed
   WITH m, note MATCH (asked:Memory {key: note.question}) CREATE (m)-[:ANSWERS]->(asked)
@@ -64,6 +64,8 @@ class Capture:
         self._session = f"{CAPTURED}:{session}" + (f" in {space}" if space else "")
         self._place_of = cache(place_of)
         self._damaged: list[int] = []
+        self.masked = 0
+        """Number of secrets left out of the new messages. They are masked here, before their keys are computed."""
         rows = database.execute(_PROGRESS, {"session": self._session}).rows
         self._turn, self._offset_bytes, self._question = rows[0] if rows else (None, None, None)
 
@@ -121,7 +123,8 @@ class Capture:
         known = set(self._database.execute(_KNOWN, {"keys": keys}).rows[0][0]) if keys else set()
         new = list({entry.keys[0]: entry for entry in batch if known.isdisjoint(entry.keys)}.values())
         if new:
-            reason = f"Messages captured: {len(new)}. Secrets left out: {sum(entry.secrets for entry in new)}."
+            self.masked += (secrets := sum(entry.secrets for entry in new))
+            reason = f"Messages captured: {len(new)}. Secrets left out: {secrets}."
             if damaged := self._damaged:
                 reason += f" Damaged lines in the transcript: {len(damaged)}, the first at line {damaged[0]}."
             shared = {"session": self._session, "concepts": CAPTURED, "reason": reason, "space": self._space}

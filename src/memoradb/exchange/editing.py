@@ -38,13 +38,15 @@ _APPLY: Final = """\
 UNWIND $seen AS seen MATCH (m:Memory {id: seen.id})
 WHERE coalesce(m.version, 1) = seen.version AND m.content = seen.content AND coalesce(m.status, 'active') IN $statuses
 WITH count(m) AS unchanged WHERE unchanged = size($seen)
-CALL () { UNWIND $updates AS u CALL memory.update(u.id, u.content, u.options) YIELD id RETURN count(id) AS updated }
+CALL () { UNWIND $updates AS u CALL memory.update(u.id, u.content, u.options) YIELD masked RETURN sum(masked) AS old }
 CALL () { UNWIND $retracted AS r CALL memory.forget(r, 'retract', $reason) YIELD id RETURN count(id) AS retracted }
-CALL () { UNWIND $batches AS items CALL memory.storeAll(items) YIELD id RETURN collect(id) AS added }
+CALL () {
+  UNWIND $batches AS items CALL memory.storeAll(items) YIELD id, masked RETURN collect(id) AS added, sum(masked) AS new
+}
 CALL (added) {
   UNWIND $settings AS s CALL memory.update(added[s.index], null, s.options) YIELD id RETURN count(id) AS adjusted
 }
-RETURN added"""
+RETURN added, old + new"""
 _SETTINGS: Final = ("pinned", "locked")
 """Fields that ``update`` takes and ``store`` does not."""
 
@@ -77,6 +79,8 @@ class Applied(Struct, frozen=True):
     transaction: int
     stored: dict[str, Entry]
     """The memory that each edited entry has become, by the entry's place."""
+    masked: int
+    """Number of secrets that were left out."""
 
 
 def entries(db: HasMemory, ids: Sequence[str] | None = None) -> Iterator[Entry]:
@@ -186,7 +190,14 @@ def apply(db: HasMemory, plan: Plan, *, retract: bool) -> Applied | None:
     settings = ({name: entry.fields[name] for name in _SETTINGS if name in entry.fields} for entry in new)
     parameters = {
         "seen": [{"id": held.entry.id, "version": held.version, "content": held.entry.content} for held in seen],
-        "updates": [{"id": e.id, "content": e.content, "options": _changes(h.entry, e)} for h, e in plan.corrected],
+        "updates": [  # an unchanged text is left out, since it may have a secret that was kept on purpose
+            {
+                "id": e.id,
+                "content": None if e.content == h.entry.content else e.content,
+                "options": _changes(h.entry, e),
+            }
+            for h, e in plan.corrected
+        ],
         "retracted": [held.entry.id for held in retracted],
         "batches": [items] if items else [],
         "settings": [{"index": index, "options": options} for index, options in enumerate(settings) if options],
@@ -196,7 +207,8 @@ def apply(db: HasMemory, plan: Plan, *, retract: bool) -> Applied | None:
     result = db.execute(_APPLY, parameters)
     if not result.rows:
         return None
-    ids = {entry.place: id for entry, id in zip(new, result.value(), strict=True)}
+    ((added, masked),) = result.rows
+    ids = {entry.place: id for entry, id in zip(new, added, strict=True)}
     ids |= {entry.place: entry.id for _, entry in plan.corrected if entry.id is not None}
     stored = {entry.id: entry for entry in entries(db, list(ids.values()))}
-    return Applied(result.summary.transaction, plan.equal | {place: stored[id] for place, id in ids.items()})
+    return Applied(result.summary.transaction, plan.equal | {place: stored[id] for place, id in ids.items()}, masked)

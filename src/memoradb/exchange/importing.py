@@ -29,7 +29,6 @@ from .formats import notes, recognise
 from .formats.documents import Reading
 from .json_records import Partial, is_json, records
 from .markdown import is_export
-from .report import Report
 from .transcripts import Turn, turns
 
 BATCH_MEMORIES: Final = 1_000
@@ -41,6 +40,7 @@ _DAMAGED: Final = "damaged places; the whole records before them were read"
 _UNKNOWN: Final = "files in no known format"
 _WORKING: Final = "transcripts of sub-agents, and other working files of assistants"
 _ELSEWHERE: Final = "turns and memory files in folders that are left out"
+_MASKED: Final = "secrets replaced by [secret]"
 _REFUSED: Final = "records that the store refused"
 _REFUSALS: Final = (ArgumentError, TypeMismatch, ConstraintError, LimitError)
 
@@ -50,7 +50,7 @@ class Import:
 
     def __init__(self, db: HasMemory, reading: Reading, progress: Callable[[str, float], None]) -> None:
         self._reading, self._report, self._progress = reading, reading.report, progress
-        self._db, self._batch = db, _Batch(db, reading.report)
+        self._db, self._batch = db, _Batch(db, reading)
         self._read_bytes, self._total_bytes = 0, 1
         self._personal = {str(path.resolve()) for path in history.personal_files()}
         self._worked_in: set[str] = set()
@@ -118,8 +118,9 @@ class Import:
         if turn := next(found, None):
             name = history.session_in(file.name.name) or turn.session or file.origin
             try:
-                stored = Capture(self._db, name, space=self._reading.space).store(chain([turn], found))
-                report.memories.update(stored._asdict())
+                capture = Capture(self._db, name, space=self._reading.space)
+                report.memories.update(capture.store(chain([turn], found))._asdict())
+                report.warnings.add(_MASKED, count=capture.masked)
             except _REFUSALS as error:
                 report.failed.add(_REFUSED, f"{file.name}: {error.message}")
 
@@ -195,8 +196,8 @@ class Import:
 class _Batch:
     """Collects values for one argument of ``adopt`` or ``restore``, each with its place in the input."""
 
-    def __init__(self, db: HasMemory, report: Report) -> None:
-        self._db, self._report = db, report
+    def __init__(self, db: HasMemory, reading: Reading) -> None:
+        self._db, self._report, self._keeps_secrets = db, reading.report, reading.keep_secrets
         self._argument = ""
         self._waiting: list[tuple[Any, str]] = []
         self._memories = self._characters = 0
@@ -219,10 +220,13 @@ class _Batch:
 
     def _store(self, some: list[tuple[Any, str]]) -> None:
         """Store values in one transaction. If it is refused, bisect to find the values at fault."""
-        operation = adopt if self._argument == "documents" else restore
-        given = {name: [] for name in operation.arguments} | {self._argument: [value for value, _ in some]}
+        operation, others = restore, {"nodes": [], "links": []}
+        if self._argument == "documents":
+            operation, others = adopt, {"keep_secrets": self._keeps_secrets}
         try:
-            self._report.memories.update(asdict(self._db.memory.run(operation, given)))
+            counts = asdict(self._db.memory.run(operation, others | {self._argument: [value for value, _ in some]}))
+            self._report.warnings.add(_MASKED, count=counts.pop("masked") or 0)
+            self._report.memories.update(counts)
         except _REFUSALS as error:
             if len(some) == 1:
                 self._report.failed.add(_REFUSED, f"{some[0][1]}: {error.message}")

@@ -58,6 +58,8 @@ def test_replies_have_only_what_a_model_can_use():
         assert "Paris" in str(await call(client, "remind", prompt="Does Ada live in Paris?"))
         assert "Did you mean `question`?" in await refused(client, "recall_memories", query="Rome")
         assert "takes no `project`" in await refused(client, "store_memory", content="x", project="other")
+        assert (await call(client, "store_memory", content="The password is hunter2"))["masked"] == 1
+        assert "takes no `keep_secrets`" in await refused(client, "store_memory", content="x", keep_secrets=True)
         assert "no tool" in await refused(client, "query", query="RETURN 1")
 
     with serve(mcp=True, mcp_tools="core") as served:

@@ -140,3 +140,17 @@ def test_random_calls_get_the_replies_of_the_reference_server(tmp_path):
     reference = StdioServerParameters(command="mcp-server-memory", env=ENVIRONMENT | {"MEMORY_FILE_PATH": str(file)})
     for mine, theirs in zip(found, talk(reference, work, mode="legacy"), strict=True):
         assert mine == theirs
+
+
+def test_a_secret_is_masked_with_a_warning_and_can_be_deleted_as_it_was_written():
+    said = ["Her password is hunter2"]
+
+    async def work(client):
+        ada = {"name": "Ada", "entityType": "person", "observations": said}
+        created = await client.call_tool("create_entities", {"entities": [ada]})
+        assert "hunter2" not in str(created) and created.content[1].text.endswith("[secret]: 1")
+        await client.call_tool("delete_observations", {"deletions": [{"entityName": "Ada", "observations": said}]})
+        return (await client.call_tool("read_graph", {})).structured_content
+
+    with serve(mcp=True, mcp_tools="server-memory") as served:
+        assert talk(served.mcp_url, work)["entities"][0]["observations"] == []

@@ -36,6 +36,7 @@ class Reading(Struct):
     space: str | None = None
     encoding: str | None = None
     branches: bool = False
+    keep_secrets: bool = False
     project: str | None = None
     """The project of whatever does not tell its own."""
     has_folder: Callable[[str], bool] = lambda _: True
