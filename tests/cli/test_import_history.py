@@ -42,7 +42,7 @@ TOPIC = "---\nname: Tests\nmetadata:\n  type: feedback\n---\nUse a real database
 
 def write(path, *content):
     path.parent.mkdir(parents=True, exist_ok=True)
-    path.write_text("".join(one if isinstance(one, str) else json.dumps(one) + "\n" for one in content))
+    path.write_text("".join(one if isinstance(one, str) else json.dumps(one) + "\n" for one in content), "utf-8")
     return path
 
 
@@ -147,7 +147,7 @@ def test_an_archive_from_another_machine_keeps_its_folders_apart_despite_a_cut_l
 
 
 def test_the_rules_of_a_repository_belong_to_it_and_one_can_change(db, ledger):
-    bring(str(write(ledger / "AGENTS.md", "- Use tabs\r\n- Use make\r\n")))
+    bring(str(write(ledger / "AGENTS.md", "- Use tabs\r\n-\xa0Use make\r\n")))
     assert "1 already there, 1 ended" in bring(str(write(ledger / "AGENTS.md", "- Use spaces\n- Use make\n")))
     assert projects(db) == {"Use spaces": LEDGER, "Use make": LEDGER}
 

@@ -9,7 +9,7 @@ from typing import Final
 _HEADING: Final = re.compile(r" {0,3}(#{1,6})[ \t]+(\S.*)|\*\*([^*]+)\*\*")
 _FENCE: Final = re.compile(r"\s*(`{3,}(?!.*`)|~{3,})")
 _BREAK: Final = re.compile(r"[-*_= \t]*")
-_ITEM: Final = re.compile(r"( {0,3})(?:[-*+][ \t]+|(?=\d{1,3}[.)][ \t]))")
+_ITEM: Final = re.compile(r"( {0,3})(?:[-*+][ \t\xa0]+|(?=\d{1,3}[.)][ \t\xa0]))")
 
 
 def paragraphs(title: str, text: str, split_lists: bool = False) -> Iterator[str]:
