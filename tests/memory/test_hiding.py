@@ -30,6 +30,15 @@ def test_the_others_that_say_it_are_named_also_within_a_long_message(db):
     assert {other.content for other in hidden.same} == {said, "Call the user on 555-0199"}
 
 
+def test_a_summary_that_quotes_it_is_no_longer_recalled_and_is_named(db):
+    texts = (NUMBER, "The user rows on Mondays", "The user has a cat called Miso")
+    number, *_ = db.memory.store_all([{"content": text, "session": "s"} for text in texts])
+    summary = db.memory.summarise(session="s")
+    db.memory.approve(summary.id)
+    assert summary.id in {other.id for other in db.memory.forget(number.id, "hide")[0].same}
+    assert db.memory.recall("phone") == []
+
+
 def test_only_a_person_brings_it_back(db):
     id = db.memory.store(NUMBER, project="ledger", speaker="Ada").id
     db.memory.forget(id, "hide")
