@@ -43,22 +43,22 @@ def _is_random(text: str) -> bool:
     return all(runs) and sum(runs) > 0.45 * len(text)
 
 
-_NAMED: Final = ("pass", "_pwd", "secret", "token", "key")
+_NAMED: Final = ("pass", "_pwd", "secret", "token", "api", "access", "private", "account")
 _RULES: Final[tuple[tuple[tuple[str, ...], str, Callable[[str], bool]], ...]] = (
     (("private key",), r"(?s)(-----BEGIN [A-Z ]{0,20}PRIVATE KEY.*?(?:-----END [A-Z ]{1,40}-----|\Z))", bool),
-    (("",), _TOKENS, bool),
+    ((), _TOKENS, bool),
     (("://",), r"://[^\s:/@]*:([^\s/]+)@", _is_literal),
     (("bearer", "authorization"), r"(?i)(?:bearer|authorization: (?:basic|token)) +([\w.~+/=-]{16,})", bool),
     (("=",), rf"(?:PASSWORD|SECRET|TOKEN|_KEY|_PASS|--password)={_VALUE}", _is_literal),
     (("password",), rf"(?im)password(?:: | is ){_VALUE}\.?\r?$", lambda value: _is_literal(value) and len(value) > 8),
     (_NAMED, rf"{_NAME}{_IS}`?{_VALUE}", _is_no_word),
     (("password", "--"), rf"(?i)(?:password(?: to)?|--token|--api-key) `?{_VALUE}", _is_no_word),
-    (("",), r"(?<![\w+/-])([\w+/-]{32,}={0,2})", _is_random),
+    ((), r"(?<![\w+/-])([\w+/-]{32,}={0,2})", _is_random),
 )
-"""Patterns whose group is a secret if it passes the test. Each is tried only if one of its hints is in the text."""
-_HINTS: Final = (*_NAMED, "@")
+"""Patterns whose group is a secret if it passes the test. Each needs one of its hints, or else a long word."""
+_HINT: Final = re.compile("pass|_pwd|secret|token|key|@")
 _TOKEN_MIN: Final = 13
-"""Every rule needs one of ``_HINTS`` or a word of this many characters. Testing that first is ten times faster."""
+"""Every rule needs a ``_HINT`` or a word of this many characters. Testing that first is ten times faster."""
 _TEXTS: Final = frozenset(("content", "object", "episode", "task", "steps", "reason", "title"))
 _NAMES: Final = frozenset(("subject", "predicate", "speaker", "about", "concepts"))
 """The inputs that are masked. A name may be a program's random id, so it is a secret only by another rule."""
@@ -77,11 +77,12 @@ def without_secrets(text: str) -> tuple[str, int]:
 
 def _masked_text(text: str, found: list[str], is_name: bool = False) -> str:
     """Mask a text, and append its secrets to ``found``."""
-    has = text.lower().__contains__
-    if not any(map(has, _HINTS)) and max(map(len, text.split()), default=0) < _TOKEN_MIN:
+    lower, long_words = text.lower(), " ".join([word for word in text.split() if len(word) >= _TOKEN_MIN])
+    if not long_words and not _HINT.search(lower):
         return text
     for hints, pattern, is_secret in _RULES:
-        if any(map(has, hints)) and not (is_name and is_secret is _is_random):
+        may_match = any(map(lower.__contains__, hints)) if hints else re.search(pattern, long_words, re.ASCII)
+        if may_match and not (is_name and is_secret is _is_random):
             check_cancelled()
             kept, start = list[str](), 0
             for match in re.finditer(pattern, text, re.ASCII):
