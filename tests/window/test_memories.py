@@ -111,3 +111,15 @@ def test_projects_are_filtered_renamed_and_moved_between(db, window, axe):
     page.get_by_role("button", name="Holds everywhere").click()
     expect(page.get_by_text("Moved. It holds everywhere.")).to_be_visible()
     assert [(one.name, one.memories) for one in db.memory.projects()] == [("example.org/ada/shop", 1)]
+
+
+def test_what_a_model_was_told_not_to_keep_is_found_and_restored(db, window):
+    db.memory.forget(db.memory.store(FERRY).id, "hide")
+    page = window("memories?state=hidden")
+    page.get_by_role("link", name=FERRY).click()
+    expect(page.get_by_role("article")).to_contain_text("Not to be kept.")
+    page.get_by_role("button", name="Bring it back").click()
+    expect(page.get_by_role("button", name="Do not keep")).to_have_attribute("aria-pressed", "false")
+    page.get_by_role("button", name="Do not keep").click()
+    expect(page.get_by_role("article")).to_contain_text("Not to be kept.")
+    assert db.memory.browse(state="hidden").total == 1

@@ -17,12 +17,13 @@
   import History from './History.svelte';
   import {
     archive,
+    hide,
     isCurrent,
     moveTo,
     retract,
     revive,
     sourceWords,
-    STATES,
+    stateWords,
     toggleLock,
     togglePin,
     TRUST,
@@ -108,7 +109,7 @@
         </p>
       {:else if !isCurrent(memory)}
         <p class="note">
-          <b>{STATES[memory.status] ?? memory.status}.</b> Assistants are not given this any more.
+          <b>{stateWords(memory)}.</b> Assistants are not given this any more.
           {#if details.ended_by}<a href={address('memories', details.ended_by, route.params)}>Another memory</a> took its
             place.{/if}
           <button class="link" onclick={() => revive([memory])}>Bring it back</button>
@@ -152,7 +153,7 @@
       {#if !draft}
         <p class="line actions">
           <button onclick={edit}><Icon name="edit" /> Change <kbd>E</kbd></button>
-          <button onclick={wrong} aria-pressed={memory.status === 'retracted'}>
+          <button onclick={wrong} aria-pressed={memory.status === 'retracted' && !memory.hidden}>
             <Icon name="wrong" /> Wrong <kbd>W</kbd>
           </button>
           <button onclick={away} aria-pressed={memory.status === 'archived'} disabled={memory.status === 'retracted'}>
@@ -165,6 +166,13 @@
           <button onclick={lock} aria-pressed={memory.locked} title="Keep assistants from changing it">
             <Icon name="lock" />
             {memory.locked ? 'Locked' : 'Lock'} <kbd>L</kbd>
+          </button>
+          <button
+            onclick={() => (memory.hidden ? revive : hide)([memory])}
+            aria-pressed={!!memory.hidden}
+            title="Hide it from every assistant, and bring no earlier value back"
+          >
+            Do not keep
           </button>
           <button onclick={() => (isMoving = !isMoving)} aria-pressed={isMoving} title="Move it to a project">
             Move…

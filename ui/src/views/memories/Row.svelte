@@ -4,7 +4,7 @@
   import { address, route } from '../../lib/route.svelte';
   import { exact, when } from '../../lib/words';
   import { drafts } from './drafts.svelte';
-  import { isCurrent, isWaiting, sourceWords, STATES, who, type Listed } from './memory';
+  import { isCurrent, isWaiting, sourceWords, stateWords, who, type Listed } from './memory';
   import Trust from './Trust.svelte';
   import { isNew } from './visit';
 
@@ -39,7 +39,7 @@
           {memory.project.split(/[/\\]/).at(-1)}
         </bdi>{/if}
       {#if memory.status !== 'active'}<span class={['tag', { waiting: isWaiting(memory) }]}>
-          {STATES[memory.status] ?? memory.status}
+          {stateWords(memory)}
         </span>{/if}
       {#if memory.pinned}<span role="img" title="Pinned"><Icon name="pin" /></span>{/if}
       {#if memory.locked}<span role="img" title="Locked"><Icon name="lock" /></span>{/if}

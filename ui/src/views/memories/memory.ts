@@ -17,6 +17,7 @@ export interface Listed {
   project?: string;
   pinned: boolean;
   locked: boolean;
+  hidden?: boolean;
   version: number;
 }
 
@@ -67,12 +68,14 @@ export const STATES: Record<string, string> = {
   locked: 'Locked',
   archived: 'Put away',
   retracted: 'Marked wrong',
+  hidden: 'Not to be kept',
   ended: 'Replaced or expired',
   all: 'Everything',
 };
 export const TRUST = ['', 'Very low trust', 'Low trust', 'Medium trust', 'High trust', 'Very high trust'];
 
 export const sourceWords = (source = '') => SOURCES[source] ?? [source, `Its source is “${source}”.`];
+export const stateWords = ({ hidden, status }: Listed) => (hidden ? STATES.hidden : (STATES[status] ?? status));
 export const who = (client?: string) => (client === 'window' ? 'You' : client || 'A program');
 export const isWaiting = ({ status }: Listed) => status === 'proposed' || status === 'conflict';
 export const isCurrent = (memory: Listed) => memory.status === 'active' || isWaiting(memory);
@@ -92,6 +95,8 @@ const GONE = 'No assistant is given it any more.';
 export const retract = (memories: Listed[]) =>
   unlessLocked('forget', memories, { mode: 'retract' }, 'Marked wrong', GONE);
 export const archive = (memories: Listed[]) => unlessLocked('forget', memories, { mode: 'archive' }, 'Put away', GONE);
+export const hide = (memories: Listed[]) =>
+  unlessLocked('forget', memories, { mode: 'hide' }, 'Hidden', 'No assistant can read it any more.');
 export const revive = (memories: Listed[]) => unlessLocked('revive', memories, {}, 'Brought back');
 /** The first one remains. */
 export const merge = (memories: Listed[]) =>
