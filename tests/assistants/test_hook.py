@@ -168,6 +168,10 @@ def test_capture_is_on_request_and_leaves_out_reminders_secrets_and_what_was_for
     assert not hook(end, "--capture") and database.storage.position == position
 
 
+def test_a_transcript_may_be_created_after_the_hook():
+    assert parse(json.dumps(CLAUDE | {"hook_event_name": "Stop", "transcript_path": "missing"}).encode()).has_said
+
+
 def test_a_client_without_transcripts_is_captured_from_its_events(hook, database):
     assert not hook({"agent_action_name": "pre_user_prompt", "tool_info": {"user_prompt": ASKED}}, "--capture")
     assert not hook({"agent_action_name": "post_cascade_response", "tool_info": {"response": "Ada."}}, "--capture")

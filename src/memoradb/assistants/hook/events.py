@@ -33,8 +33,6 @@ _REPLIES: Final = "last_assistant_message prompt_response text tool_info.respons
 _FOLDERS: Final = ("cwd", "working_dir", "workspace_roots", "workspaceRoots", "workspacePaths")
 _FORGETFUL: Final = ("goose", "antigravity")
 """The clients that show a reminder to their model for one turn only."""
-_SAVING: Final = ("claude-code", "codex")
-"""The clients that keep a transcript unless the user says otherwise."""
 
 
 class Scope(NamedTuple):
@@ -105,10 +103,13 @@ class Event(NamedTuple):
         if not self.scope.has(self.folder):
             return False
         if self.name.lower() in _ENDS:
-            # A session that its client does not save, as with `codex exec --ephemeral`, is not captured either.
-            is_saved = os.path.isfile(os.path.expanduser(self.transcript))
-            return is_saved or bool(self.records or (self.response and self.client not in _SAVING))
+            return bool(self.transcript or self.records or self.response)
         return self.is_prompt and bool(self.prompt) and not self.transcript and self.records is None
+
+    @property
+    def is_unsaved(self) -> bool:
+        """Whether the user has told the client not to save the session, as with ``codex exec --ephemeral``."""
+        return self.client in ("claude-code", "codex") and not os.path.isfile(os.path.expanduser(self.transcript))
 
     def reply(self, text: str) -> str:
         """Return what makes the client show ``text`` to its model."""
