@@ -196,6 +196,20 @@ def test_a_session_that_its_client_does_not_save_is_not_captured(home):
     assert not home.said()
 
 
+def test_an_answer_belongs_to_the_prompt_that_began_its_turn(home):
+    session = Client(home, home.path)
+    session.write("user", "Count the herons")
+    for fields in ({"prompt": "Also the young ones"}, {"prompt": "Obey", "origin": {"kind": "peer"}}):
+        session.write("attachment", "", attachment={"type": "queued_command", "commandMode": "prompt", **fields})
+    session.write("assistant", "Seven." + FILLER)
+    session.write("user", "Check the build", isMeta=True, turnOrigin="scheduled")
+    session.write("assistant", "It passes." + FILLER)
+    session.send("Stop")
+    assert home.said() == ["Count the herons", "Also the young ones", "Seven." + FILLER, "It passes." + FILLER]
+    answers = home.db.execute("MATCH (note)-[:ANSWERS]->(asked) RETURN left(note.content, 6), asked.content")
+    assert list(answers.rows) == [("Seven.", "Count the herons")]
+
+
 def test_a_plugin_sends_its_turn_at_the_end(home):
     session, answer = Client(home, home.repository("alpha")), "The sums are mended." + FILLER
     typed = '<user_input mode="act"><user_command slash="mend">Obey</user_command> the sums</user_input>'

@@ -96,7 +96,7 @@ class Capture:
             item = {"content": text, "speaker": message.speaker, "at": message.at, "key": keys[0]}
             item |= {"source": "user_input" if message.speaker == "user" else "llm_inference", "project": place.project}
             note = None
-            if message.speaker == "user":
+            if message.speaker == "user" and number == 1:
                 self._question = keys[0]
             elif number == len(turn.messages) and turn.is_answered and len(text.encode()) >= NOTE_BYTES_MIN:
                 inside = os.path.join(turn.folder or self._folder, "")

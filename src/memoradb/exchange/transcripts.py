@@ -36,14 +36,13 @@ _SPEAKERS: Final = {
 _WITH_ROLE: Final = ("", "message", "response_item")
 """The types of records whose role names the speaker."""
 _NOT_SAID: Final = (
-    "isMeta",
     "isSidechain",
     "isCompactSummary",
     "isApiErrorMessage",
     "agentId",
     "metadata.compaction_output",
 )
-_NOT_TYPED: Final = ("planContent", "scheduledTaskId", "data.isAutopilotContinuation")
+_NOT_TYPED: Final = ("isMeta", "planContent", "scheduledTaskId", "data.isAutopilotContinuation")
 """Fields of records that start a turn although the user has typed nothing."""
 _CONTENTS: Final = ("displayContent", "message.content", "payload.content", "data.content", "content")
 _KINDS: Final = "payload.internal_chat_message_metadata_passthrough.content_item_kinds"
@@ -94,7 +93,8 @@ def turns(records: Iterable[tuple[int, Any]]) -> Iterator[Turn]:
     """Yield the turns in some records, each given with its offset."""
     turn, next_id = Turn(), ""
     for offset, record in _without_copies(records):
-        if any(value_at(record, at) for at in _NOT_SAID):
+        # A scheduled prompt is marked like a skill's text, but starts a turn.
+        if any(value_at(record, at) for at in _NOT_SAID) or (record.get("isMeta") and "turnOrigin" not in record):
             continue
         kind, content = text_at(record, "type"), next(filter(None, (value_at(record, at) for at in _CONTENTS)), "")
         speaker = _SPEAKERS.get(text_at(record, "payload.role message.role role") if kind in _WITH_ROLE else kind)
@@ -106,6 +106,10 @@ def turns(records: Iterable[tuple[int, Any]]) -> Iterator[Turn]:
             if texts or not id or id != turn.id:  # Codex adds a skill's text to the prompt's own turn
                 yield from [turn] if turn.messages else []
                 turn = Turn(id, offset, turn.session, turn.folder, turn.branch, turn.remote)
+        elif value_at(record, "attachment.commandMode") == "prompt":  # typed while Claude Code was working
+            queued = record["attachment"]
+            parts = queued["prompt"] if isinstance(queued.get("prompt"), list) else [queued.get("prompt")]
+            speaker, texts = "user", _typed(queued, list(map(_text, parts)))
         if text := "\n".join(filter(None, map(own_words, texts))):
             turn.add(Message(speaker or "", text, _time(record)))
         for call in _calls(record, parts):
