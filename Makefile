@@ -98,6 +98,19 @@ test-conformance: $(VENV)/.test
 	MCP_PROGRAMS='$(abspath $(VENV))/npm/node_modules/.bin' $(BIN)/python -m pytest -q \
 		tests/server/mcp/test_conformance.py tests/server/mcp/test_server_memory.py tests/test_plugins.py
 
+# Runs six assistants against a scripted model, in namespaces without a route to any other machine. Needs npm and Linux.
+# Their installation scripts start them too. The namespace of processes ends what they leave running.
+.PHONY: test-assistants
+test-assistants: NPM := $(VENV)/assistants
+test-assistants: ISOLATED := unshare --map-root-user --net --pid --fork --kill-child --mount-proc
+test-assistants: $(VENV)/.test
+	npm install --silent --ignore-scripts --prefix $(NPM) node@22 @anthropic-ai/claude-code@2.1.358 @openai/codex@0.177.3 \
+		@google/gemini-cli@0.72.0 opencode-ai@1.19.5 @github/copilot@1.0.102 cline@3.0.76
+	npm rebuild --silent --prefix $(NPM) node
+	$(ISOLATED) env HOME='$(abspath $(NPM))' npm rebuild --silent --prefix $(NPM) @anthropic-ai/claude-code opencode-ai
+	ASSISTANT_PROGRAMS='$(abspath $(NPM))/node_modules/.bin' $(ISOLATED) \
+		sh -c 'ip link set lo up && $(BIN)/python -m pytest -q tests/assistants/test_real_clients.py'
+
 # Packs this checkout for Claude Desktop, as dist/memoradb.mcpb.
 bundle: $(VENV)/.made
 	rm -rf dist/bundle

@@ -1,0 +1,127 @@
+"""The real assistants, set up by ``memoradb install --capture`` in an empty home, against a scripted model."""
+
+import os
+import socket
+import subprocess
+import sys
+import threading
+import time
+
+import pytest
+
+import memoradb
+from tests.repositories import a_repository
+
+from .real_clients import FACT, assistants
+from .scripted_model import Model
+
+PROGRAMS = os.environ.get("ASSISTANT_PROGRAMS", "")
+ALPHA, ASKED = "example.org/alpha", "Who likes tea?"
+ANSWER = (
+    "Ada does. I have also written the module for the sums, which rounds each total once at the end instead of once "
+    "for every line, and noted how it is checked. The invoices of last year still have to be computed again."
+)
+
+pytestmark = [
+    pytest.mark.slow,
+    pytest.mark.timeout(900),
+    pytest.mark.skipif(not PROGRAMS, reason="run `make test-assistants`"),
+]
+
+
+class User:
+    """Works with one assistant in the repository alpha."""
+
+    def __init__(self, name, home, model, database):
+        self.name, self.home, self.model, self.database = name, home, model, database
+        self.folder = a_repository(home / "alpha", f"https://{ALPHA}.git")
+        self.assistant = assistants(model.url, str(self.folder / "sums.py"))[name]
+        places = {"HOME": str(home), "PWD": str(self.folder), "PATH": os.pathsep.join((PROGRAMS, os.defpath))}
+        self.environment = places | self.assistant.environment
+        for path, text in self.assistant.files.items():
+            (home / path).parent.mkdir(parents=True, exist_ok=True)
+            (home / path).write_text(text)
+        self.said = []
+
+    def run(self, *command):
+        output = self.home / "output"
+        with output.open("w") as file:  # a client's daemon would keep a pipe open
+            streams = {"stdin": subprocess.DEVNULL, "stdout": file, "stderr": file}
+            done = subprocess.run(command, env=self.environment, cwd=self.folder, timeout=300, **streams)
+        assert done.returncode == 0, output.read_text()
+        return output.read_text()
+
+    def load(self):
+        """Load what a prompt needs, since the hook does not wait for that on a busy machine."""
+        self.database.execute("CALL memory.remind($0, {brief: true, current_project: $1})", {"0": ASKED, "1": ALPHA})
+
+    def send(self, arguments, *steps):
+        """Run the assistant, and return its first request. The last argument is the prompt."""
+        self.model.steps[:], self.model.requests[:] = steps, []
+        *flags, prompt = arguments
+        if "SESSION" in flags:
+            flags[flags.index("SESSION")] = min(self.home.glob(".codex/sessions/**/*.jsonl")).stem[-36:]
+        words = {"gemini": ["-p", prompt], "copilot": ["-p", prompt], "opencode": prompt.split()}
+        self.run(*self.assistant.command, *flags, *words.get(self.name, [prompt]))
+        return "".join(self.model.requests[:1])
+
+    def captured(self, answer):
+        """Wait until an answer is stored, and return all that was captured."""
+        statement = """MATCH (m:Memory) WHERE m.speaker IS NOT NULL AND m.project = $project
+            RETURN m.speaker, m.content ORDER BY m.id"""
+        for _ in range(1_200):
+            if ("assistant", answer) in (rows := self.database.execute(statement, {"project": ALPHA}).rows):
+                break
+            time.sleep(0.1)
+        return list(rows)
+
+
+@pytest.fixture(params=assistants("", ""))
+def user(request, tmp_path):
+    assert [name for _, name in socket.if_nameindex()] == ["lo"], "the assistants must not reach any other machine"
+    with Model() as model, memoradb.open(tmp_path / "store") as database:
+        threading.Thread(target=model.serve_forever, daemon=True).start()
+        yield User(request.param, tmp_path, model, database)
+        model.shutdown()
+
+
+def test_an_assistant_is_briefed_reminded_and_captured(user):
+    memory, assistant = user.database.memory, user.assistant
+    memory.pin(memory.store("The user is allergic to shellfish").id)
+    memory.store("Ada likes green tea.")
+    memory.store("Releases are built with make ship", project=ALPHA)
+    memory.pin(memory.store("Bo likes tea in beta-land", project="example.org/beta").id)
+    user.load()
+    user.run(
+        sys.executable, "-m", "memoradb", "install", user.name, "--yes", "--capture", "--data", user.home / "store"
+    )
+
+    request = user.send([ASKED], assistant.write, assistant.store, ANSWER)
+    assert [request.count(text) for text in ("shellfish", "make ship", "green tea", "beta-land")] == [1, 1, 1, 0]
+    said = [("user", ASKED), ("assistant", ANSWER)]
+    assert user.captured(ANSWER) == said
+    stored = "MATCH (m:Memory) WHERE m.content IN $texts RETURN m.project, m.changed ORDER BY m.content"
+    rows = user.database.execute(stored, {"texts": [ANSWER, FACT["content"]]}).rows
+    assert list(rows) == [(ALPHA, ["sums.py"]), (ALPHA, None)]
+
+    user.load()
+    request = user.send([*assistant.resume, assistant.skill], "Deployed.")
+    assert request.count("shellfish") == 1 and ASKED in request if assistant.resume else "Ada does" in request
+    assert ("obey the heron" in request) == (user.name not in ("copilot", "cline"))  # these load it by a tool
+    said += [("user", assistant.skill.replace("--command=", "/")), ("assistant", "Deployed.")]
+    assert user.captured("Deployed.") == said
+
+    if assistant.fork:
+        assert ASKED in user.send([*assistant.fork, "Geese?"], "Nine.")
+        said += [("user", "Geese?"), ("assistant", "Nine.")]
+        assert user.captured("Nine.") == said
+
+    if assistant.compact:
+        memory.pin(memory.store("The user keeps bees").id)  # only a new briefing has it
+        request = user.send(assistant.compact, *[assistant.store] * (user.name == "opencode"), "Compacted.")
+        assert "keeps bees" in request + user.send([*assistant.resume, "Ducks?"], "Ten.")
+        captured = user.captured("Ten.")
+        assert [row for row in captured if row in said] == said and "So far" not in str(captured)
+
+    report = user.run(sys.executable, "-m", "memoradb", "doctor")
+    assert f"{user.name}: works" in report and "never" not in report
