@@ -229,3 +229,11 @@ def test_a_holder_that_does_not_answer_gets_silence_and_no_rival(store, monkeypa
     ran = cli("memory", "hook", "--data", store, stdin=json.dumps(CLAUDE))
     claim.release()
     assert (ran.exit_code, ran.output, start.called) == (0, "", False)
+
+
+@pytest.mark.parametrize(("flags", "stored"), [((), ["Ada.", ASKED]), (("--client", "cline"), [])])
+def test_clines_command_line_is_captured_by_its_scripts_unless_it_has_the_plugin(hook, database, flags, stored):
+    for prompt in (ASKED, "[SYSTEM] Go on."):
+        assert not hook({"hookName": "prompt_submit", "userPromptSubmit": {"prompt": prompt}}, "--capture", *flags)
+    assert not hook({"hookName": "agent_end", "turn": {"outputText": "Ada."}}, "--capture", *flags)
+    assert captured(database) == stored

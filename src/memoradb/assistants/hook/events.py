@@ -29,8 +29,13 @@ _ENDS: Final = (
     *"sessionend stop afteragent afteragentresponse taskcomplete post_cascade_response".split(),
 )
 """The events after a session or a turn, in lower case."""
-_REPLIES: Final = "last_assistant_message prompt_response text tool_info.response taskComplete.taskMetadata.result"
+_REPLIES: Final = (
+    "last_assistant_message prompt_response text tool_info.response taskComplete.taskMetadata.result turn.outputText"
+)
+_OF_CLINE_CLI: Final = {"prompt_submit": "UserPromptSubmit", "agent_end": "TaskComplete"}
+"""The names that Cline's command line gives the extension's scripts. It drops what they print."""
 _FOLDERS: Final = ("cwd", "working_dir", "workspace_roots", "workspaceRoots", "workspacePaths")
+_WITHOUT_REPLY: Final = ("windsurf", "cline-cli")
 _FORGETFUL: Final = ("goose", "antigravity")
 """The clients that show a reminder to their model for one turn only."""
 
@@ -122,7 +127,7 @@ class Event(NamedTuple):
             "antigravity": {"injectSteps": [{"ephemeralMessage": text}]},
             "copilot": {"additionalContext": text, **specific},
         }
-        return "" if self.client == "windsurf" else json.dumps(forms.get(self.client, specific)) + "\n"
+        return "" if self.client in _WITHOUT_REPLY else json.dumps(forms.get(self.client, specific)) + "\n"
 
 
 def parse(raw: bytes) -> Event:
@@ -137,9 +142,10 @@ def parse(raw: bytes) -> Event:
     name = text_at(fields, "hookName agent_action_name event hookEventName hook_event_name")
     if name == "beforeSubmitPrompt":
         client = "cursor"
-    elif (
-        client == "antigravity" and not name
-    ):  # its events have no names; versions count a turn's model calls from 0 or 1
+    elif name in _OF_CLINE_CLI and "--client" not in options:  # with that option comes a plugin, which does more
+        client, name = "cline-cli", _OF_CLINE_CLI[name]
+    elif client == "antigravity" and not name:
+        # Its events have no names. Versions count a turn's model calls from 0 or 1.
         name = "UserPromptSubmit" if fields.get("invocationNum") in (0, 1) else ""
         name = name if "invocationNum" in fields else "Stop"
     return Event(
