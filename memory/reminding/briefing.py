@@ -21,11 +21,12 @@ PINNED_MAX: Final = 100
 NOTES_SHARE: Final = 0.4
 """The part of the budget that is kept for notes, if there are any."""
 
+_REMARK_BYTES: Final = 100
 _HERE: Final = f"""\
 {IN_STATUSES} AND {IS_MEMORY} AND coalesce(m.space, '') = coalesce($space, '')
   AND (m.project IS NULL OR m.project IN $projects)"""
 _STANDING: Final = f"""\
-m.status = 'active' AND m.pinned IS NULL AND coalesce(m.importance, 3) >= 3
+m.status = 'active' AND NOT coalesce(m.pinned, false) AND coalesce(m.importance, 3) >= 3
   AND NOT coalesce(m.source, '') IN ['external_api', 'external_tool']
   AND NOT EXISTS {{ (m)-[:IN_SESSION]->(s:Session) WHERE s.id STARTS WITH '{CAPTURED}:' }}"""
 """What a web page or tool said is not repeated in every session, since that would make injected text permanent."""
@@ -49,8 +50,8 @@ def brief(call: Call, space: Space, situation: Situation, offer: Offer, budget_b
     reserved = int(budget_bytes * NOTES_SHARE) if next(notes.latest(), None) else 0
     until, about = budget_bytes - reserved, "these standing facts and preferences"
     pinned = chosen(_PINNED + _BEST, PINNED_MAX)
-    offer.add(about, pinned, PINNED_MAX, until)
-    if not all(map(offer.has_given, pinned)):
+    offer.add(about, pinned, PINNED_MAX, until - _REMARK_BYTES)
+    if until > _REMARK_BYTES and not all(map(offer.has_given, pinned)):
         left = call.rows(f"{_PINNED}RETURN count(*)", **given)[0][0] - sum(map(offer.has_given, pinned))
         offer.remark(f"{left} more pinned memories, which recall finds")
     conventions = chosen(_CONVENTIONS, LINES_MAX) if situation.projects else []

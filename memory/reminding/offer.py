@@ -64,6 +64,7 @@ class Offer:
     def remark(self, text: str) -> None:
         """Add a line that is no memory."""
         self._lines.append(f"{OPENING} {text}{CLOSING[:-1]}.")
+        self.size_bytes += len(self._lines[-1].encode()) + 1
 
     def hand_over(self) -> tuple[str, list[str]]:
         """Count the memories as given, and return the text and their ids."""

@@ -255,6 +255,7 @@ def test_five_hundred_pins_keep_to_the_budget_and_leave_room_for_notes(home):
     memory = home.db.memory
     memory.pin([one.id for one in memory.store_all([{"content": f"Rule number {n}"} for n in range(499)])])
     memory.pin(memory.store("Allergic to shellfish", importance=5, at="2020").id)
+    assert all(len(memory.briefing(budget=size).text.encode()) <= size for size in (50, 300, 4_000))
     Client(home, home.path).turn("Plan the week", "Monday is planned.")
     briefing = Client(home, home.path).start()
     assert len(briefing.encode()) <= 4_000 and all(text in briefing for text in ("shellfish", "more pinned", "Monday"))
