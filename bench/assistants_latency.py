@@ -27,7 +27,7 @@ STARTS = {
 
 
 def rows(memories: int = 10_000, prompts: int = 300) -> Iterator[Row]:
-    """Time prompts that each get a reminder from this process."""
+    """Time sessions' first prompts, which each get a reminder from this process."""
     compile_source(SOURCE)
     chance, times = random.Random(7), {name: [] for name in STARTS}
     texts = sentences(chance, memories, 30)
@@ -36,7 +36,8 @@ def rows(memories: int = 10_000, prompts: int = 300) -> Iterator[Row]:
         for text in chance.sample(texts, 1 + prompts):
             prompt = f"Can you tell me about {' '.join(chance.sample(text.split(), 8))}?"
             for name, start in STARTS.items():
-                event = json.dumps({"hook_event_name": "UserPromptSubmit", "session_id": name, "prompt": prompt})
+                session = f"{name} {len(times[name])}"  # a session gets each memory once
+                event = json.dumps({"hook_event_name": "UserPromptSubmit", "session_id": session, "prompt": prompt})
                 command, started = [sys.executable, *start, "memory", "hook", "--data", folder], time.perf_counter()
                 printed = subprocess.run(command, input=event.encode(), capture_output=True, check=True).stdout
                 times[name].append(1e3 * (time.perf_counter() - started))
