@@ -10,6 +10,7 @@ from memoradb.core.errors import ArgumentError, MemoraDBError, TypeMismatch
 from memoradb.core.limits import MCP_REPLY_BYTES
 from memoradb.core.origin import MODEL_TOOL, Origin
 from memoradb.core.repository import Place
+from memoradb.exchange.typed_text import own_words
 from memoradb.memory.fields import read
 from memoradb.memory.memory import OPERATIONS
 from memoradb.memory.operation import Operation
@@ -59,6 +60,8 @@ async def call(
         MemoraDBError: the call failed.
     """
     if tool is REMIND:
+        if isinstance(prompt := arguments.get("prompt"), str):
+            arguments = {**arguments, "prompt": await session.call(lambda: own_words(prompt))}
         text = await reminder(session, remind, {**arguments, **_here(remind, place), "brief": True}, REMINDER_MS)
         return {"hookSpecificOutput": {"hookEventName": "UserPromptSubmit", "additionalContext": text}} if text else {}
     if tool is QUERY:

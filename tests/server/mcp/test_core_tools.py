@@ -56,6 +56,7 @@ def test_replies_have_only_what_a_model_can_use():
         assert found == {"memories": [{"id": second["id"], "content": "Ada lives in Rome", "at": day}], "fit": 1.0}
         assert "Rome" in (await call(client, "get_briefing"))["text"]
         assert "Paris" in str(await call(client, "remind", prompt="Does Ada live in Paris?"))
+        assert "Paris" not in str(await call(client, "remind", prompt="<private>Ada lives in Paris?</private>"))
         assert "Did you mean `question`?" in await refused(client, "recall_memories", query="Rome")
         assert "takes no `project`" in await refused(client, "store_memory", content="x", project="other")
         assert (await call(client, "store_memory", content="The password is hunter2"))["masked"] == 1
