@@ -104,6 +104,7 @@ def _cuts(code: str, known: Container[str]) -> list[str]:
 def _with_all(space: Space, terms: tuple[str, ...]) -> list[int]:
     """Return the passages that have all terms, or none if they are many."""
     rows, *others = sorted((term.rows for term in space.corpus.postings(terms)), key=len)
+    rows = space.corpus.among(rows)  # postings also have the rows of other spaces and statuses
     for other in others:
         rows = rows.compress(among(rows, other))
     return rows.tolist() if len(rows) <= PASSAGES_MAX else []
