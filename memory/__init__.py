@@ -16,7 +16,8 @@ Start with ``operations/``, which declares the public operations, and ``schema``
 - Provenance: ``sources`` records it, ``derivation`` walks it and caps trust, ``staleness`` finds what rests on changed
   sources, and ``explaining`` builds the answers.
 - Review: ``resembling`` finds candidates, ``comparing`` guesses at contradictions and duplicates among them, and
-  ``withholding`` defines the policy. ``hiding`` withholds what a person does not want kept.
+  ``withholding`` defines the policy. ``hiding`` withholds what a person does not want kept, and ``details`` finds
+  its numbers and addresses in other texts.
 - ``secrets`` masks credentials in the inputs of every write.
 - Lifecycle: ``fading`` computes strength, and ``extracting`` chooses the sentences of a summary.
 - Audit: ``question_log`` records what clients asked and were given; ``journal`` reads their changes from the log.

@@ -12,6 +12,7 @@ from typing import Any, Final
 import numpy as np
 
 from .call import Call
+from .details import details_in, pattern_of
 from .facts import settle_again
 from .finding import find
 from .recall.space import Space
@@ -28,6 +29,9 @@ _STATUSES: Final = (*CURRENT, "ended", *FORGOTTEN)
 _READ: Final = """\
 MATCH (m:Memory {id: $id})
 RETURN m {.locked, .held, .withheld, .content, .subject, .predicate, .object, .space, .project}"""
+_WITH_DETAIL: Final = """\
+MATCH (m:Memory) WHERE m.content =~ $pattern AND m.withheld IS NULL AND coalesce(m.space, '') = coalesce($space, '')
+RETURN m.id, m.content, m.source, m.trust ORDER BY id(m) DESC LIMIT 1000"""
 _HIDE: Final = "MATCH (m:Memory {id: $id}) SET m += $values"
 _FIX_ENDS: Final = """\
 MATCH (old:Memory) WHERE old.ended_by IN $ids AND old.status <> 'archived' AND old.predicate IS NOT NULL
@@ -65,6 +69,11 @@ def _saying_the_same(call: Call, memory: Any, named: set[str]) -> list[Similar]:
         zip((one.name for one in postings), space.rarity(np.array([one.documents for one in postings])), strict=True)
     )
     same: list[Similar] = []
+    if details := details_in(text):
+        for id, content, source, trust in call.rows(_WITH_DETAIL, pattern=pattern_of(details), space=memory["space"]):
+            if id not in named and (shared := [line for line in content.splitlines() if details & details_in(line)]):
+                same.append(Similar(id, shared[0][:TEXT_MAX], 1.0, "has the same number or address", source, trust))
+        named = named | {other.id for other in same}
     for other in find(call, text, 3 * SAME_MAX + len(named), {"space": memory["space"], "statuses": _STATUSES}):
         share = float(sum(rarities.get(term, 0) for term in {*analyze(other.content)}) / (sum(rarities.values()) or 1))
         if other.id not in named and share >= SHARE_MIN:

@@ -6,7 +6,7 @@ The patterns are heuristics, and take linear time. Commit hashes, UUIDs, paths a
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Collection
 from typing import Annotated, Any, Final
 
 from memoradb.core.cancellation import check_cancelled
@@ -65,14 +65,17 @@ _NAMES: Final = frozenset(("subject", "predicate", "speaker", "about", "concepts
 _ENTITY_NAMES: Final = ("name", "entityName", "from", "to")
 
 
-def without_secrets(text: str) -> tuple[str, int]:
-    """Replace each likely secret with ``MARK``. Return the text and the number replaced.
+def without_secrets(text: str, found: list[str] | None = None) -> tuple[str, int]:
+    """Replace each likely secret with ``MARK``. Return the text and their number, and append them to ``found``.
 
     >>> without_secrets("The password is hunter2, and the token is expired.")
     ('The password is [secret], and the token is expired.', 1)
     """
-    found: list[str] = []
-    return _masked_text(text, found), len(found)
+    own: list[str] = []
+    text = _masked_text(text, own)
+    if found is not None:
+        found += own
+    return text, len(own)
 
 
 def _masked_text(text: str, found: list[str], is_name: bool = False) -> str:
@@ -122,19 +125,19 @@ def mask_inputs(inputs: dict[str, Any]) -> list[int]:
         if value and (name in _TEXTS or name in _NAMES):
             label = inputs.get("predicate") or "" if name == "object" else ""
             inputs[name] = masked(value, found, label, name in _NAMES)
-    if elsewhere := [secret for secret in set(found) if len(secret) > 5 and not secret.isalpha()]:
-        inputs |= {name: _replaced(inputs[name], elsewhere) for name in inputs.keys() & (_TEXTS | _NAMES)}
+    if found:
+        inputs |= {name: without_repeats(inputs[name], found) for name in inputs.keys() & (_TEXTS | _NAMES)}
     parts = inputs.get("documents") or inputs.get("items") or ()
     counts = [sum(mask_inputs(part)) for part in checked(parts) if isinstance(part, dict)] or [0]
     counts[0] += len(set(found))
     return counts
 
 
-def _replaced(value: Any, secrets: Iterable[str]) -> Any:
-    """Mask secrets that only another input has revealed."""
+def without_repeats(value: Any, secrets: Collection[str]) -> Any:
+    """Mask secrets that only another input or message has revealed."""
     if isinstance(value, str):
-        for secret in secrets:
-            value = value.replace(secret, MARK)
+        for secret in sorted(set(secrets), key=len, reverse=True):
+            value = value.replace(secret, MARK) if len(secret) > 5 and not secret.isalpha() else value
     elif isinstance(value, list):
-        return [_replaced(one, secrets) for one in value]
-    return {key: _replaced(one, secrets) for key, one in value.items()} if isinstance(value, dict) else value
+        return [without_repeats(one, secrets) for one in value]
+    return {key: without_repeats(one, secrets) for key, one in value.items()} if isinstance(value, dict) else value

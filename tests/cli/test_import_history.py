@@ -149,6 +149,7 @@ def test_an_archive_from_another_machine_keeps_its_folders_apart_despite_a_cut_l
 def test_the_rules_of_a_repository_belong_to_it_and_one_can_change(db, ledger):
     bring(str(write(ledger / "AGENTS.md", "- Use tabs\r\n-\xa0Use make\r\n")))
     assert "1 already there, 1 ended" in bring(str(write(ledger / "AGENTS.md", "- Use spaces\n- Use make\n")))
+    assert "0 added" in bring(str(write(ledger / "AGENTS.md", "- Use spaces\n- Use make\n\n<private>90k</private>")))
     assert projects(db) == {"Use spaces": LEDGER, "Use make": LEDGER}
 
 

@@ -73,3 +73,23 @@ def test_a_locked_memory_is_not_hidden_and_a_retracted_one_is(db):
         db.memory.forget([wrong, locked], "hide")
     db.memory.forget(wrong, "hide")
     assert db.memory.recent(statuses="retracted") == []
+
+
+def test_a_number_is_found_in_any_form_and_not_captured_again(db):
+    mail = "Dear Bo,\nthe boat is ready.\nReach me on 07700 900123.\n" + "The weather is fine. " * 40
+    capture(db, "s", mail, "Order 900123 arrives on 2026-03-01")
+    (hidden,) = db.memory.forget(db.memory.store("Since 2026-03-01 her phone is +44 7700 900123.").id, "hide")
+    assert hidden.same[0].content == "Reach me on 07700 900123."
+    capture(db, "t", "On 2026-03-01 I forgot +447700900123, but not 7700 900124.")
+    assert db.memory.recent(limit=1)[0].content == "On 2026-03-01 I forgot [hidden], but not 7700 900124."
+
+
+@pytest.mark.parametrize("question", ["1100-053", "Whose is ada@example.org?", "What did Ada say on 1 March 2026?"])
+@pytest.mark.parametrize("away", ["hide", "retract", "archive", "space"])
+def test_no_part_of_the_ranking_brings_back_what_is_not_searched(db, question, away):
+    db.memory.store("Bo rows", speaker="Ada")
+    said = {"speaker": "Ada", "at": "2026-03-01", "space": "other" if away == "space" else None}
+    id = db.memory.store("I live in 1100-053 Lisbon, as ada@example.org", **said).id
+    if away != "space":
+        db.memory.forget(id, away)
+    assert id not in [one.id for one in db.memory.recall(question)] + db.memory.context(question).ids

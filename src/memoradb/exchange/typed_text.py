@@ -39,10 +39,10 @@ def own_words(text: str) -> str:
     if request := _REQUEST.search(text):
         text = request[3]
     text = _COMMAND.sub(lambda found: f"{found[1]} {found[2]}" if found[2].strip() else "", _WORKFLOW.sub(r"/\1", text))
-    return _without_private(_REMINDER.sub("", _INJECTED.sub("", text))).strip()
+    return without_private(_REMINDER.sub("", _INJECTED.sub("", text))).strip()
 
 
-def _without_private(text: str) -> str:
+def without_private(text: str) -> str:
     """Remove ``<private>`` parts. They may nest, and one that is not closed lasts to the end."""
     kept, depth = list[str](), 0
     for piece in _PRIVATE.split(text):

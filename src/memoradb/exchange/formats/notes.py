@@ -18,6 +18,7 @@ import yaml
 from memoradb.memory.operations.transfer import Document
 
 from ..files import File
+from ..typed_text import without_private
 from .documents import Reading
 from .paragraphs import paragraphs
 
@@ -66,7 +67,8 @@ class Vault:
     def read_rules(self, file: File, text: str, **options: Any) -> Document:
         """Convert an assistant's memory file."""
         fields, body = self._front_matter(text, ("name", "paths"), keeps_others=False)
-        rules = paragraphs(", ".join(fields["name"] + fields["paths"]), _NO_RULE.sub("", body), split_lists=True)
+        body = _NO_RULE.sub("", without_private(body))
+        rules = paragraphs(", ".join(fields["name"] + fields["paths"]), body, split_lists=True)
         items = (self._reading.item("rule", rule, file.modified, **options) for rule in rules)
         return self._reading.document(items, id=file.origin)
 
