@@ -30,7 +30,12 @@ m.status = 'active' AND NOT coalesce(m.pinned, false) AND coalesce(m.importance,
   AND NOT coalesce(m.source, '') IN ['external_api', 'external_tool']
   AND NOT EXISTS {{ (m)-[:IN_SESSION]->(s:Session) WHERE s.id STARTS WITH '{CAPTURED}:' }}"""
 """What a web page or tool said is not repeated in every session, since that would make injected text permanent."""
-_BEST: Final = f"WITH m ORDER BY coalesce(m.importance, 3) DESC, m.at DESC, m.id DESC LIMIT $limit\nRETURN {HIT}"
+_BEST: Final = f"""\
+WITH m, coalesce(m.source, '') = 'memory_transfer' AS is_imported
+ORDER BY coalesce(m.importance, 3) DESC, is_imported, m.at DESC, CASE WHEN is_imported THEN id(m) ELSE -id(m) END
+LIMIT $limit
+RETURN {HIT}"""
+"""Imported rules come after what was said, and in the order of their file. Their own assistant reads that anyway."""
 _PINNED: Final = f"MATCH (m:Memory) WHERE m.pinned AND {_HERE}\n"
 _PREFERENCES: Final = f"MATCH (m:Memory:Preference) WHERE {_HERE}\n  AND {_STANDING}\n{_BEST}"
 _CONVENTIONS: Final = f"""\
@@ -59,4 +64,4 @@ def brief(call: Call, space: Space, situation: Situation, offer: Offer, budget_b
         about, chosen(_PREFERENCES, LINES_MAX), LINES_MAX, (offer.size_bytes + until) // 2 if conventions else until
     )
     offer.add("this about the project", conventions, LINES_MAX, until)
-    offer.add("where earlier sessions stopped, newest first", notes.latest(), NOTES_MAX, budget_bytes)
+    offer.add("where other sessions stopped, newest first", notes.latest(), NOTES_MAX, budget_bytes)

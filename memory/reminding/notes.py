@@ -36,6 +36,9 @@ OTHER_NOTES: Final = 20
 """Imaginary further notes, since no word is rare among a few."""
 CANDIDATES_MAX: Final = 30
 PASSAGE_CHARACTERS: Final = 350
+PASSAGE_MIN: Final = 100
+ANSWER_MAX: Final = 50_000
+"""Characters that are read of an answer."""
 FILES_MAX: Final = 4
 
 _FENCED: Final = re.compile(r"```.*?(?:```|\Z)", re.DOTALL)
@@ -69,7 +72,8 @@ class Notes:
         recent = (self._age_days < RECENT_DAYS).nonzero()[0]
         slots = self._slots.take(recent.take(np.lexsort((-recent, self._age_days.take(recent)))))
         branches = self._space.view.property(Element.NODE, slots, "branch").values()
-        return self._shown(slots.compress([branch == self._branch for branch in branches])[:CANDIDATES_MAX], {})
+        slots = slots.compress([branch == self._branch for branch in branches])[:CANDIDATES_MAX]
+        return self._shown(slots, {}, with_end=slots.item(0) if len(slots) else -1)
 
     def fitting(self, text: str, score_min: float) -> Iterator[Found]:
         """Yield the notes whose score for a text exceeds ``score_min``, best first."""
@@ -110,17 +114,34 @@ class Notes:
         best = (-scores).argsort(kind="stable")[:CANDIDATES_MAX]
         return self._slots.take(best.compress(scores.take(best) > score_min)), rarities
 
-    def _shown(self, slots: Iterable[Any], rarities: Mapping[str, float]) -> Iterator[Found]:
-        """Yield each note as its best passage and the files that its turn changed."""
+    def _shown(self, slots: Iterable[Any], rarities: Mapping[str, float], with_end: int = -1) -> Iterator[Found]:
+        """Yield each note as its best passage and the files that its turn changed, and one also with its end."""
         analyze, item = self._space.reader.settings.analyze, self._space.view.item
         for slot in map(int, slots):
             id, content, changed = (item(Element.NODE, slot, key) for key in ("id", "content", "changed"))
             if isinstance(id, str) and isinstance(content, str) and (pieces := passages(content)):
                 text = max(pieces, key=lambda piece: sum(rarities.get(term, 0) for term in {*analyze(piece)}))
+                if slot == with_end and (end := _end_of(content)) not in text:  # it says what is left to do
+                    text += f" ... {end}"
                 if isinstance(changed, list) and changed:
-                    names = dict.fromkeys(re.split(r"[/\\]", str(path))[-1] for path in changed)
-                    text += f" (changed: {', '.join(list(names)[:FILES_MAX])})"
-                yield from shown(self._call, 1.0, [Hit(slot, -1, Passage(id, text, []), 0.0, {}, "")])
+                    text += f" (changed: {', '.join(_short_names(changed[:FILES_MAX]))})"
+                (note,) = shown(self._call, 1.0, [Hit(slot, -1, Passage(id, text, []), 0.0, {}, "")])
+                note.speaker = None  # always the assistant
+                yield note
+
+
+def _short_names(paths: list[Any]) -> list[str]:
+    """Return the files' names, with their folder where two are equal."""
+    parts = [re.split(r"[/\\]", str(path)) for path in paths]
+    names = [one[-1] for one in parts]
+    return ["/".join(one[-2:]) if names.count(one[-1]) > 1 else one[-1] for one in parts]
+
+
+def _end_of(answer: str) -> str:
+    """Return an answer's last passage, with the one before if it is short."""
+    *others, last = _pieces(answer[-ANSWER_MAX:])
+    end = f"{others[-1]} {last}" if len(others) > 1 and len(last) < PASSAGE_MIN else last
+    return end if len(end) <= PASSAGE_CHARACTERS else end[-PASSAGE_CHARACTERS:].partition(" ")[2] or end[-100:]
 
 
 def _rarity(notes_with_term: int, notes: int) -> float:
@@ -135,13 +156,18 @@ def passages(answer: str) -> list[str]:
     >>> passages("## Cause\nThe **cache** was stale.\n```\nrm -r cache\n```\nShall I push?")
     ['Cause The cache was stale.']
     """
+    pieces = filter(None, _pieces(answer[:ANSWER_MAX]))
+    found = [piece if len(piece) <= 450 else f"{piece[:450].rsplit(' ', 1)[0]} ..." for piece in pieces]
+    return [piece for piece in found if len(piece) >= PASSAGE_MIN] or found
+
+
+def _pieces(answer: str) -> list[str]:
     found = [""]
-    for line in _FENCED.sub("", answer[:50_000]).replace("**", "").splitlines():
+    for line in _FENCED.sub("", answer).replace("**", "").splitlines():
         if line.rstrip().endswith(("?", "\uff1f")):
             line = "".join(re.split(r"(?<=[.!] )|(?<=[\u3002\uff01])", line)[:-1])
         if re.search(r"\w", line):
             if len(found[-1]) + len(line) > PASSAGE_CHARACTERS or (line[0] == "#" and len(found[-1]) > 175):
                 found.append("")
             found[-1] = " ".join([*found[-1].split(), *line.lstrip("# ").split()])
-    found = [piece if len(piece) <= 450 else f"{piece[:450].rsplit(' ', 1)[0]} ..." for piece in found if piece]
-    return [piece for piece in found if len(piece) >= 100] or found
+    return found

@@ -15,7 +15,7 @@ MEMORIES_MAX: Final = 5
 NOTES_MAX: Final = 3
 FIXES_MAX: Final = 2
 """The most notes for pasted errors."""
-FIRST_SCORE_MIN: Final = 0.95
+FIRST_SCORE_MIN: Final = 1.0
 LATER_SCORE_MIN: Final = 2.0
 """The scores that a note needs at a session's first prompt, and later, when the model has its own context."""
 TEXT_BYTES_MAX: Final = 8_000

@@ -280,3 +280,28 @@ def test_a_client_that_drops_reminders_is_not_listed_as_a_recipient(home):
     event = {"agent_action_name": "pre_user_prompt", "tool_info": {"user_prompt": "Who likes tea?"}}
     assert not cli("memory", "hook", "--data", home.store, stdin=json.dumps(event)).output
     assert home.db.memory.recipients(id) == []
+
+
+def test_the_briefing_says_what_is_left_to_do(home):
+    done = "".join(
+        f"- Step {number} of the export is written, reviewed and covered by tests.\n" for number in range(20)
+    )
+    session = Client(home, home.path)
+    session.write("user", "Write the export")
+    session.write("assistant", f"Done:\n{done}\nStill to do: page breaks.\nShall I go on?")
+    session.send("Stop")
+    briefing = Client(home, home.path).start()
+    assert "Step 0" in briefing and "Still to do: page breaks." in briefing and "Shall I" not in briefing
+
+
+def test_imported_rules_do_not_push_out_what_was_said(home):
+    here = {"project": "example.org/alpha"}
+    home.db.memory.store("Amounts are integer cents", **here)
+    home.db.memory.store_all([{"content": f"Rule {n}.", "source": "memory_transfer", **here} for n in range(10)])
+    briefing = Client(home, home.repository("alpha")).start()
+    assert "integer cents" in briefing and "Rule 0." in briefing and "Rule 9." not in briefing
+
+
+def test_a_secret_that_the_answer_repeats_is_masked(home):
+    Client(home, home.path).turn("the db password is hunter2blue", "The login uses `hunter2blue`.")
+    assert "hunter2blue" not in str(home.said())
