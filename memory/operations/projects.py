@@ -53,6 +53,7 @@ class Moved(Written):
 
     project: Annotated[str | None, "The project that the memories are in now; none if they hold everywhere."]
     moved: Annotated[int, "Number of memories that were elsewhere."]
+    note: Annotated[str | None, "Present if `move` has begun a new project."] = None
 
 
 @operation(writes=True)
@@ -90,7 +91,12 @@ def move(
         raise ArgumentError("`memory.move` needs either a `project` or `everywhere`.")
     for id in ids:
         Known(call, id).check(None, overrides_lock=not call.is_by_model)
-    return _move(call, "MATCH (m:Memory) WHERE m.id IN $ids", present_name(call, project), ids=list(ids))
+    to, known = present_name(call, project), [one.name for one in projects.function(call)]
+    moved = _move(call, "MATCH (m:Memory) WHERE m.id IN $ids", to, ids=list(ids))
+    if to and to not in known:
+        meant = next((f" Did you mean `{name}`?" for name in known if name.endswith(f"/{to}")), "")
+        moved.note = f"`{to}` is a new project, which no repository leads to unless that is its name.{meant}"
+    return moved
 
 
 def _move(call: Call, match: str, to: str | None, **parameters: Any) -> Moved:

@@ -64,6 +64,7 @@ def test_without_an_installation_it_says_how_to_make_one(home):
         (".claude.json", '"command"', '"url"', "does not run `memoradb mcp`"),
         (".claude/settings.json", '"hooks": {', '"hooks": {,', "settings.json cannot be read"),
         (".claude/settings.json", '"hooks": {', '"other": {', "is missing"),
+        (".claude/settings.json", '"hooks": {', '"disableAllHooks": true, "hooks": {', "turns all hooks off"),
         (".claude/settings.json", "SessionStart", "Other", "is outdated"),
     ],
 )

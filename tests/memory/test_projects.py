@@ -88,3 +88,8 @@ def test_moved_facts_are_settled_in_both_projects(memory):
     memory.undo(moved.transaction)
     assert [one.id for one in memory.facts("service")] == [new]
     assert memory.move([old, new], everywhere=True).moved == 2 and memory.projects() == []
+
+
+def test_moving_to_an_unknown_project_says_so(memory):
+    id = memory.store("Use tabs", project="example.org/ada/ledger").id
+    assert "Did you mean `example.org/ada/ledger`?" in memory.move(id, project="ledger").note

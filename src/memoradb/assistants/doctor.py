@@ -165,6 +165,8 @@ def _option(command: list[str], name: str) -> str:
 
 def _check_hooks(file: File, advice: str) -> None:
     """Compare a file's hooks with those that the installer would write."""
+    if _parsed(file, lambda text: re.search(r'"disableAllHooks"\s*:\s*true', text or "")):
+        raise Problem(f"`disableAllHooks` in {shown(file.path)} turns all hooks off. Remove it.")
     if isinstance(file, SharedFile):
         file = file._replace(entries=[entry for entry in file.entries if isinstance(entry, Hook)])
     if _parsed(file, lambda text: file.installed(text, None) != text):

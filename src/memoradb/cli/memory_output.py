@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import shutil
 import sys
 from collections.abc import Callable, Sequence
@@ -114,6 +115,8 @@ def _show_projects(projects: Sequence[Project]) -> None:
     for one in projects:
         earlier = f", earlier {', '.join(one.origins)}" if one.origins else ""
         say(printable(f"{one.name}  (memories: {one.memories:,}, last {str(one.last)[:10]}{earlier})", keep=""))
+        if all(os.path.isabs(name) and not os.path.exists(name) for name in (one.name, *one.origins)):
+            say("Its folder is gone. If you moved it, run `memoradb memory rename-project OLD .` there.", "  ")
 
 
 def _show_moved(moved: Moved) -> None:
@@ -122,6 +125,8 @@ def _show_moved(moved: Moved) -> None:
         if moved.project
         else f"Memories that now hold everywhere: {moved.moved:,}"
     )
+    if moved.note:
+        say(moved.note)
 
 
 VIEWS: Final[dict[str, Callable[[Any], None]]] = {
