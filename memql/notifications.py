@@ -98,7 +98,7 @@ class NotificationKind(Enum):
     )
     EMBEDDER_LATE = _Kind(
         "Neo.ClientNotification.Statement.EmbedderLate",
-        "01000",
+        "01N42",
         "WARNING",
         "GENERIC",
         "A recall by words alone",

@@ -11,6 +11,7 @@ from itertools import repeat
 from unittest.mock import Mock, patch
 
 import pytest
+import zstandard
 
 import memoradb
 from memoradb.backup import object_store
@@ -220,8 +221,8 @@ def test_altered_and_renamed_objects_are_noticed(tmp_path):
 def test_a_backup_that_goes_on_in_an_emptied_store_can_be_read(store, key):
     target = unlock(bucket(), key, create=True)
     store.objects.clear()
-    target.create("manifests/1", b"data")
-    assert unlock(bucket(), key, create=False).read("manifests/1") == b"data"
+    target.create("manifests/1", manifest := zstandard.compress(b"data"))
+    assert unlock(bucket(), key, create=False).read("manifests/1") == manifest
 
 
 def test_a_new_key_rewrites_no_object_and_locks_out_the_old_one(tmp_path):
