@@ -89,6 +89,8 @@ EXCEPTIONS: Final[dict[tuple[str, str], str]] = {
     ("core/signals.py", "os"): "Resets itself after a fork; computes no database state.",
     ("core/forks.py", "os"): "Handles process forks; computes no database state.",
     ("core/lock_file.py", "os"): "Locks a file against other processes; computes no database state.",
+    ("core/repository.py", "os"): "Names a caller's project, which is then an argument; computes no database state.",
+    ("core/repository.py", "open"): "Reads git's files for the same purpose.",
     ("core/spans.py", "hash"): "A node of a tree is hashed as its parts are; no order follows from it.",
     ("core/values.py", "hash"): "A path is hashed as its parts are; no order follows from it.",
     ("core/cache.py", "threading"): "Two readers that miss the same entry compute it once.",
