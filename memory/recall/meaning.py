@@ -52,6 +52,7 @@ class Meaning:
         sample = sample[~np.isnan(sample)]
         self._mean, self._spread = (sample.mean(), sample.std() or 1.0) if len(sample) else (0.0, 1.0)
         self._spread = max(self._spread, 1e-4)  # equal texts differ by rounding
+        self._chance = np.interp(np.log(max(1, len(self._heads))), np.log(list(CHANCE)), list(CHANCE.values()))
         if not len(sample):
             self.scale = None
 
@@ -95,9 +96,12 @@ class Meaning:
         """Raise a question's ``fit`` if a memory is closer than by chance, and lower it a little if none is."""
         if np.isnan(scores).all():
             return by_words
-        chance = np.interp(np.log(len(self._heads)), np.log(list(CHANCE)), list(CHANCE.values()))
-        by_meaning = float(np.clip(FIT_AT_CHANCE + 1.3 * (np.nanmax(self._closeness(scores)) - chance), 0, 1))
-        return max(by_meaning, 0.8 * by_words + 0.2 * by_meaning)
+        return self.matches(np.array([by_words]), np.array([np.nanmax(scores)])).item()
+
+    def matches(self, by_words: FloatArray, scores: FloatArray) -> FloatArray:
+        """Return the ``fit`` of each passage alone, given the share of the question's words that it covers."""
+        by_meaning = np.clip(FIT_AT_CHANCE + 1.3 * (self._closeness(scores) - self._chance), 0, 1)
+        return np.where(np.isnan(scores), by_words, np.maximum(by_meaning, 0.8 * by_words + 0.2 * by_meaning))
 
     def _closeness(self, scores: FloatArray) -> FloatArray:
         assert self.scale is not None

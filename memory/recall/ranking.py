@@ -107,6 +107,8 @@ class Hit(Struct, frozen=True):
     why: str
     has_lapsed: bool = False
     """Whether it counts as ended although its status is current; see ``have_lapsed``."""
+    match: float = 0.0
+    """How much of the question this passage covers, 0 to 1: the ``fit`` of a store that had no better one."""
 
 
 class Recalled(Struct, frozen=True):
@@ -237,20 +239,23 @@ class Ranking:
         session = about_sessions(scorer, rows, sessions, text, leads)
         parts |= {"text": text[places], "session": session[places], **self._other_parts(allowed)}
         fit, weights = min(1.0, float(covered[places].max() / (rarities.sum() or 1.0))), WEIGHTS
+        matches = np.minimum(1.0, covered[places] / (rarities.sum() or 1.0))
         if len(self._exact):
             own = set(tokens(" ".join(self._identifiers)))
             share = rarities.compress([token in own for token in self.asked.words.values()]).sum()
             parts["exact"] = among(allowed, self._exact) * (share / (rarities.sum() or 1.0))
             fit = max(fit, float(parts["exact"].max()))  # another spelling may have none of the terms
+            matches = np.maximum(matches, parts["exact"])
         if self.meaning is not None:
             if self.meaning.scale:
                 trust = min(1.0, fit / COVERED) ** 2
                 factors = {"text": trust, "session": trust, "meaning": 2.0}
                 weights = {name: weight * factors.get(name, 1.0) for name, weight in WEIGHTS.items()}
                 fit = self.meaning.fit(fit, parts["meaning"])
+                matches = np.minimum(fit, self.meaning.matches(matches, parts["meaning"]))
             parts["meaning"][np.isnan(parts["meaning"])] = 0.0
         parts = {name: parts[name] for name in WEIGHTS if name in parts}
-        hits = self._hits(k, allowed, sessions[places], parts, weights, said)
+        hits = self._hits(k, allowed, sessions[places], parts, weights, said, matches)
         return None if hits is None else Recalled(fit, hits)
 
     def _bonus(self, rows: IntArray) -> FloatArray:
@@ -287,6 +292,7 @@ class Ranking:
         parts: dict[str, Any],
         weights: dict[str, float],
         said: dict[str, BoolArray],
+        matches: FloatArray,
     ) -> list[Hit] | None:
         """Read the passages in the order of their highest possible score, until the top ``k`` memories are certain."""
         space, slots = self._space, self._space.version.slots.take(rows)
@@ -319,7 +325,7 @@ class Ranking:
             reason = why(words, self.asked.speaker if "speaker" in shares else None, shares)
             reason = reason or (NEAR_IN_MEANING if self.meaning else "")
             adds = {name: weights[name] * share for name, share in shares.items()}
-            hits.append(Hit(slot, sessions.item(place), passage, score, adds, reason))
+            hits.append(Hit(slot, sessions.item(place), passage, score, adds, reason, match=matches.item(place)))
             self.rows[slot] = rows.item(place)
         return hits
 
