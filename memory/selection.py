@@ -11,6 +11,7 @@ import msgspec
 from memoradb.core.errors import ArgumentError, MemQLError
 from memoradb.core.temporal import DateTime, at_instant
 
+from . import metadata
 from .call import Call
 from .fields import to_value
 from .projects import present_name
@@ -33,6 +34,7 @@ class Selection(TypedDict, total=False):
     statuses: Annotated[
         list[Status] | list[str] | str | None, "Only these statuses; by default active, proposed and conflict."
     ]
+    metadata: Annotated[dict[str, Any] | None, "Only memories with these own fields. A list accepts any of its values."]
 
 
 HAS_LAPSED: Final = f"m.valid_to IS NOT NULL AND m.valid_to <= datetime() AND m.status IN {list(CURRENT)}"
@@ -54,7 +56,7 @@ CONDITIONS: Final = {
 
 
 class Remembered(msgspec.Struct):
-    """A memory as returned by ``recent`` and ``concepts``."""
+    """A memory as returned by ``get``, ``recent`` and ``concepts``."""
 
     id: Annotated[str, "The memory's id."]
     content: Annotated[str, "The memory's text."]
@@ -77,11 +79,12 @@ class Remembered(msgspec.Struct):
     valid_to: Annotated[DateTime | None, "When it stopped being true."] = None
     version: Annotated[int, "The value for `expected` of `update`."] = 1
     project: Annotated[str | None, "The project it belongs to."] = None
+    metadata: Annotated[dict[str, Any], "Its own fields."] = {}
 
 
 _OWN: Final = (
     *("id", "content", "at", "speaker", "role", "space", "status", "importance", "confidence", "source", "trust"),
-    *("subject", "predicate", "object", "valid_from", "valid_to", "version", "project"),
+    *("subject", "predicate", "object", "valid_from", "valid_to", "version", "project", "metadata"),
 )
 SHOWN: Final = f"""\
 RETURN {textwrap.fill(", ".join(f"m.{name}" for name in _OWN), 100, subsequent_indent="  ")},
@@ -129,6 +132,9 @@ def conditions(call: Call, selection: Selection) -> tuple[str, dict[str, Any]]:
     if "project" in given:
         parts.append("coalesce(m.project, '') = $project")
         parameters["project"] = present_name(call, given["project"]) or ""
+    if given.get("metadata"):
+        parts.append(metadata.CONDITION)
+        parameters["metadata"] = metadata.wanted(given["metadata"])
     if "statuses" in given:
         parts.append("m.withheld IS NULL")
     parameters["statuses"] = [str(status) for status in given.get("statuses") or CURRENT]
@@ -146,5 +152,6 @@ def shown(call: Call, text: str, parameters: dict[str, Any]) -> Iterator[Remembe
         is_stale = values.get("id") in parameters.get("stale", ())
         if values.get("status") in CURRENT and (is_stale or has_passed(values.get("valid_to"), call.context.now_ns)):
             values["status"] = "ended"
+        values["metadata"] = metadata.fields_of(values.get("metadata"))
         type = labels[0].lower() if labels else "observation"
         yield Remembered(**values, type=type, session=session[0] if session else None, about=about)

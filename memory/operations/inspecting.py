@@ -1,4 +1,4 @@
-"""``inspect`` and ``history``: everything about one memory."""
+"""``get``, ``inspect`` and ``history``: everything about one memory."""
 
 from __future__ import annotations
 
@@ -13,8 +13,10 @@ from ..call import Call
 from ..operation import Limit, operation
 from ..rejection import KEYS
 from ..schema import BOOKKEEPING
+from ..selection import SHOWN, Remembered, shown
 from ..similar import similar_to
 from ..splitting import Wording, wordings_of
+from ..withholding import check_not_withheld
 from ..writes import no_memory
 from .listing import EXCERPT, IS_MEMORY, LISTED, Listed, listed, with_values
 
@@ -23,6 +25,7 @@ _AROUND_MAX: Final = 20
 _CHANGE_MAX: Final = 3_000
 """Maximum characters of a text in a revision."""
 _HIDDEN: Final = BOOKKEEPING | {"key", "revision", "own_trust", *KEYS}
+_BY_ID: Final = f"MATCH (m:Memory {{id: $id}}) WHERE {IS_MEMORY}"
 _ONE: Final = f"""\
 MATCH (m:Memory {{id: $id}}) WHERE {IS_MEMORY}
 OPTIONAL MATCH (m)-[:IN_SESSION]->(s)
@@ -47,6 +50,20 @@ CALL db.history(m) YIELD change, transaction, time, principal, tool, reason, bef
 RETURN change, transaction, time, principal, tool, reason, before, after, labels"""
 
 _Id = Annotated[str, "The memory's id."]
+
+
+@operation()
+def get(call: Call, id: _Id) -> Remembered:
+    """Read one memory of any space or status by its id."""
+    from ..staleness import stale_summaries  # loads NumPy
+
+    rows = call.rows(f"{_BY_ID} RETURN m.withheld, m:Summary", id=id)
+    if not rows:
+        raise no_memory(id)
+    withheld, is_summary = rows[0]
+    check_not_withheld(call, id, withheld)
+    found = shown(call, f"{_BY_ID}\n{SHOWN}", {"id": id, "stale": stale_summaries(call) if is_summary else []})
+    return call.giving(list(found))[0]
 
 
 class Neighbour(Struct):
@@ -82,8 +99,8 @@ def inspect(call: Call, id: _Id) -> Inspected:
     memory = listed(own)
     conversation = [listed(row) for row in (*reversed(call.rows(_EARLIER, id=id)), own, *call.rows(_LATER, id=id))]
     neighbours = [Neighbour(listed(row), relation, incoming) for relation, incoming, *row in call.rows(_LINKED, id=id)]
-    shown = {id, *(neighbour.memory.id for neighbour in neighbours)}
-    similar = [other.id for other in similar_to(call, text, memory.space, 5, None) if other.id not in shown]
+    known = {id, *(neighbour.memory.id for neighbour in neighbours)}
+    similar = [other.id for other in similar_to(call, text, memory.space, 5, None) if other.id not in known]
     neighbours += [Neighbour(listed(row)) for row in call.rows(_SIMILAR, ids=similar)]
     memql = with_values(_ONE, {"id": id})
     wordings = wordings_of(call, id)[-_AROUND_MAX:]

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from typing import Annotated, Any, Unpack, cast
 
+from memoradb.core.errors import ArgumentError
+
 from ..call import Call
 from ..operation import operation
 from ..projects import placed
@@ -35,9 +37,22 @@ def store_all(
     *,
     similar: Annotated[bool, "Also list similar memories stored before this call."] = False,
     keep_secrets: Keep = False,
+    **options: Unpack[Options],
 ) -> list[Stored]:
     """Remember several texts in one transaction. If one fails, none is stored.
 
+    An option holds for each item that lacks its own value; `metadata` is joined field by field.
     Unlike `store`, this searches for similar memories only on request.
     """
+    if options.get("key") and len(items) > 1:
+        raise ArgumentError("With one `key`, each item would replace the one before.", hint="Give each its own.")
+    if shared := {name: value for name, value in options.items() if value is not None}:
+        items = [_with_options(item, shared) for item in cast("list[dict[str, Any]]", items)]
     return store_items(call, [placed(call, item) for item in cast("list[Item]", items)], with_similar=similar)
+
+
+def _with_options(item: dict[str, Any], shared: dict[str, Any]) -> dict[str, Any]:
+    joined = shared | {name: value for name, value in item.items() if value is not None}
+    if "metadata" in shared:
+        joined["metadata"] = shared["metadata"] | joined["metadata"]
+    return joined

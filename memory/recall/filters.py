@@ -3,9 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping
+from functools import partial
+from operator import contains
 from typing import Any, Final, TypeAlias
 
 import numpy as np
+from numpy.typing import NDArray
 
 from memoradb.core.arrays import distinct
 from memoradb.core.cancellation import check_cancelled
@@ -14,8 +17,10 @@ from memoradb.core.temporal import at_instant
 from memoradb.storage.view import Element
 
 from ..call import Call
+from ..metadata import wanted
 from ..schema import CURRENT, MEDIUM
 from ..staleness import Staleness
+from .kept import Kept
 from .sessions import sessions_of
 from .space import Space
 from .times import on_side
@@ -24,6 +29,7 @@ Filter: TypeAlias = Callable[[IntArray], BoolArray]
 """Takes passages and returns a mask of those that may be recalled."""
 
 _STEP_ROWS: Final = 1 << 14
+_CONTAINS: Final = np.frompyfunc(contains, 2, 1)
 
 
 def filters_of(space: Space, selection: Mapping[str, Any]) -> Iterator[Filter]:
@@ -41,6 +47,8 @@ def filters_of(space: Space, selection: Mapping[str, Any]) -> Iterator[Filter]:
             yield lambda rows, name=name: levels(space.property(rows, name)) >= selection[name]
     if (session := selection.get("session")) is not None:
         yield lambda rows: _in_session(space, rows, session)
+    for members in wanted(selection.get("metadata") or {}):
+        yield partial(_have_any, _metadata(space), members)
 
 
 def passing(rows: IntArray, filters: list[Filter]) -> IntArray:
@@ -87,6 +95,24 @@ def levels(column: Column) -> IntArray:
     else:
         found = np.array([value if type(value) is int else 0 for value in column.values()])
     return np.where((found >= 1) & (found <= 5), found, int(MEDIUM))
+
+
+def _metadata(space: Space) -> NDArray[np.object_]:
+    """Return the members of ``metadata`` for every row of the index, and keep them for later statements."""
+
+    def read(slots: IntArray) -> NDArray[np.object_]:
+        stored = space.view.property(Element.NODE, slots, "metadata").values()
+        return np.fromiter((tuple(one) if type(one) is list else () for one in stored), np.object_, len(slots))
+
+    return space.kept.setdefault("metadata", Kept(("metadata",))).get(space.view, space.version.slots, read)
+
+
+def _have_any(stored: NDArray[np.object_], members: list[str], rows: IntArray) -> BoolArray:
+    own, found = stored.take(rows), np.zeros(len(rows), np.bool_)
+    for member in members:
+        check_cancelled()
+        found |= _CONTAINS(own, np.array(member, np.object_)).astype(np.bool_)
+    return found
 
 
 def _in_session(space: Space, rows: IntArray, name: str) -> BoolArray:
