@@ -70,7 +70,10 @@ CREATE (m)-[:FROM]->(:Episode {id: $episode, text: m.content, merged_as: $merged
 _BASIS: Final = f"""\
 MATCH (m:Memory {{id: $id}})-[:{"|".join(RESTS_ON)}]->(n:Memory) WHERE coalesce(m.space, '') = coalesce(n.space, '')
 RETURN DISTINCT n.id"""
-_CARRIED: Final = ("speaker", "role", "space", "project", "importance", "confidence", "subject", "predicate", "object")
+_CARRIED: Final = (
+    *("speaker", "role", "space", "project", "importance", "confidence", "subject", "predicate", "object"),
+    "metadata",
+)
 """Properties that a replacement inherits from the old memory unless the caller overrides them."""
 _SAID: Final = ("content", "object", "speaker", "about", "concepts", "valid_from")
 """The inputs of ``update`` that tell something new."""
@@ -125,7 +128,7 @@ class Known:
         """Return the names of the time properties hashed into the key, or None for a caller-supplied key."""
         values = self.values
         for names in product(*((name, None) for name in TIMES)):
-            item = {name: values.get(name) for name in ("speaker", "space", *filter(None, names))}
+            item = {name: values.get(name) for name in ("speaker", "space", "metadata", *filter(None, names))}
             if values.get("key") in keys_of(cast("Item", item), values["content"]):
                 return tuple(filter(None, names))
         return None
@@ -134,7 +137,7 @@ class Known:
         """Return the key that the memory has with these properties."""
         if (times := self.named_times()) is None:
             return self.values.get("key")
-        said = ("speaker", "space", *times, *further_times)
+        said = ("speaker", "space", "metadata", *times, *further_times)
         return keys_of(cast("Item", {name: values.get(name) for name in said}), values["content"])[0]
 
 

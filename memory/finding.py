@@ -11,6 +11,7 @@ from memoradb.core.pieces import CHECKED_ITEMS, checked, slices
 from memoradb.core.temporal import DateTime
 
 from .call import Call
+from .metadata import fields_of
 from .schema import CURRENT
 from .selection import IN_STATUSES, check_period
 
@@ -36,9 +37,11 @@ class Found(msgspec.Struct):
     trust: Annotated[int, "Reliability of the source, from 1 to 5."] = 3
     passage: Annotated[list[int], "Start and end offsets of `content`, if it is only part of the text."] = []
     project: Annotated[str | None, "The project it belongs to; none if it holds everywhere."] = None
+    match: Annotated[float, "How well this memory covers the question, from 0 to `fit`."] = 0.0
+    metadata: Annotated[dict[str, Any], "Its own fields."] = {}
 
 
-_SHOWN: Final = ("at", "speaker", "status", "source", "trust", "project")
+_SHOWN: Final = ("at", "speaker", "status", "source", "trust", "project", "metadata")
 HIT: Final = "id(m), [(m)-[:IN_SESSION]->(s) | id(s)][-1], m.id, m.content"
 """The columns that ``whole`` expects, for memories bound to ``m``."""
 _PINNED: Final = f"""\
@@ -102,7 +105,7 @@ def shown(call: Call, fit: float, hits: list[Hit]) -> list[Found]:
     view, node, found = call.context.view, Element.NODE, list[Found]()
     fit = round(fit, 3)
     sessions = {slot: view.item(node, slot, "id") for slot in checked({hit.session for hit in hits}) if slot >= 0}
-    for hit, at, speaker, status, source, trust, project in _with_properties(call, hits):
+    for hit, at, speaker, status, source, trust, project, metadata in _with_properties(call, hits):
         types = [label for label in view.node_labels(hit.slot) if label != "Memory"]
         found.append(
             Found(
@@ -121,6 +124,8 @@ def shown(call: Call, fit: float, hits: list[Hit]) -> list[Found]:
                 trust=trust or 3,
                 passage=hit.passage.offsets,
                 project=project,
+                match=round(hit.match, 3),
+                metadata=fields_of(metadata),
             )
         )
     return found

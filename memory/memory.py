@@ -2,8 +2,11 @@
 
 from __future__ import annotations
 
+import warnings
 from collections.abc import Callable, Mapping
 from typing import TYPE_CHECKING, Any, Final, Protocol
+
+from memoradb.core.errors import QueryWarning
 
 from .operation import Operation
 from .operations.activity import activity, undo_since, undo_span
@@ -12,7 +15,7 @@ from .operations.change import approve, forget, undo, update
 from .operations.curate import lock, merge, pin, revive, split
 from .operations.facts import declare, facts
 from .operations.insight import statistics
-from .operations.inspecting import history, inspect
+from .operations.inspecting import get, history, inspect
 from .operations.lifecycle import expire, hold, lifecycle
 from .operations.listing import browse
 from .operations.policy import policy, set_policy
@@ -94,6 +97,7 @@ class Memory:
     projects = projects
     rename_project = rename_project
     move = move
+    get = get
 
     # The spellings of version 0.1.0.
     storeAll = store_all
@@ -112,6 +116,9 @@ class Memory:
     def run(self, operation: Operation[..., Any], given: Mapping[str, Any]) -> Any:
         """Run an operation with named inputs and return its typed result."""
         result = self._execute(operation.statement, operation.statement_parameters(given))
+        for note in result.summary.notifications:
+            if note.code.endswith(".EmbedderLate"):  # a list of results has no place for it
+                warnings.warn(note.description, QueryWarning, stacklevel=3)
         return operation.answer(result.to_dicts(), result.summary.transaction)
 
 

@@ -19,10 +19,8 @@ BYTES_MAX: Final = 16_384
 """Maximum size of one memory's fields as JSON, since every hit returns them."""
 DEPTH_MAX: Final = 16
 """Maximum levels of lists and maps in a field."""
-CONDITION: Final = """\
-CASE WHEN m.metadata IS :: LIST<STRING> THEN all(any_of IN $metadata WHERE any(one IN any_of WHERE one IN m.metadata))
-  ELSE false END"""
-"""The MemQL predicate on ``m``, for the result of ``wanted``."""
+CONDITION: Final = "all(members IN $metadata WHERE any(one IN members WHERE one IN [] + m.metadata))"
+"""The MemQL predicate on ``m``, for the result of ``wanted``. The sum is a list whatever the property holds."""
 _NAMES_MAX: Final = 5
 """Fields that a note names."""
 

@@ -307,12 +307,12 @@ def _parameters(function: Callable[..., Any], hints: Mapping[str, Any]) -> Itera
 
 
 def _without_empty(value: Any) -> Any:
-    """Recursively drop null and empty members from a JSON value."""
+    """Recursively drop null and empty members from a JSON value, except within a caller's own fields."""
     if isinstance(value, list):
         return [_without_empty(item) for item in value]
     if not isinstance(value, Mapping):
         return value
-    inner = {name: _without_empty(item) for name, item in value.items()}
+    inner = {name: item if name == "metadata" else _without_empty(item) for name, item in value.items()}
     return {name: item for name, item in inner.items() if item not in (None, [], {})}
 
 

@@ -6,11 +6,13 @@ Memories form an ordinary graph that MemQL can query; see ``docs/memory/index.md
 from __future__ import annotations
 
 from collections.abc import Iterable
-from typing import TYPE_CHECKING, Any, Final
+from typing import TYPE_CHECKING, Any, Final, Self
 
 from .fields import Choice, Level
 
 if TYPE_CHECKING:
+    from memoradb.core.values import Value
+
     from .call import Call
 
 
@@ -76,9 +78,14 @@ FORGOTTEN: Final = ("retracted", "archived")
 
 
 class Role(Choice):
-    """The role of a speaker."""
+    """The role of a speaker. Chat interfaces say ``user``, which is stored as ``person``."""
 
-    NAMES = ("person", "assistant")
+    NAMES = ("person", "assistant", "user")
+
+    @classmethod
+    def read(cls, value: Value) -> Self:
+        role = super().read(value)
+        return cls("person") if role == "user" else role
 
 
 class Mode(Choice):

@@ -60,7 +60,7 @@ _HINT: Final = re.compile("pass|_pwd|secret|token|key|@")
 _TOKEN_MIN: Final = 13
 """Every rule needs a ``_HINT`` or a word of this many characters. Testing that first is ten times faster."""
 _TEXTS: Final = frozenset(("content", "object", "episode", "task", "steps", "reason", "title"))
-_NAMES: Final = frozenset(("subject", "predicate", "speaker", "about", "concepts"))
+_NAMES: Final = frozenset(("subject", "predicate", "speaker", "about", "concepts", "metadata"))
 """The inputs that are masked. A name may be a program's random id, so it is a secret only by another rule."""
 _ENTITY_NAMES: Final = ("name", "entityName", "from", "to")
 
@@ -100,14 +100,14 @@ def _masked_text(text: str, found: list[str], is_name: bool = False) -> str:
 def masked(value: Any, found: list[str], label: str = "", is_name: bool = False) -> Any:
     """Mask all texts within a value, and append the secrets to ``found``. A ``label`` or map key can reveal one."""
     if isinstance(value, str):
-        if label and _masked_text(f"{label}: {value[:300]}", []) == f"{label}: {MARK}" and value != MARK:
+        if label and _masked_text(f"{label}: {value[:300]}", [], is_name) == f"{label}: {MARK}" and value != MARK:
             found.append(value)
             return MARK
         return _masked_text(value, found, is_name)
     if isinstance(value, list):
         return [masked(one, found, label, is_name) for one in value]
     return (
-        {key: masked(one, found, key, key in _ENTITY_NAMES) for key, one in value.items()}
+        {key: masked(one, found, key, is_name or key in _ENTITY_NAMES) for key, one in value.items()}
         if isinstance(value, dict)
         else value
     )

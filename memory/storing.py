@@ -1,7 +1,8 @@
 """Store a text as a new memory, or as further evidence for an existing one.
 
 Duplicates are detected by ``key``. Unless the caller supplies one, it is a hash of the normalised text
-(``texts.key_forms``), the speaker, the space and any explicit times. It identifies a memory within its project.
+(``texts.key_forms``), the speaker, the space, any explicit times and any metadata. It identifies a memory within its
+project.
 """
 
 from __future__ import annotations
@@ -24,6 +25,7 @@ from . import texts
 from .call import Call
 from .facts import Fact, Settled, Told, hold, settle_again
 from .fields import to_value
+from .metadata import members_of
 from .operation import Written
 from .predicates import predicate_name
 from .rejection import Rejections
@@ -51,6 +53,7 @@ MATCH (m:Memory {id: $id})
 SET m.replaces = [id IN coalesce(m.replaces, []) WHERE NOT id IN $others] + $others,
   m.version = coalesce(m.version, 1) + 1"""
 _WAY_BACK: Final = "if the user says that it is true, store again with this id in `supersedes`"
+_KEEPS_METADATA: Final = "The memory with this key keeps its `metadata`; `update` changes that."
 WAS_HIDDEN: Final = "the user did not want this kept; only they can restore it, with `memoradb memory revive`"
 TIMES: Final = ("at", "valid_from", "valid_to")
 _DAYS: Final = range(-719_162, 2_932_897)
@@ -74,6 +77,7 @@ class Stored(Written):
         default_factory=list
     )
     masked: Masked = None
+    note: Annotated[str | None, "Present if part of `metadata` was left out, or cannot be filtered by."] = None
 
 
 @collection_deferred()  # the planned writes would survive young collections, and so bring on full ones
@@ -89,14 +93,29 @@ def store_items(
     if reasons := dict.fromkeys(filter(None, (item.get("reason") for item in items))):
         call.context.origin(reason="; ".join(reasons)[:ORIGIN_TEXT_MAX])
     make_schema(call)
+    items, notes = _with_members(items)
     keys = [[key] if (key := item.get("key")) else keys_of(item, item["content"]) for item in checked(items)]
     storing = _Storing(call, keys, () if deliberate else items, withhold)
     all_stored = list(map(storing.store, checked(items), (key for key, *_ in keys)))
+    for place, note in notes.items():
+        is_unchanged = all_stored[place].status == "reinforced" and items[place].get("key")
+        all_stored[place].note = _KEEPS_METADATA if is_unchanged else note
     storing.settle()
     if with_similar:  # search before writing: it is faster, and excludes the new memories
         _add_similar(call, items, all_stored)
     storing.write()
     return all_stored
+
+
+def _with_members(items: Sequence[Item]) -> tuple[list[Item], dict[int, str | None]]:
+    """Return the items with ``metadata`` in its stored form, and by their places the notes on it."""
+    converted: list[Any] = list(items)
+    notes: dict[int, str | None] = {}
+    for place, item in enumerate(checked(items)):
+        if isinstance(fields := item.get("metadata"), dict):
+            members, notes[place] = members_of(fields)
+            converted[place] = {**item, "metadata": members}
+    return converted, notes
 
 
 def _add_similar(call: Call, items: Sequence[Item], all_stored: Sequence[Stored]) -> None:
@@ -297,6 +316,7 @@ class _Storing:
             "source": to_value(item.get("source")),
             **basis_of(self._call, item),
             "client": self._call.client,
+            "metadata": item.get("metadata"),
             "valid_from": item.get("valid_from"),
             "valid_to": item.get("valid_to"),
         }
@@ -423,11 +443,12 @@ def check(item: Item) -> None:
 
 
 def keys_of(item: Item, text: str) -> list[str]:
-    """Return the deduplication key, then any older one: hashes of the text, speaker, space and explicit times."""
+    """Return the deduplication key, then any older one: hashes of the text, speaker, space, times and metadata."""
     from memoradb.core.serde import encode  # imported lazily: it loads NumPy
 
     instants = [time.utc_ns() if isinstance(time := item.get(name), DateTime) else None for name in TIMES]
     said: list[Value] = [(item.get("speaker") or "").lower(), item.get("space")]
     said += [ns if ns is None or -(2**63) <= ns < 2**63 else str(ns) for ns in instants]  # 64 bits span 1677 to 2262
+    said += members if isinstance(members := item.get("metadata"), list) else ()
     hashes = [blake2b(encode([form, *said]), digest_size=12) for form in texts.key_forms(text)]
     return [urlsafe_b64encode(one.digest()).decode() for one in hashes]

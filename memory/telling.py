@@ -64,6 +64,7 @@ class Options(TypedDict, total=False):
     proposed: Annotated[bool | None, "Whether it is a guess for the user to confirm."]
     key: Annotated[str | None, "Your own key for the memory. A new text with the same key replaces the old one."]
     reason: Annotated[str | None, "The reason for storing it, recorded in the history."]
+    metadata: Annotated[dict[str, Any] | None, "Your own fields, such as a ticket number. Searches can filter by them."]
 
 
 class Item(Options):

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Annotated, TypedDict, Unpack
+from typing import Annotated, Any, TypedDict, Unpack
 
 from msgspec import field
 
@@ -10,6 +10,7 @@ from memoradb.core.errors import ArgumentError
 
 from ..call import Call
 from ..changing import Known, correct, forget_all, needs_approval, rejected_claims, replace, restated
+from ..metadata import members_of
 from ..operation import Written, operation
 from ..schema import FORGOTTEN, Forgetting, Grade, MemoryType, Mode, Role, Source
 from ..secrets import Keep, Masked
@@ -37,6 +38,7 @@ class Changes(TypedDict, total=False):
     pinned: Annotated[bool | None, "Whether to include it in every context."]
     locked: Annotated[bool | None, "Whether it is protected from changes. Assistants cannot unlock it."]
     review_by: Annotated[Moment | None, "When it is due for review."]
+    metadata: Annotated[dict[str, Any] | None, "Own fields to set. Null removes a field; the others stay."]
 
 
 class Updated(Written):
@@ -46,7 +48,7 @@ class Updated(Written):
     status: Annotated[str, "corrected, created (a replacement), conflict (of facts) or pending (approval)."]
     version: Annotated[int, "The memory's new version."]
     ended: Annotated[list[str], "Ids of the memories it superseded."] = field(default_factory=list)
-    note: Annotated[str | None, "Present if the corrected memory is not recalled."] = None
+    note: Annotated[str | None, "Present if the corrected memory is not recalled, or about `metadata`."] = None
     masked: Masked = None
 
 
@@ -66,22 +68,27 @@ def update(
 
     A correction keeps the id. With mode `changed`, a new memory is created and the old one ends.
     """
-    given = {name: value for name, value in {"content": content, **changes}.items() if value is not None}
+    given: dict[str, Any] = {
+        name: value for name, value in {"content": content, **changes}.items() if value is not None
+    }
     known = Known(call, id)
     if mode == "correct" and not given:
         raise ArgumentError("`memory.update` needs a new `content` or another field to change.")
     known.check(expected, overrides_lock="locked" in given and not call.is_by_model)
+    note = None
+    if "metadata" in given:
+        given["metadata"], note = members_of(given["metadata"], known.values.get("metadata"))
     waits = needs_approval(call, known, given)
     if mode == "correct" and waits:  # the old version stays in use meanwhile
         given = restated(call, known) | given
     elif mode == "correct":
         overrules = not call.is_by_model and (call.is_by_window or call.client != known.values.get("client"))
         correct(call, known, given | rejected_claims(known, given) if overrules else given)
-        status = known.values.get("status")
-        note = f"It stays {status}, and is not recalled until it is revived." if status in FORGOTTEN else None
+        if (status := known.values.get("status")) in FORGOTTEN:
+            note = f"It stays {status}, and is not recalled until it is revived. {note or ''}".strip()
         return Updated(id, "corrected", known.version + 1, note=note)
     stored = replace(call, known, given, waits)
-    return Updated(stored.id, stored.status, 1, stored.ended)
+    return Updated(stored.id, stored.status, 1, stored.ended, note)
 
 
 @operation(writes=True)

@@ -18,7 +18,7 @@ revive {gone} | browse | inspect {a} | history {a} | questions | ask-again {aske
 timeline | undo-session talk | undo-since {last} | undo-span 2000-01-01 | split {twice} | declare likes | approve {a}
 decide {a} keep | keep-all {c} | policy | set-policy --proposed | topics | why {a} | impact {a} | stale
 mark-checked {a} | recipients {a} | expire {a} --days 3 | hold {a} | lifecycle {a} | summarise --session talk
-briefing | projects | rename-project books novels | move {a} --everywhere"""
+briefing | projects | rename-project books novels | move {a} --everywhere | get {a}"""
 LINES = [line.strip() for line in SHORTEST.replace("\n", "|").split("|")]
 
 
