@@ -27,6 +27,7 @@ if TYPE_CHECKING:
     from .journal import Journal
     from .log_tail import LogTail
     from .recall.kept import Kept
+    from .recall.mentions import Entities
     from .recall.stand_in import StandIn
     from .resembling import Searches
     from .staleness import Traced
@@ -48,6 +49,7 @@ class MemoryLayer:
         """The temporary index of the last state that was searched, if that state has no index of its own."""
         self.kept: dict[str, Kept] = {}
         """Arrays computed from properties, by purpose: a day per passage, under 256 vectors, and the memories' ids."""
+        self.entities: Entities | None = None
         self.searches: Searches | None = None
         self.traced: Traced | None = None
         """The last large result of ``staleness``, with all that it depends on."""

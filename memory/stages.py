@@ -29,4 +29,5 @@ def recall_stages(layer: MemoryLayer, view: GraphView) -> Iterator[tuple[str, st
             yield "SearchVectors", "a scan of all embeddings"
     yield "FilterPassages", "by the options, during the search"
     yield "RankPassages", "by all parts of the score"
+    yield "FollowLinks", "from the best hits: ABOUT, relations, aliases and names, for up to two steps"
     yield "ReadMemories", "properties of the hits"

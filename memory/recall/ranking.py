@@ -1,9 +1,9 @@
 """Rank memories by relevance to a question, and estimate whether the store knows anything about it.
 
     score = 1.0 text + 0.6 session + 0.5 speaker + 0.9 date + 0.4 time + 0.2 standing + 2.0 exact - 0.8 assistant
-            + 0.8 project - 0.01 faded
+            + 0.8 project + 0.6 subject + 1.3 link - 0.01 faded
 
-Before weighting, every component except ``meaning`` is between 0 and 1:
+Before weighting, every component except ``meaning`` and ``link`` is between 0 and 1:
 
 =========  =========================================================================================================
 text       BM25 over passages (Robertson and Zaragoza 2009), divided by the best score. Answers seldom repeat the
@@ -18,6 +18,8 @@ exact      The passage has an identifier of the question as a whole, in any spel
            IDF-weighted share of the question's terms that are in identifiers, so a passing mention counts little.
 assistant  The assistant said it and the question is not about its replies. Most questions concern what people said.
 project    If the caller works in one: 1 in that project, 0.5 for what holds everywhere, and 0 in another.
+subject    The question names an entity that the memory is about. It counts fully if the name is 0.4 of the question.
+link       One of the three best hits leads here, and this has words of the question that it lacks. See ``links``.
 faded      One minus the strength in ``fading``, unless the question names a date. It decides only close calls.
 meaning    With an embedder only: z-score of the cosine similarity, with weight 0.1.
 =========  =========================================================================================================
@@ -53,6 +55,7 @@ from ..schema import CURRENT
 from .candidates import candidates
 from .filters import Filter, are_memories, are_not_withheld, filters_of, have_lapsed, passing
 from .identifiers import identifiers_in, rows_naming
+from .links import STARTS, Links
 from .meaning import Meaning
 from .patterns import STANDING_TERMS, is_standing, names_time
 from .question import Question, understand
@@ -83,6 +86,8 @@ WEIGHTS: Final = {
     "exact": 2.0,
     "assistant": -0.8,
     "project": 0.8,
+    "subject": 0.6,
+    "link": 1.3,
     "meaning": 0.1,
     "faded": -0.01,
 }
@@ -123,7 +128,8 @@ class Recalled(Struct, frozen=True):
 def recall(call: Call, question: str, k: int, selection: Mapping[str, Any], lap: Lap | None = None) -> Recalled:
     """Return the ``k`` selected memories most relevant to a question, best first. Ties go to the newer memory.
 
-    Apart from ``space``, ``statuses`` and ``current_project``, the selection does not affect scores.
+    Apart from ``space``, ``statuses`` and ``current_project``, the selection affects scores only in that links
+    start from selected memories.
     """
     statuses = {*(selection.get("statuses") or CURRENT)}
     searched = {*statuses, *CURRENT} if "ended" in statuses else statuses
@@ -179,18 +185,29 @@ class Ranking:
         signs = [term for term in STANDING_TERMS if term in space.version.vocabulary]
         postings = space.corpus.postings([*asked.words, *signs])
         self.terms, self._signs = postings[: len(asked.words)], postings[len(asked.words) :]
+        self._links = Links(space, asked, self.terms)
+        self._exact_or_about = distinct(np.concatenate((self._exact, self._links.about_subjects())))
+        self._trust = 1.0
+        self._holds: tuple[IntArray, dict[str, FloatArray]] = self._exact, {}
 
     def best(self, k: int, filters: list[Filter], *, with_lapsed: bool = False) -> Recalled:
         """Return the best ``k`` memories that pass the filters. Lapsed ones are rare, so they cost a second search."""
         k = min(k, self._space.corpus.size)
         found = self._best(k, filters) or self._best(k, [*filters, partial(are_memories, self._space)])
         assert found is not None
-        lapsed = self._have_lapsed(np.array([self.rows[hit.slot] for hit in found.hits], np.int64)).tolist()
+        rows = [*(self.rows[hit.slot] for hit in found.hits), *self._links.rows()]
+        lapsed = self._have_lapsed(np.array(rows, np.int64)).tolist()
         if not any(lapsed):
             return found
         if with_lapsed:
-            return Recalled(found.fit, [replace(h, has_lapsed=x) for h, x in zip(found.hits, lapsed, strict=True)])
+            return Recalled(found.fit, [replace(h, has_lapsed=x) for h, x in zip(found.hits, lapsed, strict=False)])
         return self.best(k, [*filters, lambda rows: ~self._have_lapsed(rows)])
+
+    def holding(self, hits: list[Hit]) -> dict[str, FloatArray]:
+        """Return how much each hit has each term: itself, beside it, as its subject, or on the way to it."""
+        rows, holds = self._holds
+        places = rows.searchsorted([self.rows[hit.slot] for hit in hits])
+        return {term: shares.take(places) for term, shares in holds.items()}
 
     def _best(self, k: int, filters: list[Filter]) -> Recalled | None:
         """Rank the passages that pass the filters. Return None if a node among the best is not a memory."""
@@ -201,8 +218,8 @@ class Ranking:
             named.append(space.rows_in(self._of_groups["speaker"]))
         bonus, parts = self._bonus if self._of_groups or asked.dates or self._projects else None, dict[str, Any]()
         leading, allowed = candidates(scorer, k, _measured(filters, "SearchPassages", lap), named, bonus)
-        if len(self._exact):
-            allowed = distinct(np.concatenate((allowed, passing(self._exact, filters))))
+        if len(self._exact_or_about):
+            allowed = distinct(np.concatenate((allowed, passing(self._exact_or_about, filters))))
         if lap:
             lap("SearchPassages", len(allowed))
         if self.meaning is not None:
@@ -210,10 +227,28 @@ class Ranking:
             if lap:
                 lap("SearchVectors", len(nearest))
             allowed, parts["meaning"] = self.meaning.joined(allowed, nearest)
-        found = self._ranked(k, scorer, leading, allowed, parts) if len(allowed) else Recalled(0.0, [])
+        self._links.paths = {}
+        found = self._ranked(max(k, STARTS), scorer, leading, allowed, parts) if len(allowed) else Recalled(0.0, [])
         if lap:
-            lap("RankPassages", len(found.hits) if found else 0)
+            lap("RankPassages", min(k, len(found.hits)) if found else 0)
+        if found and found.hits:
+            found = self._linked(k, scorer, leading, allowed, found, filters)
+        if lap:
+            lap("FollowLinks", len(self._links.paths))
         return found
+
+    def _linked(
+        self, k: int, scorer: Scorer, leading: IntArray, allowed: IntArray, found: Recalled, filters: list[Filter]
+    ) -> Recalled | None:
+        """Rank the hits again, together with the passages that the best of them lead to."""
+        rows = [self.rows[hit.slot] for hit in found.hits]
+        self._links.follow([(self.rows[hit.slot], hit.score) for hit in found.hits[:STARTS]], allowed, filters)
+        if not self._links.paths:
+            return Recalled(found.fit, found.hits[:k])
+        joined = distinct(np.array([*rows, *self._links.rows()], np.int64))
+        parts = {"meaning": self.meaning.scores(joined)} if self.meaning else {}
+        linked = self._ranked(k, scorer, leading, joined, parts)
+        return linked and Recalled(max(found.fit, linked.fit), linked.hits)
 
     def _ranked(
         self, k: int, scorer: Scorer, leading: IntArray, allowed: IntArray, parts: dict[str, Any]
@@ -228,16 +263,19 @@ class Ranking:
             leads[rows.searchsorted(leading)] = True
         rarities = space.rarity(np.array([term.documents for term in self.terms]))
         rarity = dict(zip(self.asked.words, rarities.tolist(), strict=True))
-        text, covered, said = np.zeros(len(rows)), np.zeros(len(rows)), dict[str, BoolArray]()
+        text, holds, said = np.zeros(len(rows)), dict[str, FloatArray](), dict[str, BoolArray]()
         for terms, scores in scorer.look_up(scorer.terms, rows):
             names, occurs = [term.name for term in terms], scores > 0
             text += (scores * scorer.shares).max(axis=1).sum(axis=0)
-            covered += ((occurs * scorer.shares).max(axis=1) * [[rarity[name]] for name in names]).sum(axis=0)
+            holds.update(zip(names, (occurs * scorer.shares).max(axis=1), strict=True))
             said.update(zip(names, occurs[:, 0, places], strict=True))
         text = np.minimum(1.0, text / ((text * leads).max() or 1.0))
         sessions = sessions_of(space, rows)
         session = about_sessions(scorer, rows, sessions, text, leads)
         parts |= {"text": text[places], "session": session[places], **self._other_parts(allowed)}
+        parts |= {name: part[places] for name, part in self._links.parts(rows, holds).items()}
+        self._holds = rows, holds
+        covered = np.array([rarity[term] for term in holds]) @ np.reshape(list(holds.values()), (len(holds), len(rows)))
         fit, weights = min(1.0, float(covered[places].max() / (rarities.sum() or 1.0))), WEIGHTS
         matches = np.minimum(1.0, covered[places] / (rarities.sum() or 1.0))
         if len(self._exact):
@@ -248,7 +286,7 @@ class Ranking:
             matches = np.maximum(matches, parts["exact"])
         if self.meaning is not None:
             if self.meaning.scale:
-                trust = min(1.0, fit / COVERED) ** 2
+                trust = self._trust = self._trust if self._links.paths else min(1.0, fit / COVERED) ** 2
                 factors = {"text": trust, "session": trust, "meaning": 2.0}
                 weights = {name: weight * factors.get(name, 1.0) for name, weight in WEIGHTS.items()}
                 fit = self.meaning.fit(fit, parts["meaning"])
@@ -322,7 +360,9 @@ class Ranking:
         spelled = [(word, said[term].tobytes()) for term, word in checked(self.asked.words.items()) if term in said]
         for score, slot, place, shares, passage in checked(sorted(best.values(), reverse=True)[:k]):
             words = list({word: None for word, holds in spelled if holds[place]})
-            reason = why(words, self.asked.speaker if "speaker" in shares else None, shares)
+            reason = why(
+                words, self.asked.speaker if "speaker" in shares else None, shares, self._links.way_to(rows.item(place))
+            )
             reason = reason or (NEAR_IN_MEANING if self.meaning else "")
             adds = {name: weights[name] * share for name, share in shares.items()}
             hits.append(Hit(slot, sessions.item(place), passage, score, adds, reason, match=matches.item(place)))

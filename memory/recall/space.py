@@ -20,6 +20,7 @@ from memoradb.storage.view import Element, GraphView, IndexDefinition, IndexKind
 
 from ..schema import TEXT_INDEX, TEXT_OPTIONS
 from .kept import Kept
+from .mentions import Entities
 from .stand_in import StandIn
 
 if TYPE_CHECKING:
@@ -53,7 +54,7 @@ class Space:
     def __init__(self, call: Call, name: str | None, statuses: Collection[str], *, noted: bool = True) -> None:
         view = call.context.view
         self.view = view.overlay if isinstance(view, Recorder) and not noted else view
-        self.kept = call.layer.kept
+        self._layer, self.kept = call.layer, call.layer.kept
         self.has_projects = "project" in self.view.property_keys()
         self.reader = _reader(self.view, call.layer)
         version = self.version = self.reader.version
@@ -85,6 +86,28 @@ class Space:
     def rows_in(self, groups: BoolArray) -> IntArray:
         """Return all passages of the groups in a mask."""
         return self.corpus.rows_with("group", tuple(groups.nonzero()[0].tolist()))
+
+    def rows_of(self, slots: IntArray) -> tuple[IntArray, IntArray]:
+        """Return the searched passages of some nodes: the position of each one's node, and its row."""
+        links = self.reader.links()
+        last = (links.last if links else np.append(self.version.last_rows(), -1)).take(slots, mode="clip")
+        places = (last >= 0).nonzero()[0]
+        counts = self.version.columns["part"].take(last := last.take(places)) + 1
+        rows = (last + 1 - counts.cumsum()).repeat(counts) + np.arange(counts.sum())
+        places = places.repeat(counts)
+        if (visible := self.corpus.visible) is None:
+            return places, rows
+        return places.compress(is_seen := visible.take(rows)), rows.compress(is_seen)
+
+    def entities(self) -> Entities:
+        """Return the names of the entities, which all spaces share."""
+        view = self.view.overlay if isinstance(self.view, Recorder) else self.view
+        if isinstance(view, Overlay) and not view.counters.contains_updates:
+            view = view.base
+        found = (self._layer.entities or Entities()).of(view, self.reader.settings.analyze.phrase)
+        if type(view) is Snapshot:
+            self._layer.entities = found
+        return found
 
     def property(self, rows: IntArray, key: str) -> Column:
         """Read a property of each passage's memory."""

@@ -1,0 +1,291 @@
+"""The components that come from the graph: ``subject`` and ``link``.
+
+"What is my sister allergic to?" has its answer in two memories. The best hit, "Ines is my sister", leads through the
+name Ines to others, and these are valued by the rest of the question: the words that the hit lacks. So
+
+    link = weight of the hit * (what the way is worth alone + what it is worth with the rest * share of the rest)
+
+A way is a relation between two memories, an entity that the second is about, or a name that it only mentions.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from math import log
+from typing import Final
+
+import numpy as np
+from msgspec import Struct
+
+from memoradb.core.arrays import distinct
+from memoradb.core.columns import FloatArray, IntArray
+from memoradb.storage.text.corpus import Postings
+from memoradb.storage.view import Direction, Element
+
+from ..schema import Relation
+from .everyday import COMMON, FILLER
+from .filters import Filter, passing
+from .mentions import Name, Terms, names_in
+from .question import Question
+from .space import Space, among
+
+STARTS: Final = 3
+"""The number of best hits that links start from."""
+DECAY: Final = 0.6
+"""What each further start weighs, relative to the one before."""
+SECOND_STEP: Final = 0.5
+"""What a second step weighs, relative to the first."""
+ALONE: Final = 0.5
+"""What a memory about a name is worth without any word of the rest."""
+MENTION, OWN_MENTION, ASIDE = 0.6, 0.8, 0.7
+"""Relative to a memory about a name: one that mentions it, one that mentions what the start is about, and one that is
+first about something else, as a note is that links to it."""
+MENTIONS_MAX: Final = 30
+"""A name in more passages leads only to the memories about it."""
+FOLLOWED_MAX: Final = 256
+"""An entity or memory with more relationships leads only to memories that the question's words have found."""
+REACHED_MAX: Final = 16
+"""The number of passages that one start leads to."""
+READ_MAX: Final = 2_000
+"""Of a longer memory, only the passage that was found is searched for names."""
+LEAST: Final = 0.05
+
+_ABOUT: Final = ("ABOUT",)
+_RELATIONS: Final = tuple(name.upper() for name in Relation.NAMES)
+_NO_ROWS: Final = np.zeros(0, np.int64)
+_EVERYDAY: Final = frozenset(f"{COMMON} {FILLER}".split())
+
+
+class Step(Struct, frozen=True):
+    """The way from one passage to the next."""
+
+    start: int
+    """The row that it starts from."""
+    through: str
+    """A name, or a relation."""
+
+
+class Path(Struct, frozen=True):
+    """How a passage was reached, and its ``link`` component."""
+
+    value: float
+    steps: tuple[Step, ...]
+
+
+class _Way(Struct, gc=False):
+    """The rows that one name or relation leads to, and what they are worth alone and with the whole rest."""
+
+    through: str
+    rows: IntArray
+    alone: float
+    with_rest: float
+    spelled: str = ""
+    """What a reached passage must contain."""
+
+
+class Links:
+    """Follows the graph for one question. ``terms`` are the postings of its words."""
+
+    def __init__(self, space: Space, asked: Question, terms: Sequence[Postings]) -> None:
+        self._space, self._terms = space, terms
+        self._analyze = space.reader.settings.analyze.phrase
+        self._entities = space.entities()
+        self._rarity = dict(
+            zip(asked.words, space.rarity(np.array([t.documents for t in terms])).tolist(), strict=True)
+        )
+        self._asked = {*asked.words, *self._analyze(" ".join(name or "" for name, _ in space.voices.values()))}
+        """The terms that lead nowhere: those of the question, and the speakers, whom most messages only address."""
+        self.paths: dict[int, Path] = {}
+        """The best path to each row that was reached."""
+        self.subjects: dict[int, Terms] = {}
+        """The entities that the question names, with its terms for them."""
+        if self._entities.terms:
+            for own, name in self._entities.among(self._analyze(asked.text)):
+                if searched := tuple(term for term in own if term in asked.words):
+                    self.subjects |= dict.fromkeys(name.entities, searched)
+
+    # --- subjects
+
+    def about_subjects(self) -> IntArray:
+        """Return in ascending order the passages about the entities that the question names, unless they are many."""
+        if not self.subjects:
+            return _NO_ROWS
+        entities = self._small(np.array(list(self.subjects), np.int64), _ABOUT, Direction.IN)
+        return distinct(self._space.rows_of(self._space.view.far_ends(entities, _ABOUT, Direction.IN))[1])
+
+    def parts(self, rows: IntArray, holds: dict[str, FloatArray]) -> dict[str, FloatArray]:
+        """Return the components of ascending rows, which include those of the ``paths``.
+
+        ``holds`` tells how much each row has each term. It is raised for the terms that name a row's subject, and for
+        those on the way to a row that adds one of its own.
+        """
+        parts: dict[str, FloatArray] = {}
+        if self.subjects:
+            places, entities, shares = self._abouts(self._space.version.slots.take(rows))
+            parts["subject"], total = np.zeros(len(rows)), sum(self._rarity.values())
+            for entity, terms in self.subjects.items():
+                about, is_about = np.zeros(len(rows)), entities == entity
+                about[places.compress(is_about)] = shares.compress(is_about)
+                share = min(1.0, NAMED * sum(map(self._rarity.__getitem__, terms)) / total)
+                parts["subject"] = np.maximum(parts["subject"], share * about)
+                holds |= {term: np.maximum(holds.get(term, 0.0), about) for term in terms}
+        if self.paths and holds:
+            parts["link"], own = np.zeros(len(rows)), np.array(list(holds.values()))
+            ways = [(row, path.steps[0].start, path.steps[-1].start) for row, path in self.paths.items()]
+            ends, firsts, lasts = rows.searchsorted(np.array(ways).T)
+            values = parts["link"][ends] = np.array([path.value for path in self.paths.values()])
+            before = np.maximum(own[:, firsts], own[:, lasts])
+            passed_on = before * np.minimum(1.0, values) * (own[:, ends] > before).any(axis=0)
+            own[:, ends] = np.maximum(own[:, ends], passed_on)
+            holds.update(zip(list(holds), own, strict=True))
+        return parts
+
+    def _abouts(self, slots: IntArray) -> tuple[IntArray, IntArray, FloatArray]:
+        """Return the position in ``slots``, the far end and the weight of each of their ``ABOUT`` relationships."""
+        found = self._space.view.expand(slots, _ABOUT, Direction.OUT)
+        is_first = np.ones(len(found.node), np.bool_)
+        is_first[1:] = found.source_position[1:] != found.source_position[:-1]
+        return found.source_position, found.node, np.where(is_first, 1.0, ASIDE)
+
+    def _small(self, slots: IntArray, types: Sequence[str], direction: Direction) -> IntArray:
+        slots = slots.compress(slots < self._space.view.nodes_top)  # a later statement may have added entities
+        return slots.compress(self._space.view.degrees(slots, types, direction) <= FOLLOWED_MAX)
+
+    # --- links
+
+    def follow(self, starts: Sequence[tuple[int, float]], found: IntArray, filters: list[Filter]) -> None:
+        """Set ``paths``, given the rows and scores of the best hits, and all rows that the question has ``found``."""
+        paths = self.paths = {}
+        for rank, (row, score) in enumerate(starts):
+            weight = (score / starts[0][1]) ** 2 * DECAY**rank if score > 0 else 0.0
+            steps, rest, passed, seen = (), set(self._rarity), set(self._asked), [row]
+            while weight >= START_MIN and len(steps) < 2:
+                reached = list(self._reached(seen, rest, passed, found, filters))
+                for other, value, through in reached:
+                    if weight * value >= LEAST and (other not in paths or weight * value > paths[other].value):
+                        paths[other] = Path(weight * value, (*steps, Step(seen[-1], through)))
+                if not reached:
+                    break
+                other, value, through = reached[0]
+                steps, weight = (*steps, Step(seen[-1], through)), weight * min(1.0, value) * SECOND_STEP
+                passed.update(self._analyze(through))
+                seen.append(other)
+
+    def rows(self) -> list[int]:
+        """Return the rows on all paths."""
+        return [*self.paths, *(step.start for path in self.paths.values() for step in path.steps)]
+
+    def way_to(self, row: int) -> list[tuple[str, str]]:
+        """Return the text that each step to a row starts from, and the name or relation that it takes."""
+        steps = self.paths[row].steps if row in self.paths else ()
+        return [(passage.text, step.through) for step in steps if (passage := self._space.passage(step.start))]
+
+    def _reached(
+        self, seen: list[int], rest: set[str], passed: set[str], found: IntArray, filters: list[Filter]
+    ) -> Iterator[tuple[int, float, str]]:
+        """Yield the rows that the last one ``seen`` leads to, best first. Its terms are removed from ``rest``."""
+        space, row = self._space, seen[-1]
+        slot = space.version.slots.item(row)
+        text = space.view.item(Element.NODE, slot, "content")
+        if type(text) is not str:
+            return
+        if len(text) > READ_MAX:
+            text = text[space.version.columns["start"].item(row) : space.version.columns["stop"].item(row)]
+        terms = self._analyze(text)
+        rest.difference_update(terms)
+        if not rest:
+            return
+        names, own = names_in(text, terms, self._entities, self._analyze), self._own_names(slot)
+        for terms in own:
+            rest.difference_update(terms)
+        names = {terms: name for terms, name in (names | own).items() if not passed.issuperset(terms)}
+        ways = [*self._to_related(slot), *self._to_subjects(names, found), *self._to_mentions(names, own)]
+        if not (rest and ways):
+            return
+        sizes = [len(way.rows) for way in ways]
+        rows, numbers = np.concatenate([way.rows for way in ways]), np.arange(len(ways)).repeat(sizes)
+        alone, with_rest = np.array([(way.alone, way.with_rest) for way in ways]).take(numbers, axis=0).T
+        values = alone + with_rest * self._covering(rows, rest)
+        slots = space.version.slots.take(rows)
+        for earlier in seen:
+            values[slots == space.version.slots.item(earlier)] = 0.0
+        if not len(worthy := (values >= LEAST).nonzero()[0]):
+            return
+        worthy = worthy.compress(among(rows.take(worthy), passing(distinct(rows.take(worthy)), filters)))
+        for place in worthy.take(np.lexsort((-rows.take(worthy), -values.take(worthy))))[:REACHED_MAX].tolist():
+            way, other = ways[numbers.item(place)], rows.item(place)
+            if not way.spelled or ((passage := space.passage(other)) and way.spelled in passage.text):
+                yield other, values.item(place), way.through
+
+    def _own_names(self, slot: int) -> dict[Terms, Name]:
+        """Return the names of the entities that a memory is about."""
+        entities = self._entities
+        about = self._space.view.far_ends(np.array([slot]), _ABOUT, Direction.OUT).tolist() if entities.terms else ()
+        return {terms: entities[terms] for entity in about[:FOLLOWED_MAX] for terms in entities.terms.get(entity, ())}
+
+    def _covering(self, rows: IntArray, rest: set[str]) -> FloatArray:
+        """Return the share of the rest of the question that each passage has, by BM25."""
+        corpus, narrow = self._space.corpus, rows.astype(np.int32)
+        terms = [term for term in self._terms if term.name in rest and term.documents]
+        if not terms:
+            return np.zeros(len(rows))
+        impacts = corpus.impacts(narrow, np.array([term.values_at(narrow) for term in terms], np.float64))
+        rarities = np.array([self._rarity[term.name] for term in terms])
+        return np.minimum(1.0, COVER * (rarities @ impacts) / sum(self._rarity[term] for term in sorted(rest)))
+
+    def _to_related(self, slot: int) -> Iterator[_Way]:
+        view = self._space.view
+        if not set(view.relationship_types()).isdisjoint(_RELATIONS):
+            related = view.expand(self._small(np.array([slot]), _RELATIONS, Direction.BOTH), _RELATIONS, Direction.BOTH)
+            places, rows = self._space.rows_of(related.node)
+            types = np.array(view.relationship_type(related.relationship), np.object_).take(places)
+            for type in sorted(set(types)):
+                yield _Way(type.lower(), rows.compress(types == type), ALONE / len(related.node) ** 0.5, 1.0)
+
+    def _to_subjects(self, names: dict[Terms, Name], found: IntArray) -> Iterator[_Way]:
+        space = self._space
+        named = {
+            entity: name.spelled for name in names.values() for entity in name.entities if entity not in self.subjects
+        }
+        if not named:
+            return
+        small = self._small(np.array(list(named), np.int64), _ABOUT, Direction.IN)
+        slots = space.view.far_ends(small, _ABOUT, Direction.IN)
+        if len(small) < len(named):
+            slots = np.concatenate((slots, space.version.slots.take(found)))
+        owners, rows = space.rows_of(slots := distinct(slots))
+        places, entities, shares = self._abouts(slots)
+        for entity, spelled in named.items():
+            for share in (1.0, ASIDE):
+                chosen = places.compress((entities == entity) & (shares == share))
+                if len(chosen) and len(own := rows.compress(among(owners, chosen))):
+                    if entity in small:
+                        yield _Way(spelled, own, share * ALONE / len(chosen) ** 0.5, share)
+                    else:
+                        yield _Way(spelled, own, 0.0, share * MENTION)
+
+    def _to_mentions(self, names: dict[Terms, Name], own: dict[Terms, Name]) -> Iterator[_Way]:
+        corpus = self._space.corpus
+        names = {terms: name for terms, name in names.items() if name.entities or name.spelled.lower() not in _EVERYDAY}
+        every = list(dict.fromkeys(term for terms in names for term in terms))
+        postings = dict(zip(every, corpus.postings(every), strict=True))
+        for terms, name in names.items():
+            rarest, *others = sorted(map(postings.__getitem__, terms), key=lambda term: term.documents)
+            if rarest.documents < 2 - bool(name.entities) or rarest.documents > MENTIONS_MAX * (32 if others else 1):
+                continue
+            rows = corpus.among(rarest.rows)
+            for other in others:
+                rows = rows.compress(other.values_at(rows) > 0)
+            if 0 < len(rows) <= MENTIONS_MAX:
+                size = corpus.size + OTHERS
+                rarity = log(size / max(2, len(rows))) / log(size / 2)
+                if name.is_doubtful:
+                    rarity *= DOUBT
+                spelled = "" if name.entities else name.spelled
+                if terms in own:
+                    yield _Way(name.spelled, rows.astype(np.int64), OWN_MENTION * rarity * ALONE, OWN_MENTION * rarity)
+                else:
+                    yield _Way(name.spelled, rows.astype(np.int64), 0.0, MENTION * rarity, spelled)
+
+
+START_MIN, NAMED, COVER, OTHERS, DOUBT = 0.15, 2.5, 3.3, 100, 1.0
