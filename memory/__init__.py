@@ -8,6 +8,7 @@ Start with ``operations/``, which declares the public operations, and ``schema``
 - Storing: ``storing``, supported by ``telling`` (inputs), ``texts`` (duplicate detection) and ``writes`` (batching).
   ``secrets`` removes credentials from unreviewed text.
 - Facts: ``facts`` derives validity intervals and conflicts, and ``predicates`` says which facts end each other.
+  ``names`` says which names stand for one entity.
 - Correction: ``changing``, ``splitting``, and ``undoing``, which reads the log through ``log_tail``. ``rejection``
   keeps retracted and corrected claims from being learned again.
 - Imports: ``adopting`` stores what other tools exported, and ``restoring`` what MemoraDB exported.

@@ -13,6 +13,7 @@ from memoradb.core.values import Value
 from .call import Call
 from .facts import Topic, settle_again
 from .fields import to_value
+from .names import Names
 from .predicates import Predicate
 from .rejection import KEYS, claims, retraction
 from .schema import CURRENT, MEDIUM, RESTS_ON, STALE_VECTORS, MemoryType
@@ -198,7 +199,8 @@ def link_names(call: Call, known: Known, named: dict[str, list[str]]) -> None:
     for kind, names in named.items():
         label = "Entity" if kind == "about" else "Concept"
         subject = [known.values["subject"]] if kind == "about" and known.topic is not None else []
-        nodes = [writes.named(label, name) for name in (*names, *subject)]
+        meant = Names(call).resolved({**known.values, "about": names})["about"] if kind == "about" else names
+        nodes = [writes.named(label, name) for name in (*meant, *subject)]
         old = {writes.named(label, name) for name in known.names[kind]}
         for node in dict.fromkeys(nodes):
             if node not in old:

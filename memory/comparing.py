@@ -29,7 +29,9 @@ sent/send built/build ate/eat saw/see uses/use used/use using/use""".split()
 )
 
 
-def _stem(word: str) -> str:
+@lru_cache(16_384)
+def stem(word: str) -> str:
+    """Return a word without its inflection."""
     return re.sub(r"(?<=[a-z]{3})(ies|ied|ing|ed|es|(?<!s)s|e|y)$", "", _IRREGULAR.get(word, word))
 
 
@@ -37,21 +39,21 @@ def _pattern(words: str) -> re.Pattern[str]:
     return re.compile(rf"(?<!\S)(?:{words})(?!\S)")
 
 
-_NEGATION: Final = _pattern(
+NEGATION: Final = _pattern(
     "no longer|not(?! only| just)|no|never|neither|none|absent|nonexistent"
     "|(unable|yet|(fail|refus|declin|ceas|neglect)(e?s|ed|e)?) to"
     r"|(incapable of|stopped|quit|gave up|avoid(s|ed)?|(banned|barred|prevented|prohibited) from)(?= \w+ing)"
 )
 _CHANGE: Final = _pattern("now|instead|any ?more|these days|currently")
 _PERSONAL: Final = _pattern("i|my|me|we|our|you|your")
-_PRONOUNS: Final = frozenset("he she it they his her its their this these there".split())
+PRONOUNS: Final = frozenset("he she it they his her its their this these there".split())
 """Two texts that start with one of these may be about different things."""
 _FILLERS: Final = frozenset(
     "a an the any do does did am is are was were be been being very really still also actually even ever".split()
 )
 _LINKS: Final = frozenset("of to in on at for with by from as and or nor that it its his her their my".split())
-_NUMBER: Final = _pattern(r"[+-]?\d\S*|one|two|three|four|five|six|seven|eight|nine|ten|eleven|twelve|once|twice")
-_DAY: Final = _pattern(
+NUMBER: Final = _pattern(r"[+-]?\d\S*|one|two|three|four|five|six|seven|eight|nine|ten|eleven|twelve|once|twice")
+DAY: Final = _pattern(
     "(mon|tues|wednes|thurs|fri|satur|sun)days?|(janu|febru)ary|march|april|may|june|july|august"
     "|(septem|octo|novem|decem)ber"
 )
@@ -61,7 +63,7 @@ _ONE_VALUE: Final = _pattern(
 )
 """Phrases that only one value can follow."""
 _OPPOSITES: Final = frozenset(
-    frozenset(map(_stem, pair))
+    frozenset(map(stem, pair))
     for sides in """\
 love,like,enjoy/hate,dislike open/closed,shut on/off up/down start,begin/stop,end,finish buy/sell add/remove
 near/far win,gain/lose accept,approve,agree/refuse,reject,decline allow/forbid,forbidden,ban,banned
@@ -86,9 +88,9 @@ class Wording:
         """Its names and numbers."""
         text = re.sub(r"\bcan(not|'t)\b", "can not", fold(text)).replace("won't", "will not").replace("n't", " not")
         self.text = re.sub(r"'(m|re|s)\b", "", text).replace("'ve", " have")
-        plain, self.negations = _NEGATION.subn("", self.text)
+        plain, self.negations = NEGATION.subn("", self.text)
         self.words = [word for word in _CHANGE.sub("", plain).split() if word not in _FILLERS]
-        self.stems = [_stem(word) for word in self.words]
+        self.stems = [stem(word) for word in self.words]
         self.telling = [stem for word, stem in zip(self.words, self.stems, strict=True) if word not in _LINKS]
         self.is_personal = bool(_PERSONAL.search(self.text))
         """Whether the meaning depends on the speaker."""
@@ -123,23 +125,23 @@ def contradiction(old: Wording, new: Wording) -> str | None:
     if old.negations or new.negations:
         is_denied = abs(old.negations - new.negations) == 1 and _is_one_claim(old, new)
         return "One denies what the other says." if is_denied else None
-    start = _shared_start(old.stems, new.stems)
-    after = _shared_start(old.stems[start:][::-1], new.stems[start:][::-1])
+    start = shared_start(old.stems, new.stems)
+    after = shared_start(old.stems[start:][::-1], new.stems[start:][::-1])
     ours, theirs = (text.words[start : len(text.words) - after] for text in (old, new))
     if not (start and ours and theirs) or max(len(ours), len(theirs)) > _PLACE_MAX:  # at the start is another subject
         return None
     one, other = " ".join(ours), " ".join(theirs)
     why = f'One says "{one}" where the other says "{other}".'
-    if _are_opposite(one, other) or _are_opposite(*(_without_links(words) for words in (ours, theirs))):
+    if are_opposite(one, other) or are_opposite(*(_without_links(words) for words in (ours, theirs))):
         return why
-    if start < 2 or old.words[0] in _PRONOUNS:
+    if start < 2 or old.words[0] in PRONOUNS:
         return None
     if _is_only_value(one, old.text) and _is_only_value(other, new.text):
         return why
     if after > 2 and old.words[start - 1] not in _LINKS:  # a name, as in "Meeting room 12 has ten red chairs"
         return None
     is_change = _CHANGE.search(new.text) and not _CHANGE.search(old.text) and len(ours) == len(theirs)
-    return why if is_change or any(kind.fullmatch(one) and kind.fullmatch(other) for kind in (_NUMBER, _DAY)) else None
+    return why if is_change or any(kind.fullmatch(one) and kind.fullmatch(other) for kind in (NUMBER, DAY)) else None
 
 
 def _is_only_value(words: str, text: str) -> bool:
@@ -154,7 +156,8 @@ def _is_one_claim(old: Wording, new: Wording) -> bool:
     return max(len(ours - theirs), len(theirs - ours)) == 1 and old.particulars == new.particulars
 
 
-def _shared_start(one: list[str], other: list[str]) -> int:
+def shared_start(one: list[str], other: list[str]) -> int:
+    """Return the number of words with which both lists start."""
     return sum(takewhile(bool, map(str.__eq__, one, other)))
 
 
@@ -162,10 +165,11 @@ def _without_links(words: list[str]) -> str:
     return " ".join(word for word in words if word not in _LINKS)
 
 
-def _are_opposite(one: str, other: str) -> bool:
+def are_opposite(one: str, other: str) -> bool:
+    """Return whether two words are opposites."""
     short, long = sorted((one, other), key=len)
     is_prefixed = len(short) > 3 and long.removesuffix(short) in ("un", "in", "im", "il", "ir", "dis", "non", "non-")
-    return is_prefixed or frozenset((_stem(one), _stem(other))) in _OPPOSITES
+    return is_prefixed or frozenset((stem(one), stem(other))) in _OPPOSITES
 
 
 def repeats(old: Wording, new: Wording) -> bool:

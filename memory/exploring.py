@@ -10,14 +10,15 @@ import msgspec
 from memoradb.core.errors import ArgumentError, EntityNotFound
 
 from .call import Call
+from .names import Names, key_of
 from .selection import STATUS
-from .texts import fold
 
 DEPTH_MAX: Final = 4
 
 _SEEN: Final = "m.status <> 'retracted' AND m.withheld IS NULL AND coalesce(m.space, '') = coalesce($space, '')"
 _MEMORY: Final = f"MATCH (m:Memory {{id: $id}}) WHERE {_SEEN} RETURN id(m)"
-_NAMED: Final = ("MATCH (n:Entity {key: $key}) RETURN id(n)", "MATCH (n:Concept {key: $key}) RETURN id(n)")
+_ENTITY: Final = "MATCH (n:Entity {key: $key}) RETURN id(n)"
+_CONCEPT: Final = "MATCH (n:Concept {key: $key}) RETURN id(n)"
 _ALIAS: Final = "MATCH (n:Entity) WHERE any(alias IN n.aliases WHERE toLower(alias) = $key) RETURN id(n)"
 _STEP: Final = f"""\
 UNWIND $nodes AS node MATCH (n) WHERE id(n) = node
@@ -55,9 +56,11 @@ class Connection(msgspec.Struct):
 
 
 def named_nodes(call: Call, name: str) -> list[int]:
-    """Return the node ids of entities and concepts with this name or, failing that, alias. Case is ignored."""
-    key = fold(name) or name
-    found = [id for text in _NAMED for (id,) in call.rows(text, key=key)]
+    """Return the node ids of entities and concepts with this name or a joined one or, failing that, alias."""
+    names = Names(call)
+    keys = [key_of(one) for one in names.same(name if names.entity(name) else names.meant(name, {}))]
+    found = [id for key in keys for (id,) in call.rows(_ENTITY, key=key)]
+    found += [id for (id,) in call.rows(_CONCEPT, key=key_of(name))]
     return found or [id for (id,) in call.rows(_ALIAS, key=name.lower())]
 
 

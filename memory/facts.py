@@ -11,7 +11,7 @@ from __future__ import annotations
 from bisect import bisect_right
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from math import inf
-from typing import Any, Final, TypeAlias
+from typing import Any, Final, TypeAlias, cast
 
 import msgspec
 
@@ -20,6 +20,7 @@ from memoradb.core.temporal import DateTime, at_instant
 from memoradb.core.values import Value
 
 from .call import Call
+from .names import IS_OF_SUBJECT, SELF, SPEAKER, USER, Names, key_of
 from .predicates import Predicate, spellings
 from .selection import bound
 from .texts import fold
@@ -32,7 +33,7 @@ GRAPH_PREFIX: Final = "import:graph:"
 """Starts the keys in ``entities``. Its relations are sets, so only a declaration makes them functional."""
 
 _TOPIC: Final = f"""\
-MATCH (m:Memory {{subject: $subject}}) WHERE m.predicate IN $predicates
+MATCH (m:Memory) WHERE {IS_OF_SUBJECT} AND m.predicate IN $predicates
   AND m.status <> 'retracted' AND m.withheld IS NULL AND m.valid_from IS NOT NULL AND coalesce(m.space, '') = $space
   AND coalesce(m.project, '') = $project AND ($declared OR NOT coalesce(m.key, '') STARTS WITH '{GRAPH_PREFIX}')"""
 _SHOWN: Final = """\
@@ -49,6 +50,9 @@ UNION
 WITH m ORDER BY m.valid_from, m.id LIMIT 1
 {_SHOWN}"""
 _SUBJECTS: Final = "MATCH (m:Memory) WHERE m.predicate IN $predicates RETURN DISTINCT m.subject, m.space, m.project"
+_ABOUT: Final = f"""\
+MATCH (m:Memory) WHERE {IS_OF_SUBJECT} AND m.predicate IS NOT NULL RETURN DISTINCT m.predicate, m.space, m.project"""
+_SPEAKERS: Final = f"MATCH (m:Memory {{subject: $subject}}) RETURN DISTINCT {SPEAKER}"
 _HOLD: Final = """\
 UNWIND $rows AS row
 MATCH (m:Memory {id: row.id})
@@ -160,14 +164,14 @@ def contradict(one: Fact, other: Fact) -> bool:
 
 def believed(call: Call, topic: Topic) -> list[Fact]:
     """Return the unretracted facts of a topic in the order they were stored."""
-    return _read(call, _ALL, topic, Predicate.read(call, topic[1]))
+    return _read(call, Names(call), _ALL, topic, Predicate.read(call, topic[1]))
 
 
-def _read(call: Call, statement: str, topic: Topic, predicate: Predicate, **more: Any) -> list[Fact]:
+def _read(call: Call, known: Names, statement: str, topic: Topic, predicate: Predicate, **more: Any) -> list[Fact]:
     subject, name, space, project = topic
     more |= {"space": space or "", "project": project or ""}
     names, declared = list(spellings(name)), bool(predicate.declared)
-    rows = call.rows(statement, subject=subject, predicates=names, declared=declared, **more)
+    rows = call.rows(statement, **known.subjects(subject), predicates=names, declared=declared, **more)
     return sorted((Fact(*row) for row in rows), key=lambda fact: fact.id)
 
 
@@ -175,6 +179,13 @@ def topics_of(call: Call, predicate: str) -> list[Topic]:
     """Return all topics of a predicate."""
     rows = call.rows(_SUBJECTS, predicates=list(spellings(predicate)))
     return [(subject, predicate, space, project) for subject, space, project in rows]
+
+
+def topics_about(call: Call, subjects: Iterable[str]) -> list[Topic]:
+    """Return all topics of some subjects."""
+    names = Names(call)
+    firsts = dict.fromkeys(min(names.same(subject)) for subject in subjects)
+    return [(one, *rest) for one in firsts for rest in cast("list[Any]", call.rows(_ABOUT, **names.subjects(one)))]
 
 
 def hold(call: Call, changed: Mapping[str, Mapping[str, Value]]) -> None:
@@ -186,16 +197,25 @@ def hold(call: Call, changed: Mapping[str, Mapping[str, Value]]) -> None:
 def settle_again(call: Call, topics: Iterable[Topic]) -> list[str]:
     """Recompute and write the validity of these topics' facts. Return the ids of those no longer ended."""
     restored: list[str] = []
-    changed: list[Fact] = []
-    for topic in dict.fromkeys(topics):
+    changed, names = list[Fact](), Names(call)
+    for topic in dict.fromkeys(_by_speaker(call, topics)):
         predicate = Predicate.read(call, topic[1])
         if predicate.is_functional or predicate.declared:
-            facts = _read(call, _ALL, topic, predicate)
+            facts = _read(call, names, _ALL, topic, predicate)
             ended = {fact.id for fact in facts if fact.status == "ended"}
             changed += settle(facts, call.context.now_ns) if predicate.is_functional else _release(facts)
             restored += [fact.id for fact in facts if fact.id in ended and fact.status != "ended"]
     hold(call, {fact.id: fact.holds for fact in changed})
-    return restored
+    return list(dict.fromkeys(restored))
+
+
+def _by_speaker(call: Call, topics: Iterable[Topic]) -> Iterator[Topic]:
+    """Replace a topic about "I", as earlier releases stored it, by one for each speaker."""
+    for topic in dict.fromkeys(topics):
+        if isinstance(topic[0], str) and key_of(topic[0]) in SELF and topic[0] != "ME":
+            yield from ((str(speaker), *topic[1:]) for (speaker,) in call.rows(_SPEAKERS, subject=topic[0]))
+        elif isinstance(topic[0], str):
+            yield topic
 
 
 class Settled(msgspec.Struct):
@@ -210,7 +230,7 @@ class Told:
     """Reconciles the facts added by one call with the stored ones."""
 
     def __init__(self, call: Call) -> None:
-        self._call = call
+        self._call, self._names = call, Names(call)
         self._predicates: dict[str, Predicate] = {}
         self._known: dict[Topic, list[Fact]] = {}
         """The stored and settled facts of functional topics."""
@@ -224,6 +244,8 @@ class Told:
     def tell(self, fact: Fact, topic: Topic, declared: bool | None, key: str) -> Settled | None:
         """Add a fact, and settle its topic if it is small. ``declared`` is whether the caller calls it functional."""
         subject, name, space, project = topic
+        if key_of(subject) in USER or "aliases" in self._call.context.view.property_keys():
+            subject = min(self._names.same(subject), key=key_of)
         topic = subject, spellings(name)[0], space, project
         if topic[1] not in self._predicates:
             self._predicates[topic[1]] = Predicate.read(self._call, name)
@@ -236,7 +258,7 @@ class Told:
         if not predicate.is_functional:
             return None
         if topic not in self._known:
-            self._known[topic] = _read(self._call, _SOME, topic, predicate)
+            self._known[topic] = _read(self._call, self._names, _SOME, topic, predicate)
             if len(self._known[topic]) > FEW:
                 self._large.add(topic)
         return self._settle(topic) if len(self._known[topic]) <= FEW else None
@@ -248,7 +270,7 @@ class Told:
             if topic in self._large:
                 times = [time.utc_ns() for fact in new for time in (fact.start, fact.end) if time]
                 start, end = (bound(at_instant(ns, 0)) for ns in (min(times), max(times) + 1))
-                self._known[topic] = _read(self._call, _AROUND, topic, predicate, start=start, end=end)
+                self._known[topic] = _read(self._call, self._names, _AROUND, topic, predicate, start=start, end=end)
             if topic in self._known and predicate.is_functional:
                 yield self._settle(topic)
 

@@ -18,6 +18,7 @@ from .operations.insight import statistics
 from .operations.inspecting import get, history, inspect
 from .operations.lifecycle import expire, hold, lifecycle
 from .operations.listing import browse
+from .operations.names import join_names, split_name
 from .operations.policy import policy, set_policy
 from .operations.projects import move, projects, rename_project
 from .operations.provenance import impact, mark_checked, recipients, stale, why
@@ -97,6 +98,8 @@ class Memory:
     projects = projects
     rename_project = rename_project
     move = move
+    join_names = join_names
+    split_name = split_name
     get = get
 
     # The spellings of version 0.1.0.

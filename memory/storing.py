@@ -26,6 +26,7 @@ from .call import Call
 from .facts import Fact, Settled, Told, hold, settle_again
 from .fields import to_value
 from .metadata import members_of
+from .names import Names
 from .operation import Written
 from .predicates import predicate_name
 from .rejection import Rejections
@@ -93,6 +94,7 @@ def store_items(
     if reasons := dict.fromkeys(filter(None, (item.get("reason") for item in items))):
         call.context.origin(reason="; ".join(reasons)[:ORIGIN_TEXT_MAX])
     make_schema(call)
+    items = list(map(Names(call).resolved, checked(items)))
     items, notes = _with_members(items)
     keys = [[key] if (key := item.get("key")) else keys_of(item, item["content"]) for item in checked(items)]
     storing = _Storing(call, keys, () if deliberate else items, withhold)

@@ -24,7 +24,7 @@ from memoradb.storage.view import Direction, Element
 from . import projects
 from .call import Call
 from .derivation import settle_trust
-from .facts import Topic, settle_again, topics_of
+from .facts import Topic, settle_again, topics_about, topics_of
 from .log_tail import LogTail
 from .rejection import retraction
 from .schema import BOOKKEEPING, CURRENT, FORGOTTEN, RESTS_ON, STALE_VECTORS, MemoryType, Relation
@@ -117,6 +117,9 @@ class _Undoing:
         self._nodes = [node for node in labels if "Memory" in labels[node]]
         is_store = not self._new.isdisjoint(self._nodes)
         self._settings = [] if is_store else [node for node in labels if {*labels[node]} & {*_SETTINGS}]
+        if not is_store:  # other changes only create entities, which stay
+            entities = (node for node in labels if "Entity" in labels[node])
+            self._settings += [node for node in entities if self._has_new_aliases(node)]
         links = [change for change in changes if change.kind == "relationship"]
         gained = ((c.type, id_of(c.start), id_of(c.end)) for c in links if c.start and c.end)
         deleted = (self._first(Element.RELATIONSHIP, id_of(c.element)) for c in links if c.change == "deleted")
@@ -127,6 +130,10 @@ class _Undoing:
         view = self._call.context.view
         slot = view.slot_of_id(Element.NODE, node)
         return view.node_labels(slot) if slot >= 0 and view.node_is_live(slot) else ()
+
+    def _has_new_aliases(self, node: int) -> bool:
+        mine = next(self._versions(node))
+        return mine.before.get("aliases") != mine.after.get("aliases")
 
     def _slots(self, nodes: list[int]) -> IntArray:
         return self._call.context.view.slots_of_ids(Element.NODE, np.array(nodes, np.int64))
@@ -286,10 +293,13 @@ class _Undoing:
             )
 
     def _put_back_setting(self, node: int, mine: _Version) -> None:
-        values = {name: mine.before.get(name) for name in sorted(_different(mine.before, mine.after) - {"name"})}
+        names = _different(mine.before, mine.after) - {"name", "key"}
+        values = {name: mine.before.get(name) for name in sorted(names)}
         self._call.rows(_SET_OTHER, node=node, values=values)
         if "functional" in values:
             self._topics += topics_of(self._call, mine.after["name"])
+        if "aliases" in values:
+            self._topics += topics_about(self._call, [mine.after["name"]])
 
 
 def _adds_claim(version: _Version) -> bool:

@@ -27,6 +27,9 @@ if TYPE_CHECKING:
 SCANNED_MAX: Final = 512
 """Transactions that one page may pass over, so that a rare filter does not read the whole log at once."""
 
+_OF_SETTINGS: Final = ("memory.declare", "memory.joinNames", "memory.splitName")
+"""The operations that can be undone even if they changed no memory."""
+
 
 class Kind(Choice):
     """What a client did."""
@@ -175,7 +178,7 @@ def _undo_all(call: Call, digests: list[Digest], if_none: str) -> UndoneSince:
     """Revert those of the transactions, given newest first, whose changes to memories are still in effect."""
     from ..undoing import undo_transactions  # imported lazily: reading the log loads NumPy
 
-    own = {d.transaction: d for d in digests if d.total or d.undoes or d.origin.tool == "memory.declare"}
+    own = {d.transaction: d for d in digests if d.total or d.undoes or d.origin.tool in _OF_SETTINGS}
     numbers, redone = list[int](), set[int]()
     for number, digest in own.items():
         cancels_out = digest.undoes and own.keys() >= {*digest.undoes}

@@ -12,18 +12,17 @@ from memoradb.core.temporal import DateTime, at_instant
 from ..call import Call, time_of_id
 from ..facts import settle_again, topics_of
 from ..fields import Choice
+from ..names import IS_OF_SUBJECT, Names
 from ..operation import Limit, Skip, Written, operation
 from ..predicates import Predicate, predicate_name, spellings
 from ..schema import CURRENT, make_schema
 from ..selection import bound, has_passed
 from ..telling import Moment
-from ..texts import fold
 from .curate import Reason
 from .listing import IS_MEMORY
 
 _BELIEVED: Final = [*CURRENT, "ended"]
-_SPELLED: Final = "MATCH (e:Entity {key: $key}) RETURN e.name"
-_OF_SUBJECT: Final = "MATCH (m:Memory) WHERE m.subject = $subject"
+_OF_SUBJECT: Final = f"MATCH (m:Memory) WHERE {IS_OF_SUBJECT}"
 _NODES: Final = f"{_OF_SUBJECT} RETURN id(m), [(m)<-[:SUPERSEDES]-(n) | id(n)]"
 """All nodes that the facts of a subject are read from."""
 _WITHHELD: Final = "UNWIND $ids AS id MATCH (m:Memory {id: id}) WHERE m.withheld RETURN id"
@@ -84,9 +83,9 @@ def facts(
     now = believed or call.now
     at = at or now
     assert isinstance(now, DateTime) and isinstance(at, DateTime)
-    if subject and (spelled := call.rows(_SPELLED, key=fold(subject) or subject)):
-        subject = spelled[0][0]
-    needs_past = believed and not (subject and _is_unchanged(call, subject, now))
+    names = Names(call)
+    subjects = {} if subject is None else names.subjects(names.meant(subject, {}))
+    needs_past = believed and not (subject and _is_unchanged(call, subjects, now))
     condition, order = _WHICH[which]
     lines = [
         ("AS OF $believed " if needs_past else "") + (_OF_ALL if subject is None else _OF_SUBJECT),
@@ -96,7 +95,7 @@ def facts(
         f"WITH m ORDER BY {order} DESC, id(m) DESC SKIP $skip LIMIT $limit",
         _SHOWN,
     ]
-    given: dict[str, Any] = {"subject": subject, "believed": believed, "space": space, "skip": skip, "limit": limit}
+    given: dict[str, Any] = {**subjects, "believed": believed, "space": space, "skip": skip, "limit": limit}
     given["predicates"] = list(spellings(predicate_name(predicate or "")))
     try:
         rows = call.rows("\n".join(lines), **given, after=bound(at_instant(at.utc_ns() + 1, 0)))
@@ -115,12 +114,12 @@ def facts(
     return found
 
 
-def _is_unchanged(call: Call, subject: str, since: DateTime) -> bool:
+def _is_unchanged(call: Call, subjects: dict[str, Any], since: DateTime) -> bool:
     """Return whether the facts of a subject are known to be as they were at a time."""
     context = call.context
     if context.past is None or context.overlay is not None:
         return False
-    nodes = [node for own, successors in call.rows(_NODES, subject=subject) for node in (own, *successors)]
+    nodes = [node for own, successors in call.rows(_NODES, **subjects) for node in (own, *successors)]
     watched = [*nodes, "subject", "Memory"]  # by a change of these two, other nodes may have left the subject
     return context.past.history.is_unchanged(watched, since.utc_ns() // 1_000, context.position)
 

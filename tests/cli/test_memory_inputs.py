@@ -18,7 +18,8 @@ revive {gone} | browse | inspect {a} | history {a} | questions | ask-again {aske
 timeline | undo-session talk | undo-since {last} | undo-span 2000-01-01 | split {twice} | declare likes | approve {a}
 decide {a} keep | keep-all {c} | policy | set-policy --proposed | topics | why {a} | impact {a} | stale
 mark-checked {a} | recipients {a} | expire {a} --days 3 | hold {a} | lifecycle {a} | summarise --session talk
-briefing | projects | rename-project books novels | move {a} --everywhere | get {a}"""
+briefing | projects | rename-project books novels | move {a} --everywhere
+join-names Flo Florence | split-name Flo | get {a}"""
 LINES = [line.strip() for line in SHORTEST.replace("\n", "|").split("|")]
 
 
@@ -28,7 +29,7 @@ class Store:
         texts = {"a": "Ada drinks tea", "b": "Bo rows", "c": "Cy sings", "twice": "Di runs", "gone": "Ed swims"}
         self.ids = {name: memory.store(text, session="talk", concepts="tea").id for name, text in texts.items()}
         memory.store("Di runs!")
-        memory.store("Flo reads", session="other", project="books")
+        memory.store("Flo reads", session="other", project="books", about="Flo")
         self.ids["last"] = memory.forget(self.ids["gone"], "archive")[0].transaction
         token = PROGRAM.set("a client")
         memory.recall("tea")

@@ -201,6 +201,8 @@ RETURN id IN ids AS given""",
 MATCH (m:Memory {project: 'ledger'})
 CALL memory.move(m.id, {everywhere: true}) YIELD moved
 RETURN moved""",
+    "joinNames": "CALL memory.joinNames('Ada', 'Ada Lovelace') YIELD names",
+    "splitName": "CALL memory.splitName('Ada Lovelace') YIELD names",
 }
 """One example per operation, in declaration order."""
 

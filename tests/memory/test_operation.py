@@ -150,4 +150,4 @@ def test_methods_are_in_snake_case_and_keep_their_earlier_names():
     for name, declared in OPERATIONS.items():
         assert declared.method.islower()
         assert getattr(Memory, declared.method) is declared
-        assert name == "renameProject" or getattr(Memory, name) is declared  # it is newer than those spellings
+        assert name in ("renameProject", "joinNames", "splitName") or getattr(Memory, name) is declared  # newer ones

@@ -54,6 +54,8 @@ const BY_OPERATION = new Map(
     briefing: 'was briefed',
     move: 'moved',
     renameProject: 'renamed the project of',
+    joinNames: 'joined names',
+    splitName: 'split a name',
     query: 'queried',
     resource: 'read',
     recent: 'listed the latest',
