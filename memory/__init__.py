@@ -14,6 +14,7 @@ Start with ``operations/``, which declares the public operations, and ``schema``
 - Imports: ``adopting`` stores what other tools exported, and ``restoring`` what MemoraDB exported.
 - Reads: ``finding``, ``similar``, ``context`` and ``exploring``, with the filters in ``selection``.
   ``projects`` resolves the names of projects, and ``reminding/`` chooses what hooks offer unasked.
+  ``outdating`` guesses which of two results takes the place of the other.
 - Provenance: ``sources`` records it, ``derivation`` walks it and caps trust, ``staleness`` finds what rests on changed
   sources, and ``explaining`` builds the answers.
 - Review: ``resembling`` finds candidates, ``comparing`` guesses at contradictions and duplicates among them, and

@@ -37,14 +37,21 @@ class Context(msgspec.Struct):
 
 
 def context_of(call: Call, task: str, words_max: int, fit_min: float, selection: Mapping[str, Any]) -> Context:
-    """Fill ``words_max`` words with pinned memories, then the best matches, and list them chronologically."""
+    """Fill ``words_max`` words with pinned memories, then the best matches, and list them chronologically.
+
+    A memory that is perhaps outdated follows the later one instead.
+    """
     count = min(_MEMORIES_MAX, words_max // _WORDS_MIN)
     bearing = find(call, task, count, selection, fit_min=fit_min)
     here = selection.get("current_project") or ([selection["project"]] if selection.get("project") else None)
     here = None if here is None else present_names(call, here)
     always = pinned(call, selection.get("space"), here)
     there = {memory.id for memory in always}
-    found = [*always, *(memory for memory in bearing if memory.id not in there)]
+    matched = {memory.id: memory for memory in bearing}
+    found = [
+        *(matched.get(memory.id, memory) for memory in always),
+        *(memory for memory in bearing if memory.id not in there),
+    ]
     fit = bearing[0].fit if bearing else 0.0
     left = words_max - len(_HEADING.split())
     taken: list[tuple[Found, str]] = []
@@ -57,7 +64,8 @@ def context_of(call: Call, task: str, words_max: int, fit_min: float, selection:
     call.giving([memory for memory, _ in taken])
     if not taken:
         return Context("", [], 0, len(found), fit)
-    taken.sort(key=lambda pair: (pair[0].at.utc_ns() if pair[0].at else 0, pair[0].id))
+    places = {memory.id: (memory.at.utc_ns() if memory.at else 0, memory.id) for memory, _ in taken}
+    taken.sort(key=lambda pair: places.get(pair[0].outdated_by or "", ()) + places[pair[0].id])
     text = "\n".join([_HEADING, *(line for _, line in taken)])
     ids = [memory.id for memory, _ in taken]
     return Context(text, ids, len(text.split()), len(found) - len(taken), fit)
@@ -69,6 +77,7 @@ def line_of(memory: Found, *, with_project: bool = False) -> str:
     speaker = "" if memory.speaker is None else _quoted(memory.speaker)
     said = ", ".join(filter(None, (day, speaker)))
     former = None if memory.status in CURRENT else memory.status
+    former = "perhaps outdated" if memory.outdated_by else former
     project = f"project={memory.project}" if with_project and memory.project else None
     marks = " ".join(filter(None, (memory.id, former, project, memory.source, f"trust={memory.trust}")))
     return f"- {said}{': ' if said else ''}{_quoted(memory.content)} [{_quoted(marks)[1:-1]}]"

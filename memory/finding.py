@@ -39,6 +39,7 @@ class Found(msgspec.Struct):
     project: Annotated[str | None, "The project it belongs to; none if it holds everywhere."] = None
     match: Annotated[float, "How well this memory covers the question, from 0 to `fit`."] = 0.0
     metadata: Annotated[dict[str, Any], "Its own fields."] = {}
+    outdated_by: Annotated[str | None, "Id of a later memory that perhaps makes this one outdated."] = None
 
 
 _SHOWN: Final = ("at", "speaker", "status", "source", "trust", "project", "metadata")
@@ -124,6 +125,7 @@ def shown(call: Call, fit: float, hits: list[Hit]) -> list[Found]:
                 trust=trust or 3,
                 passage=hit.passage.offsets,
                 project=project,
+                outdated_by=hit.outdated_by,
                 match=round(hit.match, 3),
                 metadata=fields_of(metadata),
             )

@@ -55,6 +55,7 @@ from ..schema import CURRENT
 from .candidates import candidates
 from .filters import Filter, are_memories, are_not_withheld, filters_of, have_lapsed, passing
 from .identifiers import identifiers_in, rows_naming
+from .later import BEYOND, later_first
 from .links import STARTS, Links
 from .meaning import Meaning
 from .patterns import STANDING_TERMS, is_standing, names_time
@@ -114,6 +115,8 @@ class Hit(Struct, frozen=True):
     """Whether it counts as ended although its status is current; see ``have_lapsed``."""
     match: float = 0.0
     """How much of the question this passage covers, 0 to 1: the ``fit`` of a store that had no better one."""
+    outdated_by: str | None = None
+    """The id of a later memory that perhaps takes its place; see ``later``."""
 
 
 class Recalled(Struct, frozen=True):
@@ -148,7 +151,8 @@ def recall(call: Call, question: str, k: int, selection: Mapping[str, Any], lap:
     ranking = Ranking(call, space, question, lap, projects=present_names(call, selection.get("current_project")))
     if ranking.meaning is None and question.strip() and call.layer.questions():
         call.context.notify(NotificationKind.EMBEDDER_LATE, _ONLY_WORDS)
-    return ranking.best(k, filters, with_lapsed="ended" in statuses)
+    found = ranking.best(k + BEYOND, filters, with_lapsed="ended" in statuses)
+    return replace(found, hits=later_first(space, found.hits, k))
 
 
 class Ranking:

@@ -28,6 +28,7 @@ from ..finding import Found, shown
 from ..recall.everyday import COMMON, FILLER
 from ..recall.filters import Filter
 from ..recall.kept import Kept
+from ..recall.later import BEYOND, later_first
 from ..recall.meaning import FIT_AT_CHANCE
 from ..recall.patterns import MONTHS
 from ..recall.question import Question
@@ -67,7 +68,8 @@ class Stored:
             return []
         ranking = Ranking(self._call, self._space, prompt, narrow=_topic, projects=self._projects)
         filters: list[Filter] = [] if self._offered is None else [self._offered.take]
-        hits = ranking.best(k, filters).hits if ranking.asked.words or ranking.asked.speaker else []
+        hits = ranking.best(k + BEYOND, filters).hits if ranking.asked.words or ranking.asked.speaker else []
+        hits = later_first(self._space, hits, k)
         if not hits:
             return []
         chance = np.interp(np.log(self._size), np.log(list(CHANCE)), list(CHANCE.values()))
@@ -76,6 +78,8 @@ class Stored:
         if (meaning := ranking.meaning) and meaning.scale and not is_vague:
             scores = meaning.scores(np.array([ranking.rows[hit.slot] for hit in hits]))
             fits = list(map(meaning.fit, fits, scores[:, None]))
+        earlier = {hit.outdated_by: fit for fit, hit in sorted(zip(fits, hits, strict=True), key=lambda pair: pair[0])}
+        fits = [max(fit, earlier.get(hit.passage.id, 0.0)) for hit, fit in zip(hits, fits, strict=True)]
         found = zip(shown(self._call, max(fits), hits), fits, strict=True)
         return [(memory, fit) for memory, fit in found if fit > SHARE_OF_BEST * max(fits)]
 
