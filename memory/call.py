@@ -10,6 +10,7 @@ from memoradb.core.rng import Random
 from memoradb.core.temporal import DateTime, at_instant
 from memoradb.core.values import Value
 
+from .local_time import zone_of
 from .reminding.conversations import Conversation
 
 if TYPE_CHECKING:
@@ -64,6 +65,11 @@ class Call:
     def now(self) -> DateTime:
         """The time of the calling statement, in UTC."""
         return at_instant(self.context.now_ns, 0)
+
+    @cached_property
+    def zone(self) -> str | None:
+        """The store's time zone, if it has one."""
+        return zone_of(self.context.view)
 
     @property
     def _origin(self) -> Origin:

@@ -13,6 +13,7 @@ from memoradb.core.values import Value
 from .call import Call
 from .facts import Topic, settle_again
 from .fields import to_value
+from .local_time import refers_to
 from .names import Names
 from .predicates import Predicate
 from .rejection import KEYS, claims, retraction
@@ -154,6 +155,8 @@ def correct(call: Call, known: Known, given: dict[str, Any]) -> None:
     values["key"] = known.key_for(values, given.keys() & TIMES)
     if values["content"] != known.values["content"]:
         values |= STALE_VECTORS
+    if any(values.get(name) != known.values.get(name) for name in ("content", "at")):
+        values["refers_to"] = refers_to(values["content"], values.get("at") or call.now, call.zone)
     if given.keys() & {"content", "object"} and (revision := revision_of(values)) != revision_of(known.values):
         values["revision"] = revision
     if "trust" in given:

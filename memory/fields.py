@@ -4,18 +4,26 @@ from __future__ import annotations
 
 import typing
 from collections.abc import Callable, Mapping
+from contextvars import ContextVar
 from functools import cache
 from types import UnionType
-from typing import Any, ClassVar, Final, Self, get_args, get_origin
+from typing import TYPE_CHECKING, Any, ClassVar, Final, Self, get_args, get_origin
 
 import msgspec
 
-from memoradb.core.errors import ArgumentError, MemoraDBError, MemQLError, TypeMismatch
+from memoradb.core.errors import ArgumentError, MemQLError, TypeMismatch
 from memoradb.core.semantics import type_name
 from memoradb.core.temporal import DateTime
-from memoradb.core.temporal_build import datetime
 from memoradb.core.values import Value
 from memoradb.memql.syntax.suggest import did_you_mean
+
+from .local_time import moment_of
+
+if TYPE_CHECKING:
+    from .call import Call
+
+READING: Final[ContextVar[Call | None]] = ContextVar("reading", default=None)
+"""The call whose inputs are being read. Times in words or without a zone depend on its clock and its store."""
 
 
 class Choice(str):
@@ -194,17 +202,13 @@ def _record_reader(kind: Any, record: Record) -> Callable[[Any], Any]:
 
 
 def _moment(value: Value) -> DateTime:
-    """Convert a temporal value or a string such as ``2026-03-01 10:30`` to a datetime, in UTC by default."""
+    """Convert a temporal value, or a string such as ``2026-03-01 10:30`` or ``yesterday``, to a datetime."""
     if type(value) is DateTime:
         return value
-    if isinstance(value, str):
-        value = value.strip().replace(" ", "T", 1)
-    try:
-        found = datetime(value, DateTime(0, 0, 0, None)) if not isinstance(value, dict) else None
-    except MemoraDBError:
-        found = None
-    if not isinstance(found, DateTime):
-        raise ArgumentError(f"It is a time such as 2026-03-01T10:30:00Z, not {value!r}.")
+    call = READING.get()
+    found = moment_of(value, call and call.now, call and call.zone)
+    if found is None:
+        raise ArgumentError(f"It is a time such as 2026-03-01T10:30:00Z, yesterday or next Friday, not {value!r}.")
     return found
 
 

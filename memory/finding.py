@@ -11,6 +11,7 @@ from memoradb.core.pieces import CHECKED_ITEMS, checked, slices
 from memoradb.core.temporal import DateTime
 
 from .call import Call
+from .local_time import local, referred
 from .metadata import fields_of
 from .schema import CURRENT
 from .selection import IN_STATUSES, check_period
@@ -40,6 +41,7 @@ class Found(msgspec.Struct):
     match: Annotated[float, "How well this memory covers the question, from 0 to `fit`."] = 0.0
     metadata: Annotated[dict[str, Any], "Its own fields."] = {}
     outdated_by: Annotated[str | None, "Id of a later memory that perhaps makes this one outdated."] = None
+    refers_to: Annotated[list[str], "The days that its text names, as 2026-03-10 or 2026-03-16/2026-03-22."] = []
 
 
 _SHOWN: Final = ("at", "speaker", "status", "source", "trust", "project", "metadata")
@@ -117,7 +119,7 @@ def shown(call: Call, fit: float, hits: list[Hit]) -> list[Found]:
                 why=hit.why,
                 parts={name: round(part, 3) for name, part in hit.parts.items()},
                 type=types[0].lower() if types else "observation",
-                at=at,
+                at=local(at, call.zone),
                 speaker=speaker,
                 session=sessions.get(hit.session),
                 status="ended" if hit.has_lapsed else status or "active",
@@ -128,6 +130,7 @@ def shown(call: Call, fit: float, hits: list[Hit]) -> list[Found]:
                 outdated_by=hit.outdated_by,
                 match=round(hit.match, 3),
                 metadata=fields_of(metadata),
+                refers_to=referred(view.item(node, hit.slot, "refers_to"), hit.passage.offsets),
             )
         )
     return found

@@ -13,7 +13,7 @@ from memoradb.memql.procedures.registry import Procedure, make_procedure
 
 from .call import Call, Ids
 from .embed.choice import ACTIVE, Chosen
-from .fields import memql_type, to_map
+from .fields import READING, memql_type, to_map
 from .operation import OPTIONS, Operation, Parameter
 from .question_log import Asked, QuestionLog
 from .reminding.conversations import Conversations
@@ -98,8 +98,12 @@ class MemoryLayer:
             given = dict(zip(operation.arguments, arguments, strict=False))
             options = given.pop(OPTIONS, None)
             inputs = _joined(given, options)
-            checked = operation.checked(inputs)
             call, secrets = Call(context, self), []
+            reading = READING.set(call)
+            try:
+                checked = operation.checked(inputs)
+            finally:
+                READING.reset(reading)
             if operation.writes:
                 secrets = [] if checked.get("keep_secrets") and not call.is_by_model else mask_inputs(checked)
                 context.origin(tool=f"memory.{operation.name}", reason=checked.get("reason"))

@@ -14,6 +14,7 @@ from memoradb.core.temporal import DateTime, at_instant
 from . import metadata
 from .call import Call
 from .fields import to_value
+from .local_time import local
 from .projects import present_name
 from .schema import CURRENT, Grade, MemoryType, Status
 from .telling import Moment
@@ -80,11 +81,12 @@ class Remembered(msgspec.Struct):
     version: Annotated[int, "The value for `expected` of `update`."] = 1
     project: Annotated[str | None, "The project it belongs to."] = None
     metadata: Annotated[dict[str, Any], "Its own fields."] = {}
+    refers_to: Annotated[list[str], "The days that its text names, as 2026-03-10 or 2026-03-16/2026-03-22."] = []
 
 
 _OWN: Final = (
     *("id", "content", "at", "speaker", "role", "space", "status", "importance", "confidence", "source", "trust"),
-    *("subject", "predicate", "object", "valid_from", "valid_to", "version", "project", "metadata"),
+    *("subject", "predicate", "object", "valid_from", "valid_to", "version", "project", "metadata", "refers_to"),
 )
 SHOWN: Final = f"""\
 RETURN {textwrap.fill(", ".join(f"m.{name}" for name in _OWN), 100, subsequent_indent="  ")},
@@ -153,5 +155,7 @@ def shown(call: Call, text: str, parameters: dict[str, Any]) -> Iterator[Remembe
         if values.get("status") in CURRENT and (is_stale or has_passed(values.get("valid_to"), call.context.now_ns)):
             values["status"] = "ended"
         values["metadata"] = metadata.fields_of(values.get("metadata"))
+        if "at" in values:
+            values["at"] = local(values["at"], call.zone)
         type = labels[0].lower() if labels else "observation"
         yield Remembered(**values, type=type, session=session[0] if session else None, about=about)

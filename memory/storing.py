@@ -25,6 +25,7 @@ from . import texts
 from .call import Call
 from .facts import Fact, Settled, Told, hold, settle_again
 from .fields import to_value
+from .local_time import refers_to
 from .metadata import members_of
 from .names import Names
 from .operation import Written
@@ -322,6 +323,8 @@ class _Storing:
             "valid_from": item.get("valid_from"),
             "valid_to": item.get("valid_to"),
         }
+        if item.get("type") != "summary":  # its quotations are of other days
+            properties["refers_to"] = refers_to(item["content"], properties["at"], self._call.zone)
         if stored.status == "pending":
             properties |= {"status": "pending", "withheld": True, "functional": item.get("functional")}
         kind = item.get("type") or ("observation" if subject is None else "fact")

@@ -30,7 +30,7 @@ PROPERTIES: Final = {
     "Memory": (
         *("id", "key", "content", "speaker", "role", "space", "at", "status", "confidence", "importance", "source"),
         *("trust", "subject", "predicate", "object", "valid_from", "valid_to", "ended_by", "client"),
-        *("own_trust", "withheld", "replaces", "functional", "checked", "project", "metadata"),
+        *("own_trust", "withheld", "replaces", "functional", "checked", "project", "metadata", "refers_to"),
     ),
 }
 """The properties of new nodes, by label. Labels are created in this order."""

@@ -91,7 +91,7 @@ def statistics(
     call: Call,
     by: Annotated[Grouping | str | None, "What to group by."] = None,
     *,
-    zone: Annotated[str, "The time zone of the periods."] = "Z",
+    zone: Annotated[str | None, "The time zone of the periods; by default the store's."] = None,
     limit: Limit = 30,
     **scope: Unpack[Scope],
 ) -> Statistics:
@@ -125,7 +125,7 @@ def statistics(
         newest,
     )
     if (given := {name: value for name, value in scope.items() if value is not None}) or by:
-        found.total, groups = _groups(call, by, zone, given)
+        found.total, groups = _groups(call, by, zone or call.zone or "Z", given)
         found.groups, first = groups[:limit], call.layer.question_log.oldest()
         found.recorded_since = at_instant(first.time_us * 1_000, 0) if first else None
     return found

@@ -13,6 +13,7 @@ from memoradb.memql.syntax.suggest import did_you_mean
 from ..call import Call
 from ..changing import Known
 from ..facts import settle_again
+from ..local_time import local
 from ..operation import Written, operation
 from ..projects import LABEL, present_name
 from ..schema import CURRENT
@@ -45,7 +46,10 @@ class Project(Struct):
 def projects(call: Call) -> list[Project]:
     """List the projects of all spaces, the most recently used first."""
     origins = {row[0]: row[1] for row in call.rows(_ORIGINS)}
-    return [Project(*row, origins=sorted(origins.get(row[0], ()))) for row in call.rows(_COUNTS)]
+    return [
+        Project(name, count, local(last, call.zone), origins=sorted(origins.get(name, ())))
+        for name, count, last in call.rows(_COUNTS)
+    ]
 
 
 class Moved(Written):

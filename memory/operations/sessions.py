@@ -75,13 +75,14 @@ def timeline(
     call: Call,
     *,
     day: Annotated[str | None, "The latest date to list, such as 2026-03-01."] = None,
-    zone: Annotated[str, "The time zone of the days, such as Europe/Rome or +01:00."] = "Z",
+    zone: Annotated[str | None, "The time zone of the days, such as Europe/Rome; by default the store's."] = None,
     skip: Skip = 0,
     limit: Annotated[int, "Maximum number of conversations.", Range(1, 1_000)] = 15,
     shown: Annotated[int, "Maximum number of memories of each.", Range(0)] = 5,
 ) -> Timeline:
     """List the memories of all spaces by day and session, newest first. `skip` applies to the first day."""
     found, statements = list[Conversation](), list[str]()
+    zone = zone or call.zone or "Z"
     ((before,),) = call.rows(_END, day=day, zone=zone) if day else [(_LATEST,)]
     while len(found) < limit and (days := call.rows(_DAY_BEFORE, end=bound(before), zone=zone)):
         ((date, before, end),) = days

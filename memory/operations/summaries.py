@@ -9,6 +9,7 @@ from memoradb.core.errors import ArgumentError
 from ..call import Call
 from ..changing import forget_one
 from ..exploring import named_nodes
+from ..local_time import local
 from ..operation import Range, Written, operation
 from ..schema import CURRENT, level_of
 from ..selection import IN_STATUSES
@@ -29,7 +30,7 @@ _SOURCES: Final = f"""\
 WHERE {IN_STATUSES} AND NOT m:Summary
   AND {IS_MEMORY} AND m.at IS NOT NULL AND coalesce(m.space, '') = coalesce($space, '')
 WITH m, min(coalesce(n.title, n.name, n.id)) AS title ORDER BY m.at DESC, m.id DESC LIMIT {SOURCES_MAX}
-RETURN m {{.id, .at, .speaker, .importance, .project, title, day: toString(date(m.at)), node: id(m)}}"""
+RETURN m {{.id, .at, .speaker, .importance, .project, title, node: id(m)}}"""
 _EARLIER: Final = f"""\
 MATCH (m:Memory {{key: $key}}) WHERE coalesce(m.space, '') = coalesce($space, '')
   AND (m.status IN {[*CURRENT, "pending"]} OR m.status = 'archived' AND m.withheld IS NULL)
@@ -99,7 +100,7 @@ def _quotations(
     for (one,) in call.rows(f"{match}\n{_SOURCES}", name=session, nodes=nodes, space=space, statuses=["active"]):
         text = str(view.item(Element.NODE, view.slot_of_id(Element.NODE, one["node"]), "content"))
         if len(text) <= room:
-            memories.insert(0, one | {"text": text})
+            memories.insert(0, one | {"text": text, "day": str(local(one["at"], call.zone)).partition("T")[0]})
             room -= len(text)
     chosen = extract(call, space, [(one["text"], level_of(one["importance"])) for one in memories], count)
     if not chosen:

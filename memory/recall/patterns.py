@@ -8,7 +8,8 @@ from typing import Final
 from memoradb.storage.text.analyzer import analyzer
 from memoradb.storage.text.tokens import tokens
 
-MONTHS: Final = "january february march april may june july august september october november december".split()
+from .dates import MONTHS
+
 _TIMES: Final = frozenset(
     "yesterday today tonight tomorrow ago last next recently just since week weeks weekend month months year years "
     "monday tuesday wednesday thursday friday saturday sunday birthday holiday".split()

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Callable
 from itertools import compress
 from typing import Final
 
@@ -12,9 +11,10 @@ from msgspec import Struct
 from memoradb.storage.text.analyzer import analyzer
 from memoradb.storage.text.tokens import fold, tokens
 
-from .dates import Days, dates_in
+from .dates import Days, mentions
 from .space import Space
 from .speakers import named_in
+from .times import Calendar
 
 QUESTION_MAX: Final = 50_000
 """Characters of a question that are analysed; the rest is ignored."""
@@ -36,6 +36,16 @@ _ASKING: Final = frozenset(
     )
 )
 """Words that phrase a request but do not indicate its topic. They are searched only if no other terms remain."""
+_COMING: Final = re.compile(r"\b(?:(?:coming|comes) up(?! with)|upcoming|lies ahead|steht an)\b", re.IGNORECASE)
+_NO_TOPIC: Final = _ASKING.union(
+    analyzer("conversation").phrase(
+        "happen happened go going went get got done work say said plan planned schedule scheduled appointment event "
+        "agenda calendar due anything something everything thing new list show remind please need morning afternoon "
+        "evening night was haben habe wir ich ist gemacht passiert qu est ce que nous avons ai je fait qué hicimos "
+        "hice pasó tengo cosa abbiamo fatto fizemos wat hebben gedaan что мы я делали было"
+    )
+)
+"""A question with a date and only these words asks for all memories of that date."""
 _TOKEN: Final = re.compile(r"([^\W_]+)(?:['\u2019]s\b)?")
 
 
@@ -53,6 +63,10 @@ class Question(Struct, frozen=True):
     text: str
     names: frozenset[str]
     """The words that name speakers."""
+    date_terms: frozenset[str] = frozenset()
+    """The search terms that are part of a date. They help to rank, but are not the topic."""
+    is_about_date: bool = False
+    """Whether it has a date and no topic."""
 
     def nameless(self) -> str:
         """Return the question without speaker names, as passed to the embedder."""
@@ -61,10 +75,16 @@ class Question(Struct, frozen=True):
         return " ".join(rest.split()) or text
 
 
-def understand(text: str, space: Space, today: int, years: Callable[[], range]) -> Question:
-    """Analyse a question about a space. For ``today`` and ``years``, see ``dates_in``."""
+def understand(text: str, space: Space, calendar: Calendar) -> Question:
+    """Analyse a question about a space."""
     text = text[:QUESTION_MAX]
-    asked = tokens(text)
+    dated = list(mentions(text, calendar.today, calendar.years))
+    dates, searched = list(dict.fromkeys(one.days for one in dated)), text
+    for phrase in dict.fromkeys(one.text for one in dated if one.is_relative):  # in a memory it means another day
+        searched = re.sub(re.escape(phrase) + r"(?:['\u2019]s\b)?", " ", searched, flags=re.IGNORECASE)
+    if _COMING.search(searched):
+        searched, dates = _COMING.sub(" ", searched), dates or [calendar.coming]
+    asked = tokens(searched)
     speakers = (speaker for speaker, _ in space.voices.values() if speaker)
     named = named_in(asked, speakers, lambda name: len(space.rows_in(space.said_by(name))) > 0)
     names = frozenset[str]().union(*named.values())
@@ -72,14 +92,24 @@ def understand(text: str, space: Space, today: int, years: Callable[[], range]) 
     rest = [token for token in asked if fold(token) not in names] if names else asked
     words = _written(rest, space) or _written(asked, space)
     topic = {word: token for word, token in words.items() if word not in _ASKING}
+    words, in_dates = topic or words, {token for one in dated for token in tokens(one.text)}
+    date_terms = frozenset(term for term, token in words.items() if token.lower() in in_dates)
+    is_about_date = bool(dates) and all(
+        term in _NO_TOPIC or term in date_terms or fold(token) in names for term, token in words.items()
+    )
+    if is_about_date:  # the date's words still find a memory that has no ``refers_to``
+        is_known = len(calendar.within(dates)) > 0
+        words = {term: token for term, token in words.items() if term in date_terms and not is_known}
     return Question(
-        words=topic or words,
+        words=words,
         speaker=next(iter(named)) if len(named) == 1 else None,
-        dates=list(dict.fromkeys(dates_in(text, today, years))),
+        dates=dates,
         wants_time=_WHEN.search(text) is not None,
         wants_replies=_REPLIES.search(text) is not None,
         text=text,
         names=names,
+        date_terms=date_terms,
+        is_about_date=is_about_date,
     )
 
 

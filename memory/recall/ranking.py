@@ -11,7 +11,8 @@ text       BM25 over passages (Robertson and Zaragoza 2009), divided by the best
            passage, 0.4 in the next, and 0.3 in the one before the previous.
 session    Mean ``text`` of the session's three best passages, divided by the best mean. Topics cluster in sessions.
 speaker    The question names this speaker and no other.
-date       Closeness to a date in the question. People mention events on the day or soon after.
+date       The passage refers to a date in the question, or was said close to it: people mention events on the day
+           or soon after. If the question has a topic, it counts as far as the passage covers that.
 time       The question asks when or how long, and the passage contains a time expression.
 standing   A person states a lasting habit, preference or instruction.
 exact      The passage has an identifier of the question as a whole, in any spelling. Its value is the
@@ -63,7 +64,7 @@ from .question import Question, understand
 from .sessions import about_sessions, sessions_of
 from .space import Passage, Space, among
 from .speakers import role_of
-from .times import Calendar
+from .times import Calendar, fit_of_date
 from .why import NEAR_IN_MEANING, why
 
 if TYPE_CHECKING:
@@ -149,10 +150,10 @@ def recall(call: Call, question: str, k: int, selection: Mapping[str, Any], lap:
     if searched != statuses:
         filters.append(lambda rows: space.have_status(rows, statuses) | have_lapsed(space, call, rows))
     ranking = Ranking(call, space, question, lap, projects=present_names(call, selection.get("current_project")))
-    if ranking.meaning is None and question.strip() and call.layer.questions():
+    if ranking.meaning is None and not ranking.asked.is_about_date and question.strip() and call.layer.questions():
         call.context.notify(NotificationKind.EMBEDDER_LATE, _ONLY_WORDS)
     found = ranking.best(k + BEYOND, filters, with_lapsed="ended" in statuses)
-    return replace(found, hits=later_first(space, found.hits, k))
+    return replace(found, hits=found.hits[:k] if ranking.asked.is_about_date else later_first(space, found.hits, k))
 
 
 class Ranking:
@@ -172,8 +173,8 @@ class Ranking:
         self._today = call.now.days
         self.rows: dict[int, int] = {}
         """The index row of each hit's passage, by slot."""
-        self._space, self._calendar = space, Calendar(space)
-        asked = understand(question, space, call.now.days, self._calendar.years)
+        self._space, self._calendar = space, Calendar(space, call.now)
+        asked = understand(question, space, self._calendar)
         asked = self.asked = narrow(asked) if narrow else asked
         self._assistants = space.groups(lambda speaker, role: role_of(speaker, role) == "assistant")
         self._of_groups = {"assistant": self._assistants} if self._assistants.any() and not asked.wants_replies else {}
@@ -182,11 +183,11 @@ class Ranking:
             self._of_groups["speaker"] = space.said_by(asked.speaker)
         if lap:
             lap("AnalyseQuestion", len(asked.words))
-        questions = call.layer.questions()
+        questions = None if asked.is_about_date else call.layer.questions()
         self.meaning = _meaning(questions, space, asked.nameless(), lap) if questions else None
         self._identifiers = identifiers_in(asked.text)
         self._exact = rows_naming(space, self._identifiers)
-        signs = [term for term in STANDING_TERMS if term in space.version.vocabulary]
+        signs = [term for term in STANDING_TERMS if term in space.version.vocabulary and not asked.is_about_date]
         postings = space.corpus.postings([*asked.words, *signs])
         self.terms, self._signs = postings[: len(asked.words)], postings[len(asked.words) :]
         self._links = Links(space, asked, self.terms)
@@ -217,7 +218,7 @@ class Ranking:
         """Rank the passages that pass the filters. Return None if a node among the best is not a memory."""
         space, asked, lap = self._space, self.asked, self._lap
         scorer = space.reader.scorer(space.corpus, self.terms)
-        named = [self._calendar.near(asked.dates)] if asked.dates else []
+        named = [self._calendar.near(asked.dates)] if asked.is_about_date else []
         if asked.speaker is not None:
             named.append(space.rows_in(self._of_groups["speaker"]))
         bonus, parts = self._bonus if self._of_groups or asked.dates or self._projects else None, dict[str, Any]()
@@ -266,6 +267,8 @@ class Ranking:
             places, leads = rows.searchsorted(allowed), np.zeros(len(rows), np.bool_)
             leads[rows.searchsorted(leading)] = True
         rarities = space.rarity(np.array([term.documents for term in self.terms]))
+        if self.asked.date_terms and not self.asked.is_about_date:
+            rarities *= [term not in self.asked.date_terms for term in self.asked.words]
         rarity = dict(zip(self.asked.words, rarities.tolist(), strict=True))
         text, holds, said = np.zeros(len(rows)), dict[str, FloatArray](), dict[str, BoolArray]()
         for terms, scores in scorer.look_up(scorer.terms, rows):
@@ -282,6 +285,12 @@ class Ranking:
         covered = np.array([rarity[term] for term in holds]) @ np.reshape(list(holds.values()), (len(holds), len(rows)))
         fit, weights = min(1.0, float(covered[places].max() / (rarities.sum() or 1.0))), WEIGHTS
         matches = np.minimum(1.0, covered[places] / (rarities.sum() or 1.0))
+        narrows = bool(self.asked.dates) and not self.asked.is_about_date and self.asked.speaker is None
+        if self.asked.is_about_date:
+            fit = max(fit if fit == 1 else 0.0, float(fit_of_date(parts["date"]).max()))
+            matches = np.minimum(fit, np.maximum(matches, fit_of_date(parts["date"])))
+        elif narrows and fit:
+            parts["date"] *= covered[places] / covered[places].max()
         if len(self._exact):
             own = set(tokens(" ".join(self._identifiers)))
             share = rarities.compress([token in own for token in self.asked.words.values()]).sum()
@@ -298,6 +307,8 @@ class Ranking:
             parts["meaning"][np.isnan(parts["meaning"])] = 0.0
         parts = {name: parts[name] for name in WEIGHTS if name in parts}
         hits = self._hits(k, allowed, sessions[places], parts, weights, said, matches)
+        if hits and narrows and self.meaning is None:  # sharing only the date's words is not enough
+            hits = [hit for hit in hits if covered[rows.searchsorted(self.rows[hit.slot])] or "exact" in hit.parts]
         return None if hits is None else Recalled(fit, hits)
 
     def _bonus(self, rows: IntArray) -> FloatArray:

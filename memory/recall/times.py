@@ -3,42 +3,54 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from contextlib import suppress
 from typing import Final
 
 import numpy as np
 
 from memoradb.core.arrays import run_starts
+from memoradb.core.calendar import DAY_SECONDS
 from memoradb.core.cancellation import check_cancelled
 from memoradb.core.columns import BoolArray, Column, FloatArray, IntArray
 from memoradb.core.pieces import checked, paced
 from memoradb.core.temporal import SECOND_NS, DateTime
 from memoradb.core.temporal_columns import TemporalColumn, TemporalKind
+from memoradb.core.zones import offsets_at_instants
 from memoradb.storage.view import Element
 
-from .dates import Days
+from ..local_time import local, zone_of
+from .dates import REFERRED_MAX, Days, day_of
 from .kept import Kept
 from .space import Space
 
+WITHIN: Final = 0.9
+"""The ``closeness`` from which a passage counts as of a date; the day after it has 0.87."""
+
+_COMING_DAYS: Final = 730
 _YEARS_MAX: Final = 50
 _STEP_ROWS: Final = 1 << 16
 
 
 class Calendar:
-    """The local day of every passage of a space. It is read only for a question that names a date."""
+    """The days on which the passages of a space were said, and that they refer to. Read only for a dated question."""
 
-    def __init__(self, space: Space) -> None:
-        self._space = space
+    def __init__(self, space: Space, now: DateTime) -> None:
+        self._space, self._zone = space, zone_of(space.view)
+        self.today = local(now, self._zone).days
+        self.coming: Days = (self.today, self.today + _COMING_DAYS)
+        """The range that "coming up" stands for. Only what a memory refers to can be in it."""
         self._days: FloatArray | None = None
+        self._referred: dict[tuple[Days, ...], tuple[IntArray, FloatArray]] = {}
 
     def days(self) -> FloatArray:
         """Return days since 1970 by row; NaN for rows without a time or outside the space."""
         if self._days is None:
             space, kept = self._space, self._space.kept.setdefault("days", Kept(("at",)))
             if space.corpus.visible is None:
-                self._days = kept.get(space.view, space.version.slots, self._read)
+                self._days = kept.get(space.view, space.version.slots, self._read, self._zone)
             else:
                 self._days, rows = np.full(space.version.count, np.nan), space.corpus.rows()
-                self._days[rows] = kept.get(space.view, space.version.slots.take(rows), self._read)
+                self._days[rows] = kept.get(space.view, space.version.slots.take(rows), self._read, self._zone)
         return self._days
 
     def _read(self, slots: IntArray) -> FloatArray:
@@ -46,8 +58,37 @@ class Calendar:
         for start in range(0, len(slots), _STEP_ROWS):
             check_cancelled()
             some = slice(start, start + _STEP_ROWS)
-            days[some] = _local_days(self._space.view.property(Element.NODE, slots[some], "at"))
+            days[some] = _local_days(self._space.view.property(Element.NODE, slots[some], "at"), self._zone)
         return days
+
+    def _read_referred(self, slots: IntArray) -> FloatArray:
+        """Return the first and last days of ``refers_to``, with shape (slots, ``REFERRED_MAX``, 2); NaN for none."""
+        table = np.full((len(slots), REFERRED_MAX, 2), np.nan, np.float32)
+        for place, periods in enumerate(paced(self._space.view.property(Element.NODE, slots, "refers_to").values())):
+            if type(periods) is list:
+                with suppress(ValueError, TypeError):  # plain MemQL may have written anything
+                    for number, period in enumerate(periods[:REFERRED_MAX]):
+                        table[place, number] = day_of(period[:10]), day_of(period[-10:])
+        return table
+
+    def _referring(self, dates: Sequence[Days]) -> tuple[IntArray, FloatArray]:
+        """Return the ascending rows that refer to one of the dates, and how well. Earlier days are slightly ahead."""
+        space, key = self._space, tuple(dates)
+        if "refers_to" not in space.view.property_keys():
+            return np.zeros(0, np.int64), np.zeros(0)
+        if key not in self._referred:
+            kept, rows = space.kept.setdefault("referred", Kept(("refers_to",))), space.corpus.rows()
+            table = kept.get(space.view, space.version.slots.take(rows), self._read_referred)
+            places = (~np.isnan(table[:, 0, 0])).nonzero()[0]
+            starts, ends = table.take(places, axis=0).transpose(2, 1, 0)
+            best = np.zeros(len(places))
+            for first, last in checked(dates):
+                overlaps = (starts <= last) & ((starts if (first, last) == self.coming else ends) >= first)
+                # "Next year" says little about tomorrow.
+                share = np.where(ends - starts <= max(6, last - first), 1 - 1e-4 * np.maximum(0, starts - first), 0.5)
+                best = np.maximum(best, np.where(overlaps, share, 0).max(axis=0))
+            self._referred[key] = rows.take(places[best > 0]).astype(np.int64), best[best > 0]
+        return self._referred[key]
 
     def years(self) -> range:
         """Return the years that the memories span, going back at most ``_YEARS_MAX`` from the newest."""
@@ -57,29 +98,55 @@ class Calendar:
         first, last = limits.astype(np.int64).astype("datetime64[D]").astype("datetime64[Y]").astype(np.int64) + 1970
         return range(max(first, last - _YEARS_MAX), last + 1)
 
+    def within(self, dates: Sequence[Days]) -> IntArray:
+        """Return the rows that were said on one of the dates or refer to one."""
+        return self._around(dates, 0, 0)
+
     def near(self, dates: Sequence[Days]) -> IntArray:
-        """Return the rows whose ``closeness`` is above 0.05."""
+        """Return the rows within the dates, or if there are none, those whose ``closeness`` is above 0.05."""
+        rows = self.within(dates)
+        return rows if len(rows) else self._around(dates, 8, 20)
+
+    def _around(self, dates: Sequence[Days], before: int, after: int) -> IntArray:
         days = self.days()
         found = np.zeros(len(days), np.bool_)
-        for first, last in dates:
-            check_cancelled()
-            found |= (days > first - 9) & (days < last + 21)
+        for first, last in checked(self._begun(dates)):
+            found |= (days >= first - before) & (days <= last + after)
+        rows, shares = self._referring(dates)
+        found[rows[shares >= WITHIN]] = True
         return found.nonzero()[0]
 
+    def _begun(self, dates: Sequence[Days]) -> list[Days]:
+        """Return the dates on which something can have been said."""
+        newest = np.fmax.reduce(self.days(), initial=self.today) if max(dates)[0] > self.today else self.today
+        return [days for days in dates if days[0] <= newest and days != self.coming]
+
     def closeness(self, rows: IntArray, dates: Sequence[Days]) -> FloatArray:
-        """Return 1 within a date, falling by a factor of e every 3 days before it and every 7 days after it."""
+        """Return about 1 within a date, falling by a factor of e every 3 days before it and every 7 days after it."""
         starts = run_starts(days := self.days().take(rows))  # consecutive passages are mostly of one day
         days, nearest = days.take(starts), np.full(len(starts), -np.inf)
-        for first, last in checked(dates):
+        for first, last in checked(self._begun(dates)):
             nearest = np.fmax(nearest, np.minimum(0, np.minimum((last - days) / 7, (days - first) / 3)))
-        return np.exp(nearest).repeat(np.concatenate((starts[1:], [len(rows)])) - starts)
+        said = np.exp(nearest).repeat(np.concatenate((starts[1:], [len(rows)])) - starts)
+        referring, shares = self._referring(dates)
+        if not len(referring):
+            return said
+        places = np.minimum(referring.searchsorted(rows), len(referring) - 1)
+        return np.maximum(said, shares.take(places) * (referring.take(places) == rows))
 
 
-def _local_days(times: Column) -> FloatArray:
+def fit_of_date(closeness: FloatArray) -> FloatArray:
+    """Return the fit of each memory for a question that has only a date. One of another day is no answer."""
+    return np.where(closeness >= WITHIN, 1.0, closeness / 4)
+
+
+def _local_days(times: Column, zone: str | None) -> FloatArray:
     if isinstance(times, TemporalColumn) and times.kind is TemporalKind.DATETIME:
-        days = times.local_days().astype(np.float64)
-        return days if times.mask is None else np.where(times.mask, np.nan, days)
-    return np.array([at.days if type(at) is DateTime else np.nan for at in paced(times.values())], np.float64)
+        seconds = times.arrays[0] if times.mask is None else np.where(times.mask, 0, times.arrays[0])
+        days = times.local_days() if zone is None else (seconds + offsets_at_instants(zone, seconds)) // DAY_SECONDS
+        return days.astype(np.float64) if times.mask is None else np.where(times.mask, np.nan, days)
+    each = paced(times.values())
+    return np.array([local(at, zone).days if type(at) is DateTime else np.nan for at in each], np.float64)
 
 
 def on_side(times: Column, bound: DateTime, *, before: bool) -> BoolArray:

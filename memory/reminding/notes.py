@@ -8,7 +8,7 @@ project that has rested is found as it was left.
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Any, Final
 
 import numpy as np
@@ -22,11 +22,13 @@ from memoradb.storage.view import Direction, Element
 
 from ..call import Call
 from ..finding import Found, shown
+from ..recall.dates import Days
 from ..recall.filters import have_lapsed
 from ..recall.kept import Kept
 from ..recall.ranking import Hit
 from ..recall.sessions import sessions_of
 from ..recall.space import Passage, Space
+from ..recall.times import Calendar
 from .offer import Situation
 
 HALF_LIFE_DAYS: Final = 7
@@ -74,6 +76,11 @@ class Notes:
         branches = self._space.view.property(Element.NODE, slots, "branch").values()
         slots = slots.compress([branch == self._branch for branch in branches])[:CANDIDATES_MAX]
         return self._shown(slots, {}, with_end=slots.item(0) if len(slots) else -1)
+
+    def within(self, calendar: Calendar, dates: Sequence[Days]) -> Iterator[Found]:
+        """Yield the notes of some dates, newest first."""
+        rows = np.intersect1d(self._rows, calendar.within(dates))
+        return self._shown(distinct(self._space.version.slots.take(rows))[::-1][:CANDIDATES_MAX], {})
 
     def fitting(self, text: str, score_min: float) -> Iterator[Found]:
         """Yield the notes whose score for a text exceeds ``score_min``, best first."""

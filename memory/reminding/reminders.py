@@ -6,6 +6,7 @@ from typing import Final
 
 from ..call import Call
 from ..recall.space import Space
+from ..recall.times import Calendar
 from .notes import Notes
 from .offer import Offer, Situation
 from .prompts import errors, mentions, searches
@@ -41,6 +42,9 @@ def add_reminders(
 
     solved = (note for error in pasted for note, turn in notes.with_turns(error) if mentions(turn, error))
     count = offer.add(_NOTES, solved, FIXES_MAX, TEXT_BYTES_MAX)
-    found = notes.fitting(texts[0], FIRST_SCORE_MIN if is_first else LATER_SCORE_MIN)
+    if stored.dates:
+        found = notes.within(Calendar(space, call.now), stored.dates)
+    else:
+        found = notes.fitting(texts[0], FIRST_SCORE_MIN if is_first else LATER_SCORE_MIN)
     offer.add(_NOTES, found, NOTES_MAX - count, TEXT_BYTES_MAX)
     return fit

@@ -10,6 +10,7 @@ much among ten memories, and little among a thousand. The weights were chosen on
 
 from __future__ import annotations
 
+import re
 from collections import Counter
 from functools import partial
 from typing import Final
@@ -25,16 +26,17 @@ from memoradb.storage.view import Element
 
 from ..call import Call
 from ..finding import Found, shown
+from ..recall.dates import MONTHS, Days
 from ..recall.everyday import COMMON, FILLER
 from ..recall.filters import Filter
 from ..recall.kept import Kept
 from ..recall.later import BEYOND, later_first
 from ..recall.meaning import FIT_AT_CHANCE
-from ..recall.patterns import MONTHS
-from ..recall.question import Question
+from ..recall.question import Question, understand
 from ..recall.ranking import WEIGHTS, Hit, Ranking
 from ..recall.sessions import sessions_of
 from ..recall.space import Space
+from ..recall.times import WITHIN, Calendar
 from . import CAPTURED
 from .offer import Situation
 
@@ -45,6 +47,7 @@ COMMON_WEIGHT, NAME_WEIGHT, DATE_WEIGHT = 0.6, 1.5, 0.5
 SHARE_OF_BEST: Final = 0.3
 """Memories with less than this share of the best fit are left out."""
 
+_WHAT: Final = re.compile(r"\b(?:what|which|any|summar|recap|wa[st]\b|qu[eé']|cosa|что)", re.IGNORECASE)
 _FILLER, _COMMON = (frozenset(analyzer("conversation").phrase(words)) for words in (FILLER, COMMON))
 _FOREIGN: Final = [
     frozenset(map(fold, STOP_LISTS[language].split())) - analyzer("conversation").stop_words
@@ -61,13 +64,21 @@ class Stored:
         self._offered = _offered(space, situation)
         """A mask over the rows of the index; None if it would have the whole corpus."""
         self._size = space.corpus.size if self._offered is None else int(np.count_nonzero(self._offered))
+        self.dates: list[Days] = []
+        """The dates of a prompt that ``fitting`` found to ask about nothing else."""
 
     def fitting(self, prompt: str, k: int) -> list[tuple[Found, float]]:
         """Return up to ``k`` memories in the order of their rank, each with its fit."""
-        if not self._size:
+        if not self._size:  # there may be notes
+            calendar = Calendar(self._space, self._call.now)
+            self._note_dates(understand(prompt, self._space, calendar))
             return []
         ranking = Ranking(self._call, self._space, prompt, narrow=_topic, projects=self._projects)
         filters: list[Filter] = [] if self._offered is None else [self._offered.take]
+        if ranking.asked.is_about_date:
+            hits = ranking.best(k, filters).hits if self._note_dates(ranking.asked) else []
+            dated = [hit for hit in hits if hit.parts.get("date", 0) >= WITHIN * WEIGHTS["date"]]
+            return [(memory, 1.0) for memory in shown(self._call, 1.0, dated)]
         hits = ranking.best(k + BEYOND, filters).hits if ranking.asked.words or ranking.asked.speaker else []
         hits = later_first(self._space, hits, k)
         if not hits:
@@ -82,6 +93,12 @@ class Stored:
         fits = [max(fit, earlier.get(hit.passage.id, 0.0)) for hit, fit in zip(hits, fits, strict=True)]
         found = zip(shown(self._call, max(fits), hits), fits, strict=True)
         return [(memory, fit) for memory, fit in found if fit > SHARE_OF_BEST * max(fits)]
+
+    def _note_dates(self, asked: Question) -> bool:
+        """Set ``dates`` for "What did we do today?", but not for "Can you do it today?". Return whether it did."""
+        if is_asked := asked.is_about_date and _WHAT.search(asked.text) is not None:
+            self.dates = asked.dates
+        return is_asked
 
     def _count(self, rows: IntArray, in_corpus: int) -> int:
         return in_corpus if self._offered is None else int(np.count_nonzero(self._offered.take(rows)))

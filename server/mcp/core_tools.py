@@ -94,7 +94,10 @@ TOOLS: Final = (
 )
 
 _LISTS: Final = {"memories", "similar", "same"}
-_SHOWN: Final = {*_LISTS, *"id content text at speaker trust status project note masked ended restored".split()}
+_SHOWN: Final = {
+    *_LISTS,
+    *"id content text at refers_to speaker trust status project note masked ended restored".split(),
+}
 
 
 def brief(found: dict[str, Any], projects: Collection[str], with_why: bool = False) -> dict[str, Any]:

@@ -87,7 +87,11 @@ def test_inputs_are_read_as_people_and_models_write_them():
         ({"name": 3}, TypeMismatch, "`name` of `memory.make`: It takes string, not INTEGER."),
         ({"name": "a", "colour": "gren"}, ArgumentError, "It is one of red, green, not 'gren'.\nDid you mean `green`?"),
         ({"name": "a", "weight": 4}, ArgumentError, "a number from 1 to 3 or one of light, medium, heavy, not 4"),
-        ({"name": "a", "at": "soon"}, ArgumentError, "It is a time such as 2026-03-01T10:30:00Z, not 'soon'."),
+        (
+            {"name": "a", "at": "soon"},
+            ArgumentError,
+            "It is a time such as 2026-03-01T10:30:00Z, yesterday or next Friday, not 'soon'.",
+        ),
         ({"name": "a", "tags": [1]}, TypeMismatch, "It takes string, not INTEGER."),
         ({"name": "a", "color": "red"}, ArgumentError, "takes no `color`.\nDid you mean `colour`?"),
     ],

@@ -13,13 +13,14 @@ from typing import Final
 
 import click
 
+import memoradb
 from memoradb.assistants.hook.events import Scope
 from memoradb.assistants.install import NAME, files
 from memoradb.assistants.install.clients import Client, clients
 from memoradb.assistants.install.launch import Launch, this_program
 from memoradb.core.printable import printable
 from memoradb.exchange import history
-from memoradb.sharing.store import VARIABLE
+from memoradb.sharing.store import VARIABLE, own_store
 
 TRY: Final = """Restart your assistants. Then try it: say "Remember that I like short answers", and in a new session ask
 "What do you know about me?". If that fails, `memoradb doctor` says why."""
@@ -42,6 +43,7 @@ def run(
     chosen = _choose(names, launch, remove)
     done, is_complete = _edit(chosen, launch, remove, yes, dry_run)
     if not (remove or dry_run):
+        _set_zone(data and launch.options[1])
         if imports or (done and imports is None):
             is_complete &= _offer_import(data and launch.options[1], scope, imports, yes)
         if done:
@@ -84,6 +86,18 @@ def _edit(chosen: dict[str, Client], launch: Launch, remove: bool, yes: bool, dr
         backups = files.shown(files.backups())
         click.echo(printable(f"{'Removed' if remove else 'Installed'}: {', '.join(done)}. Backups are in {backups}."))
     return done, not refused
+
+
+def _set_zone(data: str | None) -> None:
+    """Give the store the machine's time zone. The user's own store takes it by itself when it is made."""
+    from memoradb.memory.local_time import machine_zone, set_zone
+
+    if (zone := machine_zone()) and (data or os.path.exists(own_store())):
+        try:
+            with memoradb.open(data or own_store()) as database:
+                set_zone(database, zone)
+        except (memoradb.MemoraDBError, OSError) as error:
+            click.echo(printable(f"The store's time zone was not set to {zone}: {error}"), err=True)
 
 
 def _offer_import(data: str | None, scope: Scope, imports: bool | None, yes: bool) -> bool:

@@ -71,7 +71,10 @@ def _show_list(memories: Sequence[Found | Remembered]) -> None:
         source = memory.source and f"from {memory.source}"
         session = memory.session and f"in {memory.session}"
         project = memory.project and f"project {memory.project}"
-        say_memory((memory.id, day, memory.type, status, memory.speaker, project, session, source), memory.content)
+        days = memory.refers_to and f"refers to {', '.join(memory.refers_to)}"
+        say_memory(
+            (memory.id, day, days, memory.type, status, memory.speaker, project, session, source), memory.content
+        )
 
 
 def _show_recalled(memories: Sequence[Found]) -> None:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import os
 from collections.abc import Mapping
-from contextlib import ExitStack
+from contextlib import ExitStack, suppress
 from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
@@ -26,6 +26,7 @@ from .attach import attach
 from .claim import Claim, is_read_only
 from .door import Door
 from .leaving import dismiss
+from .store import own_store
 
 if TYPE_CHECKING:
     from memoradb.memory.embed.embedder import Embedder, EmbeddingFunction
@@ -45,6 +46,7 @@ def open(
     random: Random | None = None,
     embedder: Embedder | EmbeddingFunction | None = None,
     import_directory: str | os.PathLike[str] | None = "import",
+    timezone: str | None = None,
 ) -> Database:
     """Open or create the database in directory ``path``, or an in-memory database if ``path`` is None.
 
@@ -70,6 +72,8 @@ def open(
         embedder: a function that returns a vector for each text in a list. Memories are embedded in the background, in
             the process that has the database open. It overrides a model chosen with ``memoradb memory reembed``.
         import_directory: the only directory that ``LOAD CSV`` may read, or None to turn it off.
+        timezone: an IANA name such as ``"Europe/Paris"``, for the days of memories and their times without a zone. The
+            store keeps it. A new store has UTC, and MemQL always does.
 
     Raises:
         DatabaseLocked: another process has the directory open and cannot be joined. The message says why.
@@ -97,6 +101,21 @@ def open(
         "embedder": embedder,
         "import_directory": imports,
     }
+    if timezone is None:
+        return _open(path, settings)
+    from memoradb.core.calendar import zone
+    from memoradb.memory.local_time import set_zone
+
+    zone(timezone)  # an unknown name creates no directory
+    with ExitStack() as stack:
+        opened = stack.enter_context(_open(path, settings))
+        set_zone(opened, timezone)
+        stack.pop_all()
+    return opened
+
+
+def _open(path: str | os.PathLike[str] | None, settings: dict[str, Any]) -> Database:
+    clock, random, imports = settings["clock"], settings["random"], settings["import_directory"]
     if path is None:
         return database.open_here(None, **settings)
     where = os.fspath(path)
@@ -133,6 +152,7 @@ def hold(directory: str, claim: Claim | None = None, **settings: Any) -> Databas
         MemoraDBError: see ``open``.
     """
     door = held = None
+    is_new = not Path(directory, "memoradb.json").exists()
     try:
         with signals.held():  # otherwise Ctrl-C could leave the directory locked by a database that nobody can close
             door, lock = (claim.door, claim.lock) if claim else (Door(), None)
@@ -142,6 +162,8 @@ def hold(directory: str, claim: Claim | None = None, **settings: Any) -> Databas
             held._join = partial(_join_parent, held, str(Path(directory).absolute()), settings)
             reset_in_children(held)
             _holders.add(held)
+            if is_new:
+                _take_machine_zone(held, directory)
             door.open(held, held.storage.keep_lock)
     except BaseException:
         if held is not None:
@@ -152,6 +174,16 @@ def hold(directory: str, claim: Claim | None = None, **settings: Any) -> Databas
             door.close()
         raise
     return held
+
+
+def _take_machine_zone(held: Database, directory: str) -> None:
+    """Give the user's own store the time zone of the machine."""
+    with suppress(ConfigurationError):  # no home directory
+        if os.path.abspath(directory) == own_store():
+            from memoradb.memory.local_time import machine_zone, set_zone
+
+            if zone := machine_zone():
+                set_zone(held, zone)
 
 
 def _join_parent(held: Database, directory: str, settings: Mapping[str, Any]) -> Database:

@@ -1,0 +1,122 @@
+"""The store's time zone, and the times that depend on it: the days of memories, and inputs without a zone.
+
+The zone is a property of one node, so it is replicated and backed up with the memories. Without it, times without a
+zone are in UTC, and a memory's day is that of its own offset.
+"""
+
+from __future__ import annotations
+
+import os
+import re
+from contextlib import suppress
+from typing import TYPE_CHECKING, Final
+
+from memoradb.core import calendar
+from memoradb.core.calendar import DAY_NS, SECOND_NS
+from memoradb.core.errors import ArgumentError, MemoraDBError
+from memoradb.core.temporal import Date, DateTime, LocalDateTime, at_instant, at_zone
+from memoradb.core.temporal_parse import parse_datetime
+
+if TYPE_CHECKING:
+    from memoradb.database import Database
+    from memoradb.storage.view import GraphView
+
+LABEL: Final = "MemorySettings"
+"""The label of the node that holds the zone."""
+
+_GET: Final = f"OPTIONAL MATCH (s:{LABEL}) RETURN max(s.timezone)"
+_SET: Final = f"MERGE (s:{LABEL} {{name: 'settings'}}) SET s.timezone = $zone"
+_CLOCK: Final = r"(.+?),? (?:at )?(\d\d?)(?=:|\s?[ap]m)(?::([0-5]\d))?\s?([ap]m)?"
+_ELAPSED: Final = r"(in )?(\d{1,6}|an?) (minute|hour)s?(?(1)| ago)"
+
+
+def zone_of(view: GraphView) -> str | None:
+    """Return the name of the store's time zone. One that plain MemQL has damaged counts as none."""
+    for slot in view.nodes_with_label(LABEL) if LABEL in view.labels() else ():
+        from memoradb.storage.view import Element
+
+        with suppress(ArgumentError):
+            return calendar.zone(str(view.item(Element.NODE, slot, "timezone"))).key
+    return None
+
+
+def set_zone(database: Database, name: str) -> None:
+    """Give a store a time zone, unless it has that one. Raise ``ArgumentError`` for an unknown name."""
+    name = calendar.zone(name).key
+    if name != (database.execute(_GET).value() or "UTC"):
+        database.execute(_SET, {"zone": name})
+
+
+def machine_zone() -> str | None:
+    """Return the IANA name of this machine's time zone, or None if it is UTC or has no such name."""
+    names = [os.environ.get("TZ", "").lstrip(":") or os.path.realpath("/etc/localtime")]
+    with suppress(OSError), open("/etc/timezone") as file:
+        names.append(file.read().strip())
+    for name in names:
+        with suppress(ArgumentError):
+            found = calendar.zone(re.sub(r".*/zoneinfo[^/]*/", "", name)).key
+            return None if found.endswith("UTC") else found
+    return None
+
+
+def local(time: DateTime, zone: str | None) -> DateTime:
+    """Return a time with the offset of a zone. The zone's name is left out, since few clients can parse it."""
+    if zone is None or type(time) is not DateTime:  # plain MemQL may have written anything
+        return time
+    return _unnamed(at_instant(time.utc_ns(), zone))
+
+
+def _unnamed(time: DateTime) -> DateTime:
+    return DateTime(time.days, time.ns, time.offset)
+
+
+def refers_to(text: str, said: DateTime, zone: str | None) -> list[str] | None:
+    """Return the value of the property ``refers_to`` for a text and the time at which it was said."""
+    from .recall import dates
+
+    return dates.referred(text, local(said, zone).days) if type(said) is DateTime else None
+
+
+def referred(stored: object, offsets: list[int]) -> list[str]:
+    """Return the ``refers_to`` to show with a passage. That of a long text may be about another of its passages."""
+    return [str(period) for period in stored] if isinstance(stored, list) and not offsets else []
+
+
+def moment_of(value: object, now: DateTime | None, zone: str | None) -> DateTime | None:
+    """Convert an input to a time, or return None. A day or a longer period stands for its start.
+
+    >>> now = parse_datetime("2026-03-11T02:00Z", 0)
+    >>> print(moment_of("tomorrow at 5pm", now, "America/Los_Angeles"))
+    2026-03-11T17:00-07:00
+    """
+    if isinstance(value, Date | LocalDateTime):
+        return _unnamed(at_zone(LocalDateTime(value.days, 0) if isinstance(value, Date) else value, zone or 0))
+    if not isinstance(value, str):
+        return None
+    try:
+        found = parse_datetime(value.strip().replace(" ", "T", 1), zone or 0)
+    except MemoraDBError:
+        return now and _in_words(" ".join(value[:100].lower().split()), local(now, zone), zone)
+    return found if "[" in value else _unnamed(found)
+
+
+def _in_words(text: str, now: DateTime, zone: str | None) -> DateTime | None:
+    from .recall.dates import mentions
+
+    if text == "now":
+        return now
+    if match := re.fullmatch(_ELAPSED, text):
+        seconds = (int(match[2]) if match[2].isdigit() else 1) * (60 if match[3] == "minute" else 3_600)
+        return local(at_instant(now.utc_ns() + (seconds if match[1] else -seconds) * SECOND_NS, 0), zone)
+    ns = 0
+    if match := re.fullmatch(_CLOCK, text):
+        text, hour = match[1], int(match[2])
+        if match[4] and not 1 <= hour <= 12:
+            return None
+        hour = hour % 12 + 12 * (match[4] == "pm") if match[4] else hour
+        ns = (hour * 60 + int(match[3] or 0)) * 60 * SECOND_NS
+    each = (one for is_past in (True, False) for one in mentions(text, now.days, is_past=is_past))
+    days = {one.days[0] for one in each if one.text == text}
+    if len(days) > 1:
+        raise ArgumentError(f"{text!r} may be past or to come.", hint="Add `last`, `next` or the year.")
+    return _unnamed(at_zone(LocalDateTime(days.pop(), ns), zone or 0)) if days and ns < DAY_NS else None
