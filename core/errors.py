@@ -106,7 +106,7 @@ class MemoraDBError(Exception):
 
 
 class QueryWarning(UserWarning):
-    """A statement ran, but a label, type or property in it is probably misspelt."""
+    """A statement ran, but a label, type or property in it is probably misspelt, or it lacked its model."""
 
 
 class MemQLError(MemoraDBError):

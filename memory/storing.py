@@ -34,7 +34,7 @@ from .rejection import Rejections
 from .schema import CURRENT, MEDIUM, RESTS_ON, make_schema, possible_values
 from .secrets import Masked
 from .selection import has_passed
-from .similar import SIMILAR_MAX, Similar, similar_to_each
+from .similar import SIMILAR_MAX, WRITER_WAIT_SECONDS, Similar, similar_to_each
 from .sources import accept_sources, basis_of, record_origin
 from .telling import Item
 from .withholding import is_by_person, policy_of
@@ -79,7 +79,7 @@ class Stored(Written):
         default_factory=list
     )
     masked: Masked = None
-    note: Annotated[str | None, "Present if part of `metadata` was left out, or cannot be filtered by."] = None
+    note: Annotated[str | None, "Present if `metadata` has a problem, or `similar` had to do without the model."] = None
 
 
 @collection_deferred()  # the planned writes would survive young collections, and so bring on full ones
@@ -130,9 +130,13 @@ def _add_similar(call: Call, items: Sequence[Item], all_stored: Sequence[Stored]
             spaces.setdefault(_scope(item), []).append((item["content"], stored, known))
     for (space, project), new in spaces.items():
         asked = [(text, SIMILAR_MAX + len(known)) for text, _, known in new]
-        each = similar_to_each(call, asked, space, projects=[project] if project else [])
+        projects, missed = [project] if project else [], list[str]()
+        each = similar_to_each(
+            call, asked, space, projects=projects, on_miss=missed.append, wait_seconds=WRITER_WAIT_SECONDS
+        )
         for (_, stored, known), found in zip(checked(new), each, strict=True):
             stored.similar = [*stored.similar, *(one for one in found if one.id not in known)][:SIMILAR_MAX]
+            stored.note = " ".join(filter(None, (stored.note, *missed))) or None
 
 
 class _Storing:

@@ -14,6 +14,12 @@ if TYPE_CHECKING:
     from .switching import ChosenUpkeep
 
 DEFAULT_MODEL: Final = "sentence-transformers/paraphrase-multilingual-MiniLM-L12-v2"
+SHORT_NAMES: Final = {
+    "english": "sentence-transformers/all-MiniLM-L6-v2",
+    "multilingual": DEFAULT_MODEL,
+    "default": DEFAULT_MODEL,
+}
+"""The models that commands know by a short name."""
 WANTED: Final = "memory.embedder"
 """Name of the graph note with the user's latest ``Choice``, as JSON."""
 ACTIVE: Final = "memory.embedder.active"

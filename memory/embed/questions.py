@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 import threading
 import time
 from contextlib import suppress
@@ -38,6 +39,8 @@ class Questions:
         self._dimensions = 0
         """The length of the last vector; 0 if the scale has to be measured."""
         self._is_slow = is_slow
+        self._took_seconds = 0.0
+        """How long the last vector took; infinite after a miss."""
         self._running = threading.Semaphore(RUNNING_MAX)
         self._idle: list[_Inbox] = []
 
@@ -46,18 +49,19 @@ class Questions:
         self.scale = scale_of(self._embed, self._embedder.embed_many)
         self._is_slow = False
 
-    def vector(self, question: str) -> NDArray[np.float32] | None:
-        """Return a question's vector, or None if the embedder gives no usable one in time."""
+    def vector(self, question: str, seconds: float | None = None) -> NDArray[np.float32] | None:
+        """Return a question's vector, or None if the embedder gives no usable one in time, or within ``seconds``."""
         if not question.strip() or not self._running.acquire(blocking=False):
             return None
         answer: _Answer = SimpleQueue()
-        deadline = time.monotonic() + (GLANCE_SECONDS if self._is_slow else WAIT_SECONDS)
+        is_slow = self._is_slow or (seconds is not None and self._took_seconds > seconds)
+        deadline = time.monotonic() + (GLANCE_SECONDS if is_slow else seconds or WAIT_SECONDS)
         self._inbox().put((question, answer))
         while time.monotonic() < deadline:
             with suppress(Empty):
                 return answer.get(timeout=0.01)
             check_cancelled()
-        self._is_slow = True
+        self._is_slow, self._took_seconds = self._is_slow or seconds is None, math.inf
         return None
 
     def _inbox(self) -> _Inbox:
@@ -91,5 +95,6 @@ class Questions:
         with suppress(Exception):
             vector = checked_vectors(self._embed([question[:TEXT_MAX]]), 1, self.name)[0]
             self._dimensions = len(vector) if self._dimensions in (0, len(vector)) else 0
-        self._is_slow = time.monotonic() - started > WAIT_SECONDS
+        self._took_seconds = time.monotonic() - started
+        self._is_slow = self._took_seconds > WAIT_SECONDS
         return vector if vector is not None and vector.any() else None

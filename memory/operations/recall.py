@@ -46,7 +46,7 @@ def similar(
     space: Annotated[str | None, "The space to search. If omitted, only memories without a space."] = None,
     current_project: Annotated[list[str] | str | None, "Leave out the memories of other projects than this."] = None,
 ) -> list[Similar]:
-    """Find memories whose wording is similar to a text or another memory, most similar first."""
+    """Find memories like a text or another memory, in wording or with a model in meaning, most similar first."""
     known = call.rows("MATCH (m:Memory {id: $id}) WHERE m.withheld IS NULL RETURN m.content, m.space", id=to)
     text, own = known[0] if known else (to, space)
     projects = present_names(call, current_project) if current_project else None

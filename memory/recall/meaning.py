@@ -6,7 +6,7 @@ always the nearest. *Closeness* can: the cosine on a scale from 0 for unrelated 
 
 from __future__ import annotations
 
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
 import numpy as np
 from numpy.typing import NDArray
@@ -16,14 +16,19 @@ from memoradb.core.arrays import distinct
 from memoradb.core.cancellation import check_cancelled
 from memoradb.core.columns import FloatArray, IntArray
 from memoradb.core.vector_columns import matrix_of
+from memoradb.memql.notifications import NotificationKind
 from memoradb.storage.graph.bitmaps import bitmap_of
 from memoradb.storage.view import Element, GraphView, IndexDefinition
 
+from ..embed.choice import WANTED
 from ..embed.index import CURRENT, NEXT, vector_index
 from ..embed.scale import Scale
 from .filters import Filter, passing
 from .kept import Kept
 from .space import Space, among
+
+if TYPE_CHECKING:
+    from ..call import Call
 
 SAMPLE: Final = 128
 """Minimum number of evenly spaced memories from which the mean and spread of the cosines are estimated."""
@@ -37,6 +42,9 @@ FIT_AT_CHANCE: Final = 0.55
 """The ``fit`` that such questions reach as seldom by their words."""
 OTHERS_SHARE: Final = 5
 """A search is first tried without its filter if that admits at least this many memories for each that it excludes."""
+ALIKE: Final = 0.8
+"""The closeness from which two statements count as similar."""
+ONLY_WORDS: Final = "The embedding model is loading, slow or failing, so only words were compared."
 _STEP_ROWS: Final = 2_048
 
 
@@ -64,6 +72,15 @@ class Meaning:
         if found is None or self._embedder not in self._space.property(found, CURRENT.name).values():
             return rows.take(np.argsort(-self.scores(rows), kind="stable")[:k])
         return found
+
+    def alike(self, k: int, filters: list[Filter]) -> list[tuple[int, float]]:
+        """Return the first passages of up to ``k`` similar memories, each with 0 for unrelated to 1 for equal."""
+        if self.scale is None:
+            return []
+        rows, (unrelated, related) = self.nearest(k, filters), self.scale
+        closeness = self._closeness(self.scores(rows))
+        likeness = np.minimum(1.0, closeness * (related - unrelated) / (1 - unrelated))
+        return list(zip(rows[closeness > ALIKE].tolist(), likeness[closeness > ALIKE].tolist(), strict=True))
 
     def _from_index(self, k: int, rows: IntArray) -> IntArray | None:
         """Return the ``k`` nearest of some first passages, or None if there is no suitable index."""
@@ -136,6 +153,17 @@ class Meaning:
             found[own.take(valid)] = matrix
         assert found is not None
         return found
+
+
+def has_model(call: Call) -> bool:
+    """Return whether the store has an embedding model, even one that is not ready."""
+    return bool(call.layer.questions() or (call.layer.chosen and call.layer.chosen.upkeep(WANTED)))
+
+
+def say_only_words(call: Call) -> None:
+    """Tell the caller that the reply was made without the embedding model, if the store has one."""
+    if has_model(call):
+        call.context.notify(NotificationKind.EMBEDDER_LATE, ONLY_WORDS)
 
 
 def online_index(view: GraphView) -> IndexDefinition | None:

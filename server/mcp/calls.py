@@ -148,19 +148,16 @@ def _operation(tool: Tool, arguments: Mapping[str, Any], place: Place) -> Work:
         if is_brief:
             first = rows[0] if rows else {}
             answer = brief(answer, first.get("here", ()))
-            late = (n.description for n in result.summary.notifications if n.code == _LATE)
-            remarks = {
-                name: value
-                for name, value in (("fit", first.get("fit")), ("note", next(late, None)))
-                if value is not None
-            }
+            remarks = {"fit": first["fit"]} if "fit" in first else {}
+        if late := [n.description for n in result.summary.notifications if n.code == _LATE]:
+            remarks["note"] = late[0]
         if not is_paged:
             short, cut = shortened(answer, "")
             if is_brief and given.get("everywhere") is False and not place.projects:
                 short["note"] = (
                     "This folder is in no git repository, so it holds everywhere. Name the folder in the text."
                 )
-            return {**short, **_parts(None, cut)}
+            return {**short, **_parts(None, cut), **remarks}
         found = answer[operation.rows][skipped:]
         kept, cut = first_part(found, operation.rows)
         return {operation.rows: kept, **_parts(start + len(kept) if len(kept) < len(found) else None, cut), **remarks}

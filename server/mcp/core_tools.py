@@ -96,7 +96,7 @@ TOOLS: Final = (
 _LISTS: Final = {"memories", "similar", "same"}
 _SHOWN: Final = {
     *_LISTS,
-    *"id content text at refers_to speaker trust status project note masked ended restored".split(),
+    *"id content text match at refers_to speaker trust status project note masked ended restored".split(),
 }
 
 

@@ -253,12 +253,36 @@ def test_history_is_imported_only_on_request_and_from_the_chosen_folders(
             home / f".claude/projects/-{name}/{name}.jsonl", json.dumps(record | {"message": {"content": f"In {name}"}})
         )
     monkeypatch.setattr(command, "sys", Mock())  # a terminal
-    ran = cli("install", "--data", home / "store", "--except", "~/secret", *options, stdin="\n".join(answers) + "\n")
+    ran = cli("install", "--data", home / "store", "--except", "~/secret", *options, stdin="\n".join(answers) + "\n\n")
     assert ran.exit_code == 0 and ran.output.endswith(command.TRY + "\n") and (home / "store").exists() == is_imported
     assert ("install --import" in ran.output) == (not is_imported and "--no-import" not in options)
     if is_imported:
         assert "Memories: 1 added." in ran.output
         assert cli("query", "--data", home / "store", "MATCH (m:Memory) RETURN m.content").output.count("In ") == 1
+
+
+@pytest.mark.parametrize(
+    ("options", "answers", "chosen"),
+    [
+        (["--yes"], "", []),
+        (["--yes", "--model", "english"], "", ["english"]),
+        (["--dry-run", "--model", "english"], "", []),
+        ([], "y\n\n", []),
+        ([], "y\nmultilingual\n", ["multilingual"]),
+    ],
+)
+def test_a_model_is_downloaded_only_on_request(monkeypatch, options, answers, chosen):
+    monkeypatch.setattr(command, "sys", Mock())  # a terminal
+    monkeypatch.setattr(command, "find_spec", bool)
+    monkeypatch.setattr("memoradb.cli.reembed.command.callback", reembed := Mock())
+    assert cli("install", "cursor", *options, stdin=answers).exit_code == 0
+    assert [call.kwargs["model"] for call in reembed.call_args_list] == chosen
+
+
+def test_a_model_that_cannot_be_loaded_leaves_the_assistants_installed(monkeypatch):
+    monkeypatch.setattr("memoradb.memory.embed.models._files", Mock(side_effect=OSError("no network")))
+    output = install("cursor", "--yes", "--model", "english", status=1)
+    assert "Installed: cursor" in output and "no network" in output and "pass --model english" in output
 
 
 def test_windows_has_its_own_paths_and_quoting(home, monkeypatch):

@@ -8,6 +8,7 @@ import os
 import sys
 import tempfile
 from collections.abc import Callable
+from importlib.util import find_spec
 from pathlib import Path
 from typing import Final
 
@@ -18,12 +19,17 @@ from memoradb.assistants.hook.events import Scope
 from memoradb.assistants.install import NAME, files
 from memoradb.assistants.install.clients import Client, clients
 from memoradb.assistants.install.launch import Launch, this_program
+from memoradb.core.errors import MemoraDBError
 from memoradb.core.printable import printable
 from memoradb.exchange import history
 from memoradb.sharing.store import VARIABLE, own_store
 
 TRY: Final = """Restart your assistants. Then try it: say "Remember that I like short answers", and in a new session ask
 "What do you know about me?". If that fails, `memoradb doctor` says why."""
+MODELS: Final = """Without a model, recall needs a word that the question and the memory share.
+These models find by meaning too, and run on this machine:
+  english       downloads 90 MB from huggingface.co, once
+  multilingual  downloads 480 MB, and knows 50 languages"""
 
 
 def run(
@@ -32,6 +38,7 @@ def run(
     capture: bool,
     scope: Scope,
     imports: bool | None,
+    model: str | None,
     remove: bool,
     yes: bool,
     dry_run: bool,
@@ -46,6 +53,8 @@ def run(
         _set_zone(data and launch.options[1])
         if imports or (done and imports is None):
             is_complete &= _offer_import(data and launch.options[1], scope, imports, yes)
+        if model or done:
+            is_complete &= _offer_model(data and launch.options[1], model, yes)
         if done:
             click.echo("\n".join([*(f"{name}: {chosen[name].note}" for name in done if chosen[name].note), TRY]))
     return is_complete
@@ -115,6 +124,29 @@ def _offer_import(data: str | None, scope: Scope, imports: bool | None, yes: boo
         click.get_current_context().invoke(memory_import.command, paths=found, data=data, has_folder=scope.has)
     except SystemExit as end:  # the report has said what was skipped
         return end.code != 1
+    return True
+
+
+def _offer_model(data: str | None, model: str | None, yes: bool) -> bool:
+    """Set up an embedding model if the user wants one. Return False if that fails."""
+    from . import reembed
+
+    try:
+        if model is None:
+            if yes or not all(map(find_spec, ("huggingface_hub", "tokenizers"))):
+                click.echo("To recall by meaning too, install with the extra `embed` and pass --model.")
+                return True
+            if reembed.has_model(data):
+                return True
+            click.echo(MODELS)
+            model = click.prompt("Model", "none", type=click.Choice(["english", "multilingual", "none"]))
+            if model == "none":
+                return True
+        click.get_current_context().invoke(reembed.command, model=model, data=data)
+    except (MemoraDBError, click.ClickException) as error:
+        advice = f"The assistants work without it. To try again, pass --model {model or 'english'}."
+        click.echo(printable(f"The model is not set up: {error}\n{advice}"), err=True)
+        return False
     return True
 
 

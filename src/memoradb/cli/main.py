@@ -298,6 +298,11 @@ def mcp(data: str | None, tools: str, read_only: bool, import_directory: str | N
     default=None,
     help="Import the assistants' earlier sessions and memory files. The default is to ask, or with --yes not to.",
 )
+@click.option(
+    "--model",
+    type=click.Choice(["english", "multilingual", "none"]),
+    help="Download a model (90 or 480 MB) to recall by meaning too. The default is to ask, or with --yes not to.",
+)
 @click.option("--remove", is_flag=True, help="Remove the server and the hook. Your memories stay.")
 @click.option("--yes", "-y", is_flag=True, help="Do not ask; required without a terminal.")
 @click.option("--dry-run", is_flag=True, help="Only show the changes, line by line.")

@@ -69,16 +69,18 @@ def command_of(operation: Operation[..., Any]) -> click.Command:
 
     def run(data: str | None, url: str | None, token: str | None, form: str, **given: Any) -> None:
         from .memory_output import VIEWS, say_undo
-        from .output import show
+        from .output import show, show_notes
         from .target import opened
 
         with opened(data, url, token) as database:
             inputs = _from_here(operation, words.assign(given, database.execute))
-            if operation.stages and (chosen := getattr(database, "chosen_models", None)):
+            searches = operation.stages or operation.name == "similar"
+            if searches and (chosen := getattr(database, "chosen_models", None)):
                 chosen.catch_up(seconds=10)  # this process has only just opened the store, and searches once
             result = database.execute(operation.statement, operation.statement_parameters(inputs))
             if form == "table" and operation.name in VIEWS:
                 VIEWS[operation.name](operation.answer(result.to_dicts()))
+                show_notes(result)
             else:
                 show(result, form, hide_empty=True)
             if operation.writes and form == "table" and result.summary.transaction:

@@ -99,6 +99,8 @@ def _show_stored(stored: Stored) -> None:
     }
     say(f"{stored.id}  {stored.status}{note.get(stored.status, '')}")
     say_masked(stored.masked)
+    if stored.note:
+        say(stored.note)
     if stored.ended:
         say(f"It replaces {', '.join(stored.ended)}.")
     if stored.similar:

@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+import os
 import time
 
 import click
 import msgspec
 
-from memoradb.memory.embed.choice import DEFAULT_MODEL, Choice
+from memoradb.memory.embed.choice import SHORT_NAMES, Choice
+from memoradb.sharing.store import directory
 
 from .options import target_options
 
@@ -22,9 +24,9 @@ from .options import target_options
 def command(model: str | None, data: str | None, url: str | None, token: str | None, **settings: str) -> None:
     """Choose a model, to recall by meaning as well as by words.
 
-    MODEL is `default` (multilingual; downloads 480 MB once), a sentence-transformers model on the Hugging Face hub or
-    in a folder, a model at --endpoint, or `none`. The previous model answers until all memories are embedded. Without
-    MODEL, finish an interrupted run and show the model in use.
+    MODEL is `english` (downloads 90 MB once), `multilingual` (480 MB), a sentence-transformers model on the Hugging
+    Face hub or in a folder, a model at --endpoint, or `none`. The previous model answers until all memories are
+    embedded. Without MODEL, finish an interrupted run and show the model in use.
     """
     from rich.console import Console
 
@@ -41,7 +43,7 @@ def command(model: str | None, data: str | None, url: str | None, token: str | N
         if model == "none":
             database.memory.run(reembed, {"model": model})
         elif model:
-            choice = pinned(Choice(DEFAULT_MODEL if model == "default" else model, **settings))
+            choice = pinned(Choice(SHORT_NAMES.get(model, model), **settings))
             Model(choice).embed_many(["Does the model work?"])
             database.memory.run(reembed, msgspec.structs.asdict(choice))
         with Console(stderr=True).status("Loading the model") as status:
@@ -54,3 +56,16 @@ def command(model: str | None, data: str | None, url: str | None, token: str | N
             click.echo(f"Memories that the model fails on, and that are found by their words: {progress.skipped:,}")
         if progress.error:
             raise click.ClickException(f"{progress.error}\nThe process that holds the store keeps trying.")
+
+
+def has_model(data: str | None) -> bool:
+    """Return whether a store has chosen a model."""
+    from memoradb.memory.operations.embedding import embedder
+
+    from .target import opened
+
+    if not os.path.exists(directory(data, make=False)):
+        return False
+    with opened(data, None, None) as database:
+        progress = database.memory.run(embedder, {})
+    return bool(progress.wanted or progress.active)

@@ -183,6 +183,21 @@ def test_another_length_under_the_same_name_is_noticed(tmp_path, served):
         assert known(db) == ["a dog barks"]
 
 
+def test_similar_uses_the_model_and_commands_say_when_it_is_missing(tmp_path, served, monkeypatch):
+    monkeypatch.setattr("memoradb.memory.storing.WRITER_WAIT_SECONDS", 60)
+    for words in (["a dog barks"], ["a dog barks!", "--space", "other"], ["tea is hot"]):
+        run(tmp_path, "store", *words)
+    run(tmp_path, "reembed", "a", "--endpoint", served.url)
+    with memoradb.open(tmp_path) as db:
+        db.chosen_models.catch_up(30)
+        for found in (db.memory.similar("Hund?"), db.memory.store("Hund?").similar):
+            assert [(one.content, one.why) for one in found] == [("a dog barks", "near in meaning")]
+    served.refuse = lambda model, input: 401
+    for command in ("recall", "similar", "context", "store"):
+        assert "only words" in run(tmp_path, command, "hot tea")
+
+
+@pytest.mark.filterwarnings("ignore:.*only words")
 def test_a_hanging_embedder_does_not_stall_recall(monkeypatch):
     monkeypatch.setattr(questions, "WAIT_SECONDS", 0.01)
     end = threading.Event()

@@ -108,7 +108,7 @@ def test_a_slow_embedder_holds_no_writer():
         id = db.memory.store("first").id
         assert asked.wait(60)
         assert [memory.id for memory in db.memory.recent()] == [id]
-        db.memory.store("second")
+        assert "only words" in (db.memory.store("second").note or "")
         position = db.storage.position
         answer.set()
         while len(vectors(db)) < 2:
@@ -125,8 +125,11 @@ def test_an_embedder_is_a_function_that_gives_each_text_a_vector():
 def test_a_text_is_found_by_its_words_while_the_embedder_fails():
     with memoradb.open(None, embedder=lengths) as db:
         id = db.memory.store("bad weather in Oslo").id
-        assert [found.id for found in db.memory.recall("bad weather")] == [id]
-        assert db.memory.context("bad weather").ids == [id]
+        memory, text = db.memory, "bad weather"
+        with pytest.warns(memoradb.QueryWarning, match="only words") as warned:
+            (recalled,), (similar,), context = memory.recall(text), memory.similar(text), memory.context(text)
+        assert [recalled.id] == [similar.id] == context.ids == [id]
+        assert [warning.filename for warning in warned] == [__file__] * 3
 
 
 def test_vectors_do_not_take_the_lock_from_a_long_write(db: memoradb.Database, monkeypatch: pytest.MonkeyPatch):

@@ -53,7 +53,8 @@ def test_replies_have_only_what_a_model_can_use():
         await call(client, "update_memory", id=second["id"], pinned=True)
         found = await call(client, "recall_memories", question="Rome")
         day = str(served.database.memory.recent()[0].at)[:10]
-        assert found == {"memories": [{"id": second["id"], "content": "Ada lives in Rome", "at": day}], "fit": 1.0}
+        hit = {"id": second["id"], "content": "Ada lives in Rome", "at": day, "match": 1.0}
+        assert found == {"memories": [hit], "fit": 1.0}
         assert "Rome" in (await call(client, "get_briefing"))["text"]
         assert "Paris" in str(await call(client, "remind", prompt="Does Ada live in Paris?"))
         assert "Paris" not in str(await call(client, "remind", prompt="<private>Ada lives in Paris?</private>"))
@@ -84,7 +85,8 @@ def test_a_former_value_returns_only_if_the_new_one_was_wrong():
         talk(served.mcp_url, work)
 
 
-def test_recall_says_when_it_had_to_do_without_the_embedder():
+@pytest.mark.parametrize("tools", ["core", "standard"])
+def test_recall_says_when_it_had_to_do_without_the_embedder(tools):
     released = threading.Event()
 
     def late(texts):
@@ -97,7 +99,7 @@ def test_recall_says_when_it_had_to_do_without_the_embedder():
         finally:
             released.set()
 
-    config = ServerConfig(http_port=0, wire_port=0, mcp_port=free_port(), mcp_tools="core")
+    config = ServerConfig(http_port=0, wire_port=0, mcp_port=free_port(), mcp_tools=tools)
     with memoradb.open(embedder=late) as db, running(db, config) as server:
         db.execute("CREATE (:Memory {id: 'a', content: 'Ada works as a nurse', status: 'active'})")
         found = talk(Served(db, server).mcp_url, work)
