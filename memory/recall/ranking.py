@@ -46,7 +46,6 @@ from msgspec.structs import replace
 from memoradb.core.arrays import distinct
 from memoradb.core.columns import BoolArray, FloatArray, IntArray
 from memoradb.core.pieces import checked
-from memoradb.memql.notifications import NotificationKind
 from memoradb.storage.text.scoring import Scorer
 from memoradb.storage.text.tokens import tokens
 
@@ -58,7 +57,7 @@ from .filters import Filter, are_memories, are_not_withheld, filters_of, have_la
 from .identifiers import identifiers_in, rows_naming
 from .later import BEYOND, later_first
 from .links import STARTS, Links
-from .meaning import Meaning
+from .meaning import Meaning, say_only_words
 from .patterns import STANDING_TERMS, is_standing, names_time
 from .question import Question, understand
 from .sessions import about_sessions, sessions_of
@@ -98,7 +97,6 @@ EVERYWHERE: Final = 0.5
 """The ``project`` component of a memory that holds everywhere."""
 COVERED: Final = 0.7
 """The share of a question's terms from which matching words keep their full weight beside meaning."""
-_ONLY_WORDS: Final = "The embedder did not answer in time, so only words were compared. Try other words if need be."
 
 
 class Hit(Struct, frozen=True):
@@ -150,8 +148,8 @@ def recall(call: Call, question: str, k: int, selection: Mapping[str, Any], lap:
     if searched != statuses:
         filters.append(lambda rows: space.have_status(rows, statuses) | have_lapsed(space, call, rows))
     ranking = Ranking(call, space, question, lap, projects=present_names(call, selection.get("current_project")))
-    if ranking.meaning is None and not ranking.asked.is_about_date and question.strip() and call.layer.questions():
-        call.context.notify(NotificationKind.EMBEDDER_LATE, _ONLY_WORDS)
+    if ranking.meaning is None and not ranking.asked.is_about_date and question.strip():
+        say_only_words(call)
     found = ranking.best(k + BEYOND, filters, with_lapsed="ended" in statuses)
     return replace(found, hits=found.hits[:k] if ranking.asked.is_about_date else later_first(space, found.hits, k))
 
