@@ -111,7 +111,7 @@ def _have_any(stored: NDArray[np.object_], members: list[str], rows: IntArray) -
     own, found = stored.take(rows), np.zeros(len(rows), np.bool_)
     for member in members:
         check_cancelled()
-        found |= _CONTAINS(own, np.array(member, np.object_)).astype(np.bool_)
+        found |= np.asarray(_CONTAINS(own, np.array(member, np.object_)), np.bool_)
     return found
 
 

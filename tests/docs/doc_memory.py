@@ -201,6 +201,10 @@ RETURN id IN ids AS given""",
 MATCH (m:Memory {project: 'ledger'})
 CALL memory.move(m.id, {everywhere: true}) YIELD moved
 RETURN moved""",
+    "get": """\
+MATCH (m:Memory {content: 'Ada works at the office'})
+CALL memory.get(m.id) YIELD content, about
+RETURN content, about""",
     "joinNames": "CALL memory.joinNames('Ada', 'Ada Lovelace') YIELD names",
     "splitName": "CALL memory.splitName('Ada Lovelace') YIELD names",
 }
