@@ -79,7 +79,7 @@ def line_of(memory: Found, *, with_project: bool = False) -> str:
     former = None if memory.status in CURRENT else memory.status
     former = "perhaps outdated" if memory.outdated_by else former
     project = f"project={memory.project}" if with_project and memory.project else None
-    days = memory.refers_to and f"refers_to={','.join(memory.refers_to)}"
+    days = f"refers_to={','.join(memory.refers_to)}" if memory.refers_to else None
     marks = " ".join(filter(None, (memory.id, days, former, project, memory.source, f"trust={memory.trust}")))
     return f"- {said}{': ' if said else ''}{_quoted(memory.content)} [{_quoted(marks)[1:-1]}]"
 

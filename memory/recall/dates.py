@@ -138,7 +138,7 @@ def _is_month(match: re.Match[str], text: str) -> bool:
 
 def _looks_back(match: re.Match[str]) -> bool:
     """Return whether the sentence of a match is in the past tense."""
-    if not (match["month"] or match["weekday"] or match["ahead"]):
+    if not (match["month"] or match["weekday"] or match["ahead"] or match["near"]):
         return False
     _, past, future = _patterns()
     before, after = match.string[max(0, match.start() - 200) : match.end()], match.string[match.end() :][:200]
@@ -153,10 +153,13 @@ def _days(match: re.Match[str], today: int, years: Callable[[], range] | None, i
     elif match["month"]:
         yield from _named(match, today, years, is_past)
     elif match["near"]:
-        yield (today + _NEAR[match["near"]],) * 2
+        day = today + _NEAR[match["near"]]
+        if day != today or years or not is_past or match[0] == match.string:  # "I ran today" is not coming up
+            yield day, day
     elif match["weekday"]:
         if match["which"] not in ("every", "each"):
-            yield (_weekday(match, today, is_past),) * 2
+            day = _weekday(match, today, is_past)
+            yield day, day
     elif match["unit"]:
         yield from _span(match, today)
     elif not (match["ahead"] and is_past):  # "built it in two weeks" is a duration

@@ -41,11 +41,13 @@ _NO_TOPIC: Final = _ASKING.union(
     analyzer("conversation").phrase(
         "happen happened go going went get got done work say said plan planned schedule scheduled appointment event "
         "agenda calendar due anything something everything thing new list show remind please need morning afternoon "
+        "free busy "
         "evening night was haben habe wir ich ist gemacht passiert qu est ce que nous avons ai je fait qué hicimos "
         "hice pasó tengo cosa abbiamo fatto fizemos wat hebben gedaan что мы я делали было"
     )
 )
 """A question with a date and only these words asks for all memories of that date."""
+_NO_TOPIC_UNSPACED: Final = re.compile("我们|做了什么|有什么(?:安排)?|は?何をし(?:まし)?たか?|の予定は?|뭐 했\\w*")
 _TOKEN: Final = re.compile(r"([^\W_]+)(?:['\u2019]s\b)?")
 
 
@@ -82,6 +84,8 @@ def understand(text: str, space: Space, calendar: Calendar) -> Question:
     dates, searched = list(dict.fromkeys(one.days for one in dated)), text
     for phrase in dict.fromkeys(one.text for one in dated if one.is_relative):  # in a memory it means another day
         searched = re.sub(re.escape(phrase) + r"(?:['\u2019]s\b)?", " ", searched, flags=re.IGNORECASE)
+    if dated:
+        searched = _NO_TOPIC_UNSPACED.sub(" ", searched)
     if _COMING.search(searched):
         searched, dates = _COMING.sub(" ", searched), dates or [calendar.coming]
     asked = tokens(searched)

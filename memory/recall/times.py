@@ -7,6 +7,7 @@ from contextlib import suppress
 from typing import Final
 
 import numpy as np
+from numpy.typing import NDArray
 
 from memoradb.core.arrays import run_starts
 from memoradb.core.calendar import DAY_SECONDS
@@ -26,6 +27,8 @@ from .space import Space
 WITHIN: Final = 0.9
 """The ``closeness`` from which a passage counts as of a date; the day after it has 0.87."""
 
+_ONLY_SAID: Final = 0.95
+"""The ``closeness`` of what was said on a date, if other passages refer to it."""
 _COMING_DAYS: Final = 730
 _YEARS_MAX: Final = 50
 _STEP_ROWS: Final = 1 << 16
@@ -61,7 +64,7 @@ class Calendar:
             days[some] = _local_days(self._space.view.property(Element.NODE, slots[some], "at"), self._zone)
         return days
 
-    def _read_referred(self, slots: IntArray) -> FloatArray:
+    def _read_referred(self, slots: IntArray) -> NDArray[np.float32]:
         """Return the first and last days of ``refers_to``, with shape (slots, ``REFERRED_MAX``, 2); NaN for none."""
         table = np.full((len(slots), REFERRED_MAX, 2), np.nan, np.float32)
         for place, periods in enumerate(paced(self._space.view.property(Element.NODE, slots, "refers_to").values())):
@@ -132,7 +135,7 @@ class Calendar:
         if not len(referring):
             return said
         places = np.minimum(referring.searchsorted(rows), len(referring) - 1)
-        return np.maximum(said, shares.take(places) * (referring.take(places) == rows))
+        return np.maximum(_ONLY_SAID * said, shares.take(places) * (referring.take(places) == rows))
 
 
 def fit_of_date(closeness: FloatArray) -> FloatArray:

@@ -41,6 +41,7 @@ def texts(found):
         ("Nous avons dîné hier", "2026-12-22"),
         ("Llego pasado mañana", "2026-12-25"),
         ("我明天去东京", "2026-12-24"),
+        ("We decided today to stay", ""),
         ("Due on 30 February or 2026-13-01", ""),
         ("Step 5 may fail, and June and April march on", ""),
         ("Yoga every Tuesday, closed on Saturdays", ""),
@@ -76,6 +77,7 @@ def test_a_question_with_only_a_date_has_an_honest_fit_also_in_the_hook():
         assert [(one.content, one.fit) for one in db.memory.recall("What did we do yesterday?")] == [
             ("Painted the fence", 1)
         ]
+        assert texts(db.memory.recall("我们昨天做了什么?")) == ["Painted the fence"]
         assert db.memory.recall("What did we do three days ago?")[0].fit < 0.3
         assert db.memory.recall("What is coming up?") == []
         assert "fence" in reminded("What did we do yesterday?")
