@@ -95,6 +95,8 @@ class Links:
         )
         self._asked = {*asked.words, *self._analyze(" ".join(name or "" for name, _ in space.voices.values()))}
         """The terms that lead nowhere: those of the question, and the speakers, whom most messages only address."""
+        self.may_lead = len(asked.words) > 1 and not asked.is_about_date
+        """Whether a hit can have a part of the question, and another memory the rest."""
         self.paths: dict[int, Path] = {}
         """The best path to each row that was reached."""
         self.subjects: dict[int, Terms] = {}
@@ -156,7 +158,7 @@ class Links:
     def follow(self, starts: Sequence[tuple[int, float]], found: IntArray, filters: list[Filter]) -> None:
         """Set ``paths``, given the rows and scores of the best hits, and all rows that the question has ``found``."""
         paths = self.paths = {}
-        for rank, (row, score) in enumerate(starts):
+        for rank, (row, score) in enumerate(starts if self.may_lead else ()):
             weight = (score / starts[0][1]) ** 2 * DECAY**rank if score > 0 else 0.0
             steps, rest, passed, seen = (), set(self._rarity), set(self._asked), [row]
             while weight >= START_MIN and len(steps) < 2:
@@ -212,7 +214,7 @@ class Links:
         if not len(worthy := (values >= LEAST).nonzero()[0]):
             return
         worthy = worthy.compress(among(rows.take(worthy), passing(distinct(rows.take(worthy)), filters)))
-        for place in worthy.take(np.lexsort((-rows.take(worthy), -values.take(worthy))))[:REACHED_MAX].tolist():
+        for place in worthy.take(np.lexsort((-slots.take(worthy), -values.take(worthy))))[:REACHED_MAX].tolist():
             way, other = ways[numbers.item(place)], rows.item(place)
             if not way.spelled or ((passage := space.passage(other)) and way.spelled in passage.text):
                 yield other, values.item(place), way.through

@@ -130,8 +130,8 @@ class Recalled(Struct, frozen=True):
 def recall(call: Call, question: str, k: int, selection: Mapping[str, Any], lap: Lap | None = None) -> Recalled:
     """Return the ``k`` selected memories most relevant to a question, best first. Ties go to the newer memory.
 
-    Apart from ``space``, ``statuses`` and ``current_project``, the selection affects scores only in that links
-    start from selected memories.
+    Apart from ``space``, ``statuses`` and ``current_project``, the selection does not affect scores, except that no
+    link passes through a memory of another ``project`` or with other ``metadata``, which may be somebody else's.
     """
     statuses = {*(selection.get("statuses") or CURRENT)}
     searched = {*statuses, *CURRENT} if "ended" in statuses else statuses
@@ -140,7 +140,8 @@ def recall(call: Call, question: str, k: int, selection: Mapping[str, Any], lap:
         lap("SearchPassages", 0)  # building a temporary index counts as searching
     if k < 1 or not space.corpus.size:
         return Recalled(0.0, [])
-    filters = list(filters_of(space, selection))
+    filters = list(filters_of(space, {"metadata": selection.get("metadata")}))
+    narrowing = list(filters_of(space, {**selection, "metadata": None}))
     if (project := selection.get("project")) is not None:
         filters.append(partial(space.in_projects, projects=[present_name(call, project)]))
     if not statuses.issubset(CURRENT):
@@ -150,7 +151,7 @@ def recall(call: Call, question: str, k: int, selection: Mapping[str, Any], lap:
     ranking = Ranking(call, space, question, lap, projects=present_names(call, selection.get("current_project")))
     if ranking.meaning is None and not ranking.asked.is_about_date and question.strip():
         say_only_words(call)
-    found = ranking.best(k + BEYOND, filters, with_lapsed="ended" in statuses)
+    found = ranking.best(k + BEYOND, filters, narrowing, with_lapsed="ended" in statuses)
     return replace(found, hits=found.hits[:k] if ranking.asked.is_about_date else later_first(space, found.hits, k))
 
 
@@ -191,12 +192,18 @@ class Ranking:
         self._links = Links(space, asked, self.terms)
         self._exact_or_about = distinct(np.concatenate((self._exact, self._links.about_subjects())))
         self._trust = 1.0
+        """With an embedder, the weight of words. Links do not change it."""
         self._holds: tuple[IntArray, dict[str, FloatArray]] = self._exact, {}
 
-    def best(self, k: int, filters: list[Filter], *, with_lapsed: bool = False) -> Recalled:
-        """Return the best ``k`` memories that pass the filters. Lapsed ones are rare, so they cost a second search."""
-        k = min(k, self._space.corpus.size)
-        found = self._best(k, filters) or self._best(k, [*filters, partial(are_memories, self._space)])
+    def best(
+        self, k: int, filters: list[Filter], narrowing: Sequence[Filter] = (), *, with_lapsed: bool = False
+    ) -> Recalled:
+        """Return the best ``k`` memories that pass all filters. Links may lead through what fails only ``narrowing``.
+
+        Lapsed memories are rare, so they cost a second search.
+        """
+        k, memories = min(k, self._space.corpus.size), partial(are_memories, self._space)
+        found = self._best(k, filters, narrowing) or self._best(k, [*filters, memories], narrowing)
         assert found is not None
         rows = [*(self.rows[hit.slot] for hit in found.hits), *self._links.rows()]
         lapsed = self._have_lapsed(np.array(rows, np.int64)).tolist()
@@ -204,7 +211,7 @@ class Ranking:
             return found
         if with_lapsed:
             return Recalled(found.fit, [replace(h, has_lapsed=x) for h, x in zip(found.hits, lapsed, strict=False)])
-        return self.best(k, [*filters, lambda rows: ~self._have_lapsed(rows)])
+        return self.best(k, [*filters, lambda rows: ~self._have_lapsed(rows)], narrowing)
 
     def holding(self, hits: list[Hit]) -> dict[str, FloatArray]:
         """Return how much each hit has each term: itself, beside it, as its subject, or on the way to it."""
@@ -212,9 +219,30 @@ class Ranking:
         places = rows.searchsorted([self.rows[hit.slot] for hit in hits])
         return {term: shares.take(places) for term, shares in holds.items()}
 
-    def _best(self, k: int, filters: list[Filter]) -> Recalled | None:
+    def _best(self, k: int, filters: list[Filter], narrowing: Sequence[Filter]) -> Recalled | None:
         """Rank the passages that pass the filters. Return None if a node among the best is not a memory."""
-        space, asked, lap = self._space, self.asked, self._lap
+        links, lap = self._links, self._lap
+        links.paths = {}
+        wider = self._searched(STARTS, filters, None) if narrowing and links.may_lead else None
+        scorer, leading, allowed, found = self._searched(max(k, STARTS), [*narrowing, *filters], lap)
+        among, starts = wider[2:] if wider else (allowed, found)
+        if found is None or starts is None:
+            return None
+        links.follow([(self.rows[hit.slot], hit.score) for hit in starts.hits[:STARTS]], among, filters)
+        if len(reached := passing(np.array(sorted(links.paths), np.int64), list(narrowing))):
+            rows = distinct(np.array([*(self.rows[hit.slot] for hit in found.hits), *reached], np.int64))
+            parts = {"meaning": self.meaning.scores(rows)} if self.meaning else {}
+            linked = self._ranked(k, scorer, leading, rows, parts)
+            found = linked and Recalled(max(found.fit, linked.fit), linked.hits)
+        if lap:
+            lap("FollowLinks", len(reached))
+        return found and Recalled(found.fit, found.hits[:k])
+
+    def _searched(
+        self, k: int, filters: list[Filter], lap: Lap | None
+    ) -> tuple[Scorer, IntArray, IntArray, Recalled | None]:
+        """Rank without links. Also return the scorer and the results of ``candidates``."""
+        space, asked = self._space, self.asked
         scorer = space.reader.scorer(space.corpus, self.terms)
         named = [self._calendar.near(asked.dates)] if asked.is_about_date else []
         if asked.speaker is not None:
@@ -230,28 +258,10 @@ class Ranking:
             if lap:
                 lap("SearchVectors", len(nearest))
             allowed, parts["meaning"] = self.meaning.joined(allowed, nearest)
-        self._links.paths = {}
-        found = self._ranked(max(k, STARTS), scorer, leading, allowed, parts) if len(allowed) else Recalled(0.0, [])
+        found = self._ranked(k, scorer, leading, allowed, parts) if len(allowed) else Recalled(0.0, [])
         if lap:
-            lap("RankPassages", min(k, len(found.hits)) if found else 0)
-        if found and found.hits:
-            found = self._linked(k, scorer, leading, allowed, found, filters)
-        if lap:
-            lap("FollowLinks", len(self._links.paths))
-        return found
-
-    def _linked(
-        self, k: int, scorer: Scorer, leading: IntArray, allowed: IntArray, found: Recalled, filters: list[Filter]
-    ) -> Recalled | None:
-        """Rank the hits again, together with the passages that the best of them lead to."""
-        rows = [self.rows[hit.slot] for hit in found.hits]
-        self._links.follow([(self.rows[hit.slot], hit.score) for hit in found.hits[:STARTS]], allowed, filters)
-        if not self._links.paths:
-            return Recalled(found.fit, found.hits[:k])
-        joined = distinct(np.array([*rows, *self._links.rows()], np.int64))
-        parts = {"meaning": self.meaning.scores(joined)} if self.meaning else {}
-        linked = self._ranked(k, scorer, leading, joined, parts)
-        return linked and Recalled(max(found.fit, linked.fit), linked.hits)
+            lap("RankPassages", len(found.hits) if found else 0)
+        return scorer, leading, allowed, found
 
     def _ranked(
         self, k: int, scorer: Scorer, leading: IntArray, allowed: IntArray, parts: dict[str, Any]
@@ -261,7 +271,7 @@ class Ranking:
         if allowed is leading:
             rows, places, leads = leading, slice(None), np.ones(len(leading), np.bool_)
         else:
-            rows = distinct(np.concatenate((leading, allowed)))
+            rows = distinct(np.concatenate((leading, allowed, np.array(self._links.rows(), np.int64))))
             places, leads = rows.searchsorted(allowed), np.zeros(len(rows), np.bool_)
             leads[rows.searchsorted(leading)] = True
         rarities = space.rarity(np.array([term.documents for term in self.terms]))

@@ -105,10 +105,7 @@ class Stored:
 
     def _evidence(self, ranking: Ranking, hits: list[Hit]) -> FloatArray:
         space, rarity = self._space, partial(self._space.rarity, size=self._size)
-        asked, scorer = ranking.asked, space.reader.scorer(space.corpus, ranking.terms)
-        matches: dict[str, FloatArray] = {}
-        for terms, scores in scorer.look_up(scorer.terms, np.array([ranking.rows[hit.slot] for hit in hits])):
-            matches.update(zip([term.name for term in terms], ((scores > 0) * scorer.shares).max(axis=1), strict=True))
+        asked, matches = ranking.asked, ranking.holding(hits)
         # A clue is a word, a date or a speaker: its weight, its rarity, and how well each hit matches it.
         forms, clues = Counter(asked.words.values()), []
         for (term, token), postings in zip(asked.words.items(), ranking.terms, strict=True):
