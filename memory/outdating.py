@@ -86,7 +86,7 @@ def statement_of(text: str, speaker: str) -> Statement:
     for clause in _CLAUSE_END.split(text):
         written = _WORD.findall(clause)
         said = [word.lower() for word in written]
-        words = [forms.get(word, word) for word in said if word not in _DROPPED]
+        words = [forms.get(word) or word for word in said if word not in _DROPPED]
         if len(words) < 2 or "?" in clause or words[0] in _NO_STATEMENT:
             continue
         plain, denials = NEGATION.subn("", " ".join(words))
