@@ -232,8 +232,10 @@ class Links:
         if not terms:
             return np.zeros(len(rows))
         impacts = corpus.impacts(narrow, np.array([term.values_at(narrow) for term in terms], np.float64))
-        rarities = np.array([self._rarity[term.name] for term in terms])
-        return np.minimum(1.0, COVER * (rarities @ impacts) / sum(self._rarity[term] for term in sorted(rest)))
+        rarities = np.array([[self._rarity[term.name]] for term in terms])
+        return np.minimum(
+            1.0, COVER * (rarities * impacts).sum(axis=0) / sum(self._rarity[term] for term in sorted(rest))
+        )
 
     def _to_related(self, slot: int) -> Iterator[_Way]:
         view = self._space.view

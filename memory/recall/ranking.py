@@ -290,7 +290,7 @@ class Ranking:
         parts |= {"text": text[places], "session": session[places], **self._other_parts(allowed)}
         parts |= {name: part[places] for name, part in self._links.parts(rows, holds).items()}
         self._holds = rows, holds
-        covered = np.array([rarity[term] for term in holds]) @ np.reshape(list(holds.values()), (len(holds), len(rows)))
+        covered = sum((rarity[term] * shares for term, shares in holds.items()), np.zeros(len(rows)))
         fit, weights = min(1.0, float(covered[places].max() / (rarities.sum() or 1.0))), WEIGHTS
         matches = np.minimum(1.0, covered[places] / (rarities.sum() or 1.0))
         narrows = bool(self.asked.dates) and not self.asked.is_about_date and self.asked.speaker is None
