@@ -157,9 +157,9 @@ bench-against: $(VENV)/.test
 bench-language: $(VENV)/.test
 	$(BIN)/python bench/language.py
 
-# LOCOMO and BEAM are clones of the repositories named in bench/memory_data.py. Data sets not given are skipped.
+# LOCOMO, BEAM and HOPS are clones of the repositories named in bench/memory_data.py. Data sets not given are skipped.
 bench-memory: $(VENV)/.test
-	$(BIN)/python bench/memory.py --locomo '$(LOCOMO)' --beam '$(BEAM)' --kit '$(KIT)'
+	$(BIN)/python bench/memory.py --locomo '$(LOCOMO)' --beam '$(BEAM)' --hops '$(HOPS)' --kit '$(KIT)'
 
 # Takes LOCOMO and BEAM too. The part `embed` needs that extra.
 bench-assistants: $(VENV)/.test

@@ -101,6 +101,6 @@ def compile_source(source: Path) -> None:
         compileall.compile_dir(folder.resolve(), quiet=1)
 
 
-def read_from_clone(clone: str, path: str) -> bytes:
-    """Return a file of the current commit of a git repository, bare or not."""
-    return subprocess.run(["git", "-C", clone, "show", f"HEAD:{path}"], capture_output=True, check=True).stdout
+def read_from_clone(clone: str, path: str, commit: str = "HEAD") -> bytes:
+    """Return a file of a commit of a git repository, bare or not."""
+    return subprocess.run(["git", "-C", clone, "show", f"{commit}:{path}"], capture_output=True, check=True).stdout

@@ -18,7 +18,7 @@ import numpy as np
 from msgspec import Struct
 
 from memoradb.core.arrays import distinct
-from memoradb.core.columns import FloatArray, IntArray
+from memoradb.core.columns import BoolArray, FloatArray, IntArray
 from memoradb.storage.text.corpus import Postings
 from memoradb.storage.view import Direction, Element
 
@@ -48,7 +48,14 @@ REACHED_MAX: Final = 16
 """The number of passages that one start leads to."""
 READ_MAX: Final = 2_000
 """Of a longer memory, only the passage that was found is searched for names."""
-LEAST: Final = 0.05
+START_MIN, LEAST = 0.15, 0.05
+"""The lowest weight of a start, and the lowest ``link``, that are worth the time."""
+NAMED: Final = 2.5
+"""``subject`` is this many times the name's share of the question, up to 1."""
+COVER: Final = 3.3
+"""Converts BM25's impacts, of which a word that occurs once has about 0.45, to a share of the rest."""
+OTHER_PASSAGES: Final = 100
+"""Added to a store's size, so that a name is rare also among few memories."""
 
 _ABOUT: Final = ("ABOUT",)
 _RELATIONS: Final = tuple(name.upper() for name in Relation.NAMES)
@@ -84,11 +91,12 @@ class _Way(Struct, gc=False):
 
 
 class Links:
-    """Follows the graph for one question. ``terms`` are the postings of its words."""
+    """Follows the graph for one question. ``terms`` are its postings, and ``replies`` the assistants' groups."""
 
-    def __init__(self, space: Space, asked: Question, terms: Sequence[Postings]) -> None:
+    def __init__(self, space: Space, asked: Question, terms: Sequence[Postings], replies: BoolArray) -> None:
         self._space, self._terms = space, terms
         self._analyze = space.reader.settings.analyze.phrase
+        self._replies = replies
         self._entities = space.entities()
         self._rarity = dict(
             zip(asked.words, space.rarity(np.array([t.documents for t in terms])).tolist(), strict=True)
@@ -198,6 +206,10 @@ class Links:
         if not rest:
             return
         names, own = names_in(text, terms, self._entities, self._analyze), self._own_names(slot)
+        if (
+            NOREPLY and self._replies[space.version.columns["group"].item(row)]
+        ):  # their headings and lists are full of capitals
+            names = {terms: name for terms, name in names.items() if name.entities}
         for terms in own:
             rest.difference_update(terms)
         names = {terms: name for terms, name in (names | own).items() if not passed.issuperset(terms)}
@@ -281,10 +293,8 @@ class Links:
             for other in others:
                 rows = rows.compress(other.values_at(rows) > 0)
             if 0 < len(rows) <= MENTIONS_MAX:
-                size = corpus.size + OTHERS
+                size = corpus.size + OTHER_PASSAGES
                 rarity = log(size / max(2, len(rows))) / log(size / 2)
-                if name.is_doubtful:
-                    rarity *= DOUBT
                 spelled = "" if name.entities else name.spelled
                 if terms in own:
                     yield _Way(name.spelled, rows.astype(np.int64), OWN_MENTION * rarity * ALONE, OWN_MENTION * rarity)
@@ -292,4 +302,4 @@ class Links:
                     yield _Way(name.spelled, rows.astype(np.int64), 0.0, MENTION * rarity, spelled)
 
 
-START_MIN, NAMED, COVER, OTHERS, DOUBT = 0.15, 2.5, 3.3, 100, 1.0
+NOREPLY = 1

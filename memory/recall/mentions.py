@@ -34,8 +34,6 @@ class Name(Struct, gc=False):
     spelled: str
     entities: tuple[int, ...] = ()
     """The slots of the entities that it stands for; none if only its capitals make it a name."""
-    is_doubtful: bool = False
-    """Whether it is one word at the start of a sentence, where any word has a capital."""
 
 
 class Entities:
@@ -89,12 +87,7 @@ class Entities:
 
 def names_in(text: str, terms: list[str], entities: Entities, analyze: Analyze) -> dict[Terms, Name]:
     """Return the names in a text that has these terms."""
-    found: dict[Terms, Name] = {}
-    for run in _CAPITALISED.finditer(text):
-        before = text[max(0, run.start() - 2) : run.start()]
-        is_inside = before.endswith("(") or (before.endswith(" ") and (before[0].isalnum() or before[0] == ","))
-        if (own := tuple(analyze(run[0]))) and (is_inside or own not in found):
-            found[own] = Name(run[0], is_doubtful=not is_inside and len(own) == 1)
+    found = {own: Name(run) for run in dict.fromkeys(_CAPITALISED.findall(text)) if (own := tuple(analyze(run)))}
     capitals = {term for own in found for term in own}
     has_capitals = not text[1:].islower()
     for own, name in entities.among(terms):

@@ -189,7 +189,7 @@ class Ranking:
         signs = [term for term in STANDING_TERMS if term in space.version.vocabulary and not asked.is_about_date]
         postings = space.corpus.postings([*asked.words, *signs])
         self.terms, self._signs = postings[: len(asked.words)], postings[len(asked.words) :]
-        self._links = Links(space, asked, self.terms)
+        self._links = Links(space, asked, self.terms, self._assistants)
         self._exact_or_about = distinct(np.concatenate((self._exact, self._links.about_subjects())))
         self._trust = 1.0
         """With an embedder, the weight of words. Links do not change it."""
