@@ -25,7 +25,7 @@ def test_profile_counts_the_rows_of_each_stage():
     with memoradb.open(None) as db:
         db.memory.storeAll([{"content": f"tea {i}", "speaker": "Ann" if i < 4 else "Bo"} for i in range(9)])
         shown = stages(db, "PROFILE", speaker="Ann", limit=2, skip=1)
-        assert [stage["rows"] for stage in shown.values()] == [2, 4, 4, 3, 2]
+        assert [stage["rows"] for stage in shown.values()] == [2, 4, 4, 4, 0, 2]
         assert stages(db, "PROFILE")["FilterPassages"]["arguments"] == 0
 
 
@@ -33,7 +33,7 @@ def test_every_stage_runs_with_an_embedder_and_a_filter():
     with memoradb.open(None, embedder=embed_many) as db:
         db.memory.store("green tea", speaker="Ann")
         shown = stages(db, "PROFILE", speaker="Ann")
-        assert [stage.get("arguments", 1) for stage in shown.values()] == [1] * 7
+        assert [stage.get("arguments", 1) for stage in shown.values()] == [1] * 8
 
 
 def test_times_are_read_once_until_one_changes(monkeypatch):
