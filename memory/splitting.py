@@ -53,7 +53,7 @@ def split_off(call: Call, known: Known, parts: list[Wording]) -> list[str]:
         call.rows(_RELEASE, id=known.id, part=other.id)
     drop_inherited_links(call, known.id, [other.id for other in merged])
     shared = {
-        name: known.values.get(name) for name in ("space", "project", "role", "importance", "confidence")
+        name: known.values.get(name) for name in ("space", "project", "role", "importance", "confidence", "metadata")
     } | known.names
     shared["type"] = known.types[0].lower() if known.types else None
     shared["valid_to"] = known.expiry

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping
 from functools import partial
-from operator import contains
 from typing import Any, Final, TypeAlias
 
 import numpy as np
@@ -29,7 +28,6 @@ Filter: TypeAlias = Callable[[IntArray], BoolArray]
 """Takes passages and returns a mask of those that may be recalled."""
 
 _STEP_ROWS: Final = 1 << 14
-_CONTAINS: Final = np.frompyfunc(contains, 2, 1)
 
 
 def filters_of(space: Space, selection: Mapping[str, Any]) -> Iterator[Filter]:
@@ -108,11 +106,8 @@ def _metadata(space: Space) -> NDArray[np.object_]:
 
 
 def _have_any(stored: NDArray[np.object_], members: list[str], rows: IntArray) -> BoolArray:
-    own, found = stored.take(rows), np.zeros(len(rows), np.bool_)
-    for member in members:
-        check_cancelled()
-        found |= np.asarray(_CONTAINS(own, np.array(member, np.object_)), np.bool_)
-    return found
+    lacks_all = np.frompyfunc(frozenset(members).isdisjoint, 1, 1)
+    return ~np.asarray(lacks_all(stored.take(rows)), np.bool_)
 
 
 def _in_session(space: Space, rows: IntArray, name: str) -> BoolArray:

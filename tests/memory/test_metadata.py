@@ -128,3 +128,10 @@ def test_each_hit_has_its_own_match(db):
     db.memory.store_all([{"content": "Ada is allergic to peanuts"}, {"content": "Ada rows"}])
     best, other = db.memory.recall("Is Ada allergic to peanuts?")
     assert best.match == best.fit == other.fit == 1 and 0 < other.match < 0.5
+
+
+def test_a_wording_that_is_split_off_keeps_the_fields(db):
+    id = db.memory.store("The printer jams", metadata={"ticket": 1}).id
+    db.memory.store("The printer jams.", metadata={"ticket": 1})
+    db.memory.split(id)
+    assert len(db.memory.recent(metadata={"ticket": 1})) == 2
