@@ -68,8 +68,8 @@ class Statement(Struct, frozen=True):
     claims: list[Claim]
     ended: list[frozenset[str]]
     """The stems of each thing that it declares to be over."""
-    subjects: frozenset[str]
-    """The first stem of each claim."""
+    keys: frozenset[str]
+    """Claims that compete share one of these: their first two stems, or all but the second."""
 
 
 @lru_cache(4_096)
@@ -101,7 +101,8 @@ def statement_of(text: str, speaker: str) -> Statement:
             names = frozenset(word.lower() for word in written if not word.islower())
             is_change, start = bool(moves) or not _CHANGE.isdisjoint(said), value[0].count(" ") + 1 if value else 0
             claims.append(Claim(words, list(map(stem, words)), names, bool(denials), is_change, said[0], start))
-    return Statement(claims, ended, frozenset(claim.stems[0] for claim in claims))
+    keys = (" ".join(key) for one in claims for key in (one.stems[:2], [one.stems[0], "", *one.stems[2:]]))
+    return Statement(claims, ended, frozenset(keys))
 
 
 def _after_move(move: re.Match[str]) -> str:

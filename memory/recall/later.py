@@ -6,6 +6,7 @@ This only orders and marks the hits of one search; nothing is written. ``outdati
 from __future__ import annotations
 
 from collections.abc import Sequence
+from itertools import permutations
 from typing import TYPE_CHECKING, Any, Final
 
 import numpy as np
@@ -63,13 +64,13 @@ def _successors(space: Space, hits: Sequence[Hit]) -> dict[int, int]:
     speakers, roles = (space.view.property(Element.NODE, slots, key).values() for key in ("speaker", "role"))
     voices = {place: (_text(a), _text(b)) for place, a, b in zip(short, speakers, roles, strict=True)}
     said = {place: statement_of(hits[place].passage.text, speaker_of(*voices[place])) for place in short}
-    pairs = [
-        (new, old)
-        for new, one in said.items()
-        if one.claims or one.ended
-        for old, other in said.items()
-        if new != old and (one.ended or not one.subjects.isdisjoint(other.subjects)) and outdates(one, other)
-    ]
+    alike: dict[str, list[int]] = {}
+    for place, statement in said.items():
+        for key in statement.keys:
+            alike.setdefault(key, []).append(place)
+    close = {pair for places in alike.values() if len(places) > 1 for pair in permutations(places, 2)}
+    close.update((new, old) for new in said if said[new].ended for old in said if old != new)
+    pairs = [(new, old) for new, old in sorted(close) if outdates(said[new], said[old])]
     if not pairs:
         return {}
     keys = ("valid_from", "at", "status", "trust", "project")
