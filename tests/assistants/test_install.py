@@ -230,7 +230,7 @@ def test_nothing_is_written_without_consent_or_after_a_failure(home, monkeypatch
 
 def test_what_a_client_writes_during_the_question_is_kept(home, monkeypatch):
     monkeypatch.setattr(command, "_confirm", lambda _: put(home / ".claude.json", '{"new": 1}'))
-    install("claude-code")
+    assert cli("install", "claude-code", stdin="\n").exit_code == 0
     assert list(json.loads((home / ".claude.json").read_bytes())) == ["new", "mcpServers"]
 
 
