@@ -18,7 +18,7 @@ import numpy as np
 from msgspec import Struct
 
 from memoradb.core.arrays import distinct
-from memoradb.core.columns import BoolArray, FloatArray, IntArray
+from memoradb.core.columns import FloatArray, IntArray
 from memoradb.storage.text.corpus import Postings
 from memoradb.storage.view import Direction, Element
 
@@ -35,20 +35,22 @@ DECAY: Final = 0.6
 """What each further start weighs, relative to the one before."""
 SECOND_STEP: Final = 0.5
 """What a second step weighs, relative to the first."""
-ALONE: Final = 0.5
+ALONE: Final = 0.65
 """What a memory about a name is worth without any word of the rest."""
 MENTION, OWN_MENTION, ASIDE = 0.6, 0.8, 0.7
 """Relative to a memory about a name: one that mentions it, one that mentions what the start is about, and one that is
 first about something else, as a note is that links to it."""
+SPOKEN: Final = 0.3
+"""What is left of a mention from a message. Its session and neighbours already lead to the same topic."""
 MENTIONS_MAX: Final = 30
 """A name in more passages leads only to the memories about it."""
 FOLLOWED_MAX: Final = 256
 """An entity or memory with more relationships leads only to memories that the question's words have found."""
-REACHED_MAX: Final = 16
+REACHED_MAX: Final = 8
 """The number of passages that one start leads to."""
 READ_MAX: Final = 2_000
 """Of a longer memory, only the passage that was found is searched for names."""
-START_MIN, LEAST = 0.15, 0.05
+START_MIN, LEAST = 0.2, 0.05
 """The lowest weight of a start, and the lowest ``link``, that are worth the time."""
 NAMED: Final = 2.5
 """``subject`` is this many times the name's share of the question, up to 1."""
@@ -91,12 +93,11 @@ class _Way(Struct, gc=False):
 
 
 class Links:
-    """Follows the graph for one question. ``terms`` are its postings, and ``replies`` the assistants' groups."""
+    """Follows the graph for one question. ``terms`` are the postings of its words."""
 
-    def __init__(self, space: Space, asked: Question, terms: Sequence[Postings], replies: BoolArray) -> None:
+    def __init__(self, space: Space, asked: Question, terms: Sequence[Postings]) -> None:
         self._space, self._terms = space, terms
         self._analyze = space.reader.settings.analyze.phrase
-        self._replies = replies
         self._entities = space.entities()
         self._rarity = dict(
             zip(asked.words, space.rarity(np.array([t.documents for t in terms])).tolist(), strict=True)
@@ -206,14 +207,15 @@ class Links:
         if not rest:
             return
         names, own = names_in(text, terms, self._entities, self._analyze), self._own_names(slot)
-        if (
-            NOREPLY and self._replies[space.version.columns["group"].item(row)]
-        ):  # their headings and lists are full of capitals
-            names = {terms: name for terms, name in names.items() if name.entities}
         for terms in own:
             rest.difference_update(terms)
         names = {terms: name for terms, name in (names | own).items() if not passed.issuperset(terms)}
-        ways = [*self._to_related(slot), *self._to_subjects(names, found), *self._to_mentions(names, own)]
+        speaker, _ = space.voices[space.version.columns["group"].item(row)]
+        ways = [
+            *self._to_related(slot),
+            *self._to_subjects(names, found),
+            *self._to_mentions(names, own, SPOKEN if speaker else 1.0),
+        ]
         if not (rest and ways):
             return
         sizes = [len(way.rows) for way in ways]
@@ -275,12 +277,16 @@ class Links:
             for share in (1.0, ASIDE):
                 chosen = places.compress((entities == entity) & (shares == share))
                 if len(chosen) and len(own := rows.compress(among(owners, chosen))):
-                    if entity in small:
-                        yield _Way(spelled, own, share * ALONE / len(chosen) ** 0.5, share)
-                    else:
-                        yield _Way(spelled, own, 0.0, share * MENTION)
+                    alone = ALONE / len(chosen) ** 0.5 if entity in small else 0.0
+                    count = len(own) if entity in small else FOLLOWED_MAX + len(own)
+                    yield _Way(spelled, own, share * alone, share * self._rarity_of(count) ** 0.5)
 
-    def _to_mentions(self, names: dict[Terms, Name], own: dict[Terms, Name]) -> Iterator[_Way]:
+    def _rarity_of(self, passages: int) -> float:
+        """Return 1 for a name that joins two passages, and less the more it does."""
+        size = self._space.corpus.size + OTHER_PASSAGES
+        return log(max(1.0, size / max(2, passages))) / log(size / 2)
+
+    def _to_mentions(self, names: dict[Terms, Name], own: dict[Terms, Name], weight: float) -> Iterator[_Way]:
         corpus = self._space.corpus
         names = {terms: name for terms, name in names.items() if name.entities or name.spelled.lower() not in _EVERYDAY}
         every = list(dict.fromkeys(term for terms in names for term in terms))
@@ -293,13 +299,9 @@ class Links:
             for other in others:
                 rows = rows.compress(other.values_at(rows) > 0)
             if 0 < len(rows) <= MENTIONS_MAX:
-                size = corpus.size + OTHER_PASSAGES
-                rarity = log(size / max(2, len(rows))) / log(size / 2)
+                rarity = weight * self._rarity_of(len(rows))
                 spelled = "" if name.entities else name.spelled
                 if terms in own:
                     yield _Way(name.spelled, rows.astype(np.int64), OWN_MENTION * rarity * ALONE, OWN_MENTION * rarity)
                 else:
                     yield _Way(name.spelled, rows.astype(np.int64), 0.0, MENTION * rarity, spelled)
-
-
-NOREPLY = 1

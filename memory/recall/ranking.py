@@ -1,7 +1,7 @@
 """Rank memories by relevance to a question, and estimate whether the store knows anything about it.
 
     score = 1.0 text + 0.6 session + 0.5 speaker + 0.9 date + 0.4 time + 0.2 standing + 2.0 exact - 0.8 assistant
-            + 0.8 project + 0.6 subject + 1.3 link - 0.01 faded
+            + 0.8 project + 0.6 subject + 1.6 link - 0.01 faded
 
 Before weighting, every component except ``meaning`` and ``link`` is between 0 and 1:
 
@@ -88,7 +88,7 @@ WEIGHTS: Final = {
     "assistant": -0.8,
     "project": 0.8,
     "subject": 0.6,
-    "link": 1.3,
+    "link": 1.6,
     "meaning": 0.1,
     "faded": -0.01,
 }
@@ -189,7 +189,7 @@ class Ranking:
         signs = [term for term in STANDING_TERMS if term in space.version.vocabulary and not asked.is_about_date]
         postings = space.corpus.postings([*asked.words, *signs])
         self.terms, self._signs = postings[: len(asked.words)], postings[len(asked.words) :]
-        self._links = Links(space, asked, self.terms, self._assistants)
+        self._links = Links(space, asked, self.terms)
         self._exact_or_about = distinct(np.concatenate((self._exact, self._links.about_subjects())))
         self._trust = 1.0
         """With an embedder, the weight of words. Links do not change it."""

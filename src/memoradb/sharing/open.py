@@ -26,7 +26,6 @@ from .attach import attach
 from .claim import Claim, is_read_only
 from .door import Door
 from .leaving import dismiss
-from .store import own_store
 
 if TYPE_CHECKING:
     from memoradb.memory.embed.embedder import Embedder, EmbeddingFunction
@@ -178,6 +177,8 @@ def hold(directory: str, claim: Claim | None = None, **settings: Any) -> Databas
 
 def _take_machine_zone(held: Database, directory: str) -> None:
     """Give the user's own store the time zone of the machine."""
+    from .store import own_store
+
     with suppress(ConfigurationError):  # no home directory
         if os.path.abspath(directory) == own_store():
             from memoradb.memory.local_time import machine_zone, set_zone
