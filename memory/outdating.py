@@ -40,6 +40,15 @@ _ENDINGS: Final = (
 _MOVE: Final = re.compile(
     r" (?:(?:is|was|has|have|has been) )?(?:(moved|relocated)|changed|rescheduled|postponed)(?: from .+?)? to (\S+)"
 )
+_NEW_JOB: Final = re.compile(r" (?:has |have )?(?:started|took|taken|got|begun|began) job (?=at |as )")
+_REVISED: Final = re.compile(
+    r"\b(?:now|nowadays|currently|(?:moved|changed|rescheduled|postponed|slipped|raised|lowered|up|down|rose|fell) to"
+    r"|switched)\b"
+)
+"""Announces a new value, wherever it stands in the sentence."""
+_TIME: Final = re.compile(r"\d\d?(?::\d\d(?:[ap]m)?|[ap]m)")
+_MONEY: Final = re.compile(r"[$£€¥]|\b(?:euro|dollar|pound)s\b")
+_NO_TOPIC: Final = _DROPPED | _LINKS | {*"has have been am pm up down".split()}
 _ONE_VALUE: Final = re.compile(
     r".* (?:(?:lives?|based|located) in|works? (?:at|for|as)|married to|reports? to|is (?:called|named)"
     r"|(?:name|favorite(?: \S+){1,3}|address|email|number|manager|boss|job|deadline|version|default(?: \S+)?) is)(?= )"
@@ -62,6 +71,18 @@ class Claim(Struct, frozen=True):
     """The position of a value of which there is only one; otherwise 0."""
 
 
+class Outline(Struct, frozen=True):
+    """A text of one clause as a set of words, to compare it with one that is built differently."""
+
+    head: str
+    """The stem that it starts with."""
+    topic: frozenset[str]
+    """All stems but those of values and of words of change."""
+    values: dict[str, str]
+    """Each value, by what it is of: "day" for days and times, "money", or else the stem before a number."""
+    is_change: bool
+
+
 class Statement(Struct, frozen=True):
     """What a short text says."""
 
@@ -70,6 +91,12 @@ class Statement(Struct, frozen=True):
     """The stems of each thing that it declares to be over."""
     keys: frozenset[str]
     """Claims that compete share one of these: their first two stems, or all but the second."""
+    outline: Outline | None
+
+    @property
+    def is_about_any(self) -> bool:
+        """Whether it may outdate a statement that shares none of its ``keys``."""
+        return bool(self.ended or (self.outline and self.outline.is_change and self.outline.values))
 
 
 @lru_cache(4_096)
@@ -95,14 +122,53 @@ def statement_of(text: str, speaker: str) -> Statement:
             if _NO_STATEMENT.isdisjoint(thing.split()):
                 ended.append(frozenset(map(stem, thing.split())))
             continue
-        plain, moves = _MOVE.subn(_after_move, plain)
+        plain, moves = _MOVE.subn(_after_move, _NEW_JOB.sub(" works ", plain))
         if len(words := plain.split()) > 1 and (moves or _UNSURE.isdisjoint(said)):
             value = _ONE_VALUE.match(plain)
             names = frozenset(word.lower() for word in written if not word.islower())
             is_change, start = bool(moves) or not _CHANGE.isdisjoint(said), value[0].count(" ") + 1 if value else 0
             claims.append(Claim(words, list(map(stem, words)), names, bool(denials), is_change, said[0], start))
     keys = (" ".join(key) for one in claims for key in (one.stems[:2], [one.stems[0], "", *one.stems[2:]]))
-    return Statement(claims, ended, frozenset(keys))
+    return Statement(claims, ended, frozenset(keys), _outline(text, forms))
+
+
+def _outline(text: str, forms: dict[str, str]) -> Outline | None:
+    clause, *others = _CLAUSE_END.split((text := text.lower()).rstrip(".! "))
+    said = _WORD.findall(clause)
+    if others or "?" in text or NEGATION.search(clause) or not _UNSURE.isdisjoint(said):
+        return None
+    plain, changes = _REVISED.subn("", clause)
+    words = [forms.get(word) or word for word in _WORD.findall(plain) if word not in _NO_TOPIC]
+    topic, values = list[str](), dict[str, str]()
+    for word in words:
+        if not (kind := _kind(word)):
+            topic.append(stem(word))
+        elif topic:
+            is_time = kind == "day" or _TIME.fullmatch(word) or any(map(DAY.fullmatch, words))
+            of = "day" if is_time else "money" if _MONEY.search(clause) else topic[-1]
+            values[of] = f"{values.get(of, '')} {word}"
+    if "switched" in said and len(topic) > 2:  # "switched Rex to salmon kibble"
+        values[topic[-1]] = topic.pop(-2)
+    if not topic or words[0] in _NO_STATEMENT:
+        return None
+    return Outline(topic[0], frozenset(topic), values, changes > 0)
+
+
+def _revises(new: Outline, old: Outline) -> bool:
+    """Return whether a text announces another value of what an earlier one was about."""
+    if not (new.is_change and (new.head in old.topic or old.head in new.topic)):
+        return False
+    for of, value in new.values.items():
+        if not _kind(value.split()[0]):
+            return new.head == old.head and of in old.topic and value not in old.topic
+        if old.values.get(of, value) == value:
+            continue
+        if new.topic <= old.topic or old.topic <= new.topic:
+            return True
+        if of == "money":  # "the rent is", "the landlord puts the rent up to"; but one person has many sums
+            return old.head not in ("user", new.head)
+        return of != "day" and new.head == old.head
+    return False
 
 
 def _after_move(move: re.Match[str]) -> str:
@@ -118,6 +184,8 @@ def outdates(new: Statement, old: Statement) -> bool:
     False
     """
     if any(thing.issubset(claim.stems) and not claim.is_denied for thing in new.ended for claim in old.claims):
+        return True
+    if new.outline and old.outline and _revises(new.outline, old.outline):
         return True
     return any(_replaces(one, other) for one in new.claims for other in old.claims if one.stems[0] == other.stems[0])
 

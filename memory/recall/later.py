@@ -69,7 +69,7 @@ def _successors(space: Space, hits: Sequence[Hit]) -> dict[int, int]:
         for key in statement.keys:
             alike.setdefault(key, []).append(place)
     close = {pair for places in alike.values() if len(places) > 1 for pair in permutations(places, 2)}
-    close.update((new, old) for new in said if said[new].ended for old in said if old != new)
+    close.update((new, old) for new in said if said[new].is_about_any for old in said if old != new)
     pairs = [(new, old) for new, old in sorted(close) if outdates(said[new], said[old])]
     if not pairs:
         return {}

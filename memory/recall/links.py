@@ -10,6 +10,7 @@ A way is a relation between two memories, an entity that the second is about, or
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator, Sequence
 from math import log
 from typing import Final
@@ -29,14 +30,16 @@ from .mentions import Name, Terms, names_in
 from .question import Question
 from .space import Space, among
 
-STARTS: Final = 3
-"""The number of best hits that links start from."""
+STARTS, CHOICE = 3, 8
+"""Links start from three of the best eight hits: those that tell who "my sister" is, and then the best."""
 DECAY: Final = 0.6
 """What each further start weighs, relative to the one before."""
 SECOND_STEP: Final = 0.5
 """What a second step weighs, relative to the first."""
 ALONE: Final = 0.65
 """What a memory about a name is worth without any word of the rest."""
+FEW: Final = 3
+"""Only the first start leads to more memories about one name without any word of the rest."""
 MENTION, OWN_MENTION, ASIDE = 0.6, 0.8, 0.7
 """Relative to a memory about a name: one that mentions it, one that mentions what the start is about, and one that is
 first about something else, as a note is that links to it."""
@@ -61,6 +64,8 @@ OTHER_PASSAGES: Final = 100
 
 _ABOUT: Final = ("ABOUT",)
 _RELATIONS: Final = tuple(name.upper() for name in Relation.NAMES)
+_OWNED: Final = re.compile(r"\b(?:my|our|user's|meine?[mnrs]?|unsere?[mnrs]?|mon|ma|mes|mis?) (\w+)", re.IGNORECASE)
+_WHY: Final = re.compile(r"\b(?:why|cause[ds]?|reasons?|warum|pourquoi|por qué)\b", re.IGNORECASE)
 _NO_ROWS: Final = np.zeros(0, np.int64)
 _EVERYDAY: Final = frozenset(f"{COMMON} {FILLER}".split())
 
@@ -104,7 +109,8 @@ class Links:
         )
         self._asked = {*asked.words, *self._analyze(" ".join(name or "" for name, _ in space.voices.values()))}
         """The terms that lead nowhere: those of the question, and the speakers, whom most messages only address."""
-        self.may_lead = len(asked.words) > 1 and not asked.is_about_date
+        self._text, self._asks_why = asked.text, _WHY.search(asked.text) is not None
+        self.may_lead = (len(asked.words) > 1 or self._asks_why) and not asked.is_about_date
         """Whether a hit can have a part of the question, and another memory the rest."""
         self.paths: dict[int, Path] = {}
         """The best path to each row that was reached."""
@@ -164,14 +170,17 @@ class Links:
 
     # --- links
 
-    def follow(self, starts: Sequence[tuple[int, float]], found: IntArray, filters: list[Filter]) -> None:
+    def follow(self, hits: Sequence[tuple[int, float]], found: IntArray, filters: list[Filter]) -> None:
         """Set ``paths``, given the rows and scores of the best hits, and all rows that the question has ``found``."""
         paths = self.paths = {}
-        for rank, (row, score) in enumerate(starts if self.may_lead else ()):
-            weight = (score / starts[0][1]) ** 2 * DECAY**rank if score > 0 else 0.0
+        starts = self._starts(hits) if self.may_lead and hits else []
+        for rank, (row, score) in enumerate(starts):
+            weight = min(1.0, score / starts[0][1]) ** 2 * DECAY**rank
             steps, rest, passed, seen = (), set(self._rarity), set(self._asked), [row]
             while weight >= START_MIN and len(steps) < 2:
-                reached = list(self._reached(seen, rest, passed, found, filters))
+                reached = list(self._reached(seen, rest, passed, found, filters, is_first=not (rank or steps)))
+                if not (rest or rank or steps or self._asks_why):
+                    return  # the best hit has the whole question
                 for other, value, through in reached:
                     if weight * value >= LEAST and (other not in paths or weight * value > paths[other].value):
                         paths[other] = Path(weight * value, (*steps, Step(seen[-1], through)))
@@ -181,6 +190,14 @@ class Links:
                 steps, weight = (*steps, Step(seen[-1], through)), weight * min(1.0, value) * SECOND_STEP
                 passed.update(self._analyze(through))
                 seen.append(other)
+
+    def _starts(self, hits: Sequence[tuple[int, float]]) -> list[tuple[int, float]]:
+        """Choose the hits to start from. Those with what the question calls "my" come first."""
+        owned = {term for word in _OWNED.findall(self._text) for term in self._analyze(word)}
+        rows = np.array([row for row, _ in hits], np.int32)
+        having = [term.values_at(rows) for term in self._terms if term.name in owned and term.documents]
+        order = np.argsort(~np.any(having, axis=0), kind="stable").tolist() if having else range(len(hits))
+        return [hits[place] for place in order if hits[place][1] > 0][:STARTS]
 
     def rows(self) -> list[int]:
         """Return the rows on all paths."""
@@ -192,7 +209,14 @@ class Links:
         return [(passage.text, step.through) for step in steps if (passage := self._space.passage(step.start))]
 
     def _reached(
-        self, seen: list[int], rest: set[str], passed: set[str], found: IntArray, filters: list[Filter]
+        self,
+        seen: list[int],
+        rest: set[str],
+        passed: set[str],
+        found: IntArray,
+        filters: list[Filter],
+        *,
+        is_first: bool,
     ) -> Iterator[tuple[int, float, str]]:
         """Yield the rows that the last one ``seen`` leads to, best first. Its terms are removed from ``rest``."""
         space, row = self._space, seen[-1]
@@ -204,23 +228,23 @@ class Links:
             text = text[space.version.columns["start"].item(row) : space.version.columns["stop"].item(row)]
         terms = self._analyze(text)
         rest.difference_update(terms)
-        if not rest:
-            return
-        names, own = names_in(text, terms, self._entities, self._analyze), self._own_names(slot)
-        for terms in own:
-            rest.difference_update(terms)
-        names = {terms: name for terms, name in (names | own).items() if not passed.issuperset(terms)}
-        speaker, _ = space.voices[space.version.columns["group"].item(row)]
-        ways = [
-            *self._to_related(slot),
-            *self._to_subjects(names, found),
-            *self._to_mentions(names, own, SPOKEN if speaker else 1.0),
-        ]
-        if not (rest and ways):
+        own = self._own_names(slot) if rest else {}
+        rest.difference_update(*own)
+        ways = list(self._to_related(slot)) if rest or self._asks_why else []
+        if rest:
+            names = names_in(text, terms, self._entities, self._analyze) | own
+            names = {terms: name for terms, name in names.items() if not passed.issuperset(terms)}
+            speaker, _ = space.voices[space.version.columns["group"].item(row)]
+            ways += (*self._to_subjects(names, found), *self._to_mentions(names, own, SPOKEN if speaker else 1.0))
+        if not ways:
             return
         sizes = [len(way.rows) for way in ways]
         rows, numbers = np.concatenate([way.rows for way in ways]), np.arange(len(ways)).repeat(sizes)
-        alone, with_rest = np.array([(way.alone, way.with_rest) for way in ways]).take(numbers, axis=0).T
+        alone, with_rest = (
+            np.array([(way.alone * (is_first or len(way.rows) <= FEW), way.with_rest) for way in ways])
+            .take(numbers, axis=0)
+            .T
+        )
         values = alone + with_rest * self._covering(rows, rest)
         slots = space.version.slots.take(rows)
         for earlier in seen:

@@ -56,7 +56,7 @@ from .candidates import candidates
 from .filters import Filter, are_memories, are_not_withheld, filters_of, have_lapsed, passing
 from .identifiers import identifiers_in, rows_naming
 from .later import BEYOND, later_first
-from .links import STARTS, Links
+from .links import CHOICE, Links
 from .meaning import Meaning, say_only_words
 from .patterns import STANDING_TERMS, is_standing, names_time
 from .question import Question, understand
@@ -223,12 +223,12 @@ class Ranking:
         """Rank the passages that pass the filters. Return None if a node among the best is not a memory."""
         links, lap = self._links, self._lap
         links.paths = {}
-        wider = self._searched(STARTS, filters, None) if narrowing and links.may_lead else None
-        scorer, leading, allowed, found = self._searched(max(k, STARTS), [*narrowing, *filters], lap)
+        wider = self._searched(CHOICE, filters, None) if narrowing and links.may_lead else None
+        scorer, leading, allowed, found = self._searched(max(k, CHOICE), [*narrowing, *filters], lap)
         among, starts = wider[2:] if wider else (allowed, found)
         if found is None or starts is None:
             return None
-        links.follow([(self.rows[hit.slot], hit.score) for hit in starts.hits[:STARTS]], among, filters)
+        links.follow([(self.rows[hit.slot], hit.score) for hit in starts.hits[:CHOICE]], among, filters)
         if len(reached := passing(np.array(sorted(links.paths), np.int64), list(narrowing))):
             rows = distinct(np.array([*(self.rows[hit.slot] for hit in found.hits), *reached], np.int64))
             parts = {"meaning": self.meaning.scores(rows)} if self.meaning else {}

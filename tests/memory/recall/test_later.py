@@ -23,7 +23,14 @@ The rent is 900 euros a month | Good news! The rent is now 850 euros a month.
 Tom likes jazz | Tom hates jazz
 Tom drives a Golf | Tom now drives a Tesla
 My manager is Priya | My new manager is Carl
-I have a Vespa | I sold my Vespa"""
+I have a Vespa | I sold my Vespa
+Team standup is at 9:15 | Standup is now at 9:45
+Rent is £1,450 a month | Landlord is putting the rent up to £1,520
+User sits at desk 14 | User moved to desk 22
+Dentist appointment on 15 December at 10am | Dentist moved to 30 December at 2pm
+Leo wears size 33 shoes | Leo has outgrown his trainers and is a size 34 now
+Biscuit eats chicken kibble | Switched Biscuit to salmon kibble
+Nora works at the city library | Nora started a new job at the university archive today"""
 BOTH_HOLD = """\
 Ines is allergic to walnuts | Tom is allergic to cats
 Ines is allergic to walnuts | Ines is allergic to cats
@@ -47,7 +54,13 @@ I have a dog | I have a new bike
 I like it | I sold it
 I want to sing | I want to eat now
 Ada has a Vespa | Tom sold his Vespa
-We use Redis for caching | Redis is not gone"""
+We use Redis for caching | Redis is not gone
+Leo wears size 33 shoes | Mia is a size 36 now
+Leo wears size 33 shoes | Leo is 8 now
+Leo swims on Tuesday | Leo now goes to bed at 8pm
+Atlas budget is £80,000 | Beacon budget is now £35,000
+Tom pays £40 for the gym | Tom now earns £900
+Biscuit eats chicken kibble | Switched Biscuit to a longer lead"""
 
 
 @pytest.mark.parametrize("line", [*CHANGED.split("\n"), *BOTH_HOLD.split("\n")])

@@ -72,11 +72,22 @@ def test_facts_lead_on_for_two_steps(memory):
     assert answer.why.count("through Acme") == 1
 
 
-def test_a_relation_leads_to_a_memory_without_any_shared_word(memory):
+@pytest.mark.parametrize("question", ["What was behind the outage?", "Why the outage?"])
+def test_a_relation_leads_to_a_memory_without_any_shared_word(memory, question):
     cause = memory.store("The certificate had expired")
     memory.store("The outage lasted all Friday", relates=[{"relation": "caused_by", "id": cause.id}])
-    first, second = memory.recall("What was behind the outage?")
+    first, second = memory.recall(question)
     assert (second.id, second.why) == (cause.id, f'reached from "{first.content}" through caused_by')
+
+
+def test_only_the_hit_that_tells_who_is_meant_leads_to_memories_without_the_rest(memory):
+    memory.store("The user's sister Ines lives in a village near Porto", about="Ines")
+    memory.store("Ines cannot eat walnuts", about="Ines")
+    memory.store_all([{"content": f"Omar read book {number}", "about": "Omar"} for number in range(8)])
+    text = memory.context(SISTER).text
+    assert "walnuts" in text
+    assert "book" not in text
+    assert not any("link" in hit.parts for hit in memory.recall("Who is allergic to bees?"))
 
 
 def test_a_memory_is_found_by_what_it_is_about(memory):
