@@ -11,7 +11,7 @@ A way is a relation between two memories, an entity that the second is about, or
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from math import log
 from typing import Final
 
@@ -48,7 +48,7 @@ SPOKEN: Final = 0.3
 MENTIONS_MAX: Final = 30
 """A name in more passages leads only to the memories about it."""
 FOLLOWED_MAX: Final = 256
-"""An entity or memory with more relationships leads only to memories that the question's words have found."""
+"""An entity with more memories leads only to those that the question's words have found."""
 REACHED_MAX: Final = 8
 """The number of passages that one start leads to."""
 READ_MAX: Final = 2_000
@@ -109,7 +109,7 @@ class Links:
         )
         self._asked = {*asked.words, *self._analyze(" ".join(name or "" for name, _ in space.voices.values()))}
         """The terms that lead nowhere: those of the question, and the speakers, whom most messages only address."""
-        self._text, self._asks_why = asked.text, _WHY.search(asked.text) is not None
+        self._words, self._text, self._asks_why = asked.words, asked.text, _WHY.search(asked.text) is not None
         self.may_lead = (len(asked.words) > 1 or self._asks_why) and not asked.is_about_date
         """Whether a hit can have a part of the question, and another memory the rest."""
         self.paths: dict[int, Path] = {}
@@ -127,7 +127,7 @@ class Links:
         """Return in ascending order the passages about the entities that the question names, unless they are many."""
         if not self.subjects:
             return _NO_ROWS
-        entities = self._small(np.array(list(self.subjects), np.int64), _ABOUT, Direction.IN)
+        entities = self._with_few(self.subjects)
         return distinct(self._space.rows_of(self._space.view.far_ends(entities, _ABOUT, Direction.IN))[1])
 
     def parts(self, rows: IntArray, holds: dict[str, FloatArray]) -> dict[str, FloatArray]:
@@ -164,9 +164,8 @@ class Links:
         is_first[1:] = found.source_position[1:] != found.source_position[:-1]
         return found.source_position, found.node, np.where(is_first, 1.0, ASIDE)
 
-    def _small(self, slots: IntArray, types: Sequence[str], direction: Direction) -> IntArray:
-        slots = slots.compress(slots < self._space.view.nodes_top)  # a later statement may have added entities
-        return slots.compress(self._space.view.degrees(slots, types, direction) <= FOLLOWED_MAX)
+    def _with_few(self, entities: Iterable[int]) -> IntArray:
+        return self._entities.with_few(self._space.view, entities, FOLLOWED_MAX)
 
     # --- links
 
@@ -226,8 +225,10 @@ class Links:
             return
         if len(text) > READ_MAX:
             text = text[space.version.columns["start"].item(row) : space.version.columns["stop"].item(row)]
-        terms = self._analyze(text)
-        rest.difference_update(terms)
+        terms = space.reader.settings.analyze(text)
+        held = set(terms)
+        # The question may have the stems of other languages for a word that is here as it was asked.
+        rest -= {term for term in rest if term in held or held.issuperset(self._analyze(self._words[term]) or [term])}
         own = self._own_names(slot) if rest else {}
         rest.difference_update(*own)
         ways = list(self._to_related(slot)) if rest or self._asks_why else []
@@ -278,7 +279,7 @@ class Links:
     def _to_related(self, slot: int) -> Iterator[_Way]:
         view = self._space.view
         if not set(view.relationship_types()).isdisjoint(_RELATIONS):
-            related = view.expand(self._small(np.array([slot]), _RELATIONS, Direction.BOTH), _RELATIONS, Direction.BOTH)
+            related = view.expand_part(np.array([slot]), _RELATIONS, Direction.BOTH, 0, FOLLOWED_MAX)
             places, rows = self._space.rows_of(related.node)
             types = np.array(view.relationship_type(related.relationship), np.object_).take(places)
             for type in sorted(set(types)):
@@ -291,7 +292,7 @@ class Links:
         }
         if not named:
             return
-        small = self._small(np.array(list(named), np.int64), _ABOUT, Direction.IN)
+        small = self._with_few(named)
         slots = space.view.far_ends(small, _ABOUT, Direction.IN)
         if len(small) < len(named):
             slots = np.concatenate((slots, space.version.slots.take(found)))

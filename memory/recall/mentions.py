@@ -3,16 +3,17 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from typing import Final, TypeAlias
 
 import numpy as np
 from msgspec import Struct
 from pyroaring import BitMap
 
+from memoradb.core.columns import IntArray
 from memoradb.core.pieces import checked
 from memoradb.storage.store.snapshot import Snapshot
-from memoradb.storage.view import Element, GraphView
+from memoradb.storage.view import Direction, Element, GraphView
 
 Terms: TypeAlias = tuple[str, ...]
 Analyze: TypeAlias = Callable[[str], list[str]]
@@ -44,6 +45,8 @@ class Entities:
         self._names: dict[Terms, Name] = {}
         self._longest: dict[str, int] = {}
         """The most terms of a name, by its first term."""
+        self._large: dict[int, tuple[int, int]] = {}
+        """For entities with many memories, the numbers of all and of deleted relationships when that was seen."""
         self.terms: dict[int, tuple[Terms, ...]] = {}
         """The terms of each entity's name and aliases."""
 
@@ -70,6 +73,21 @@ class Entities:
                 self._longest[terms[0]] = max(len(terms), self._longest.get(terms[0], 0))
                 own.append(terms)
         self.terms[slot] = tuple(own)
+
+    def with_few(self, view: GraphView, entities: Iterable[int], most: int) -> IntArray:
+        """Return the entities that at most so many memories are about. Counting many is slow, so it is not repeated."""
+        top, deleted = (view.relationships_top, len(view.deleted_relationships)) if type(view) is Snapshot else (-1, -1)
+        unknown = [
+            slot
+            for slot in entities
+            if slot < view.nodes_top  # a later statement may have added some
+            and not ((seen := self._large.get(slot)) and seen[0] <= top and seen[1] == deleted)
+        ]
+        slots = np.array(unknown, np.int64)
+        is_small = view.degrees(slots, ("ABOUT",), Direction.IN) <= most
+        if top >= 0:
+            self._large.update(dict.fromkeys(slots.compress(~is_small).tolist(), (top, deleted)))
+        return slots.compress(is_small)
 
     def __getitem__(self, terms: Terms) -> Name:
         return self._names[terms]
