@@ -11,7 +11,7 @@ A way is a relation between two memories, an entity that the second is about, or
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from math import log
 from typing import Final
 
@@ -127,8 +127,8 @@ class Links:
         """Return in ascending order the passages about the entities that the question names, unless they are many."""
         if not self.subjects:
             return _NO_ROWS
-        entities = self._with_few(self.subjects)
-        return distinct(self._space.rows_of(self._space.view.far_ends(entities, _ABOUT, Direction.IN))[1])
+        _, slots = self._entities.about(self._space.view, self.subjects, FOLLOWED_MAX)
+        return distinct(self._space.rows_of(slots)[1])
 
     def parts(self, rows: IntArray, holds: dict[str, FloatArray]) -> dict[str, FloatArray]:
         """Return the components of ascending rows, which include those of the ``paths``.
@@ -163,9 +163,6 @@ class Links:
         is_first = np.ones(len(found.node), np.bool_)
         is_first[1:] = found.source_position[1:] != found.source_position[:-1]
         return found.source_position, found.node, np.where(is_first, 1.0, ASIDE)
-
-    def _with_few(self, entities: Iterable[int]) -> IntArray:
-        return self._entities.with_few(self._space.view, entities, FOLLOWED_MAX)
 
     # --- links
 
@@ -292,8 +289,7 @@ class Links:
         }
         if not named:
             return
-        small = self._with_few(named)
-        slots = space.view.far_ends(small, _ABOUT, Direction.IN)
+        small, slots = self._entities.about(space.view, named, FOLLOWED_MAX)
         if len(small) < len(named):
             slots = np.concatenate((slots, space.version.slots.take(found)))
         owners, rows = space.rows_of(slots := distinct(slots))

@@ -74,8 +74,8 @@ class Entities:
                 own.append(terms)
         self.terms[slot] = tuple(own)
 
-    def with_few(self, view: GraphView, entities: Iterable[int], most: int) -> IntArray:
-        """Return the entities that at most so many memories are about. Counting many is slow, so it is not repeated."""
+    def about(self, view: GraphView, entities: Iterable[int], most: int) -> tuple[IntArray, IntArray]:
+        """Return the entities that at most so many memories are about, and these. Larger ones are read only once."""
         top, deleted = (view.relationships_top, len(view.deleted_relationships)) if type(view) is Snapshot else (-1, -1)
         unknown = [
             slot
@@ -84,10 +84,11 @@ class Entities:
             and not ((seen := self._large.get(slot)) and seen[0] <= top and seen[1] == deleted)
         ]
         slots = np.array(unknown, np.int64)
-        is_small = view.degrees(slots, ("ABOUT",), Direction.IN) <= most
+        found = view.expand(slots, ("ABOUT",), Direction.IN)
+        is_small = np.bincount(found.source_position, minlength=len(slots)) <= most
         if top >= 0:
             self._large.update(dict.fromkeys(slots.compress(~is_small).tolist(), (top, deleted)))
-        return slots.compress(is_small)
+        return slots.compress(is_small), found.node.compress(is_small.take(found.source_position))
 
     def __getitem__(self, terms: Terms) -> Name:
         return self._names[terms]
