@@ -8,8 +8,9 @@ from __future__ import annotations
 
 import os
 import re
+from collections.abc import Callable
 from contextlib import suppress
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Any, Final
 
 from memoradb.core import calendar
 from memoradb.core.calendar import DAY_NS, SECOND_NS
@@ -18,7 +19,6 @@ from memoradb.core.temporal import Date, DateTime, LocalDateTime, at_instant, at
 from memoradb.core.temporal_parse import parse_datetime
 
 if TYPE_CHECKING:
-    from memoradb.database import Database
     from memoradb.storage.view import GraphView
 
 LABEL: Final = "MemorySettings"
@@ -40,11 +40,14 @@ def zone_of(view: GraphView) -> str | None:
     return None
 
 
-def set_zone(database: Database, name: str) -> None:
-    """Give a store a time zone, unless it has that one. Raise ``ArgumentError`` for an unknown name."""
+def set_zone(execute: Callable[..., Any], name: str) -> None:
+    """Give the store that ``execute`` runs statements in a time zone, unless it has that one.
+
+    Raise ``ArgumentError`` for an unknown name.
+    """
     name = calendar.zone(name).key
-    if name != (database.execute(_GET).value() or "UTC"):
-        database.execute(_SET, {"zone": name})
+    if name != (execute(_GET).value() or "UTC"):
+        execute(_SET, {"zone": name})
 
 
 def machine_zone() -> str | None:

@@ -20,7 +20,7 @@ exact      The passage has an identifier of the question as a whole, in any spel
 assistant  The assistant said it and the question is not about its replies. Most questions concern what people said.
 project    If the caller works in one: 1 in that project, 0.5 for what holds everywhere, and 0 in another.
 subject    The question names an entity that the memory is about. It counts fully if the name is 0.4 of the question.
-link       One of the three best hits leads here, and this has words of the question that it lacks. See ``links``.
+link       One of the best hits leads here, and this has words of the question that it lacks. See ``links``.
 faded      One minus the strength in ``fading``, unless the question names a date. It decides only close calls.
 meaning    With an embedder only: z-score of the cosine similarity, with weight 0.1.
 =========  =========================================================================================================

@@ -104,7 +104,7 @@ def _set_zone(data: str | None) -> None:
     if (zone := machine_zone()) and (data or os.path.exists(own_store())):
         try:
             with memoradb.open(data or own_store()) as database:
-                set_zone(database, zone)
+                set_zone(database.execute, zone)
         except (memoradb.MemoraDBError, OSError) as error:
             click.echo(printable(f"The store's time zone was not set to {zone}: {error}"), err=True)
 

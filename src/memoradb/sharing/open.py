@@ -108,7 +108,7 @@ def open(
     zone(timezone)  # an unknown name creates no directory
     with ExitStack() as stack:
         opened = stack.enter_context(_open(path, settings))
-        set_zone(opened, timezone)
+        set_zone(opened.execute, timezone)
         stack.pop_all()
     return opened
 
@@ -184,7 +184,7 @@ def _take_machine_zone(held: Database, directory: str) -> None:
             from memoradb.memory.local_time import machine_zone, set_zone
 
             if zone := machine_zone():
-                set_zone(held, zone)
+                set_zone(held.execute, zone)
 
 
 def _join_parent(held: Database, directory: str, settings: Mapping[str, Any]) -> Database:
