@@ -14,7 +14,7 @@ from memoradb.core.errors import ArgumentError, EntityNotFound
 from memoradb.core.values import Value
 
 from .call import Call
-from .texts import fold
+from .names import key_of
 
 Node: TypeAlias = tuple[str, str]
 """Identifies a node by its label and the value of that label's first property in ``PROPERTIES``."""
@@ -80,7 +80,7 @@ class Writes:
 
     def named(self, label: str, name: str) -> Node:
         """Find an entity or concept by name, ignoring case, or buffer a new one."""
-        node = label, fold(name) or name
+        node = label, key_of(name)
         return node if self.find(node) else self.create(label, {"key": node[1], "name": name})
 
     def spelled(self, subject: str) -> str:

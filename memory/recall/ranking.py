@@ -291,8 +291,8 @@ class Ranking:
         parts |= {name: part[places] for name, part in self._links.parts(rows, holds).items()}
         self._holds = rows, holds
         covered = sum((rarity[term] * shares for term, shares in holds.items()), np.zeros(len(rows)))
-        fit, weights = min(1.0, float(covered[places].max() / (rarities.sum() or 1.0))), WEIGHTS
         matches = np.minimum(1.0, covered[places] / (rarities.sum() or 1.0))
+        fit, weights = float(matches.max()), WEIGHTS
         narrows = bool(self.asked.dates) and not self.asked.is_about_date and self.asked.speaker is None
         if self.asked.is_about_date:
             fit = max(fit if fit == 1 else 0.0, float(fit_of_date(parts["date"]).max()))

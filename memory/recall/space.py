@@ -101,9 +101,7 @@ class Space:
 
     def entities(self) -> Entities:
         """Return the names of the entities, which all spaces share."""
-        view = self.view.overlay if isinstance(self.view, Recorder) else self.view
-        if isinstance(view, Overlay) and not view.counters.contains_updates:
-            view = view.base
+        view = _unwrapped(self.view)
         found = (self._layer.entities or Entities()).of(view, self.reader.settings.analyze.phrase)
         if type(view) is Snapshot:
             self._layer.entities = found
@@ -161,6 +159,12 @@ def has_text_index(view: GraphView) -> bool:
     return False
 
 
+def _unwrapped(view: GraphView) -> GraphView:
+    """Return a view that records no reads: the snapshot itself, if the transaction has not written."""
+    plain = view.overlay if isinstance(view, Recorder) else view
+    return plain.base if isinstance(plain, Overlay) and not plain.counters.contains_updates else plain
+
+
 def _reader(view: GraphView, layer: MemoryLayer) -> TextReader:
     plain = view.overlay if isinstance(view, Recorder) else view
     known = layer.stand_in
@@ -169,9 +173,8 @@ def _reader(view: GraphView, layer: MemoryLayer) -> TextReader:
         return view.text_reader(TEXT_INDEX)
     if isinstance(view, Recorder):
         view.text_scan(_INDEX)
+    plain = _unwrapped(plain)
     assert isinstance(plain, Overlay | Snapshot)
-    if isinstance(plain, Overlay) and not plain.counters.contains_updates:
-        plain = plain.base
     state = (plain.schema_version, plain.position) if isinstance(plain, Snapshot) else None
     if known is None or state is None or known.state != state:
         known = layer.stand_in = StandIn(_INDEX, plain, state, known)
