@@ -42,6 +42,7 @@ def _encoding(ctx: click.Context, param: click.Parameter, name: str | None) -> s
 @click.option("--project", help="The project of memories whose source tells none; `.` is that of this folder.")
 @click.option("--encoding", callback=_encoding, help="The encoding of files that are not Unicode, such as cp1251.")
 @click.option("--branches", is_flag=True, help="Also import prompts that were edited and answers that were replaced.")
+@click.option("--end-deleted", is_flag=True, help="End the memories of notes that were deleted from PATH.")
 @click.option("--keep-secrets", is_flag=True, help="Do not mask keys and passwords, except in assistants' sessions.")
 @click.option("--format", "form", type=click.Choice(["text", "json"]), default="text", help="The form of the report.")
 @target_options

@@ -5,7 +5,6 @@ Each batch is a transaction, so an interrupted import keeps its work and the nex
 
 from __future__ import annotations
 
-import os
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack
 from itertools import chain
@@ -17,7 +16,6 @@ from msgspec.structs import asdict
 
 from memoradb.core.errors import ArgumentError, ConstraintError, LimitError, TypeMismatch
 from memoradb.core.heap import give_back_freed_memory
-from memoradb.core.repository import place_of
 from memoradb.memory.attribute import HasMemory
 from memoradb.memory.operations.transfer import Document, adopt, restore
 
@@ -25,10 +23,10 @@ from . import history, json_lines
 from .capturing import Capture
 from .decoding import decode
 from .files import READ_ERRORS, File, files_of
-from .formats import notes, recognise
+from .formats import recognise
 from .formats.documents import Reading
 from .json_records import Partial, is_json, records
-from .markdown import is_export
+from .note_files import BINARY_SUFFIXES, ELSEWHERE, TEXT_SUFFIXES, Notes
 from .transcripts import Turn, turns
 
 BATCH_MEMORIES: Final = 1_000
@@ -39,7 +37,6 @@ _JSON_SUFFIXES: Final = (".json", ".jsonl", ".ndjson", ".af", ".json.gz", ".json
 _DAMAGED: Final = "damaged places; the whole records before them were read"
 _UNKNOWN: Final = "files in no known format"
 _WORKING: Final = "transcripts of sub-agents, and other working files of assistants"
-_ELSEWHERE: Final = "turns and memory files in folders that are left out"
 _MASKED: Final = "secrets replaced by [secret]"
 _REFUSED: Final = "records that the store refused"
 _REFUSALS: Final = (ArgumentError, TypeMismatch, ConstraintError, LimitError)
@@ -52,7 +49,6 @@ class Import:
         self._reading, self._report, self._progress = reading, reading.report, progress
         self._db, self._batch = db, _Batch(db, reading)
         self._read_bytes, self._total_bytes = 0, 1
-        self._personal = {str(path.resolve()) for path in history.personal_files()}
         self._worked_in: set[str] = set()
 
     def run(self, path: Path) -> None:
@@ -60,53 +56,47 @@ class Import:
         report = self._report
         with ExitStack() as stack:
             files = files_of(path, stack, report)
-            vault, names = notes.Vault(files, self._reading), {file.name for file in files}
+            notes, names = Notes(path, files, self._reading, self._worked_in), {file.name for file in files}
             wanted: list[File] = []
             for file in files:
                 if not file.is_named and history.is_working_file(file.origin):
                     report.skipped.add(_WORKING)
-                elif not (file.is_named or file.name.name.lower().endswith((*notes.SUFFIXES, *_JSON_SUFFIXES))):
+                elif not (file.is_named or notes.wants(file) or file.name.name.lower().endswith(_JSON_SUFFIXES)):
                     report.skipped.add(_UNKNOWN, str(file.name))
                 elif file.name.name != "memories.json" or file.name.with_suffix(".jsonl.gz") not in names:
                     wanted.append(file)  # OpenMemory's archive has its memories twice
             self._total_bytes += sum(file.size_bytes for file in wanted)
             for file in wanted:
-                self._file(file, vault)
+                self._file(file, notes)
         self._batch.flush()
+        notes.finish(self._db)
         if not (report.read or report.failed):
             report.failed.add("paths with nothing to import", str(path))
 
-    def _file(self, file: File, vault: notes.Vault) -> None:
+    def _file(self, file: File, notes: Notes) -> None:
         report, name, suffix, errors = self._report, str(file.name), file.name.suffix.lower(), list[Exception]()
         self._reading.place = name
+        if suffix in BINARY_SUFFIXES:
+            self._read_bytes += file.size_bytes
+            for document in notes.read_binary(file):
+                self._add(document)
+            return
         pieces = decode(self._chunks(file, errors), self._reading.encoding, name, report)
         try:
             head = next(pieces)
         except UnicodeError:
             report.failed.add("files that are not text, or need --encoding", name)
             return
-        if suffix not in notes.SUFFIXES and (is_json(head) or name.lower().endswith(_JSON_SUFFIXES)):
+        if suffix not in TEXT_SUFFIXES and (is_json(head) or name.lower().endswith(_JSON_SUFFIXES)):
             self._records(file, records(head, pieces, lambda where: report.failed.add(_DAMAGED, f"{name}, {where}")))
-        elif suffix not in (*notes.SUFFIXES, ".txt", ""):
+        elif suffix not in (*TEXT_SUFFIXES, ".txt", ""):
             report.failed.add(_UNKNOWN, name)
-        elif is_export(text := "".join((head, *pieces))):
-            report.failed.add("Markdown exports, which `memoradb memory edit PATH` reads", name)
-        elif not errors:  # the missing part of a note must not be ended
-            self._note(file, vault, text)
+        else:
+            text = "".join((head, *pieces))
+            for document in () if errors else notes.read(file, text):  # the missing part of a note must not be ended
+                self._add(document)
         for error in errors:
             report.failed.add("unreadable files", f"{name}: {error}")
-
-    def _note(self, file: File, vault: notes.Vault, text: str) -> None:
-        is_personal = file.origin in self._personal
-        folder = "" if is_personal else history.folder_of(Path(file.origin), self._worked_in)
-        self._report.read["notes" if folder is None else "memory files"] += 1
-        if folder is None:
-            self._add(vault.read(file, text))
-        elif folder and not self._reading.has_folder(folder):
-            self._report.skipped.add(_ELSEWHERE)
-        else:  # like a session, it keeps the name of a folder that is gone
-            project = place_of(folder).project if os.path.isdir(folder) else folder
-            self._add(vault.read_rules(file, text, project=project, type="preference" if is_personal else None))
 
     def _session(self, file: File, first: Any, rest: Iterator[Any]) -> None:
         report = self._report
@@ -130,7 +120,7 @@ class Import:
             if self._reading.has_folder(turn.folder):
                 yield turn
             else:
-                self._report.skipped.add(_ELSEWHERE)
+                self._report.skipped.add(ELSEWHERE)
 
     def _chunks(self, file: File, errors: list[Exception]) -> Iterator[bytes]:
         try:

@@ -37,6 +37,7 @@ class Reading(Struct):
     encoding: str | None = None
     branches: bool = False
     keep_secrets: bool = False
+    end_deleted: bool = False
     project: str | None = None
     """The project of whatever does not tell its own."""
     has_folder: Callable[[str], bool] = lambda _: True
