@@ -1,0 +1,93 @@
+"""Read chat messages in the shapes of OpenAI's Chat Completions and Responses APIs and of Anthropic's Messages API.
+
+Only what a person or the assistant said is kept. Prompts, tool calls and results, reasoning and images are left out.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any, Final, NamedTuple
+
+from memoradb.core.errors import ArgumentError
+from memoradb.core.temporal import at_instant
+
+_ROLES: Final = dict.fromkeys(("user", "human", "person"), "user") | dict.fromkeys(
+    ("assistant", "ai", "model", "bot"), "assistant"
+)
+_UNSPOKEN: Final = ("system", "developer", "tool", "function")
+_PARTS: Final = {"text": "text", "input_text": "text", "output_text": "text", "refusal": "refusal"}
+"""The field that holds the text, by the type of a content part."""
+_BODIES: Final = ("content", "refusal", "audio", "tool_calls", "function_call")
+_TIMES: Final = ("at", "timestamp", "created_at", "time")
+"""Neither API gives a message a time. Programs add one under these names."""
+_SHAPE: Final = 'A message looks like {"role": "user", "content": "Hello"}.'
+
+
+class Said(NamedTuple):
+    """What one message says."""
+
+    role: str
+    """``user`` or ``assistant``."""
+    speaker: str
+    """The message's ``name``, or else its role."""
+    at: Any
+    """The time in a form that ``store`` takes, or None."""
+    text: str
+
+
+def read_message(message: object) -> Said | None:
+    """Return what a message says, or None if nobody says anything in it. It is a mapping or an SDK's object.
+
+    Raises:
+        ArgumentError: it is not a message.
+
+    >>> read_message({"role": "user", "name": "Ada", "content": [{"type": "text", "text": "Hi"}, {"type": "image"}]})
+    Said(role='user', speaker='Ada', at=None, text='Hi')
+    >>> read_message({"type": "function_call", "name": "search", "arguments": "{}"})
+    """
+    role, kind, content = (_field(message, name) for name in ("role", "type", "content"))
+    if role is None and isinstance(kind, str) and kind != "message":
+        if not isinstance(content, str) and kind not in (*_ROLES, *_PARTS):
+            return None  # an item of the Responses API, of which there are many types
+        role = kind if kind in (*_ROLES, *_UNSPOKEN) else None  # LangChain's name for the role
+    if not isinstance(role, str):
+        raise ArgumentError("The message has no `role`.", hint=_SHAPE)
+    if role.lower() in _UNSPOKEN:
+        return None
+    if (known := _ROLES.get(role.lower())) is None:
+        hint = "A speaker's name goes in `name`."
+        raise ArgumentError(f"The `role` is user, assistant, system, developer or tool, not {role[:40]!r}.", hint=hint)
+    if isinstance(message, Mapping) and message.keys().isdisjoint(_BODIES):
+        raise ArgumentError("The message has no `content`.", hint=_SHAPE)
+    content = content or _field(message, "refusal") or _field(_field(message, "audio"), "transcript") or ()
+    texts = map(_text, content if isinstance(content, list | tuple) else [content])
+    # Anthropic's citations split a sentence into parts, which carry their own spaces.
+    is_cited = isinstance(content, list) and any(_field(part, "citations") for part in content)
+    if not (text := ("" if is_cited else "\n\n").join(filter(None, texts)).strip()):
+        return None
+    name = _field(message, "name") or _field(message, "speaker")
+    return Said(known, name if isinstance(name, str) else known, _time(message), text)
+
+
+def _field(holder: Any, name: str) -> Any:
+    return holder.get(name) if isinstance(holder, Mapping) else getattr(holder, name, None)
+
+
+def _text(part: object) -> str:
+    if isinstance(part, str):
+        return part
+    kind = _field(part, "type") or "text"
+    text = _field(part, _PARTS[kind]) if isinstance(kind, str) and kind in _PARTS else ""
+    if not isinstance(text, str):
+        raise ArgumentError("The `content` is a text, or a list of parts with a `type` and a `text`.", hint=_SHAPE)
+    return text
+
+
+def _time(message: object) -> Any:
+    time = next(filter(None, (_field(message, name) for name in _TIMES)), None)
+    if not isinstance(time, int | float):
+        return time
+    if not 0 < time < 1e14:
+        raise ArgumentError(f"A time is a date, or seconds or milliseconds since 1970, not {time}.")
+    milliseconds = time if time > 1e11 else time * 1000  # 1e11 seconds end in the year 5138
+    return at_instant(round(milliseconds) * 1_000_000, 0)
