@@ -1,8 +1,18 @@
 """Small exports in the shapes that other tools write."""
 
+import io
 import json
+import zipfile
 
 AT = "2024-05-01T10:00:00.000000Z"
+
+
+def zipped(members, method=zipfile.ZIP_DEFLATED):
+    packed = io.BytesIO()
+    with zipfile.ZipFile(packed, "w", method) as archive:
+        for name, content in members.items():
+            archive.writestr(zipfile.ZipInfo(name), content, method)
+    return packed.getvalue()
 
 
 def node(parent, role, *parts, **more):
