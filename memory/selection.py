@@ -47,7 +47,7 @@ STATUS: Final = f"CASE WHEN {HAS_LAPSED} THEN 'ended' ELSE m.status END"
 """The status of ``m`` as it is shown. Over all memories, grouping by ``HAS_LAPSED`` is much faster."""
 CONDITIONS: Final = {
     "speaker": "toLower(m.speaker) = toLower($speaker)",
-    "session": "EXISTS { (m)-[:IN_SESSION]->(:Session {id: $session}) }",
+    "session": "EXISTS { (m)-[:IN_SESSION]->(s:Session) WHERE s.id IN [$session, $session + ' in ' + m.space] }",
     "since": "m.at >= $since",
     "until": "m.at < $until",
     "importance": "m.importance >= $importance",
@@ -93,6 +93,11 @@ RETURN {textwrap.fill(", ".join(f"m.{name}" for name in _OWN), 100, subsequent_i
   [label IN labels(m) WHERE label <> 'Memory'] AS type,
   [(m)-[:IN_SESSION]->(s) | s.id] AS session, [(m)-[:ABOUT]->(e) | e.name] AS about"""
 """The RETURN clause that ``shown`` expects, for memories bound to ``m``."""
+
+
+def session_in(name: str, space: str | None) -> str:
+    """Return the id of a chat's session, which no other space shares. Filters take this or the plain name."""
+    return f"{name} in {space}" if space else name
 
 
 def check_period(selection: Mapping[str, Any]) -> None:

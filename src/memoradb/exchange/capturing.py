@@ -14,10 +14,9 @@ from typing import Any, Final, NamedTuple
 
 from memoradb.core.repository import Place, name_of_remote, place_of
 from memoradb.memory.attribute import HasMemory
-from memoradb.memory.details import details_in, without_details
+from memoradb.memory.redacting import HIDDEN, Redaction
 from memoradb.memory.reminding import CAPTURED
-from memoradb.memory.secrets import without_repeats, without_secrets
-from memoradb.memory.texts import fold
+from memoradb.memory.selection import session_in
 
 from .transcripts import Message, Turn, read_turns
 
@@ -29,8 +28,6 @@ FILES_MAX: Final = 20
 
 _KNOWN: Final = "UNWIND $keys AS key MATCH (:Memory {key: key}) RETURN collect(key)"
 """Matches forgotten memories too, so that they do not return."""
-_HIDDEN: Final = """\
-MATCH (m:Memory) WHERE m.hidden = true AND coalesce(m.space, '') = coalesce($space, '') RETURN m.content"""
 _PROGRESS: Final = """\
 MATCH (s:Session {id: $session}) OPTIONAL MATCH (m:Memory {id: s.last, speaker: 'user'})
 RETURN s.turn, s.turn_offset, m.key"""
@@ -65,14 +62,10 @@ class Capture:
 
     def __init__(self, database: HasMemory, session: str, folder: str = "", space: str | None = None) -> None:
         self._database, self._folder, self._space = database, folder, space
-        self._session = f"{CAPTURED}:{session}" + (f" in {space}" if space else "")
+        self._session = session_in(f"{CAPTURED}:{session}", space)
         self._place_of = cache(place_of)
         self._damaged: list[int] = []
-        self._secrets: list[str] = []
-        texts = [text for (text,) in database.execute(_HIDDEN, {"space": space}).rows if isinstance(text, str)]
-        self._hidden_texts = set(map(fold, texts))
-        self._hidden = set[str]().union(*map(details_in, texts))
-        """The numbers and addresses of hidden memories. The turn that hides one usually repeats it."""
+        self._redaction = Redaction(database.execute(HIDDEN, {"space": space}).rows)
         self.masked = 0
         """Number of secrets left out of the new messages. They are masked here, before their keys are computed."""
         rows = database.execute(_PROGRESS, {"session": self._session}).rows
@@ -100,10 +93,9 @@ class Capture:
         if turn.id or turn.offset_bytes:
             self._question = None
         for number, message in enumerate(turn.messages, 1):
-            text, secrets = without_secrets(message.text, self._secrets)
+            text, secrets = self._redaction.masked(message.text)
             keys = self._keys(turn, message._replace(text=text))
-            if fold(text) not in self._hidden_texts:  # those are rejected as a whole
-                text = without_details(without_repeats(text, self._secrets), self._hidden)
+            text = self._redaction.storable(text)
             item = {"content": text, "speaker": message.speaker, "at": message.at, "key": keys[0]}
             item |= {"source": "user_input" if message.speaker == "user" else "llm_inference", "project": place.project}
             note = None

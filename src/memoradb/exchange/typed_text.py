@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from typing import Final
 
+from memoradb.memory.redacting import without_private
 from memoradb.memory.reminding.offer import CLOSING, OPENING
 
 _REQUEST: Final = re.compile(
@@ -27,7 +28,6 @@ _INJECTED: Final = re.compile(
 _REMINDER: Final = re.compile(
     rf'{OPENING} [^\n]{{1,100}}{CLOSING[:-1]}[:.]|^[> ]*- .*" \[[^"\n]* trust=\d\]\r?$\n?', re.MULTILINE
 )
-_PRIVATE: Final = re.compile(r"(</?private>)", re.IGNORECASE)
 
 
 def own_words(text: str) -> str:
@@ -40,14 +40,3 @@ def own_words(text: str) -> str:
         text = request[3]
     text = _COMMAND.sub(lambda found: f"{found[1]} {found[2]}" if found[2].strip() else "", _WORKFLOW.sub(r"/\1", text))
     return without_private(_REMINDER.sub("", _INJECTED.sub("", text))).strip()
-
-
-def without_private(text: str) -> str:
-    """Remove ``<private>`` parts. They may nest, and one that is not closed lasts to the end."""
-    kept, depth = list[str](), 0
-    for piece in _PRIVATE.split(text):
-        if _PRIVATE.fullmatch(piece):
-            depth = max(0, depth - 1 if piece[1] == "/" else depth + 1)
-        elif not depth:
-            kept.append(piece)
-    return "".join(kept)
