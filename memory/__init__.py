@@ -7,6 +7,7 @@ Start with ``operations/``, which declares the public operations, and ``schema``
   is the context they run in, and ``functions`` registers ``ai.embed``.
 - Storing: ``storing``, supported by ``telling`` (inputs), ``texts`` (duplicate detection) and ``writes`` (batching).
   ``secrets`` removes credentials from unreviewed text.
+- Chats: ``messages`` reads their shapes, ``redacting`` masks them, and ``adding`` stores each message once.
 - Facts: ``facts`` derives validity intervals and conflicts, and ``predicates`` says which facts end each other.
   ``names`` says which names stand for one entity.
 - Correction: ``changing``, ``splitting``, and ``undoing``, which reads the log through ``log_tail``. ``rejection``

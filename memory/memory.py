@@ -18,6 +18,7 @@ from .operations.insight import statistics
 from .operations.inspecting import get, history, inspect
 from .operations.lifecycle import expire, hold, lifecycle
 from .operations.listing import browse
+from .operations.messages import add
 from .operations.names import join_names, split_name
 from .operations.policy import policy, set_policy
 from .operations.projects import move, projects, rename_project
@@ -50,6 +51,7 @@ class Memory:
 
     store = store
     store_all = store_all
+    add = add
     recall = recall
     similar = similar
     context = context

@@ -5,13 +5,13 @@ Only what a person or the assistant said is kept. Prompts, tool calls and result
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from typing import Any, Final, NamedTuple
 
 from memoradb.core.errors import ArgumentError
 from memoradb.core.temporal import at_instant
 
-_ROLES: Final = dict.fromkeys(("user", "human", "person"), "user") | dict.fromkeys(
+_ROLES: Final[dict[str, str]] = dict.fromkeys(("user", "human", "person"), "user") | dict.fromkeys(
     ("assistant", "ai", "model", "bot"), "assistant"
 )
 _UNSPOKEN: Final = ("system", "developer", "tool", "function")
@@ -67,6 +67,22 @@ def read_message(message: object) -> Said | None:
         return None
     name = _field(message, "name") or _field(message, "speaker")
     return Said(known, name if isinstance(name, str) else known, _time(message), text)
+
+
+def read_messages(given: Any) -> list[Said]:
+    """Read several messages, a request that has them, or a single one. A plain text is the user's."""
+    given = _field(given, "messages") or given
+    if isinstance(given, str | Mapping) or not isinstance(given, Iterable) or hasattr(given, "model_dump"):
+        given = [given]  # pydantic's objects iterate over their fields
+    found: list[Said] = []
+    for number, message in enumerate(given, 1):
+        try:
+            said = read_message({"role": "user", "content": message} if isinstance(message, str) else message)
+        except ArgumentError as error:
+            error.message = f"In message {number}: {error.message}"
+            raise
+        found += [said] if said else []
+    return found
 
 
 def _field(holder: Any, name: str) -> Any:

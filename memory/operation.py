@@ -44,6 +44,7 @@ if TYPE_CHECKING:
     from .layer import MemoryLayer
 
     Stages = Callable[[MemoryLayer, GraphView], Iterator[tuple[str, str]]]
+    Prepare = Mapping[str, Callable[[Any], Any]]
 
 P = ParamSpec("P")
 R = TypeVar("R")
@@ -94,8 +95,14 @@ class Operation(Generic[P, R]):
     """A declared operation. It is a descriptor, and acts as a method of ``Memory``."""
 
     def __init__(
-        self, function: Callable[Concatenate[Call, P], R], writes: bool, rows: str, stages: Stages | None
+        self,
+        function: Callable[Concatenate[Call, P], R],
+        writes: bool,
+        rows: str,
+        stages: Stages | None,
+        prepare: Prepare | None = None,
     ) -> None:
+        self._prepare = prepare
         self.stages = stages
         self.function = function
         self.method = function.__name__
@@ -140,6 +147,8 @@ class Operation(Generic[P, R]):
             ArgumentError: an input is unknown or missing.
         """
         self.check_names(given)
+        if self._prepare:
+            given = {**given, **{name: convert(given[name]) for name, convert in self._prepare.items()}}
         found = {name: given.get(name) for name in self.arguments}
         if OPTIONS in found:
             found[OPTIONS] = {name: value for name, value in given.items() if name not in found}
@@ -279,7 +288,7 @@ def procedure_name(spelling: str) -> str:
 
 
 def operation(
-    *, writes: bool = False, rows: str = "memories", stages: Stages | None = None
+    *, writes: bool = False, rows: str = "memories", stages: Stages | None = None, prepare: Prepare | None = None
 ) -> Callable[[Callable[Concatenate[Call, P], R]], Operation[P, R]]:
     """Declare a function as an operation.
 
@@ -291,8 +300,9 @@ def operation(
         writes: whether it modifies the graph. If not, it may also run in read-only statements.
         rows: the JSON key for a list of results.
         stages: yields the names and descriptions that EXPLAIN lists below a call.
+        prepare: converts required inputs, by name, before the client sends them.
     """
-    return lambda function: Operation(function, writes, rows, stages)
+    return lambda function: Operation(function, writes, rows, stages, prepare)
 
 
 def _parameters(function: Callable[..., Any], hints: Mapping[str, Any]) -> Iterator[Parameter]:

@@ -16,7 +16,7 @@ from ..changing import forget_all
 from ..facts import settle_again
 from ..operation import Range, Skip, Written, operation
 from ..question_log import excerpt
-from ..selection import bound
+from ..selection import bound, session_in
 from ..writes import check_lock
 from .questions import Mentioned
 
@@ -145,6 +145,8 @@ def undo_session(
 
     Its memories are retracted, those that it superseded are restored, and its repetitions no longer count as sources.
     """
+    if space and call.rows("MATCH (s:Session {id: $id}) RETURN s.id", id=session_in(session, space)):
+        session = session_in(session, space)
     stored = call.rows(_STORED, session=session, space=space)
     retracted, topics = [id for id, stays in stored if not stays], list[Any]()
     restored = [id for _, ids in forget_all(call, retracted, "retracted").values() for id in ids]

@@ -18,6 +18,7 @@ from memoradb.storage.view import Element
 from ..call import Call
 from ..metadata import wanted
 from ..schema import CURRENT, MEDIUM
+from ..selection import session_in
 from ..staleness import Staleness
 from .kept import Kept
 from .sessions import sessions_of
@@ -44,7 +45,7 @@ def filters_of(space: Space, selection: Mapping[str, Any]) -> Iterator[Filter]:
         if selection.get(name) is not None:
             yield lambda rows, name=name: levels(space.property(rows, name)) >= selection[name]
     if (session := selection.get("session")) is not None:
-        yield lambda rows: _in_session(space, rows, session)
+        yield lambda rows: _in_session(space, rows, (session, session_in(session, selection.get("space"))))
     for members in wanted(selection.get("metadata") or {}):
         yield partial(_have_any, _metadata(space), members)
 
@@ -110,8 +111,8 @@ def _have_any(stored: NDArray[np.object_], members: list[str], rows: IntArray) -
     return ~np.asarray(lacks_all(stored.take(rows)), np.bool_)
 
 
-def _in_session(space: Space, rows: IntArray, name: str) -> BoolArray:
+def _in_session(space: Space, rows: IntArray, wanted: tuple[str, str]) -> BoolArray:
     sessions = sessions_of(space, rows)
     known = distinct(sessions.compress(sessions >= 0))
     names = space.view.property(Element.NODE, known, "id").values()
-    return np.isin(sessions, known.compress([other == name for other in names]))
+    return np.isin(sessions, known.compress([other in wanted for other in names]))

@@ -28,6 +28,10 @@ CALL memory.storeAll([
   {content: 'Ada works at the office', about: ['Ada', 'office']}
 ])
 YIELD status""",
+    "add": """\
+CALL memory.add([{role: 'user', content: 'I row on Sundays'}, {role: 'assistant', content: 'Where?'}], {space: 'cy'})
+YIELD ids, known
+RETURN size(ids) AS added, known""",
     "recall": """\
 CALL memory.recall('What does Ada drink?', {limit: 1})
 YIELD content, score, fit, why""",
@@ -48,7 +52,7 @@ CALL memory.forget(m.id, 'retract', 'She left.')
 YIELD status
 RETURN status""",
     "undo": """\
-CALL memory.undo(4, 'She did not leave.')
+CALL memory.undo(5, 'She did not leave.')
 YIELD undone""",
     "recent": """\
 CALL memory.recent({limit: 2, types: ['fact', 'preference']})

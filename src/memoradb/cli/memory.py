@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 import click
 
-from .memory_inputs import Words, option_of
+from .memory_inputs import Words, messages_in, option_of
 from .options import format_option, project_named, target_options
 
 if TYPE_CHECKING:
@@ -91,6 +91,9 @@ def command_of(operation: Operation[..., Any]) -> click.Command:
     if piped := PIPED.get(operation.name):
         options[0] = click.Argument([piped], required=False, callback=_text_or_input)
         help += f"\n\nIf {piped.upper()} is omitted or -, it is read from standard input."
+    elif operation.name == "add":
+        options[0] = click.Argument(["messages"], required=False, callback=_messages)
+        help += "\n\nMESSAGES is JSON, JSON Lines or a text, or a file with that. By default it is standard input."
     made = click.Command(operation.command, callback=run, help=help, params=options)
     return target_options(format_option(made))
 
@@ -105,6 +108,14 @@ def _from_here(operation: Operation[..., Any], inputs: dict[str, Any]) -> dict[s
             inputs[name] = project_named(inputs[name])
     here = {"current_project": list(place.projects), "branch": place.branch}
     return {name: value for name, value in here.items() if name in names and value} | inputs
+
+
+def _messages(ctx: click.Context, param: click.Parameter, given: str | None) -> Any:
+    if ctx.resilient_parsing:
+        return given
+    if given is None and sys.stdin.isatty():
+        raise click.MissingParameter(ctx=ctx, param=param)
+    return messages_in("-" if given is None else given)
 
 
 def _text_or_input(ctx: click.Context, param: click.Parameter, text: str | None) -> str | None:

@@ -6,6 +6,8 @@ the arguments as plain words. An id is never taken for such a word, where it wou
 
 from __future__ import annotations
 
+import json
+import os
 import re
 from collections.abc import Callable, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Final, TypeAlias, get_args, get_origin
@@ -21,6 +23,9 @@ _Execute: TypeAlias = Callable[[str, Mapping[str, Any]], Any]
 _TRAILING: Final = "trailing_words"
 _ID_FORM: Final = re.compile(r"0[0-9a-z]{7,19},?", re.IGNORECASE)
 """A generated id, also if it was copied with a few characters too few or too many."""
+_FILE_FORM: Final = r"(?i)[^\s:]+\.(?:jsonl?|ndjson|txt|md)"
+_JSON_START: Final = r'\s*(?:\{\s*["\'}]|\[\s*(?:["{\]]|\Z))'
+_TURN: Final = r"(?im)^(user|human|assistant|ai|system): "
 
 
 class Words:
@@ -84,6 +89,31 @@ def _existing(execute: _Execute, label: str, words: Sequence[str]) -> set[str]:
             rows = execute(f"MATCH (n:{label}) WHERE n.id IN $ids RETURN n.id", {"ids": others}).rows
             found.update(id for (id,) in rows)
     return found
+
+
+def messages_in(given: str) -> Any:
+    """Read the argument of ``add``. A plain text is one message, unless it begins like ``User: Hello``."""
+    text = given
+    if given == "-" or os.path.exists(given) or re.fullmatch(_FILE_FORM, given):
+        try:
+            with click.open_file(given, "rb") as file:
+                content = file.read()
+            text = content.decode(json.detect_encoding(content)).replace("\r\n", "\n")
+        except (OSError, UnicodeError) as error:
+            raise click.UsageError(f"Cannot read {given!r} as Unicode text: {error}.") from None
+    if not re.match(_JSON_START, text):
+        before, *turns = re.split(_TURN, text)
+        pairs = zip(turns[::2], turns[1::2], strict=True)
+        return text if before.strip() else [{"role": role, "content": said} for role, said in pairs]
+    try:
+        try:
+            return json.loads(text)
+        except json.JSONDecodeError as error:
+            if error.msg != "Extra data":
+                raise
+            return msgspec.json.Decoder().decode_lines(text)
+    except (ValueError, RecursionError, msgspec.DecodeError) as error:
+        raise click.UsageError(f"The messages are not valid JSON: {error}.") from None
 
 
 def option_of(parameter: Parameter) -> click.Option:

@@ -16,6 +16,7 @@ from memoradb.core.printable import printable
 
 if TYPE_CHECKING:
     from memoradb.memory.finding import Found
+    from memoradb.memory.operations.messages import Added
     from memoradb.memory.operations.projects import Moved, Project
     from memoradb.memory.operations.remind import Briefing
     from memoradb.memory.selection import Remembered
@@ -110,6 +111,12 @@ def _show_stored(stored: Stored) -> None:
         say("")
 
 
+def _show_added(added: Added) -> None:
+    say(f"Messages added to the session {added.session}: {len(added.ids):,}. Already known: {added.known:,}.")
+    if added.masked:
+        say(f"Secrets replaced by [secret]: {added.masked:,}.")
+
+
 def _show_briefing(briefing: Briefing) -> None:
     say(briefing.text or "A model would be told nothing here yet. Pin a memory, or store a preference.")
 
@@ -136,6 +143,7 @@ def _show_moved(moved: Moved) -> None:
 
 VIEWS: Final[dict[str, Callable[[Any], None]]] = {
     "store": _show_stored,
+    "add": _show_added,
     "recall": _show_recalled,
     "recent": _show_list,
     "concepts": _show_list,

@@ -1,0 +1,47 @@
+"""``add``: remember the messages of a chat."""
+
+from __future__ import annotations
+
+from typing import Annotated, Any
+
+from ..call import Call
+from ..operation import Written, operation
+from ..secrets import Masked
+
+
+class Added(Written):
+    """The result of ``add``."""
+
+    ids: Annotated[list[str], "Ids of the new memories."]
+    known: Annotated[int, "Number of messages that were stored or forgotten before."]
+    session: Annotated[str, "The session's full name, which includes the space."]
+    masked: Masked = None
+
+
+def _plain(messages: Any) -> list[dict[str, Any]]:
+    """Reduce messages to what is stored. An SDK's objects cannot be parameters, and images need not be sent."""
+    from ..messages import read_messages
+
+    return [{"role": role, "name": name, "at": at, "content": text} for role, name, at, text in read_messages(messages)]
+
+
+@operation(writes=True, prepare={"messages": _plain})
+def add(
+    call: Call,
+    messages: Annotated[Any, "Messages in OpenAI's or Anthropic's shape, or one of them. A plain text is the user's."],
+    *,
+    space: Annotated[str | None, "A namespace, such as a user. Searches must name it to find the messages."] = None,
+    session: Annotated[str, "A name for the conversation, within its space."] = "chat",
+    project: Annotated[str | None, "The project they belong to; without one, they hold everywhere."] = None,
+    metadata: Annotated[dict[str, Any] | None, "Your own fields for each new message."] = None,
+) -> Added:
+    """Remember what a user and an assistant said, each message once.
+
+    Pass the whole history, its latest part, or only the new messages. System prompts, tool calls, reasoning, images,
+    secrets and `<private>` text are left out.
+    """
+    from ..adding import add_messages
+    from ..messages import read_messages
+
+    shared = {"space": space or None, "project": project, "metadata": metadata}
+    return add_messages(call, read_messages(messages), session, shared)

@@ -1,0 +1,129 @@
+"""``add`` stores each message of a chat once, however a program passes them."""
+
+import random
+from types import SimpleNamespace
+
+import pytest
+
+import memoradb
+from memoradb.core.errors import ArgumentError
+from memoradb.memory.adding import PAGE, new_places
+from tests.server.served import serve
+
+
+@pytest.fixture
+def db():
+    with memoradb.open() as db:
+        yield db
+
+
+def chat(*texts):
+    return [{"role": ("user", "assistant")[n % 2], "content": text} for n, text in enumerate(texts)]
+
+
+def said(db):
+    return db.execute("MATCH (m:Memory) RETURN m.content AS text ORDER BY m.id").column("text")
+
+
+TALK = ["Book a table", "At eight?", "yes", "Done.", "Also a taxi", "At seven?", "yes", "Done.", "yes", "Sure."]
+
+
+@pytest.mark.parametrize("window", [2, 3, 4, 6, 100])
+@pytest.mark.parametrize("step", [1, 2])
+def test_each_message_is_stored_once_and_a_repeated_one_twice(db, window, step):
+    for end in range(step, len(TALK) + 1, step):
+        for _ in range(2):
+            db.memory.add([{"role": "system", "content": str(end)}, *chat(*TALK)[:end][-window:]])
+    assert said(db) == TALK
+    assert db.memory.add(chat(*TALK)).known == len(TALK)
+    assert db.memory.add(chat(*TALK[:4])).transaction is None
+
+
+def test_a_time_tells_a_repetition_from_a_retry(db):
+    for minute in (1, 1, 2):
+        db.memory.add({"role": "user", "content": "yes", "at": f"2026-03-01 10:0{minute}"})
+    assert said(db) == ["yes", "yes"]
+    with pytest.raises(ArgumentError, match="not 'soonish'"):
+        db.memory.add({"role": "user", "content": "yes", "at": "soonish"})
+
+
+def test_an_edited_or_shortened_history_adds_only_what_is_new(db):
+    first = "What is the capital of Peru?"
+    db.memory.add(chat(first, "Quito"))
+    db.memory.add(chat(first, "Lima"))
+    db.memory.add(chat(first, "Lima", "Sure?", "Yes", "Thanks", "Welcome"))
+    db.memory.add(chat("A summary", "Yes", "Thanks", "Welcome", "Sure?"))
+    assert said(db) == [first, "Quito", "Lima", "Sure?", "Yes", "Thanks", "Welcome", "A summary", "Sure?"]
+
+
+@pytest.mark.parametrize("seed", range(20))
+def test_a_whole_history_is_stored_exactly_however_much_it_repeats(seed):
+    chance, history, stored = random.Random(seed), [], []
+    for _ in range(100):
+        history += chance.choices("ab", k=chance.randrange(4))
+        stored += [history[place] for place in new_places(stored, history, [False] * len(history))]
+        assert stored == history
+
+
+def test_a_history_may_span_pages(db):
+    texts = [f"Message {n}" for n in range(2 * PAGE + 2)]
+    for end in (PAGE - 1, PAGE, PAGE + 1, len(texts), len(texts)):
+        db.memory.add(chat(*texts[:end]))
+    assert said(db) == texts
+
+
+def test_users_do_not_share_a_session(db):
+    for end in (1, 2):
+        for user in ("ada", "bo"):
+            assert len(db.memory.add(chat("I like tea", "Noted")[:end], space=user, session="1").ids) == 1
+    pairs = db.execute("MATCH (a)-[:NEXT]->(b) RETURN a.space, b.space, a.role, a.source, b.role, b.source").rows
+    assert sorted(map(tuple, pairs)) == [
+        (u, u, "person", "user_input", "assistant", "llm_inference") for u in ("ada", "bo")
+    ]
+    assert db.memory.recall("tea", space="ada", session="1")[0].session == "1 in ada"
+    assert len(db.memory.recent(space="ada", session="1")) == 2
+    assert len(db.memory.undo_session("1", space="ada").retracted) == 2
+    assert len(db.memory.recent(space="bo")) == 2
+
+
+@pytest.mark.parametrize("how", ["retract", "archive", "hide", "erase", "correct"])
+def test_a_message_that_was_taken_back_does_not_return(db, how):
+    id = db.memory.add(chat("I live in Rome", "Nice")).ids[0]
+    if how == "erase":
+        db.execute("MATCH (m:Memory {id: $id}) DETACH DELETE m", {"id": id})
+    elif how == "correct":
+        db.memory.update(id, "I live in Bari")
+    else:
+        db.memory.forget(id, how)
+    assert len(db.memory.add(chat("I live in Rome", "Nice", "Bye")).ids) == 1
+    assert not any("Rome" in memory.content for memory in db.memory.recent())
+
+
+def test_a_call_can_be_undone(db):
+    db.memory.add(chat("Hi", "Hello"))
+    db.memory.undo(db.memory.add(chat("Hi", "Hello", "Oops")).transaction)
+    db.memory.add(chat("Hi", "Hello", "Bye"))
+    assert {memory.content for memory in db.memory.recent()} == {"Hi", "Hello", "Bye"}
+
+
+def test_a_restored_history_is_known_without_its_log(db):
+    db.memory.add(chat("Hi", "Hello"))
+    db.execute("MATCH (l:MessageLog) DELETE l")
+    assert db.memory.add(chat("Hi", "Hello", "Bye")).known == 2
+
+
+def test_secrets_private_parts_and_hidden_details_stay_out(db):
+    db.memory.forget(db.memory.store("Call me on 0170 1234567").id, "hide")
+    messages = chat("The password is hunter22", "Is hunter22 new?", "Tea <private>and gin</private>", "1234567?")
+    assert db.memory.add([*messages, *chat("<private>All</private>"), "Call me on 0170 1234567"]).masked == 1
+    assert said(db)[1:] == ["The password is [secret]", "Is [secret] new?", "Tea", "[hidden]?"]
+
+
+def test_objects_reach_a_server_and_a_procedure_takes_maps(db):
+    reply = SimpleNamespace(role="assistant", content=[SimpleNamespace(type="text", text="Hello")])
+    with serve() as served, memoradb.connect(served.http_url) as client:
+        assert len(client.memory.add(["Hi", reply, {"role": "assistant", "content": reply.content}]).ids) == 3
+    db.execute("CALL memory.add([{role: 'user', content: [{type: 'text', text: 'Hi'}]}], {metadata: {a: 1}})")
+    assert db.memory.recent()[0].metadata == {"a": 1}
+    with pytest.raises(ArgumentError, match="In message 2: The message has no `role`"):
+        db.memory.add(["Hi", {"content": "Hello"}])
