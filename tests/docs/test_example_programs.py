@@ -1,8 +1,12 @@
 """The programs in ``examples/`` and the docs' JavaScript run, and print what they should."""
 
+import io
+import json
 import runpy
 import shutil
 import subprocess
+import threading
+from http.server import BaseHTTPRequestHandler, HTTPServer
 from pathlib import Path
 
 import pytest
@@ -42,7 +46,7 @@ EXPECTED = {
 
 
 def test_every_program_is_run() -> None:
-    assert {p.name for p in EXAMPLES.glob("*.py")} == set(EXPECTED)
+    assert {p.name for p in EXAMPLES.glob("*.py")} == {*EXPECTED, "chatbot.py"}
 
 
 @pytest.mark.slow
@@ -57,6 +61,39 @@ def test_a_program_prints_what_it_should(
     assert len(printed) >= len(EXPECTED[name])
     for line, wanted in zip(printed, EXPECTED[name], strict=False):
         assert line.endswith(wanted)
+
+
+def test_the_chatbot_remembers_each_user_apart(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    prompts: list[str] = []
+
+    class Model(BaseHTTPRequestHandler):
+        def do_POST(self) -> None:
+            assert self.path == "/v1/chat/completions"
+            prompts.append(json.loads(self.rfile.read(int(self.headers["Content-Length"])))["messages"][0]["content"])
+            self.send_response(200)
+            self.end_headers()
+            self.wfile.write(b'{"choices": [{"message": {"role": "assistant", "content": "I see."}}]}')
+
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setenv("OPENAI_API_KEY", "scripted")
+    talks = [
+        ("ada", "Hi\n\nMy cat is called Miso"),
+        ("bo", "What is my cat called?"),
+        ("ada", "What is my cat called?"),
+    ]
+    with HTTPServer(("127.0.0.1", 0), Model) as server:
+        threading.Thread(target=server.serve_forever, args=(0.01,)).start()
+        try:
+            for user, typed in talks:
+                monkeypatch.setattr(
+                    "sys.argv", ["chatbot.py", user, f"http://127.0.0.1:{server.server_port}/v1", "any"]
+                )
+                monkeypatch.setattr("sys.stdin", io.StringIO(typed))
+                runpy.run_path(str(EXAMPLES / "chatbot.py"), run_name="__main__")
+        finally:
+            server.shutdown()
+    assert [prompt.count("Miso") for prompt in prompts] == [0, 0, 0, 1]
+    assert len((EXAMPLES / "chatbot.py").read_text("utf-8").splitlines()) <= 30
 
 
 @pytest.mark.skipif(not shutil.which("node"), reason="needs Node")
