@@ -3,6 +3,8 @@
 An item is known if any memory of its space has its key, which survives corrections and retractions. A document that
 can change has an ``ImportedDocument`` node with the keys of its last import. The memories of keys that it drops are
 ended, and resume if the keys return. Memories that were updated in the store are left alone.
+
+A document with ``revised`` but no ``id`` has edited texts under their former keys, which they replace.
 """
 
 from __future__ import annotations
@@ -19,7 +21,7 @@ from .changing import Known, link_names
 from .facts import hold
 from .operations.transfer import Imported
 from .projects import placed
-from .schema import CURRENT, FORGOTTEN
+from .schema import CURRENT, FORGOTTEN, TRUST
 from .storing import store_items
 from .telling import Item
 
@@ -30,6 +32,13 @@ _HELD: Final = """\
 UNWIND $keys AS key MATCH (m:Memory {key: key})
 RETURN key, m.space, m.id, m.status,
   m.checked_at IS NULL AND m.ended_by IS NULL AND coalesce(m.locked, m.held) IS NULL"""
+_EDITED: Final = """\
+UNWIND $rows AS row MATCH (m:Memory {key: row[0]}) WHERE coalesce(m.space, '') = coalesce(row[1], '')
+WITH row, collect(m.content <> row[2] AND m.status IN $wanted AND m.checked_at IS NULL AND m.locked IS NULL) AS each
+WHERE NOT false IN each RETURN row[0], row[1]"""
+_OWN: Final = """\
+UNWIND $ids AS id MATCH (m:Memory {id: id}) WHERE m.source = 'external_tool' AND m.trust = $low
+SET m.source = 'user_input', m.trust = $high, m.version = coalesce(m.version, 1) + 1 RETURN id"""
 _TITLE: Final = "UNWIND $rows AS row MATCH (s:Session {id: row[0]}) SET s.title = row[1]"
 
 _Key: TypeAlias = tuple[str, str | None]
@@ -44,6 +53,12 @@ def adopt_documents(call: Call, documents: Sequence[Any]) -> Imported:
     held: dict[_Key, list[list[Any]]] = defaultdict(list)
     for key, space, *memory in call.rows(_HELD, keys=sorted({key for key, _ in (*items, *revisions.dropped)})):
         held[key, space].append(memory)
+
+    edits = (item for one in accepted if one["revised"] and not one["id"] for item in one["items"])
+    if rows := [[*_key(item), item["content"]] for item in edits if _key(item) in held]:
+        for key, space in call.rows(_EDITED, rows=rows, wanted=[*CURRENT, "ended"]):
+            held.pop((key, space), None)
+    _credit_user(call, [one[0][0] for key, one in held.items() if items.get(key, {}).get("source") == "user_input"])
 
     new = [item for key, item in items.items() if key not in held]
     counts, changed, retagged = Imported(added=len(new)), dict[str, Any](), dict[str, Item]()
@@ -75,6 +90,14 @@ def adopt_documents(call: Call, documents: Sequence[Any]) -> Imported:
         link_names(call, Known(call, id), {"concepts": list(item.get("concepts") or ())})
     revisions.write()
     return counts
+
+
+def _credit_user(call: Call, ids: list[str]) -> None:
+    """Give the user's trust to messages that an earlier import took for those of other people."""
+    if ids and (rows := call.rows(_OWN, ids=ids, low=TRUST["external_tool"], high=TRUST["user_input"])):
+        from .derivation import settle_trust, slots_of  # loads NumPy
+
+        settle_trust(call, slots_of(call, [str(id) for (id,) in rows]))
 
 
 def _key(item: Item) -> _Key:
