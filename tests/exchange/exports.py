@@ -92,3 +92,58 @@ Knows [[people/Bo#Work|him]] and [her](Cy%20D.md). ![[face.png]] #rowing #12
 #include
 ```
 """
+
+MAILBOX = b"""\
+From bo@example.com Tue Mar  5 09:00:00 2024
+From: =?iso-8859-1?Q?B=F6=2C_Berg?= <bo@example.com>
+Subject: Re: Boat
+Date: Tue, 5 Mar 2024 10:00:00 +0100
+Message-ID: <2@example.com>
+In-Reply-To: <1@example.com>
+Content-Type: text/html; charset=iso-8859-1
+Content-Transfer-Encoding: quoted-printable
+
+<style>p {}</style><p>Caf=E9 &amp; oars</p><div>On 4 March, Ada wrote:</div><blockquote>Oak<br>floats</blockquote>
+
+From ada@example.com Mon Mar  4 09:00:00 2024
+From: Ada <ada@example.com>
+Subject: Boat
+Date: Mon, 4 Mar 2024 09:00:00 +0000
+Message-ID: <1@example.com>
+Content-Type: multipart/mixed; boundary=x
+
+--x
+
+Oak floats.
+>From here on, we row.
+
+From now on: daily
+--\x20
+Ada, Acme
+--x
+Content-Type: image/png
+
+AAAA
+--x--
+
+From ada@example.com Wed Mar  6 09:00:00 2024
+Received: from elsewhere
+From: Ada <ada@example.com>
+Subject: Re: Boat
+In-Reply-To: <2@example.com>
+
+On 5 March, Bo
+<bo@example.com> wrote:
+> Oars
+
+Pay me
+
+-----Original Message-----
+Oars
+
+From x Wed Mar  6 09:00:00 2024
+X-Gmail-Labels: Spam,Unread
+From: x
+
+Win
+"""

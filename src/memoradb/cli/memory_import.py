@@ -9,9 +9,9 @@ from typing import Any, Final
 import click
 import msgspec
 
-from memoradb.exchange import history
+from memoradb.exchange import formats, history, importing, note_files
 from memoradb.exchange.formats.documents import Reading
-from memoradb.exchange.importing import Import
+from memoradb.exchange.formats.written_times import ORDERS
 from memoradb.exchange.report import Report
 
 from .memory_output import say
@@ -41,6 +41,10 @@ def _encoding(ctx: click.Context, param: click.Parameter, name: str | None) -> s
 @click.option("--space", help="The space to store the memories in.")
 @click.option("--project", help="The project of memories whose source tells none; `.` is that of this folder.")
 @click.option("--encoding", callback=_encoding, help="The encoding of files that are not Unicode, such as cp1251.")
+@click.option("--me", multiple=True, help="Your name or address in chats and mail. Other speakers get low trust.")
+@click.option(
+    "--dates", type=click.Choice(list(ORDERS)), help="How to read dates such as 01/02/24, if a file is unclear."
+)
 @click.option("--branches", is_flag=True, help="Also import prompts that were edited and answers that were replaced.")
 @click.option("--end-deleted", is_flag=True, help="End the memories of notes that were deleted from PATH.")
 @click.option("--keep-secrets", is_flag=True, help="Do not mask keys and passwords, except in assistants' sessions.")
@@ -55,10 +59,11 @@ def command(
     token: str | None,
     **options: Any,
 ) -> None:
-    """Import assistants' sessions, exports of other tools, or notes.
+    """Import assistants' sessions, chats, mail, exports of other tools, or notes.
 
-    PATH is a file, folder or zip archive from Claude Code, Codex, ChatGPT, Claude, server-memory, mem0, Letta or
-    `memory export`, or of Markdown notes. Importing again adds only what is new.
+    PATH is a file, folder or archive from Claude Code, Codex, ChatGPT, Claude, WhatsApp, Telegram, Slack,
+    server-memory, mem0, Letta or `memory export`. It may also have mail, notes, documents, messages with `role` and
+    `content`, or JSON and CSV with the fields of `store`. Importing again adds only what is new.
 
     The exit status is 0 if everything was read, 3 if only a part was, and 1 if nothing was or the import stopped.
     """
@@ -71,7 +76,7 @@ def command(
         try:
             for path in paths:
                 with progress("Importing") as advance:
-                    Import(db, reading, advance).run(path)
+                    importing.Import(db, reading, advance).run(path)
         except OSError as error:
             raise click.ClickException(str(error)) from None
         finally:  # an interrupted import keeps what it has stored
@@ -80,8 +85,12 @@ def command(
 
 
 def _show(report: Report, form: str) -> None:
+    refusals = {importing.UNKNOWN, importing.UNKNOWN_RECORDS, importing.UNKNOWN_CHATS, importing.NOTHING}
+    known = [*formats.NAMES, *note_files.FORMAT_NAMES] if refusals.intersection(report.failed) else []
     if form == "json":
-        click.echo(json.dumps(vars(report), default=msgspec.structs.asdict))
+        click.echo(
+            json.dumps(vars(report) | ({"known_formats": known} if known else {}), default=msgspec.structs.asdict)
+        )
         return
     for what, count in report.read.items():
         say(f"Read {what}: {count:,}")
@@ -94,3 +103,7 @@ def _show(report: Report, form: str) -> None:
             say(f"{what} ({remark.count:,})", "  ")
             for example in remark.examples:
                 say(example, "    ")
+    if known:
+        say("Known formats, also in zip and tar archives:", bold=True)
+    for name in known:
+        say(name, "  ")

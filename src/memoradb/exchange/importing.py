@@ -5,9 +5,10 @@ Each batch is a transaction, so an interrupted import keeps its work and the nex
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+import re
+from collections.abc import Callable, Iterable, Iterator
 from contextlib import ExitStack
-from itertools import chain
+from itertools import chain, groupby, islice
 from pathlib import Path
 from typing import Any, Final
 
@@ -23,7 +24,7 @@ from . import history, json_lines
 from .capturing import Capture
 from .decoding import decode
 from .files import READ_ERRORS, File, files_of
-from .formats import recognise
+from .formats import Format, chats, claude, mail, plain, recognise, slack, whatsapp
 from .formats.documents import Reading
 from .json_records import Partial, is_json, records
 from .note_files import BINARY_SUFFIXES, ELSEWHERE, TEXT_SUFFIXES, Notes
@@ -32,10 +33,22 @@ from .transcripts import Turn, turns
 BATCH_MEMORIES: Final = 1_000
 BATCH_CHARACTERS: Final = 1 << 20
 """A batch is stored when it reaches either size, so that other writers wait only briefly."""
+TEXT_CHARACTERS_MAX: Final = 100_000_000
+"""The limit for a note, a WhatsApp chat or a CSV file, which are held whole."""
+
+UNKNOWN: Final = "files in no known format"
+UNKNOWN_RECORDS: Final = "records in no known format"
+UNKNOWN_CHATS: Final = "chats in no known format; to import one as a note, rename it to .md"
+NOTHING: Final = "paths with nothing to import"
 
 _JSON_SUFFIXES: Final = (".json", ".jsonl", ".ndjson", ".af", ".json.gz", ".jsonl.gz")
+_TABLE_SUFFIXES: Final = (".csv", ".tsv", ".csv.gz", ".tsv.gz")
+_HISTORY_SUFFIXES: Final = (*_JSON_SUFFIXES, *_TABLE_SUFFIXES, ".txt", ".txt.gz")
+_CHAT_PAGE: Final = re.compile(rb'(class="(?:page_wrap|chatlog)")|var jsonData ?=|<title>ChatGPT Data Export')
+"""Marks a page of Telegram or Discord, or else the one in which ChatGPT's export repeats its conversations."""
 _DAMAGED: Final = "damaged places; the whole records before them were read"
-_UNKNOWN: Final = "files in no known format"
+_PAGES: Final = "chats as web pages; import the export in JSON instead"
+_LINKED: Final = "archives that Claude's manifest links to; download them into one folder, and import that"
 _WORKING: Final = "transcripts of sub-agents, and other working files of assistants"
 _MASKED: Final = "secrets replaced by [secret]"
 _REFUSED: Final = "records that the store refused"
@@ -50,53 +63,86 @@ class Import:
         self._db, self._batch = db, _Batch(db, reading)
         self._read_bytes, self._total_bytes = 0, 1
         self._worked_in: set[str] = set()
+        self._files: list[File] = []
 
     def run(self, path: Path) -> None:
         """Import everything at a path."""
-        report = self._report
+        report, speakers = self._report, self._reading.speakers
         with ExitStack() as stack:
-            files = files_of(path, stack, report)
+            files = self._files = files_of(path, stack, report)
             notes, names = Notes(path, files, self._reading, self._worked_in), {file.name for file in files}
             wanted: list[File] = []
             for file in files:
                 if not file.is_named and history.is_working_file(file.origin):
                     report.skipped.add(_WORKING)
-                elif not (file.is_named or notes.wants(file) or file.name.name.lower().endswith(_JSON_SUFFIXES)):
-                    report.skipped.add(_UNKNOWN, str(file.name))
+                elif not (file.is_named or notes.wants(file) or _may_be_history(file)):
+                    report.skipped.add(UNKNOWN, str(file.name))
                 elif file.name.name != "memories.json" or file.name.with_suffix(".jsonl.gz") not in names:
                     wanted.append(file)  # OpenMemory's archive has its memories twice
             self._total_bytes += sum(file.size_bytes for file in wanted)
-            for file in wanted:
-                self._file(file, notes)
+            first = {name: place - len(slack.LISTS) for place, name in enumerate(slack.LISTS)}
+            for file in sorted(wanted, key=lambda file: first.get(file.name.name, 0)):
+                errors: list[Exception] = []
+                self._reading.place, self._reading.origin = str(file.name), file.origin
+                try:
+                    self._file(file, notes, errors)
+                except ArgumentError as error:
+                    report.failed.add("files that were not read", f"{file.name}: {error.message}")
+                for error in errors:
+                    report.failed.add("unreadable files", f"{file.name}: {error}")
         self._batch.flush()
         notes.finish(self._db)
+        for speaker in () if any(speakers.values()) else speakers:
+            report.warnings.add("speakers who all have low trust; if one is you, import again with --me NAME", speaker)
+        speakers.clear()
         if not (report.read or report.failed):
-            report.failed.add("paths with nothing to import", str(path))
+            report.failed.add(NOTHING, str(path))
 
-    def _file(self, file: File, notes: Notes) -> None:
-        report, name, suffix, errors = self._report, str(file.name), file.name.suffix.lower(), list[Exception]()
-        self._reading.place = name
-        if suffix in BINARY_SUFFIXES:
-            self._read_bytes += file.size_bytes
-            for document in notes.read_binary(file):
-                self._add(document)
-            return
-        pieces = decode(self._chunks(file, errors), self._reading.encoding, name, report)
-        try:
-            head = next(pieces)
-        except UnicodeError:
-            report.failed.add("files that are not text, or need --encoding", name)
-            return
-        if suffix not in TEXT_SUFFIXES and (is_json(head) or name.lower().endswith(_JSON_SUFFIXES)):
-            self._records(file, records(head, pieces, lambda where: report.failed.add(_DAMAGED, f"{name}, {where}")))
-        elif suffix not in (*TEXT_SUFFIXES, ".txt", ""):
-            report.failed.add(_UNKNOWN, name)
+    def _file(self, file: File, notes: Notes, errors: list[Exception]) -> None:
+        reading, report, name, suffix = self._reading, self._report, str(file.name), file.name.suffix.lower()
+        chunks = self._chunks(file, errors)
+        start = b"".join(islice(chunks, 1))
+        chunks = chain([start], chunks)
+        if suffix in (".html", ".htm") and (chat := _CHAT_PAGE.search(start)):
+            is_spare = not chat[1] and len(self._files) > 1
+            (report.skipped if is_spare else report.failed).add(_PAGES, name)
+        elif suffix in BINARY_SUFFIXES:
+            self._read_bytes += file.size_bytes - len(start)
+            self._add(notes.read_binary(file))
+        elif suffix not in TEXT_SUFFIXES and mail.is_mail(start):
+            self._add(mail.mailbox(chunks, reading))
+        elif not (file.is_named or notes.wants(file) or name.lower().endswith(_HISTORY_SUFFIXES)):
+            report.skipped.add(UNKNOWN, name)
         else:
-            text = "".join((head, *pieces))
-            for document in () if errors else notes.read(file, text):  # the missing part of a note must not be ended
-                self._add(document)
-        for error in errors:
-            report.failed.add("unreadable files", f"{name}: {error}")
+            pieces = decode(chunks, reading.encoding, name, report)
+            try:
+                head = next(pieces)
+            except UnicodeError:
+                is_text = name.lower().endswith((*TEXT_SUFFIXES, *_HISTORY_SUFFIXES)) or b"\0" not in start
+                report.failed.add("files that are not text, or need --encoding" if is_text else UNKNOWN, name)
+                return
+            self._text(file, notes, head, pieces, errors)
+
+    def _text(self, file: File, notes: Notes, head: str, pieces: Iterator[str], errors: list[Exception]) -> None:
+        reading, report, name, suffix = self._reading, self._report, str(file.name), file.name.suffix.lower()
+        is_note = suffix in TEXT_SUFFIXES
+        if not is_note and (is_json(head) or name.lower().endswith(_JSON_SUFFIXES)):
+            self._records(file, records(head, pieces, lambda where: report.failed.add(_DAMAGED, f"{name}, {where}")))
+        elif not is_note and whatsapp.is_export(head):
+            self._add(whatsapp.chat(_whole(head, pieces), reading))
+            report.read["WhatsApp chats"] += 1
+            if file.is_named:  # ends the note that an earlier release made of this file
+                self._batch.add("documents", reading.document([], id=file.origin), name, 0, 0)
+        elif name.lower().endswith(_TABLE_SUFFIXES) and plain.is_table(head):
+            self._add(plain.table(_whole(head, pieces), reading))
+            report.read["tables"] += 1
+        elif suffix in (".txt", "") and chats.is_chat(head):
+            report.failed.add(UNKNOWN_CHATS, name)
+        elif notes.wants(file) or (file.is_named and suffix in (".txt", "")):
+            text = _whole(head, pieces)
+            self._add(() if errors else notes.read(file, text))  # the missing part of a note must not be ended
+        else:
+            (report.failed if file.is_named else report.skipped).add(UNKNOWN, name)
 
     def _session(self, file: File, first: Any, rest: Iterator[Any]) -> None:
         report = self._report
@@ -133,36 +179,59 @@ class Import:
             errors.append(error)
 
     def _records(self, file: File, found: Iterator[Any]) -> None:
-        report, name = self._report, str(file.name)
+        reading, report, name = self._reading, self._report, str(file.name)
         number = unknown = first_unknown = 0
         lacks_end = False
-        for number, record in enumerate(found, 1):
-            place = self._reading.place = f"{name}, record {number}"
-            is_own = type(record) is dict and "memoradb" in record
-            if is_own and (refusal := self._refusal(record)):
-                report.failed.add(refusal, name)
-                return
-            if history.is_of_session(record):
-                self._session(file, record, found)
-                return
-            try:
-                if is_own:
-                    lacks_end = record != json_lines.END
-                    self._restore(record)
-                elif format := recognise(record):
-                    for document in format.read(record, self._reading):
-                        self._add(document)
-                    report.read[format.name] += 1
-                elif not isinstance(record, Partial):
-                    unknown, first_unknown = unknown + 1, first_unknown or number
-            except (ValidationError, ArgumentError) as error:
-                report.failed.add("invalid records", f"{place}: {error}")
+
+        def placed() -> Iterator[Any]:
+            nonlocal number
+            for number, record in enumerate(found, 1):
+                reading.place = f"{name}, record {number}"
+                yield record
+
+        for format, run in groupby(placed(), _format_of):
+            if format and format.reads_runs:
+                self._add(format.read(self._counted(run, format.name), reading))
+                continue
+            for record in run:
+                is_own = type(record) is dict and "memoradb" in record
+                if is_own and (refusal := self._refusal(record)):
+                    report.failed.add(refusal, name)
+                    return
+                if history.is_of_session(record):
+                    self._session(file, record, found)
+                    return
+                try:
+                    if is_own:
+                        lacks_end = record != json_lines.END
+                        self._restore(record)
+                    elif format:
+                        self._add(format.read(record, reading))
+                        report.read[format.name] += 1
+                    elif type(record) is dict and "data_files" in record:
+                        self._manifest(claude.downloads(record))
+                    elif not isinstance(record, Partial):
+                        unknown, first_unknown = unknown + 1, first_unknown or number
+                except (ValidationError, ArgumentError) as error:
+                    report.failed.add("invalid records", f"{reading.place}: {error}")
         if lacks_end:
             report.failed.add("exports that lack their last line", name)
         if unknown and unknown == number:
-            (report.failed if file.is_named else report.skipped).add(_UNKNOWN, name)
+            (report.failed if file.is_named else report.skipped).add(UNKNOWN, name)
         else:
-            report.failed.add("records in no known format", f"{name}, record {first_unknown}", unknown)
+            report.failed.add(UNKNOWN_RECORDS, f"{name}, record {first_unknown}", unknown)
+
+    def _manifest(self, archives: list[str]) -> None:
+        """Report the parts of Claude's export that are here neither as archives nor unpacked."""
+        here = {part.partition(".")[0] for file in self._files for part in file.name.parts}
+        for name in archives:
+            if here.isdisjoint((name.partition(".")[0], name.partition("-")[0])):
+                self._report.failed.add(_LINKED, name)
+
+    def _counted(self, found: Iterator[Any], name: str) -> Iterator[Any]:
+        for record in found:
+            self._report.read[name] += 1
+            yield record
 
     def _refusal(self, line: dict[str, Any]) -> str | None:
         if line["memoradb"] not in ("node", "links", "end") and line.get("version") != json_lines.HEADER["version"]:
@@ -177,10 +246,31 @@ class Import:
             self._batch.add("links", json_lines.read_links(line), self._reading.place, 1, len(str(line)))
         self._report.read["MemoraDB lines"] += 1
 
-    def _add(self, document: Document) -> None:
-        if items := document["items"]:  # an emptied document, like a missing one, ends nothing
-            characters = sum(len(item["content"]) for item in items)
-            self._batch.add("documents", document, self._reading.place, len(items), characters)
+    def _add(self, documents: Iterable[Document]) -> None:
+        for document in documents:
+            if items := document["items"]:  # an emptied document, like a missing one, ends nothing
+                characters = sum(len(item["content"]) for item in items)
+                self._batch.add("documents", document, self._reading.place, len(items), characters)
+
+
+def _may_be_history(file: File) -> bool:
+    """Return whether to look into a file of a folder. Mail programs also write files without a suffix."""
+    is_mail = file.name.suffix.lower() in ("", ".mbox", ".mbx", ".eml") or file.name.parent.name in ("cur", "new")
+    return is_mail or file.name.name.lower().endswith((*_HISTORY_SUFFIXES, ".mbox.gz"))
+
+
+def _format_of(record: Any) -> Format | None:
+    is_special = history.is_of_session(record) or (type(record) is dict and "memoradb" in record)
+    return None if is_special else recognise(record)
+
+
+def _whole(head: str, pieces: Iterator[str]) -> str:
+    text, length = [head], len(head)
+    for piece in pieces:
+        if (length := length + len(piece)) > TEXT_CHARACTERS_MAX:
+            raise ArgumentError(f"it has over {TEXT_CHARACTERS_MAX:,} characters; split it")
+        text.append(piece)
+    return "".join(text)
 
 
 class _Batch:

@@ -1,11 +1,13 @@
 """Stream the records of a JSON or JSON Lines file, keeping those that are whole if it is damaged.
 
-A record is a top-level object, an element of a top-level array, or an element of an array named in ``LISTS``.
+A record is a top-level object, an element of a top-level array, or an element of an array named in ``LISTS``. A chat
+of Telegram is a record too. It can have gigabytes, so its ``telegram_messages`` are an iterator over the file.
 """
 
 from __future__ import annotations
 
 import re
+from collections import deque
 from collections.abc import Callable, Iterator
 from itertools import chain
 from typing import Any, Final
@@ -22,7 +24,7 @@ class Partial(dict[str, Any]):
 
 def is_json(head: str) -> bool:
     """Return whether a text starts like an export in JSON."""
-    return bool(re.match(r'\s*(?:\[\s*)?\{\s*"|\s*\[\s*\]\s*\Z|"\{', head))
+    return bool(re.match(r'\s*(?:\[\s*){0,2}\{\s*"|\s*\[\s*\]\s*\Z|"\{', head))
 
 
 def records(head: str, rest: Iterator[str], damaged: Callable[[str], None]) -> Iterator[Any]:
@@ -57,16 +59,20 @@ class _Reader(JsonScanner):
         super().__init__(pieces, line)
         self.unfinished: dict[str, Any] = {}
         """The top-level object being read."""
+        self._user_id: Any = None
+        """The owner of the Telegram account being read."""
 
     def records(self) -> Iterator[Any]:
         """Yield records, and raise ``ValueError`` at the first damage."""
         while first := self.peek():
             if first == "[":
-                yield from (self.value() for _ in self.elements("]"))
+                for _ in self.elements("]"):
+                    value = self.value()
+                    yield {"messages": value} if isinstance(value, list) else value
             elif first == "{":
                 yield from self._object(self.unfinished)
                 whole, self.unfinished = self.unfinished, {}
-                if not any(whole.get(name) == [] for name in LISTS):
+                if not any(whole.get(name) == [] for name in (*LISTS, "telegram_messages")):
                     yield whole
             elif first == '"' and is_json(value := self.value()):  # some of Letta's files are encoded twice
                 yield from _Reader(iter([value]), 1).records()
@@ -78,15 +84,43 @@ class _Reader(JsonScanner):
         for _ in self.elements("}"):
             name = str(self.value())
             self.expect(":")
+            if name in ("chats", "left_chats") and self.peek() == "{":
+                account = members.get("personal_information")
+                self._user_id = account.get("user_id") if isinstance(account, dict) else None
+                yield from self._object(inner := {})
+                members |= {"telegram_messages": []} if inner.get("list") == [] else {name: inner}
+                continue
             if self.peek() != "[":
                 members[name] = self.value()
                 continue
             elements = members[name] = list[Any]()
-            for _ in self.elements("]"):
+            for _ in (places := self.elements("]")):
                 if name in LISTS:
                     yield self.value()
+                elif name == "list" and self.peek() == "{":
+                    yield from self._object(chat := {})
+                    elements += [] if chat.get("messages") == [] else [chat]
                 elif name == "agents" and self.peek() == "{":  # one agent can be most of a file
                     elements.append({})
                     yield from self._object(elements[-1])
                 else:
-                    elements.append(self.value())
+                    elements.append(value := self.value())
+                    if name == "messages" and isinstance(value, dict) and value.keys() >= {"type", "text"}:
+                        if len(elements) == 1 and value.keys() & {"date", "date_unixtime"} and "role" not in value:
+                            members["telegram_messages"] = []
+                            yield from self._chat(members, elements.pop(), places)
+
+    def _chat(self, members: dict[str, Any], first: Any, places: Iterator[None]) -> Iterator[Any]:
+        """Yield a chat whose messages are read on demand. Damage ends them, and is raised afterwards."""
+        damage: list[Exception] = []
+
+        def messages() -> Iterator[Any]:
+            try:
+                yield from chain([first], (self.value() for _ in places))
+            except (ValueError, RecursionError) as error:
+                damage.append(error)
+
+        yield members | {"user_id": self._user_id, "telegram_messages": (stream := messages())}
+        deque(stream, maxlen=0)
+        if damage:
+            raise damage[0]

@@ -1,7 +1,8 @@
 """Readers of other tools' exports, one module for each tool. They turn a record into documents for ``adopt``.
 
-``documents`` builds these, ``conversations`` separates branches, and ``paragraphs`` splits Markdown. ``notes`` reads
-whole files; the readers of JSON records are listed in ``FORMATS``.
+``documents`` builds these, ``conversations`` separates branches, and ``paragraphs`` splits Markdown. ``chats`` divides
+chats into sessions, and ``written_times`` reads their dates. ``notes``, ``whatsapp`` and ``mail`` read whole files, as
+``plain`` does for CSV; the readers of JSON records are listed in ``FORMATS``.
 """
 
 from __future__ import annotations
@@ -12,7 +13,7 @@ from typing import Any, Final, NamedTuple
 from memoradb.memory.operations.transfer import Document
 
 from ..json_records import Partial
-from . import chatgpt, claude, letta, mem0, server_memory
+from . import chatgpt, claude, letta, mem0, plain, server_memory, slack, telegram
 from .documents import Reading
 
 
@@ -24,7 +25,16 @@ class Format(NamedTuple):
     """A record is of this kind if it has all the members in one of these sets."""
     read: Callable[[Any, Reading], Iterator[Document]]
     reads_partial: bool = False
+    reads_runs: bool = False
+    """Whether ``read`` takes an iterator of consecutive records instead of one."""
 
+
+NAMES: Final = (
+    *("sessions of Claude Code and Codex", "exports of ChatGPT, Claude, server-memory, mem0, Letta and MemoraDB"),
+    *("WhatsApp", "Telegram (JSON)", "Slack", "mbox and .eml", "JSON with `role` and `content`"),
+    "JSON and CSV with `content` and other fields of `store`",
+)
+_CONVERSATIONS: Final = Format("lists of messages", [], plain.conversations, reads_runs=True)
 
 FORMATS: Final = (
     Format("ChatGPT conversations", [{"mapping"}], chatgpt.conversation),
@@ -37,6 +47,11 @@ FORMATS: Final = (
     Format("Letta passages", [{"text", "embedding_config"}, {"text", "archive_id"}], letta.passage),
     Format("mem0 memories", [{"memory"}, {"id", "content", "state"}], mem0.memory),
     Format("mem0 relations", [{"source", "relationship"}], mem0.relation),
+    Format("Telegram chats", [{"telegram_messages"}], telegram.chat),
+    Format("Slack messages", [{"type", "ts"}], slack.day, reads_runs=True),
+    Format("Slack users", [{"id", "name", "profile"}], slack.name),
+    Format("Slack channels", [{"id", "created", "members"}, {"id", "created", "is_archived"}], slack.name),
+    Format("records", [{"content"}, {"role", "tool_calls"}, {"type", "call_id"}], plain.lines, reads_runs=True),
 )
 
 
@@ -46,4 +61,7 @@ def recognise(record: Any) -> Format | None:
         for format in FORMATS:
             if any(record.keys() >= marks for marks in format.marks):
                 return format if format.reads_partial or not isinstance(record, Partial) else None
+        messages = record.get("messages")
+        if isinstance(messages, list) and any(isinstance(one, dict) and "role" in one for one in messages):
+            return _CONVERSATIONS
     return None

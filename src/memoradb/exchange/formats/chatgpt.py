@@ -2,8 +2,11 @@
 
 from __future__ import annotations
 
+import json
+import re
 from collections.abc import Iterator
-from typing import Any, Literal
+from contextlib import suppress
+from typing import Any, Final, Literal
 
 from msgspec import Struct, convert
 
@@ -11,6 +14,9 @@ from memoradb.memory.operations.transfer import Document
 
 from .conversations import MACHINERY, NOT_TEXT, PERSON, Turn, assistant, sessions
 from .documents import Reading, digest
+
+_MARKER: Final = re.compile(r"( ?)(?:\ue200([^\ue200\ue201]*)(?:\ue201|\Z)|【[^【】]*†[^【】]*】)|[\ue200-\ue206]")
+"""Markup for citations, entities and widgets. U+E202 separates its kind and its arguments."""
 
 
 class _Content(Struct, frozen=True):
@@ -68,9 +74,18 @@ def conversation(record: Any, reading: Reading) -> Iterator[Document]:
             yield reading.document(reading.item("chatgpt", text, at, type="context") for text in standing if text)
         elif text := _text(message, content, reading):
             author = PERSON if message.author.role == "user" else assistant("ChatGPT")
-            turns[id].said.append({"content": text, "at": at, **author})
+            turns[id].said.append({"content": _MARKER.sub(_shown, text), "keyed": text, "at": at, **author})
     name = chat.conversation_id or chat.id or digest(chat.title, chat.create_time)
     yield from sessions(reading, f"chatgpt/{name}", chat.title, turns, chat.current_node)
+
+
+def _shown(marker: re.Match[str]) -> str:
+    """Return the words that a marker stands for in its sentence, if any."""
+    kind, *arguments = (marker[2] or "").split("\ue202")
+    if arguments and kind.endswith("entity"):
+        with suppress(ValueError, LookupError, TypeError):
+            return marker[1] + json.loads(arguments[0])[1]
+    return marker[1] + arguments[0] if arguments and kind in ("url", "link_title", "video") else ""
 
 
 def _text(message: _Message, content: _Content, reading: Reading) -> str:

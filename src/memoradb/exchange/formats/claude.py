@@ -67,6 +67,15 @@ class _Memories(Struct):
     memory_files: list[_File] | None = None
 
 
+class _Download(Struct):
+    filename: str
+
+
+def downloads(manifest: Any) -> list[str]:
+    """Return the names of the archives that an export's manifest links to."""
+    return [one.filename for one in convert(manifest["data_files"], list[_Download])]
+
+
 def conversation(record: Any, reading: Reading) -> Iterator[Document]:
     """Yield the messages and the texts of their attachments."""
     chat = convert(record, _Conversation)
@@ -85,6 +94,8 @@ def conversation(record: Any, reading: Reading) -> Iterator[Document]:
 def _said(message: _Message, reading: Reading) -> Iterator[dict[str, Any]]:
     blocks, skipped = message.content or [], reading.report.skipped
     for block in blocks:
+        if block.type == "injected_prompt_block":  # Claude's own addition to what the user wrote
+            block.text = None
         if block.text is None:
             skipped.add(NOT_TEXT if block.type in ("image", "document") else MACHINERY)
     # ``text`` repeats the blocks, including reasoning and placeholders for tool calls.

@@ -38,6 +38,10 @@ class Reading(Struct):
     branches: bool = False
     keep_secrets: bool = False
     end_deleted: bool = False
+    me: tuple[str, ...] = ()
+    """The user's names and addresses in chats and mail."""
+    dates: str | None = None
+    """The order of day, month and year in files that do not show it."""
     project: str | None = None
     """The project of whatever does not tell its own."""
     has_folder: Callable[[str], bool] = lambda _: True
@@ -45,6 +49,16 @@ class Reading(Struct):
     report: Report = field(default_factory=Report)
     place: str = ""
     """The file and record being read."""
+    origin: str = ""
+    """The absolute path of that file."""
+    names: dict[str, str] = {}
+    """The names of Slack's users and channels, by id."""
+    speakers: dict[str, bool] = {}
+    """Whether each speaker in chats and mail has been the user."""
+
+    def is_me(self, *names: str | None) -> bool:
+        """Return whether one of a speaker's names is the user's."""
+        return any(name and name.casefold() == own.casefold() for own in self.me for name in names)
 
     def part(self, value: Any, kind: type[T]) -> T | None:
         """Convert a part of a record. If it is invalid, report it and return None, so that the rest is kept."""
@@ -54,15 +68,21 @@ class Reading(Struct):
             self.report.failed.add("invalid parts of records", f"{self.place}: {error}")
             return None
 
-    def item(self, scope: object, content: str, at: Any = None, **options: Any) -> dict[str, Any]:
-        """Build an item. Equal texts are one memory if their ``scope`` and project are equal too."""
+    def item(
+        self, scope: object, content: str, at: Any = None, keyed: str | None = None, **options: Any
+    ) -> dict[str, Any]:
+        """Build an item. Equal texts are one memory if their ``scope`` and project are equal too.
+
+        If given, ``keyed`` is compared instead of the text.
+        """
         if project := options.get("project") or self.project:
             scope, options["project"] = (scope, project), project
         if self.space and options.get("session"):  # spaces share the names of sessions
             options["session"] = f"{self.space}/{options['session']}"
         item = {"source": "memory_transfer", "space": self.space, "at": self.time(at), **options}
         item = {name: self._valid(value) for name, value in item.items() if value}
-        return {"content": self._valid(content), "key": KEY_PREFIX + digest(scope, normalize("NFC", content))} | item
+        key = KEY_PREFIX + digest(scope, normalize("NFC", content if keyed is None else keyed))
+        return {"content": self._valid(content), "key": key} | item
 
     def document(
         self, items: Iterable[dict[str, Any]], *, title: str | None = None, id: object = None, revised: Any = None

@@ -1,0 +1,112 @@
+"""Read the text that WhatsApp's "Export chat" writes on Android and iOS, in any language."""
+
+from __future__ import annotations
+
+import re
+from collections import Counter
+from collections.abc import Iterator
+from pathlib import PurePath
+from typing import Final
+
+from memoradb.core.errors import ArgumentError
+from memoradb.memory.operations.transfer import Document
+
+from .chats import NOTICES, Message, sessions
+from .conversations import NOT_TEXT
+from .documents import Reading
+from .written_times import CLOCK, DATE, order_of, time_of
+
+_STARTS: Final = [
+    re.compile(layout.format(stamp))
+    for layout in (r"\[{}\](?: - | |$)", "{} [-\u2013](?: |$)", "{}: ")  # iOS, Android, and iOS until 2017
+    for stamp in (f"{DATE}[,\u060c]? {CLOCK}", f"{CLOCK},? {DATE}")
+]
+_MARK: Final = "\u200e"
+"""On iOS, this left-to-right mark starts each text that WhatsApp wrote itself."""
+_INVISIBLE: Final = dict.fromkeys(map(ord, "\ufeff\u200f\u202a\u202b\u202c\u2068\u2069\0\x1a")) | {
+    0xA0: " ",
+    0x202F: " ",
+}
+_SPEAKER: Final = re.compile(r'((?:[^:"“„«\n]|["“„«][^:"“”»\n]*["“”»]){1,80}):(?:\s|$)')
+"""A colon in an open quotation belongs to a notice, such as of a group's new name."""
+_MEDIA: Final = re.compile(
+    r"\A(?:<[^<>\n]{4,60}>$|.{1,200}\.\w{2,5} (?:\([^()\n]{4,30}\)|<\w+>)$|\w+ omitted$|null\Z)"
+    r"|<[^<>:\n]{1,30}: [^<>\n]+\.\w+ ?>",
+    re.MULTILINE,
+)
+_EDITED: Final = re.compile(r" <(?:[^\W\d_]+(?: [^\W\d_]+){2,6}|[^\0-\x7f]+(?: [^\0-\x7f]+)?)\.?>\Z")
+_NOTICE: Final = re.compile(
+    r"(?:This message was deleted|You deleted this message|Missed (?:group )?(?:voice|video) call"
+    r"|Waiting for this message|Messages and calls are end-to-end encrypted.*|live location shared"
+    r"|Diese Nachricht wurde gelöscht|Du hast diese Nachricht gelöscht"
+    r"|Se eliminó este mensaje|Eliminaste este mensaje|Ce message a été supprimé|Vous avez supprimé ce message"
+    r"|Mensagem apagada|Questo messaggio è stato eliminato|Dit bericht is verwijderd|Pesan ini (?:telah )?dihapus)\.?"
+)
+_TITLE_LINES_MAX: Final = 3
+
+
+def _lines(text: str) -> list[str]:
+    return re.split(r"\r*\n|\r", text.translate(_INVISIBLE).strip())
+
+
+def _layout(head: str) -> re.Pattern[str] | None:
+    lines = [line.replace(_MARK, "") for line in _lines(head[: 1 << 16])]
+    for start in _STARTS:
+        bodies = [line[found.end() :] for line in lines if (found := start.match(line))]
+        names = [found[1] for body in bodies if (found := _SPEAKER.match(body))]
+        is_log = {"INFO", "DEBUG", "WARNING", "ERROR"}.intersection(names)
+        if any(map(start.match, lines[:_TITLE_LINES_MAX])) and 4 * len(names) >= len(bodies) and not is_log:
+            return start
+    return None
+
+
+def is_export(head: str) -> bool:
+    """Return whether a text starts like an exported chat."""
+    return _layout(head) is not None
+
+
+def chat(text: str, reading: Reading) -> Iterator[Document]:
+    """Yield the messages. Raise ``ArgumentError`` before the first if their dates are ambiguous."""
+    start, entries = _layout(text), list[tuple[re.Match[str], list[str]]]()
+    assert start
+    for line in _lines(text):
+        if found := start.match(line.lstrip(_MARK)) or start.match(line.replace(_MARK, "")):
+            entries.append((found, [found.string[found.end() :]]))
+        elif entries:
+            entries[-1][1].append(line)
+        elif line:
+            reading.report.skipped.add("lines above a chat", line[:60])
+    order = order_of([found["date"] for found, _ in entries], reading, is_chat=True)
+    path = PurePath(reading.origin)
+    title = re.sub(r"(?: \(\d+\))?(?:\.zip|\.txt)?$", "", path.parent.name if path.stem == "_chat" else path.name)
+    yield from sessions(reading, f"whatsapp/{title}", title, _messages(entries, order, reading))
+
+
+def _messages(entries: list[tuple[re.Match[str], list[str]]], order: str, reading: Reading) -> Iterator[Message]:
+    seen = Counter[object]()
+    for found, lines in entries:
+        if not (named := _SPEAKER.match(body := "\n".join(lines))):
+            reading.report.skipped.add(NOTICES)
+        elif text := _text(body[named.end() :].strip(), found.string.startswith("["), reading):
+            try:
+                at = time_of(found, order)
+            except ArgumentError as error:
+                reading.report.failed.add("messages with an invalid time", f"{reading.place}: {error.message}")
+                continue
+            speaker = named[1].replace(_MARK, "").lstrip("~ ").strip()
+            # Messages have no id, the chat has no stable name, and only iOS writes seconds.
+            same = "whatsapp", f"{at:%Y-%m-%dT%H:%M}", speaker, text
+            seen[same] += 1
+            yield Message((same, seen[same]), speaker, at, text, reading.is_me(speaker))
+
+
+def _text(written: str, is_ios: bool, reading: Reading) -> str:
+    """Return what the speaker wrote, without placeholders for media and notes on editing."""
+    text, media = _MEDIA.subn("", _EDITED.sub("", written.replace(_MARK, "")))
+    if is_ios and _MARK in written and not re.match(rf"{_MARK}[^:\n]+:(?:\n| https?:)", written):  # a poll or a place
+        own, _, generated = written.rpartition(_MARK)
+        if written.startswith(_MARK) or re.fullmatch(r"<.*>|[^\W\d_]+(?: [^\W\d_]+){1,2}", generated):
+            text, media = own.partition(_MARK)[0].rstrip(" •"), media or generated.endswith("omitted")
+    text = "" if _NOTICE.fullmatch(text) else text.strip()
+    reading.report.skipped.add(NOT_TEXT if media or not written else NOTICES, count=bool(media or not text))
+    return text
