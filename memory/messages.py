@@ -11,9 +11,10 @@ from typing import Any, Final, NamedTuple
 from memoradb.core.errors import ArgumentError
 from memoradb.core.temporal import at_instant
 
-_ROLES: Final[dict[str, str]] = dict.fromkeys(("user", "human", "person"), "user") | dict.fromkeys(
-    ("assistant", "ai", "model", "bot"), "assistant"
-)
+_ROLES: Final[dict[str, str]] = {
+    **dict.fromkeys(("user", "human", "person"), "user"),
+    **dict.fromkeys(("assistant", "ai", "model", "bot"), "assistant"),
+}
 _UNSPOKEN: Final = ("system", "developer", "tool", "function")
 _PARTS: Final = {"text": "text", "input_text": "text", "output_text": "text", "refusal": "refusal"}
 """The field that holds the text, by the type of a content part."""
