@@ -3,7 +3,8 @@
 - ``space`` gives the passages that may be searched; ``stand_in`` indexes them if the database has no index.
 - Query analysis: ``question``, ``dates`` and ``speakers``.
 - ``candidates`` chooses the passages to rank, within the ``filters``.
-- Score components: ``sessions``, ``times``, ``meaning``, ``identifiers`` and ``patterns``. ``why`` explains them.
+- Score components: ``sessions``, ``times``, ``meaning``, ``identifiers``, ``patterns`` and ``citations``.
+  ``why`` explains them.
 - ``kept`` saves ``times`` and ``meaning`` from reading the same properties for every question.
 - ``likeness`` is the simpler ranking of ``similar``.
 

@@ -1,9 +1,9 @@
 """Rank memories by relevance to a question, and estimate whether the store knows anything about it.
 
     score = 1.0 text + 0.6 session + 0.5 speaker + 0.9 date + 0.4 time + 0.2 standing + 2.0 exact - 0.8 assistant
-            + 0.8 project + 0.6 subject + 1.6 link - 0.01 faded
+            + 0.8 project + 0.6 subject + 1.6 link + 0.8 cited + 0.8 distilled - 0.01 faded
 
-Before weighting, every component except ``meaning`` and ``link`` is between 0 and 1:
+Before weighting, every component except ``meaning``, ``link`` and ``distilled`` is between 0 and 1:
 
 =========  =========================================================================================================
 text       BM25 over passages (Robertson and Zaragoza 2009), divided by the best score. Answers seldom repeat the
@@ -21,6 +21,8 @@ assistant  The assistant said it and the question is not about its replies. Most
 project    If the caller works in one: 1 in that project, 0.5 for what holds everywhere, and 0 in another.
 subject    The question names an entity that the memory is about. It counts fully if the name is 0.4 of the question.
 link       One of the best hits leads here, and this has words of the question that it lacks. See ``links``.
+cited      The ``text`` of the best distilled fact that cites this message. It also counts for ``session``.
+distilled  Plus ``text`` for the best distilled fact, and minus ``text`` for the others. See ``citations``.
 faded      One minus the strength in ``fading``, unless the question names a date. It decides only close calls.
 meaning    With an embedder only: z-score of the cosine similarity, with weight 0.1.
 =========  =========================================================================================================
@@ -53,6 +55,7 @@ from ..fading import strengths
 from ..projects import present_name, present_names
 from ..schema import CURRENT
 from .candidates import candidates
+from .citations import Citations
 from .filters import Filter, are_memories, are_not_withheld, filters_of, have_lapsed, passing
 from .identifiers import identifiers_in, rows_naming
 from .later import BEYOND, later_first
@@ -89,6 +92,8 @@ WEIGHTS: Final = {
     "project": 0.8,
     "subject": 0.6,
     "link": 1.6,
+    "cited": 0.8,
+    "distilled": 0.8,
     "meaning": 0.1,
     "faded": -0.01,
 }
@@ -148,7 +153,8 @@ def recall(call: Call, question: str, k: int, selection: Mapping[str, Any], lap:
         filters.append(partial(are_not_withheld, space))
     if searched != statuses:
         filters.append(lambda rows: space.have_status(rows, statuses) | have_lapsed(space, call, rows))
-    ranking = Ranking(call, space, question, lap, projects=present_names(call, selection.get("current_project")))
+    projects = present_names(call, selection.get("current_project"))
+    ranking = Ranking(call, space, question, lap, projects=projects, cites="distilled" in space.view.property_keys())
     if ranking.meaning is None and not ranking.asked.is_about_date and question.strip():
         say_only_words(call)
     found = ranking.best(k + BEYOND, filters, narrowing, with_lapsed="ended" in statuses)
@@ -156,7 +162,10 @@ def recall(call: Call, question: str, k: int, selection: Mapping[str, Any], lap:
 
 
 class Ranking:
-    """Ranks the passages of a space for one question. ``narrow`` may drop some of its words."""
+    """Ranks the passages of a space for one question. ``narrow`` may drop some of its words.
+
+    With ``cites``, distilled facts lead to their messages.
+    """
 
     def __init__(
         self,
@@ -166,7 +175,11 @@ class Ranking:
         lap: Lap | None = None,
         narrow: Callable[[Question], Question] | None = None,
         projects: Sequence[str] = (),
+        *,
+        cites: bool = False,
     ) -> None:
+        self._cites = cites
+        self._citations: Citations | None = None
         self._projects = projects if space.has_projects else ()
         self._lap, self._have_lapsed = lap, partial(have_lapsed, space, call)
         self._today = call.now.days
@@ -249,6 +262,9 @@ class Ranking:
             named.append(space.rows_in(self._of_groups["speaker"]))
         bonus, parts = self._bonus if self._of_groups or asked.dates or self._projects else None, dict[str, Any]()
         leading, allowed = candidates(scorer, k, _measured(filters, "SearchPassages", lap), named, bonus)
+        if self._cites:
+            self._citations = Citations(space, leading)
+            allowed = distinct(np.concatenate((allowed, passing(self._citations.rows, filters))))
         if len(self._exact_or_about):
             allowed = distinct(np.concatenate((allowed, passing(self._exact_or_about, filters))))
         if lap:
@@ -271,7 +287,8 @@ class Ranking:
         if allowed is leading:
             rows, places, leads = leading, slice(None), np.ones(len(leading), np.bool_)
         else:
-            rows = distinct(np.concatenate((leading, allowed, np.array(self._links.rows(), np.int64))))
+            cited = [self._citations.rows] if self._citations else []
+            rows = distinct(np.concatenate((leading, allowed, np.array(self._links.rows(), np.int64), *cited)))
             places, leads = rows.searchsorted(allowed), np.zeros(len(rows), np.bool_)
             leads[rows.searchsorted(leading)] = True
         rarities = space.rarity(np.array([term.documents for term in self.terms]))
@@ -286,7 +303,12 @@ class Ranking:
             said.update(zip(names, occurs[:, 0, places], strict=True))
         text = np.minimum(1.0, text / ((text * leads).max() or 1.0))
         sessions = sessions_of(space, rows)
-        session = about_sessions(scorer, rows, sessions, text, leads)
+        topical = text
+        if self._citations and len(self._citations.rows):
+            lent, distilled, is_fact = self._citations.parts(rows, text)
+            parts |= {"cited": lent[places], "distilled": distilled[places]}
+            topical, leads = np.where(is_fact, text, (text + lent) / 2), (leads | (lent > 0)) & ~is_fact
+        session = about_sessions(scorer, rows, sessions, topical, leads)
         parts |= {"text": text[places], "session": session[places], **self._other_parts(allowed)}
         parts |= {name: part[places] for name, part in self._links.parts(rows, holds).items()}
         self._holds = rows, holds
@@ -308,7 +330,7 @@ class Ranking:
         if self.meaning is not None:
             if self.meaning.scale:
                 trust = self._trust = self._trust if self._links.paths else min(1.0, fit / COVERED) ** 2
-                factors = {"text": trust, "session": trust, "meaning": 2.0}
+                factors = dict.fromkeys(("text", "session", "cited", "distilled"), trust) | {"meaning": 2.0}
                 weights = {name: weight * factors.get(name, 1.0) for name, weight in WEIGHTS.items()}
                 fit = self.meaning.fit(fit, parts["meaning"])
                 matches = np.minimum(fit, self.meaning.matches(matches, parts["meaning"]))

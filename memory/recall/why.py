@@ -11,6 +11,8 @@ _REASONS = {
     "time": "names a time",
     "standing": "holds beyond its day",
     "subject": "is about what the question names",
+    "cited": "a fact that was distilled from it matches",
+    "distilled": "the best of the distilled facts",
     "exact": "has the same identifier",
     "assistant": "said by an assistant, so it counts less",
     "meaning": NEAR_IN_MEANING,
