@@ -84,11 +84,22 @@ class MemoryLayer:
         from .operations.embedding import embedder, reembed
         from .operations.entities import changeEntities, readEntities
         from .operations.remind import remind
-        from .operations.transfer import adopt, restore
+        from .operations.transfer import adopt, adopted, end_documents, restore
 
         return map(
             self.procedure,
-            (*OPERATIONS.values(), remind, embedder, reembed, adopt, restore, readEntities, changeEntities),
+            (
+                *OPERATIONS.values(),
+                remind,
+                embedder,
+                reembed,
+                adopt,
+                adopted,
+                end_documents,
+                restore,
+                readEntities,
+                changeEntities,
+            ),
         )
 
     def procedure(self, operation: Operation[Any, Any]) -> Procedure:

@@ -1,4 +1,4 @@
-"""``adopt`` and ``restore``: the writes of ``memoradb memory import``. They are procedures but not tools."""
+"""The operations of ``memoradb memory import``. They are procedures but not tools."""
 
 from __future__ import annotations
 
@@ -30,7 +30,14 @@ IDENTITY: Final = {
 """The property that identifies the nodes of each label. Of a node's labels, the first one listed counts."""
 
 
-class Document(TypedDict):
+class _File(TypedDict, total=False):
+    path: Annotated[str | None, "The file that it was read from."]
+    former: Annotated[
+        dict[str, Any], "For each key that earlier releases gave its text, the keys of the items that replace it."
+    ]
+
+
+class Document(_File):
     """Memories that belong together, such as a conversation or a note."""
 
     items: Annotated[list[Item] | list[dict[str, Any]], "The memories, each with a `key`."]
@@ -65,6 +72,14 @@ class Imported(Struct):
     masked: Masked = None
 
 
+class Adopted(Struct):
+    """An imported document that can change."""
+
+    id: Annotated[str, "The `id` given to `adopt`."]
+    path: Annotated[str | None, "The file that it was read from, if that was recorded."]
+    session: Annotated[str | None, "The session of its first memory."]
+
+
 @operation(writes=True)
 def adopt(
     call: Call, documents: Annotated[list[Document], "The conversations or notes."], *, keep_secrets: Keep = False
@@ -73,6 +88,29 @@ def adopt(
     from ..adopting import adopt_documents
 
     return adopt_documents(call, documents)
+
+
+@operation(writes=False)
+def adopted(call: Call, *, space: Annotated[str | None, "Their space."] = None) -> list[Adopted]:
+    """List the imported documents that can change."""
+    from ..adopting import adopted_documents
+
+    return adopted_documents(call, space)
+
+
+@operation(writes=True)
+def end_documents(
+    call: Call,
+    ids: Annotated[list[str], "The documents that were deleted."],
+    *,
+    keys: Annotated[list[str] | None, "Further keys of their memories, from earlier releases."] = None,
+    missing: Annotated[list[str] | None, "Other documents whose files are gone, and so keep no memory current."] = None,
+    space: Annotated[str | None, "Their space."] = None,
+) -> Imported:
+    """End the memories of imported documents, except those that were updated or that another document has too."""
+    from ..adopting import end_deleted
+
+    return end_deleted(call, ids, keys or (), missing or (), space)
 
 
 @operation(writes=True)
