@@ -59,7 +59,7 @@ def test_other_versions_pass(version, resolution, tests, tmp_path):
     run(interpreter(version), "-m", "venv", "--without-pip", tmp_path, cwd=tmp_path)
     install = (*UV, "pip", "install", "--python", python, "--only-binary", ":all:", "-r", "pyproject.toml")
     run(*install, "--extra", "arrow", "--extra", "networkx", "--resolution", resolution, cwd=ROOT)
-    run(*install, "--extra", "test", cwd=ROOT)  # keeps what is installed
+    run(*install, "--extra", "test", "--extra", "documents", cwd=ROOT)  # keeps what is installed
     chosen = os.environ.get("MEMORADB_TEST_VERSIONS", "").split() or tests
     options = ("-q", "--tb=short", "-p", "no:cacheprovider", "--ignore", __file__)
     env = clean_environment() | {"PYTHONPATH": str(ROOT / "src")}

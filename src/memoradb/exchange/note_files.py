@@ -2,19 +2,27 @@
 
 from __future__ import annotations
 
+import io
+import json
 import os
+import re
 from collections.abc import Collection, Iterator, Sequence
+from contextlib import suppress
+from functools import cache
 from pathlib import Path
-from typing import Final
+from typing import Any, Final
+from urllib.parse import unquote
 
 from memoradb.core.repository import place_of
 from memoradb.memory.attribute import HasMemory
-from memoradb.memory.operations.transfer import Document
+from memoradb.memory.operations.transfer import Document, adopted, end_documents
 
 from . import history
 from .files import File
-from .formats import notes
-from .formats.documents import Reading
+from .formats import notes, pages
+from .formats.documents import Reading, digest
+from .formats.markup import NOTION_ID, PLACEHOLDER, with_code_marked
+from .formats.outlines import parts, pieces
 from .markdown import is_export
 
 FORMAT_NAMES: Final = ("Markdown, Obsidian, Logseq and Notion notes", "plain text", "PDF", "Word (.docx)", "HTML")
@@ -24,6 +32,17 @@ BINARY_SUFFIXES: Final = (".pdf", ".docx", ".html", ".htm")
 """Files for ``read_binary``. A Word file is a zip archive, and an HTML file names its own encoding."""
 ELSEWHERE: Final = "turns and memory files in folders that are left out"
 
+_TEMPLATES: Final = re.compile(r"[\W\d_]*(?:[xz]+[\W_]+)?templat(?:es?|er)[\W_]*", re.IGNORECASE)
+_TEMPLATE_SETTINGS: Final = {
+    "templates.json": "folder",
+    "daily-notes.json": "template",
+    "plugins/templater-obsidian/data.json": "templates_folder",
+}
+_OVERVIEWS: Final = {"chat.html": re.compile(r"^conversations.*\.json$"), "index.html": NOTION_ID}
+"""Pages that only repeat the exports of ChatGPT and Notion, each with the names of the files beside it."""
+_NO_EXTRA: Final = "PDF, Word and HTML files, which need `pip install 'memoradb[documents]'`"
+_SCANNED: Final = "without text, such as scans; run text recognition (OCR) on them first"
+
 
 class Notes:
     """Reads the notes among the ``files`` at a path. ``worked_in`` has the folders of the sessions read so far."""
@@ -32,10 +51,23 @@ class Notes:
         self._reading, self._report, self._worked_in = reading, reading.report, worked_in
         self._vault = notes.Vault(files, reading)
         self._personal = {str(path.resolve()) for path in history.personal_files()}
+        self._root, self._files, self._templates_at = path.resolve(), files, cache(_templates_at)
+        self._overviews = {
+            file.name.with_name(name)
+            for file in files
+            for name, mark in _OVERVIEWS.items()
+            if mark.search(file.name.name)
+        }
+        self._keys: set[str | None] = set()
+        self._emptied: list[str] = []
+        self._former: set[str] = set()
+        """The keys that earlier releases gave to the text of notes that have no items."""
 
     def wants(self, file: File) -> bool:
         """Return whether a file that was found in a folder or archive is a note or a document."""
-        return file.name.suffix.lower() in TEXT_SUFFIXES
+        is_copy = file.name in self._overviews
+        is_lock = file.name.name.startswith("~$")  # Word keeps one beside an open file
+        return file.name.suffix.lower() in (*TEXT_SUFFIXES, *BINARY_SUFFIXES) and not (is_copy or is_lock)
 
     def read(self, file: File, text: str) -> Iterator[Document]:
         """Convert a whole Markdown or plain text file."""
@@ -44,9 +76,18 @@ class Notes:
             return
         is_personal = file.origin in self._personal
         folder = "" if is_personal else history.folder_of(Path(file.origin), self._worked_in)
+        is_template = folder is None and self._is_template(file, text)
         self._report.read["notes" if folder is None else "memory files"] += 1
         if folder is None:
-            yield self._vault.read(file, text)
+            document = self._vault.read(file, text, is_template)
+            if not document["items"]:
+                self._report.skipped.add("templates and backups" if is_template else "empty notes", str(file.name))
+                self._former.update(document.get("former", ()))
+                is_legible = not text.strip() or re.search(r"\w", text)  # a crash can leave zeros or noise
+                if document["id"] and (is_template or (self._reading.end_deleted and is_legible)):
+                    self._emptied.append(document["id"])
+            self._keys.update(item.get("key") for item in document["items"])
+            yield document
         elif folder and not self._reading.has_folder(folder):
             self._report.skipped.add(ELSEWHERE)
         else:  # like a session, it keeps the name of a folder that is gone
@@ -55,8 +96,114 @@ class Notes:
 
     def read_binary(self, file: File) -> Iterator[Document]:
         """Convert a file with one of ``BINARY_SUFFIXES``, or report why that is impossible."""
-        self._report.failed.add("files in no known format", str(file.name))
-        yield from ()
+        name = str(file.name)
+        try:
+            document = self._convert(file)
+        except ImportError:
+            (self._report.failed if file.is_named else self._report.skipped).add(_NO_EXTRA, name)
+        except pages.Unreadable as error:
+            self._report.failed.add(str(error), name)
+        except Exception as error:  # the parsers raise errors of all kinds for a damaged file
+            what = (
+                "unreadable files"
+                if isinstance(error, OSError)
+                else "documents that are damaged or not what their names say"
+            )
+            self._report.failed.add(what, f"{name}: {error!s:.100}")
+        else:
+            self._report.read["documents"] += 1
+            yield document
 
     def finish(self, db: HasMemory) -> None:
-        """End the notes that were deleted, if that was asked for. The documents read so far must be stored."""
+        """End what was stored of templates, and on request of deleted and emptied notes. Store the rest first."""
+        ids, keys = list(self._emptied), sorted(self._former - self._keys)
+        space, missing, origins = self._reading.space, list[str](), {file.origin for file in self._files}
+        for one in db.memory.run(adopted, {"space": space}) if self._reading.end_deleted else ():
+            # Earlier releases kept no path, but a hash of it, and a session named by its end.
+            path = (
+                unquote(one.path, errors="surrogateescape")
+                if one.path
+                else str(self._root / (one.session or "").partition("notes/")[2])
+            )
+            if digest(path, space) == one.id and path not in origins:
+                is_inside = Path(path).is_relative_to(self._root)
+                if _is_gone(path, is_in_whole_archive=is_inside and not self._report.failed):
+                    (ids if is_inside else missing).append(one.id)
+        if ids or keys:
+            inputs = {"ids": ids, "keys": keys, "missing": missing, "space": space}
+            self._report.memories["ended"] += db.memory.run(end_documents, inputs).ended
+
+    def _is_template(self, file: File, text: str) -> bool:
+        if file.is_named:
+            return False
+        if notes.is_backup(file) or any(map(_TEMPLATES.fullmatch, file.name.parent.parts)):
+            return True
+        if re.search(r"(?i:template)(?![a-z])", file.name.stem) and re.search(
+            PLACEHOLDER, re.sub(r"`[^`\n]*`", "", text)
+        ):
+            return True
+        path = Path(file.origin)
+        named = (one for folder in path.parents for one in self._templates_at(folder))
+        return any(path.with_suffix("").is_relative_to(one) and not self._root.is_relative_to(one) for one in named)
+
+    def _convert(self, file: File) -> Document:
+        suffix, name, vault = file.name.suffix.lower(), notes.name_of(file), self._vault
+        content = _content(file, pages.PDF_BYTES_MAX if suffix in (".pdf", ".docx") else pages.MARKUP_BYTES_MAX)
+        source, items, scanned = {"file": NOTION_ID.sub("", file.name.name)}, list[dict[str, Any]](), list[int]()
+        if suffix == ".pdf":
+            for number, page in enumerate(pages.pdf_pages(content), 1):
+                scanned += [number] * (page is None)
+                for text in (part for one in page or () for part in parts(one) if re.search(r"[^\W\d]", part)):
+                    item = vault.item(
+                        file, f"{name}, page {number}\n{text}", None, [name], metadata=source | {"page": number}
+                    )
+                    # A text that moves to another page stays the same memory.
+                    items.append(item | {"key": self._reading.item("note", f"{name}\n{text}")["key"]})
+        else:
+            is_word = suffix == ".docx"
+            title, text, url = (
+                ("", pages.word_text(content), None) if is_word else pages.html_text(content, self._reading.encoding)
+            )
+            source |= {"url": url} if url else {}
+            for piece in pieces(title or name, with_code_marked(text)):
+                for text in parts(piece.text) if piece.text else [""]:
+                    items.append(
+                        vault.item(file, f"{piece.path}\n{text}".strip(), None, [title or name], metadata=source)
+                    )
+        if not items:
+            raise pages.Unreadable(f"documents {_SCANNED}")
+        for number in scanned:
+            self._report.warnings.add(f"pages {_SCANNED}", f"{file.name}, page {number}")
+        document = self._reading.document(items, id=file.origin)
+        document["path"] = notes.path_of(file.origin)
+        return document
+
+
+def _content(file: File, bytes_max: int) -> bytes:
+    content = io.BytesIO()
+    for chunk in file.chunks():
+        if max(file.size_bytes, content.tell() + content.write(chunk)) > bytes_max:
+            raise pages.Unreadable(f"{file.name.suffix.lower()} files of over {bytes_max >> 20} MB; split them")
+    return content.getvalue()
+
+
+def _templates_at(folder: Path) -> list[Path]:
+    """Return the templates and their folders that an Obsidian vault in this folder names in its settings."""
+    found: list[Path] = []
+    for name, member in _TEMPLATE_SETTINGS.items():
+        with suppress(OSError, ValueError, LookupError, TypeError, AttributeError):
+            if relative := json.loads((folder / ".obsidian" / name).read_bytes())[member].strip("/"):
+                found.append(folder / relative.removesuffix(".md"))
+    return found
+
+
+def _is_gone(path: str, is_in_whole_archive: bool) -> bool:
+    """Return whether a file that was not listed is certainly gone, and not just in a folder that cannot be read."""
+    try:
+        os.lstat(path)
+    except OSError as error:
+        if any(map(os.path.isfile, Path(path).parents)):
+            return is_in_whole_archive
+        is_unmounted = any(one.is_symlink() for one in Path(path).parents if os.path.lexists(one))
+        return isinstance(error, FileNotFoundError) and not is_unmounted
+    return False

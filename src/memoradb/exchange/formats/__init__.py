@@ -3,6 +3,9 @@
 ``documents`` builds these, ``conversations`` separates branches, and ``paragraphs`` splits Markdown. ``chats`` divides
 chats into sessions, and ``written_times`` reads their dates. ``notes``, ``whatsapp`` and ``mail`` read whole files, as
 ``plain`` does for CSV; the readers of JSON records are listed in ``FORMATS``.
+
+For notes, ``markup`` removes what is not text, ``outlines`` splits the rest into items, and ``days`` dates journal
+pages. ``pages`` extracts the text of PDF, Word and HTML files.
 """
 
 from __future__ import annotations

@@ -6,9 +6,9 @@ import re
 from collections.abc import Iterator
 from typing import Final
 
-_HEADING: Final = re.compile(r" {0,3}(#{1,6})[ \t]+(\S.*)|\*\*([^*]+)\*\*")
+HEADING: Final = re.compile(r" {0,3}(#{1,6})[ \t]+(\S.*)|\*\*([^*]+)\*\*")
 _FENCE: Final = re.compile(r"\s*(`{3,}(?!.*`)|~{3,})")
-_BREAK: Final = re.compile(r"[-*_= \t]*")
+BREAK: Final = re.compile(r"[-*_= \t]*")
 _ITEM: Final = re.compile(r"( {0,3})(?:[-*+][ \t\xa0]+|(?=\d{1,3}[.)][ \t\xa0]))")
 
 
@@ -22,24 +22,30 @@ def paragraphs(title: str, text: str, split_lists: bool = False) -> Iterator[str
     >>> list(paragraphs("", "# Git\nNever:\n- push\n  - nor tag\n- rebase", split_lists=True))
     ['Git\nNever:\npush\n  - nor tag', 'Git\nNever:\nrebase']
     """
-    headings = {0: title}
+    return (paragraph for paragraph, _ in numbered_paragraphs(title, text, split_lists))
+
+
+def numbered_paragraphs(title: str, text: str, split_lists: bool = False) -> Iterator[tuple[str, range]]:
+    """Yield ``paragraphs`` with the numbers of their lines. The keys of stored memories depend on these texts."""
+    headings, heading_lines = {0: title}, range(0)
     bare = 0  # the level of the last heading, as long as no text has followed it
 
     def path() -> str:
         return " > ".join(dict.fromkeys(filter(None, headings.values())))
 
-    for block in _blocks(text):
-        if heading := _HEADING.fullmatch(block):
+    for block, lines in _blocks(text):
+        if heading := HEADING.fullmatch(block):
             level = len(heading[1]) if heading[1] else 7
             if level <= bare and not split_lists:
-                yield path()
+                yield path(), heading_lines
             headings = {above: name for above, name in headings.items() if above < level}
-            headings[level], bare = heading[2] or heading[3], level
+            headings[level], bare, heading_lines = heading[2] or heading[3], level, lines
         else:
-            yield from (f"{path()}\n{part}".lstrip("\n") for part in (_items(block) if split_lists else [block]))
+            for part in _items(block) if split_lists else [block]:
+                yield f"{path()}\n{part}".lstrip("\n"), lines
             bare = 0
     if bare and not split_lists:
-        yield path()
+        yield path(), heading_lines
 
 
 def _items(block: str) -> list[str]:
@@ -58,20 +64,23 @@ def _items(block: str) -> list[str]:
     return list(filter(None, (first, *items)))
 
 
-def _blocks(text: str) -> Iterator[str]:
+def _blocks(text: str) -> Iterator[tuple[str, range]]:
     lines: list[str] = []
-    fence = ""
-    for line in map(str.rstrip, re.split(r"\r*\n|\r", text)):
+    fence, start, number = "", 0, 0
+    for number, line in enumerate(map(str.rstrip, re.split(r"\r*\n|\r", text))):
         if fence:
             fence = "" if fence in line and not line.strip().strip(fence[0]) else fence
         elif opening := _FENCE.match(line):
             fence = opening[1]
         elif not line and lines and lines[-1].endswith(":"):  # it introduces what follows
             continue
-        elif (heading := _HEADING.fullmatch(line)) or _BREAK.fullmatch(line):
-            yield from filter(None, ("\n".join(lines), line if heading else ""))
-            lines.clear()
+        elif (heading := HEADING.fullmatch(line)) or BREAK.fullmatch(line):
+            if lines:
+                yield "\n".join(lines), range(start, number)
+            if heading:
+                yield line, range(number, number + 1)
+            lines, start = [], number + 1
             continue
         lines.append(line)
     if lines:
-        yield "\n".join(lines).rstrip()
+        yield "\n".join(lines).rstrip(), range(start, number + 1)
