@@ -5,6 +5,7 @@ Only what a person or the assistant said is kept. Prompts, tool calls and result
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterable, Mapping
 from typing import Any, Final, NamedTuple
 
@@ -16,8 +17,8 @@ _ROLES: Final[dict[str, str]] = {
     **dict.fromkeys(("assistant", "ai", "model", "bot"), "assistant"),
 }
 _UNSPOKEN: Final = ("system", "developer", "tool", "function")
-_PARTS: Final = {"text": "text", "input_text": "text", "output_text": "text", "refusal": "refusal"}
-"""The field that holds the text, by the type of a content part."""
+_UNSAID: Final = re.compile("reasoning|summary|thinking|tool", re.IGNORECASE)
+"""The types of content parts whose ``text`` nobody said."""
 _BODIES: Final = ("content", "refusal", "audio", "tool_calls", "function_call")
 _TIMES: Final = ("at", "timestamp", "created_at", "time")
 """Neither API gives a message a time. Programs add one under these names."""
@@ -48,7 +49,7 @@ def read_message(message: object) -> Said | None:
     """
     role, kind, content = (_field(message, name) for name in ("role", "type", "content"))
     if role is None and isinstance(kind, str) and kind != "message":
-        if not isinstance(content, str) and kind not in (*_ROLES, *_PARTS):
+        if not isinstance(content, str) and kind not in _ROLES and not _text(message):
             return None  # an item of the Responses API, of which there are many types
         role = kind if kind in (*_ROLES, *_UNSPOKEN) else None  # LangChain's name for the role
     if not isinstance(role, str):
@@ -93,8 +94,9 @@ def _field(holder: Any, name: str) -> Any:
 def _text(part: object) -> str:
     if isinstance(part, str):
         return part
-    kind = _field(part, "type") or "text"
-    text = _field(part, _PARTS[kind]) if isinstance(kind, str) and kind in _PARTS else ""
+    kind, text = str(_field(part, "type") or "text"), _field(part, "text")
+    if kind != "text":
+        text = "" if _UNSAID.search(kind) else text or _field(part, "refusal") or ""
     if not isinstance(text, str):
         raise ArgumentError("The `content` is a text, or a list of parts with a `type` and a `text`.", hint=_SHAPE)
     return text

@@ -35,6 +35,13 @@ def test_a_plain_text_is_the_users():
     assert "user_input" in memoradb("memory", "recall", "tea", "--space", "ada").stdout
 
 
-@pytest.mark.parametrize(("given", "cause"), [("missing.json", "Cannot read"), ('[{"role": ', "not valid JSON")])
+@pytest.mark.parametrize(
+    ("given", "cause"),
+    [
+        ("missing.json", "Cannot read"),
+        ('[{"role": ', "not valid JSON"),
+        (f"```json\n{json.dumps(MESSAGES, indent=1)}\n```", "not valid JSON"),
+    ],
+)
 def test_a_mistake_is_not_stored_as_a_text(given, cause):
     assert cause in memoradb("memory", "add", given).stderr

@@ -26,6 +26,7 @@ def part(text, kind="text", **more):
         ({"role": "assistant", "content": [{"type": "thinking", "thinking": "Hm"}, part("Hi")]}, "Hi"),
         ({"role": "assistant", "content": [part("It is "), part("red", citations=[{}]), part(".")]}, "It is red."),
         (SimpleNamespace(role="assistant", content=[SimpleNamespace(type="text", text="Hi")]), "Hi"),
+        ({"role": "assistant", "content": [part("Hm", "reasoning_text"), part("Hi", "Text")]}, "Hi"),
         ({"type": "human", "content": "Hi"}, "Hi"),
         ({"role": "system", "content": "Be brief."}, None),
         ({"role": "developer", "content": "Be brief."}, None),

@@ -24,8 +24,9 @@ _TRAILING: Final = "trailing_words"
 _ID_FORM: Final = re.compile(r"0[0-9a-z]{7,19},?", re.IGNORECASE)
 """A generated id, also if it was copied with a few characters too few or too many."""
 _FILE_FORM: Final = r"(?i)[^\s:]+\.(?:jsonl?|ndjson|txt|md)"
-_JSON_START: Final = r'\s*(?:\{\s*["\'}]|\[\s*(?:["{\]]|\Z))'
-_TURN: Final = r"(?im)^(user|human|assistant|ai|system): "
+_JSON_START: Final = r'\s*(?:\{\s*["\'}]|\[\s*(?:["{\]]|\Z))|(?:```|//|#).*\n[\s\[]*\{.*\s*"role"'
+"""Also matches messages below a comment or a fence, so that they are refused and not stored as one text."""
+_TURN: Final = r"(?im)^(user|human|assistant|ai|system):\s"
 
 
 class Words:
@@ -98,7 +99,7 @@ def messages_in(given: str) -> Any:
         try:
             with click.open_file(given, "rb") as file:
                 content = file.read()
-            text = content.decode(json.detect_encoding(content)).replace("\r\n", "\n")
+            text = content.decode(json.detect_encoding(content)).replace("\r\n", "\n").replace("\r", "\n")
         except (OSError, UnicodeError) as error:
             raise click.UsageError(f"Cannot read {given!r} as Unicode text: {error}.") from None
     if not re.match(_JSON_START, text):
