@@ -16,7 +16,7 @@ from ..fields import Choice, to_value
 from ..operation import Limit, Skip, operation
 from ..projects import present_name
 from ..schema import CURRENT, TEXT_INDEX, Grade, MemoryType, Status
-from ..selection import HAS_LAPSED, STATUS, bound
+from ..selection import HAS_LAPSED, STATUS, bound, session_in
 from ..telling import Moment
 
 EXCERPT: Final = 300
@@ -126,7 +126,11 @@ def browse(
     if "since" in given:
         conditions.append("m.at >= datetime($since)")
         parameters["since"] = str(bound(given["since"]))
-    if "session" in given:
+    if "session" in given and given.get("space"):
+        match += ", (m)-[:IN_SESSION]->(s:Session)"
+        conditions.append("s.id IN $session")
+        parameters["session"] = [given["session"], session_in(given["session"], given["space"])]
+    elif "session" in given:
         match += ", (m)-[:IN_SESSION]->(:Session {id: $session})"
     if "about" in given:
         match += ", (m)-[:ABOUT]->(topic)"

@@ -82,6 +82,7 @@ def test_users_do_not_share_a_session(db):
     ]
     assert db.memory.recall("tea", space="ada", session="1")[0].session == "1 in ada"
     assert len(db.memory.recent(space="ada", session="1")) == 2
+    assert db.memory.browse(space="ada", session="1").total == 2
     assert len(db.memory.undo_session("1", space="ada").retracted) == 2
     assert len(db.memory.recent(space="bo")) == 2
 
