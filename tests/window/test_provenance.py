@@ -63,3 +63,23 @@ def test_a_wrong_decision_is_traced_to_its_source_and_becomes_stale(db, context,
         page.get_by_role("link", name="See why").click()
         expect(page.get_by_role("article")).to_contain_text("A source has changed")
         axe(page)
+
+
+def test_a_distilled_fact_leads_to_its_message_and_is_corrected(db, window, axe):
+    chat = [{"role": "user", "content": "We took Miso home today"}, {"role": "assistant", "content": "How nice."}]
+    message = db.memory.add(chat, space="ada").ids[0]
+    fact = db.memory.store("The user has a dog", type="fact", source="llm_inference", space="ada", based_on=message).id
+    db.execute("MATCH (m:Memory {id: $id}) SET m.distilled = 'a run'", {"id": fact})
+    page = window(f"memories/{fact}")
+    expect(page.get_by_role("article")).to_contain_text("distilled it from the messages")
+    expect(page.get_by_role("article")).not_to_contain_text("without a conversation")
+    axe(page)
+    page.get_by_role("list", name="What it rests on").get_by_role("link", name="We took Miso").click()
+    expect(page.get_by_role("article")).to_contain_text("How nice.")
+    page.get_by_role("list", name="What rests on it").get_by_role("link", name="has a dog").click()
+    expect(page.get_by_role("article")).to_contain_text("distilled it from the messages")
+    page.keyboard.press("e")
+    page.locator("textarea").fill("The user has a cat")
+    page.keyboard.press("Control+Enter")
+    expect(page.locator("textarea")).to_have_count(0)
+    assert [hit.id for hit in db.memory.recall("cat", space="ada")] == [fact]

@@ -67,6 +67,7 @@ const BY_OPERATION = new Map(
     declare: 'declared',
     facts: 'looked up facts',
     undoSession: 'took back',
+    undoRun: 'took back',
     why: 'asked why',
     impact: 'asked what rests on a memory',
     stale: 'listed stale decisions',

@@ -131,7 +131,8 @@
         </p>
       {/if}
       <p class="lead">
-        {sourceWords(memory.source)[1]} <bdi>{who(memory.client)}</bdi> stored it.
+        {#if details.distilled}Your language model distilled it from the messages that it rests on.
+        {:else}{sourceWords(memory.source)[1]} <bdi>{who(memory.client)}</bdi> stored it.{/if}
         {#if details.valid_to}Valid until {exact(details.valid_to)}.{/if}
       </p>
       <p class="line">
@@ -192,8 +193,10 @@
 
       {#if found}
         <Provenance {id} space={memory.space} isCurrent={isCurrent(memory)} />
-        <h2>Where it comes from</h2>
-        <Conversation {found} />
+        {#if found.session || !details.distilled}
+          <h2>Where it comes from</h2>
+          <Conversation {found} />
+        {/if}
         {#if found.wordings}
           <h2>Other wordings</h2>
           <Wordings {id} wordings={found.wordings} />
