@@ -44,7 +44,7 @@ def reembed(
     memory_prefix: Annotated[str, "Put before each memory."] = "",
 ) -> Wanted:
     """Choose the embedding model. Recall switches to it once it has embedded all memories in the background."""
-    from ..embed.endpoint import checked_url
+    from ..model_server import checked_url
 
     if call.context.options is None or call.context.options.is_remote:
         raise ConfigurationError(
