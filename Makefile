@@ -134,6 +134,16 @@ test-memory-kit: $(VENV)/.test
 test-embed: $(VENV)/.test
 	MEMORADB_TEST_MODELS=1 $(BIN)/python -m pytest tests/memory/embed
 
+# Distils with a real model, a download of 720 MB. Needs llama.cpp's llama-server on PATH.
+.PHONY: test-model
+test-model: RUN := $(VENV)/model/bin/python
+test-model: GGUF := $(VENV)/model/small.gguf
+test-model: $(VENV)/.test
+	$(PYTHON) -m venv $(VENV)/model
+	$(RUN) -m pip install -q gguf huggingface_hub ml_dtypes safetensors
+	test -f $(GGUF) || $(RUN) tests/memory/distilling/to_gguf.py HuggingFaceTB/SmolLM2-360M-Instruct $(GGUF)
+	MEMORADB_TEST_GGUF=$(GGUF) $(BIN)/python -m pytest -q -rP tests/memory/distilling/test_real_model.py
+
 # Benchmarks do not gate CI, because timings on a shared machine are too noisy.
 bench-social: $(VENV)/.test
 	$(BIN)/python bench/social.py --persons $(PERSONS) --engines $(ENGINES)

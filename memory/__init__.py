@@ -24,6 +24,7 @@ Start with ``operations/``, which declares the public operations, and ``schema``
 - ``secrets`` masks credentials in the inputs of every write.
 - Lifecycle: ``fading`` computes strength, and ``extracting`` chooses the sentences of a summary.
 - Audit: ``question_log`` records what clients asked and were given; ``journal`` reads their changes from the log.
+- ``distilling/`` lets a language model turn sessions into facts. ``model_server`` reaches it and embedders.
 - ``entities`` maps the graph of MCP's reference memory server to memories.
 - ``recall/`` holds the ranking, which ``stages`` describes for EXPLAIN; ``embed/`` computes vectors.
 

@@ -28,10 +28,13 @@ SHARE_MIN: Final = 0.35
 _STATUSES: Final = (*CURRENT, "ended", *FORGOTTEN)
 _READ: Final = """\
 MATCH (m:Memory {id: $id})
-RETURN m {.locked, .held, .withheld, .content, .subject, .predicate, .object, .space, .project}"""
+RETURN m {.id, .locked, .held, .withheld, .content, .subject, .predicate, .object, .space, .project}"""
 _WITH_DETAIL: Final = """\
 MATCH (m:Memory) WHERE m.content =~ $pattern AND m.withheld IS NULL AND coalesce(m.space, '') = coalesce($space, '')
 RETURN m.id, m.content, m.source, m.trust ORDER BY id(m) DESC LIMIT 1000"""
+_DISTILLED: Final = """\
+MATCH (:Memory {id: $id})-[r:BASED_ON]-(m:Memory) WHERE startNode(r).distilled IS NOT NULL AND m.withheld IS NULL
+RETURN m.id, m.content, m.source, m.trust, m = startNode(r)"""
 _HIDE: Final = "MATCH (m:Memory {id: $id}) SET m += $values"
 _FIX_ENDS: Final = """\
 MATCH (old:Memory) WHERE old.ended_by IN $ids AND old.status <> 'archived' AND old.predicate IS NOT NULL
@@ -69,6 +72,10 @@ def _saying_the_same(call: Call, memory: Any, named: set[str]) -> list[Similar]:
         zip((one.name for one in postings), space.rarity(np.array([one.documents for one in postings])), strict=True)
     )
     same: list[Similar] = []
+    for id, content, source, trust, is_fact in call.rows(_DISTILLED, id=memory["id"]):
+        why = "was distilled from it" if is_fact else "it was distilled from this"
+        same += [Similar(id, str(content)[:TEXT_MAX], 1.0, why, source, trust)] * (id not in named)
+    named = named | {other.id for other in same}
     if details := details_in(text):
         for id, content, source, trust in call.rows(_WITH_DETAIL, pattern=pattern_of(details), space=memory["space"]):
             if id not in named and (shared := [line for line in content.splitlines() if details & details_in(line)]):

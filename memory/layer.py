@@ -21,7 +21,9 @@ from .secrets import mask_inputs
 
 if TYPE_CHECKING:
     from memoradb.memql.exec.runtime.context import Context
+    from memoradb.memql.session import QueryEngine
 
+    from .distilling.worker import Distiller
     from .embed.embedder import Embedder
     from .embed.questions import Questions
     from .journal import Journal
@@ -36,8 +38,13 @@ if TYPE_CHECKING:
 class MemoryLayer:
     """State that is shared between statements but never persisted."""
 
-    def __init__(self, embedder: Embedder | Chosen | None = None, question_log: QuestionLog | None = None) -> None:
-        self._question_log = question_log
+    def __init__(
+        self,
+        embedder: Embedder | Chosen | None = None,
+        question_log: QuestionLog | None = None,
+        engine: QueryEngine | None = None,
+    ) -> None:
+        self._question_log, self._engine = question_log, engine
         self.chosen = embedder if isinstance(embedder, Chosen) else None
         """The models that the store has chosen, unless an embedder was passed to ``memoradb.open``."""
         self._questions = None
@@ -66,12 +73,25 @@ class MemoryLayer:
         assert self._question_log is not None, "the layer belongs to a database"
         return self._question_log
 
+    @property
+    def engine(self) -> QueryEngine:
+        """The engine of the database."""
+        assert self._engine is not None, "the layer belongs to a database"
+        return self._engine
+
     @cached_property
     def journal(self) -> Journal:
         """What recent transactions did to memories."""
         from .journal import Journal  # loads NumPy
 
         return Journal()
+
+    @cached_property
+    def distiller(self) -> Distiller:
+        """The worker that asks the store's language model."""
+        from .distilling.worker import Distiller
+
+        return Distiller(self.engine, self)
 
     def questions(self) -> Questions | None:
         """Return what embeds questions, if there is an embedder."""

@@ -13,6 +13,7 @@ from .operations.activity import activity, undo_since, undo_span
 from .operations.browse import concepts, explore, recent
 from .operations.change import approve, forget, undo, update
 from .operations.curate import lock, merge, pin, revive, split
+from .operations.distilling import distil, distilling, model, undo_run
 from .operations.facts import declare, facts
 from .operations.insight import statistics
 from .operations.inspecting import get, history, inspect
@@ -103,6 +104,10 @@ class Memory:
     join_names = join_names
     split_name = split_name
     get = get
+    model = model
+    distil = distil
+    distilling = distilling
+    undo_run = undo_run
 
     # The spellings of version 0.1.0.
     storeAll = store_all

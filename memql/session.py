@@ -11,7 +11,8 @@ It is thread-safe and holds no client state: callers own their transactions and 
 from __future__ import annotations
 
 import time
-from collections.abc import Callable, Collection, Mapping
+from collections.abc import Callable, Collection, Iterator, Mapping
+from contextlib import closing, contextmanager
 from dataclasses import dataclass, field
 from traceback import clear_frames
 from typing import TYPE_CHECKING, Final
@@ -63,7 +64,7 @@ from .options import PLAIN_OPTIONS, Options
 from .parameters import normalise, normalise_parameters
 from .past import Moments
 from .preparation import Preparation, Prepared
-from .procedures.registry import ProcedureRegistry
+from .procedures.registry import Procedure, ProcedureRegistry
 from .result import Shown, StatementResult, Summary
 from .rewrite.switches import KERNEL
 from .syntax.ast import StatementMode
@@ -144,6 +145,17 @@ class QueryEngine:
             return self.storage.begin(isolation=isolation, timeout_ms=timeout_ms, origin=origin)
         check_begin(isolation, timeout_ms)
         return NestedTransaction(caller, timeout_ms, origin)
+
+    @contextmanager
+    def context_of(
+        self, procedure: Procedure, options: Options, transaction: Transaction | None = None
+    ) -> Iterator[Context]:
+        """Give background work the context that ``procedure`` would have, in a transaction or on a snapshot."""
+        view = transaction.view if transaction else self.storage.snapshot()
+        overlay = transaction.overlay if transaction else None
+        with closing(self._context(view, {}, options, None, _position(overlay or view))) as context:
+            context.procedure, context.overlay, context.unchanging = procedure, overlay, overlay is None
+            yield context
 
     # --- plan to result
 

@@ -419,6 +419,11 @@ class Engine:
             return _with_origin(self._begin_locked(Transaction, origin), origin)
         return _with_origin(self._begin_explicit(isolation, timeout_ms), origin)
 
+    def begin_maintenance(self, origin: Origin | None = None) -> Transaction:
+        """Begin an exclusive transaction without taking the writer lock from a long statement, which would rerun."""
+        with self.writer_lock:
+            return self.begin(exclusive=True, origin=origin)
+
     def begin_preemptible(self, origin: Origin | None = None, is_favoured: bool = False) -> PreemptibleTransaction:
         """Begin a transaction that is exclusive until it keeps other writers waiting; a favoured one for longer."""
         transaction = self._begin_locked(PreemptibleTransaction, origin)

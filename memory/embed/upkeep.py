@@ -170,10 +170,7 @@ class VectorUpkeep:
         return {id: Packed(header + row.tobytes()) for id, row in zip(texts, matrix, strict=True)}
 
     def _begin(self) -> Transaction:
-        storage = self._database.storage
-        # Wait as maintenance does. An ordinary writer would take the lock from a long statement, which then runs again.
-        with storage.writer_lock:
-            return storage.begin(exclusive=True)
+        return self._database.storage.begin_maintenance()
 
     def _may_write(self) -> bool:
         """Return whether the place still belongs to this embedder. Called with the writer lock held."""

@@ -229,8 +229,21 @@ def _guesses(call: Call, ids: list[str]) -> dict[str, tuple[str, str, str | None
             and memories[other]["project"] == memories[id]["project"]
             and (found := guess(*map(memories.__getitem__, sorted((id, other)))))
         ):
-            guesses[id] = found[0], other, found[1]
+            kind, why = found
+            if kind == "contradiction" and (verdict := _judged(call, {one: memories[one] for one in (id, other)})):
+                if not verdict[0]:
+                    continue
+                why = f"{why} The model agrees: {verdict[1]}".removesuffix(": ")
+            guesses[id] = kind, other, why
     return guesses
+
+
+def _judged(call: Call, pair: dict[str, Any]) -> tuple[Any, Any] | None:
+    if "Distillation" not in call.context.view.labels():
+        return None
+    from ..distilling.reviewing import judged
+
+    return judged(call, pair)
 
 
 class Verdict(Choice):

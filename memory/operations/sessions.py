@@ -115,6 +115,10 @@ _STORED: Final = f"""\
 MATCH (:Session {{id: $session}})<-[:IN_SESSION]-(m:Memory) WHERE m.status <> 'retracted' AND {_IN_SPACE}
 RETURN m.id, m.locked OR m.held OR EXISTS {{ (m)-[:FROM]->(e:Episode) WHERE e.session <> $session }}
 ORDER BY m.id DESC"""
+_DISTILLED: Final = """\
+UNWIND $ids AS id MATCH (:Memory {id: id})<-[:BASED_ON]-(m:Memory)
+WHERE m.distilled IS NOT NULL AND m.status <> 'retracted'
+RETURN DISTINCT m.id, coalesce(m.locked, m.held) IS NOT NULL ORDER BY m.id DESC"""
 _REPEATED: Final = f"MATCH (e:Episode {{session: $session}})<-[r:FROM]-(m:Memory) WHERE {_IN_SPACE}"
 _REOPEN: Final = f"""\
 {_REPEATED} AND m.ended_by IS NULL
@@ -143,11 +147,13 @@ def undo_session(
 ) -> UndoneSession:
     """Take back what a session stored, in one transaction.
 
-    Its memories are retracted, those that it superseded are restored, and its repetitions no longer count as sources.
+    Its memories are retracted, with what was distilled from them. Those that it superseded are restored, and its
+    repetitions no longer count as sources.
     """
     if space and call.rows("MATCH (s:Session {id: $id}) RETURN s.id", id=session_in(session, space)):
         session = session_in(session, space)
     stored = call.rows(_STORED, session=session, space=space)
+    stored[:0] = call.rows(_DISTILLED, ids=[id for id, stays in stored if not stays])
     retracted, topics = [id for id, stays in stored if not stays], list[Any]()
     restored = [id for _, ids in forget_all(call, retracted, "retracted").values() for id in ids]
     for id, locked, *topic in call.rows(_REOPEN, session=session, space=space):

@@ -34,7 +34,8 @@ RETURN m {{.id, .at, .speaker, .importance, .project, title, node: id(m)}}"""
 _EARLIER: Final = f"""\
 MATCH (m:Memory {{key: $key}}) WHERE coalesce(m.space, '') = coalesce($space, '')
   AND (m.status IN {[*CURRENT, "pending"]} OR m.status = 'archived' AND m.withheld IS NULL)
-RETURN m.id, m.status, m.content = $content AND m.status <> 'archived' AND coalesce(m.valid_to > datetime(), true)"""
+RETURN m.id, m.status, m.content,
+  coalesce(m.extract, m.content) = $content AND m.status <> 'archived' AND coalesce(m.valid_to > datetime(), true)"""
 
 
 class Summarised(Written):
@@ -59,6 +60,7 @@ def summarise(
     """Propose a summary of a session or topic, made of dated quotations from its active memories.
 
     It is recalled once a person keeps it, and until a quoted memory changes. The memories stay as they are.
+    If a language model is chosen, it rewrites the proposal in the background.
     """
     from ..derivation import slots_of  # loads NumPy
     from ..staleness import is_stale_summary
@@ -72,9 +74,9 @@ def summarise(
     content, sources = "\n".join(lines), list(dict.fromkeys(one["id"] for one, _ in quoted))
     key = f"summary:topic:{fold(last['title'])}" if topic else f"summary:session:{session}"
     earlier: list[str] = []
-    for id, status, is_same in call.rows(_EARLIER, key=key, space=space, content=content):
+    for id, status, text, is_same in call.rows(_EARLIER, key=key, space=space, content=content):
         if is_same and not is_stale_summary(call, slots_of(call, [id]).item(0)):
-            return Summarised(id, "pending" if status == "pending" else "unchanged", content, sources)
+            return Summarised(id, "pending" if status == "pending" else "unchanged", str(text), sources)
         if status == "pending":
             forget_one(call, id, "archived")
         else:

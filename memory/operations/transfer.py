@@ -26,6 +26,7 @@ IDENTITY: Final = {
     "MemoryPolicy": "name",
     "MemoryProject": "origin",
     "ImportedDocument": "id",
+    "Distillation": "id",
 }
 """The property that identifies the nodes of each label. Of a node's labels, the first one listed counts."""
 

@@ -44,6 +44,7 @@ if TYPE_CHECKING:
     from memoradb.backup.work import Progress as BackupProgress
     from memoradb.memory.embed.choice import Chosen
     from memoradb.memory.embed.embedder import Embedder, EmbeddingFunction
+    from memoradb.memory.layer import MemoryLayer
     from memoradb.memql.changes import CommittedChanges
     from memoradb.memql.nested import NestedTransaction
     from memoradb.memql.procedures.registry import Procedure, ProcedureMode
@@ -178,11 +179,12 @@ class Database(Imports, Exports, HasMemory):
         self._close_lock = threading.Lock()
         register_functions(self.query_engine.functions)
         self._chosen = cache(partial(_chosen_models, engine)) if embedder is None else None
-        self._resume_models()
         self.question_log = QuestionLog(engine)
-        self.query_engine.procedures.further["memory"] = partial(
-            _memory_procedures, self.question_log, self._chosen or (lambda: embedder)
+        self._memory_layer = cache(
+            partial(_memory_layer, self._query_engine, self.question_log, self._chosen or (lambda: embedder))
         )
+        self.query_engine.procedures.further["memory"] = lambda layer=self._memory_layer: layer().procedures()
+        self._resume_models()
         self.backup_offers: list[Offer] = []
         """The backups that this database's running servers offer to their clients."""
         self.query_engine.procedures.further["backup"] = partial(
@@ -205,10 +207,12 @@ class Database(Imports, Exports, HasMemory):
             self._joined = self._join()
 
     def _resume_models(self) -> None:
-        """Start the embedding models that the graph's notes name. A member calls this when the notes change."""
+        """Start the models that the graph's notes name. A member calls this when the notes change."""
         if self._chosen is not None and self.storage.store.notes:
             self.chosen_models = self._chosen()
             self.chosen_models.resume()
+        if "memory.model" in self.storage.store.notes:  # importing the name would load the memory layer
+            self._memory_layer().distiller.start()
 
     # --- statements
 
@@ -494,11 +498,13 @@ def _chosen_models(engine: Engine) -> Chosen:
     return Chosen(engine)
 
 
-def _memory_procedures(log: QuestionLog, embedder: Callable[[], Embedder | Chosen | None]) -> Iterable[Procedure]:
+def _memory_layer(
+    engine: QueryEngine, log: QuestionLog, embedder: Callable[[], Embedder | Chosen | None]
+) -> MemoryLayer:
     # Imported lazily, so that opening a database does not load the memory layer.
     from memoradb.memory.layer import MemoryLayer
 
-    return MemoryLayer(embedder(), log).procedures()
+    return MemoryLayer(embedder(), log, engine)
 
 
 def _backup_procedures(engine: Engine, log: QuestionLog, offers: Sequence[Offer]) -> Iterable[Procedure]:

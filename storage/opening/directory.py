@@ -8,6 +8,7 @@
     metadata/                               checkpoint manifests
     nodes/ edges/ vectors/ text/            checkpoint data files
     costs.json                              operator costs, if calibrated
+    .model-command                          which command the memory layer may run as its language model
     questions/                              what clients asked the memory layer
     tls/                                    a cluster member's certificates
     seat.json                               a member's second copy of memoradb.json

@@ -19,12 +19,13 @@ class Call(NamedTuple):
 
 
 class Model(ThreadingHTTPServer):
-    """Answers each request that offers tools with the next of ``steps``, and others with ``SUMMARY``."""
+    """Answers each request that offers tools with the next of ``steps``, and others with ``otherwise`` or a summary."""
 
     def __init__(self):
         super().__init__(("127.0.0.1", 0), Handler)
         self.url = f"http://127.0.0.1:{self.server_port}"
         self.steps, self.requests = [], []
+        self.otherwise, self.bodies = None, []
 
 
 class Handler(BaseHTTPRequestHandler):
@@ -34,7 +35,8 @@ class Handler(BaseHTTPRequestHandler):
         api = next((api for ending, api in APIS.items() if path.endswith(ending)), None)
         if api is None:
             return self.send_error(404)
-        step = SUMMARY if api is generate_content else "So far"
+        self.server.bodies.append(body)
+        step = self.server.otherwise or (SUMMARY if api is generate_content else "So far")
         if request.get("tools") and self.server.steps:
             self.server.requests.append(body)
             step = self.server.steps.pop(0)

@@ -13,6 +13,7 @@ import memoradb
 from memoradb.assistants.hook import background, command
 from memoradb.assistants.hook.capture import capture
 from memoradb.assistants.hook.events import parse, value_at
+from memoradb.core.model_marks import FOLDER_PREFIX, OPENING
 from memoradb.exchange.transcripts import read_turns
 from memoradb.sharing.claim import Claim
 from memoradb.sharing.holder import holder_of
@@ -237,3 +238,11 @@ def test_clines_command_line_is_captured_by_its_scripts_unless_it_has_the_plugin
         assert not hook({"hookName": "prompt_submit", "userPromptSubmit": {"prompt": prompt}}, "--capture", *flags)
     assert not hook({"hookName": "agent_end", "turn": {"outputText": "Ada."}}, "--capture", *flags)
     assert captured(database) == stored
+
+
+def test_a_request_of_memoradb_to_its_model_is_known_by_its_prompt_or_folder(hook, database, tmp_path):
+    event = CLAUDE | {"transcript_path": ""}
+    assert not hook(event | {"prompt": f"{OPENING}\n{ASKED}"}, "--capture")
+    assert not hook(event | {"cwd": f"/gone/{FOLDER_PREFIX}x"}, "--capture")
+    said = [{"type": "user", "message": {"content": OPENING}}, {"type": "assistant", "message": {"content": "{}"}}]
+    assert (list(read_turns(transcript(tmp_path, *said))), captured(database)) == ([], [])

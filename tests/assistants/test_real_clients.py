@@ -1,5 +1,6 @@
 """The real assistants, set up by ``memoradb install --capture`` in an empty home, against a scripted model."""
 
+import json
 import os
 import socket
 import subprocess
@@ -21,6 +22,10 @@ ANSWER = (
     "Ada does. I have also written the module for the sums, which rounds each total once at the end instead of once "
     "for every line, and noted how it is checked. The invoices of last year still have to be computed again."
 )
+AS_MODEL = {
+    "claude-code": 'claude -p --tools "" --no-session-persistence',
+    "codex": "codex exec --skip-git-repo-check --ephemeral --sandbox read-only -c mcp_servers.memoradb.required=false",
+}
 
 pytestmark = [
     pytest.mark.slow,
@@ -125,3 +130,23 @@ def test_an_assistant_is_briefed_reminded_and_captured(user):
 
     report = user.run(sys.executable, "-m", "memoradb", "doctor")
     assert f"{user.name}: works" in report and "never" not in report
+
+
+@pytest.mark.parametrize("user", AS_MODEL, indirect=True)
+def test_an_assistant_that_serves_as_the_model_is_neither_reminded_nor_captured(user, monkeypatch):
+    memory, command = user.database.memory, [sys.executable, "-m", "memoradb"]
+    store = ["--data", user.home / "store"]
+    memory.pin(memory.store("Bo is allergic to shellfish").id)
+    user.load()
+    user.run(*command, "install", user.name, "--yes", "--capture", *store)
+    memory.add("I moved to Lisbon", session="monday")
+    answer = {"memories": [{"messages": [1], "quote": "moved to Lisbon", "text": "The user lives in Lisbon"}]}
+    user.model.otherwise = json.dumps(answer)
+    for name, value in user.environment.items():  # this process holds the store, and so starts the assistant
+        monkeypatch.setenv(name, value)
+    user.run(*command, "memory", "model", "--command", AS_MODEL[user.name], *store)
+    assert "monday: 1 stored" in user.run(*command, "memory", "distil", *store)
+    assert "I moved to Lisbon" in "".join(user.model.bodies)
+    assert not any(text in body for body in user.model.bodies for text in ("shellfish", "recall_memories"))
+    subprocess.run([*command, "memory", "import", "--assistants", *store], env=user.environment, check=False)
+    assert user.database.execute("MATCH (m:Memory) RETURN count(*)").value() == 3

@@ -19,7 +19,7 @@ timeline | undo-session talk | undo-since {last} | undo-span 2000-01-01 | split 
 decide {a} keep | keep-all {c} | policy | set-policy --proposed | topics | why {a} | impact {a} | stale
 mark-checked {a} | recipients {a} | expire {a} --days 3 | hold {a} | lifecycle {a} | summarise --session talk
 briefing | projects | rename-project books novels | move {a} --everywhere
-join-names Flo Florence | split-name Flo | get {a} | add tea"""
+join-names Flo Florence | split-name Flo | get {a} | add tea | distilling | undo-run earlier"""
 LINES = [line.strip() for line in SHORTEST.replace("\n", "|").split("|")]
 
 
@@ -29,6 +29,7 @@ class Store:
         texts = {"a": "Ada drinks tea", "b": "Bo rows", "c": "Cy sings", "twice": "Di runs", "gone": "Ed swims"}
         self.ids = {name: memory.store(text, session="talk", concepts="tea").id for name, text in texts.items()}
         memory.store("Di runs!")
+        db.execute("CREATE (:Distillation {id: 'earlier', at: datetime(), task: 'facts'})")
         memory.store("Flo reads", session="other", project="books", about="Flo")
         self.ids["last"] = memory.forget(self.ids["gone"], "archive")[0].transaction
         token = PROGRAM.set("a client")

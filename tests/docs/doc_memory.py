@@ -209,6 +209,13 @@ RETURN moved""",
 MATCH (m:Memory {content: 'Ada works at the office'})
 CALL memory.get(m.id) YIELD content, about
 RETURN content, about""",
+    "model": "CALL memory.model('qwen3:8b', {endpoint: 'http://localhost:11434/v1', requests: 0}) YIELD model",
+    "distil": "CALL memory.distil() YIELD model",
+    "distilling": "CALL memory.distilling() YIELD waiting, today, budget, tokens_in, tokens_out",
+    "undoRun": """\
+CALL memory.distilling({limit: 1}) YIELD runs
+CALL memory.undoRun([run IN runs | run.id]) YIELD retracted
+RETURN retracted""",
     "joinNames": "CALL memory.joinNames('Ada', 'Ada Lovelace') YIELD names",
     "splitName": "CALL memory.splitName('Ada Lovelace') YIELD names",
 }

@@ -154,4 +154,6 @@ def test_methods_are_in_snake_case_and_keep_their_earlier_names():
     for name, declared in OPERATIONS.items():
         assert declared.method.islower()
         assert getattr(Memory, declared.method) is declared
-        assert name in ("renameProject", "joinNames", "splitName") or getattr(Memory, name) is declared  # newer ones
+        assert (
+            name in ("renameProject", "joinNames", "splitName", "undoRun") or getattr(Memory, name) is declared
+        )  # newer ones

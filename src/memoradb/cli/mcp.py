@@ -17,7 +17,8 @@ from contextlib import suppress
 from socket import SHUT_RDWR, socket
 from typing import BinaryIO, Final
 
-from memoradb.core.errors import DatabaseLocked, MemoraDBError
+from memoradb.core import model_marks
+from memoradb.core.errors import ConfigurationError, DatabaseLocked, MemoraDBError
 from memoradb.server.mcp.relay import Client, Relay
 from memoradb.sharing.attach import attach
 from memoradb.sharing.call import Connection
@@ -40,6 +41,8 @@ def run(directory: str, client: Client) -> None:
         MemoraDBError: the store can be neither opened nor joined.
     """
     client = client._replace(memory_file=os.environ.get("MEMORY_FILE_PATH", ""), folder=_folder())
+    if model_marks.VARIABLE in os.environ or model_marks.is_marked(client.folder):
+        raise ConfigurationError("An assistant gets no memory tools while it works as MemoraDB's language model.")
     conversation = Conversation(directory, client)
     with ended_from_outside(conversation.close):
         conversation.run()

@@ -17,12 +17,14 @@ if TYPE_CHECKING:
 WRITTEN: Final[dict[str, str]] = {
     "hook": ".memory_hook",
     "reembed": ".reembed",
+    "model": ".memory_model:model",
+    "distil": ".memory_model:distil",
     "edit": ".memory_edit",
     "review": ".memory_review",
     "import": ".memory_import",
     "export": ".memory_export",
 }
-"""The module of each subcommand that is not generated. It defines ``command``."""
+"""The module of each subcommand that is not generated. It defines ``command``, or the name after a colon."""
 PIPED: Final = {"store": "content", "recall": "question"}
 """The argument that an operation reads from standard input if it is omitted or ``-``."""
 
@@ -37,7 +39,8 @@ class _Operations(click.Group):
 
     def get_command(self, ctx: click.Context, cmd_name: str) -> click.Command | None:
         if cmd_name in WRITTEN:
-            return import_module(WRITTEN[cmd_name], __package__).command
+            module, _, name = WRITTEN[cmd_name].partition(":")
+            return getattr(import_module(module, __package__), name or "command")
         from memoradb.memory.memory import OPERATIONS
         from memoradb.memory.operation import procedure_name
 

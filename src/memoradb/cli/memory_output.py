@@ -16,6 +16,7 @@ from memoradb.core.printable import printable
 
 if TYPE_CHECKING:
     from memoradb.memory.finding import Found
+    from memoradb.memory.operations.distilling import Distilling, Run, UndoneRun
     from memoradb.memory.operations.messages import Added
     from memoradb.memory.operations.projects import Moved, Project
     from memoradb.memory.operations.remind import Briefing
@@ -141,6 +142,37 @@ def _show_moved(moved: Moved) -> None:
         say(moved.note)
 
 
+def show_distilling(status: Distilling) -> None:
+    """Print the work of the language model."""
+    say(f"Model: {status.model or 'none'}", bold=True)
+    if status.model:
+        say(f"Waiting: {status.waiting:,}. Sessions that are not finished: {status.unfinished:,}.")
+        used_up = " The rest waits for tomorrow." if status.waiting and status.today >= status.budget else ""
+        say(f"Requests today: {status.today:,} of {status.budget:,}.{used_up}")
+    if status.requests:
+        say(f"So far: {status.requests:,} requests, {status.tokens_in:,} tokens in, {status.tokens_out:,} out.")
+    if status.set_aside:
+        say(f"Set aside after useless answers: {status.set_aside:,}. `memoradb memory distil` tries them again.")
+    if status.error:
+        say(f"Problem: {status.error}")
+    if status.runs:
+        say("Latest runs, which `memoradb memory undo-run ID` takes back:", bold=True)
+    for run in status.runs:
+        say(f"{run.id}  {str(run.at)[:16].replace('T', ' ')}  {run.session or run.task}: {_outcome(run)}", "  ")
+
+
+def _outcome(run: Run) -> str:
+    if run.error or run.undone:
+        return run.error or "taken back"
+    return "judged" if run.task == "contradictions" else f"{run.stored} stored, {run.dropped} dropped"
+
+
+def _show_undone_run(undone: UndoneRun) -> None:
+    say(f"Retracted: {len(undone.retracted):,}. Current again: {len(undone.restored):,}.")
+    if undone.kept:
+        say(f"Kept, being locked, held or corrected: {', '.join(undone.kept)}")
+
+
 VIEWS: Final[dict[str, Callable[[Any], None]]] = {
     "store": _show_stored,
     "add": _show_added,
@@ -151,5 +183,7 @@ VIEWS: Final[dict[str, Callable[[Any], None]]] = {
     "projects": _show_projects,
     "renameProject": _show_moved,
     "move": _show_moved,
+    "distilling": show_distilling,
+    "undoRun": _show_undone_run,
 }
 """The function that prints the result of an operation, for those that are not shown as a table."""

@@ -27,6 +27,8 @@ from typing import Any, Final, NamedTuple
 
 from msgspec import Struct, field
 
+from memoradb.core.model_marks import is_marked
+
 from .typed_text import own_words
 
 _SPEAKERS: Final = {
@@ -90,7 +92,11 @@ def read_turns(path: str, on_damaged: Callable[[int], None] = lambda _: None, st
 
 
 def turns(records: Iterable[tuple[int, Any]]) -> Iterator[Turn]:
-    """Yield the turns in some records, each given with its offset."""
+    """Yield the turns in some records, each given with its offset. MemoraDB's own requests to a model are left out."""
+    return (turn for turn in _all_turns(records) if not is_marked(turn.folder, turn.messages[0].text))
+
+
+def _all_turns(records: Iterable[tuple[int, Any]]) -> Iterator[Turn]:
     turn, next_id = Turn(), ""
     for offset, record in _without_copies(records):
         # A scheduled prompt is marked like a skill's text, but starts a turn.

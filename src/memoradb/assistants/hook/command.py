@@ -5,6 +5,7 @@ import os
 import sys
 import time
 
+from memoradb.core.model_marks import VARIABLE
 from memoradb.sharing.knock import knock
 from memoradb.sharing.store import directory
 
@@ -39,7 +40,7 @@ def main() -> None:
 def run(data: str | None, capture: bool, options: list[tuple[str, str]]) -> None:
     """Answer the event on standard input. Report no error, since clients would show it at every prompt."""
     try:
-        if event := _read_event():
+        if (event := _read_event()) and VARIABLE not in os.environ:
             deadline = time.monotonic() + ANSWER_SECONDS
             options = [*options, ("deadline", str(deadline)), ("cwd", _working_folder())]
             event = b"".join(OPTIONS + os.fsencode("=".join(option)) for option in options) + OPTIONS * 2 + event

@@ -8,6 +8,7 @@ from pathlib import Path
 from typing import Any, Final, NamedTuple
 from urllib.parse import unquote
 
+from memoradb.core.model_marks import is_marked
 from memoradb.exchange.transcripts import json_object, text_at, value_at
 
 from . import OPTIONS
@@ -95,7 +96,9 @@ class Event(NamedTuple):
     @property
     def reaches_model(self) -> bool:
         """Whether the client passes a reply to this event on."""
-        return (self.is_prompt or self.is_start) and bool(self.reply("text"))
+        return (
+            (self.is_prompt or self.is_start) and not is_marked(self.folder, self.prompt) and bool(self.reply("text"))
+        )
 
     @property
     def is_prompt(self) -> bool:
@@ -105,7 +108,7 @@ class Event(NamedTuple):
     @property
     def has_said(self) -> bool:
         """Whether there is something to capture. Without a transcript, each message is captured as it passes."""
-        if not self.scope.has(self.folder):
+        if is_marked(self.folder, self.prompt) or not self.scope.has(self.folder):
             return False
         if self.name.lower() in _ENDS:
             return bool(self.transcript or self.records or self.response)

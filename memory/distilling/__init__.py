@@ -1,0 +1,9 @@
+"""Let a language model turn finished sessions into facts, rewrite summaries and judge contradictions.
+
+- ``settings`` holds the choice of model and its usage, and ``models`` asks it.
+- ``prompts`` words the requests, and ``answers`` keeps only what cites and quotes a message.
+- ``jobs`` lists what waits. ``sessions`` and ``reviewing`` prepare the requests and store the answers.
+- ``worker`` runs them in the background. The model is never asked inside a transaction.
+
+Each answer is a *run*: a ``Distillation`` node, committed together with the memories that name it in ``distilled``.
+"""

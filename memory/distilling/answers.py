@@ -1,0 +1,93 @@
+"""Read a model's answer, and keep only the proposals that cite messages and quote words that are in them."""
+
+from __future__ import annotations
+
+import json
+import re
+import unicodedata
+from collections.abc import Iterator, Mapping
+from typing import Any, Final, NamedTuple
+
+from memoradb.core.errors import ArgumentError
+
+from ..secrets import MARK, without_secrets
+from .prompts import PROPOSALS_MAX
+
+TEXT_MAX: Final = 600
+"""Characters of a proposal. A longer one is no single fact."""
+QUOTE_BYTES_MIN: Final = 8
+"""A shorter quote shows nothing, unless it is the whole message."""
+
+_STARTS_MAX: Final = 200
+_WORD: Final = re.compile(r"[\u0e00-\u0eff\u1000-\u109f\u1780-\u17ff\u2e80-\ud7ff]|[^\W_]+")
+"""A word, or a character of a script in which spaces do not delimit words."""
+
+
+class Proposal(NamedTuple):
+    """A text that is backed by messages."""
+
+    text: str
+    cited: list[int]
+    quoted: int
+    """The cited message that has the quote."""
+    fields: dict[str, Any]
+    """All that the model said, unchecked."""
+
+    def texts(self, name: str) -> list[str]:
+        """Return the texts that a field has."""
+        given = self.fields.get(name)
+        return [cleaned(one) for one in (given if isinstance(given, list) else [given])[:10] if isinstance(one, str)]
+
+
+def object_with(answer: str, name: str, kind: type) -> dict[str, Any]:
+    """Return the last JSON object in a text with a member of this name and type. Models put prose and fences around it.
+
+    >>> object_with('<think>{"n": 1}?</think> Sure! ```json {"n": 2} ```', "n", int)
+    {'n': 2}
+    """
+    found, end = None, 0
+    for start in [match.start() for match in re.finditer(r'\{\s*"', answer)][-_STARTS_MAX:]:
+        try:
+            value, stop = json.JSONDecoder(strict=False).raw_decode(answer, start) if start >= end else ({}, end)
+        except (ValueError, RecursionError):
+            continue
+        found, end = value if type(value.get(name)) is kind else found, stop
+    if found is None:
+        raise ArgumentError(f"The answer is {'not the JSON that was asked for' if answer.strip() else 'empty'}.")
+    return found
+
+
+def proposals(answer: str, messages: Mapping[int, str]) -> tuple[list[Proposal], int]:
+    """Return the backed proposals of an answer, and the number of the others. ``messages`` has the texts by number."""
+    given = object_with(answer, "memories", list)["memories"]
+    words = {number: _words(text) for number, text in messages.items()}
+    kept = list(_backed(given[:PROPOSALS_MAX], words))
+    return kept, len(given) - len(kept)
+
+
+def _backed(given: list[Any], words: Mapping[int, str]) -> Iterator[Proposal]:
+    for one in given:
+        match one:
+            case {"text": str(text), "quote": str(quote), "messages": [*cited]} if 0 < len(text.strip()) <= TEXT_MAX:
+                numbers = [int(n) if re.fullmatch(r"[0-9]{1,9}", str(n)) else 0 for n in cited]
+                if words.keys() >= {*numbers} and (quoted := [n for n in numbers if _quotes(_words(quote), words[n])]):
+                    yield Proposal(cleaned(text), sorted({*numbers}), quoted[0], one)
+
+
+def _quotes(quote: str, message: str) -> bool:
+    is_telling = len(quote.replace(" ", "").encode()) >= QUOTE_BYTES_MIN and len(quote.split()) > 1
+    return bool(quote.strip()) and (quote == message or (is_telling and quote in message))
+
+
+def _words(text: str) -> str:
+    return f" {' '.join(_WORD.findall(unicodedata.normalize('NFKC', text.replace(MARK, ' ')).casefold()))} "
+
+
+def mentions(text: str, name: str) -> bool:
+    """Return whether a text has the words of a name."""
+    return bool((wanted := _words(name)).strip()) and wanted in _words(text)
+
+
+def cleaned(text: str) -> str:
+    """Return a model's text on one line, without secrets and halves of surrogate pairs."""
+    return without_secrets(" ".join(text[:TEXT_MAX].encode(errors="replace").decode().split()))[0]

@@ -1,0 +1,249 @@
+"""Distil a session, a part at a time. Each run records how far it has read, so a session may go on afterwards."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterable, Mapping, Sequence
+from contextlib import suppress
+from functools import partial
+from itertools import chain, zip_longest
+from typing import Any, Final, NamedTuple
+
+from memoradb.core.calendar import DAY_NS, SECOND_NS
+from memoradb.core.errors import MemoraDBError
+from memoradb.core.temporal import DateTime
+
+from ..call import Call, first_id_at
+from ..local_time import local, moment_of
+from ..operations.listing import IS_MEMORY
+from ..redacting import HIDDEN, Redaction, without_private
+from ..schema import CURRENT, TRUST, level_of
+from ..storing import store_items
+from ..texts import is_same
+from . import prompts
+from .answers import Proposal, mentions, proposals
+from .jobs import LABEL, Job, Request, asked_ns, key_of
+from .settings import Settings
+
+QUIET_NS: Final = 600 * SECOND_NS
+"""A session is finished when nothing was stored in it for this long."""
+RECENT_NS: Final = 7 * DAY_NS
+"""Sessions of this age go before an older backlog. Both are read in order, so that later facts end earlier ones."""
+MESSAGES_MAX: Final = 200
+KNOWN_MAX: Final = 15
+KNOWN_SHARE: Final = 0.25
+"""The part of a request's data that is kept for similar memories."""
+_SEARCHES_MAX: Final = 24
+_KNOWN_CHARACTERS_MAX: Final = 400
+
+IS_GIVEN: Final = f"""\
+m.status IN {list(CURRENT)} AND m.withheld IS NULL AND {IS_MEMORY} AND NOT coalesce(m.valid_to <= datetime(), false)"""
+"""The memories that a model may see."""
+_IS_MESSAGE: Final = f"""\
+m:Observation AND coalesce(m.role, m.speaker) IS NOT NULL AND m.at >= datetime($since) AND {IS_GIVEN}"""
+_FIELDS: Final = """\
+m {.id, .content, .speaker, .role, .at, .project, .source, .trust, .metadata, .pinned, .locked, .held, .reviewed}"""
+_SESSIONS: Final = f"""\
+MATCH (m:Memory)-[:IN_SESSION]->(s:Session) WHERE {_IS_MESSAGE}
+RETURN s.id, m.space, max(m.id), max(m.at) AS last ORDER BY last, s.id"""
+_READ: Final = f"""\
+MATCH (r:{LABEL}) WHERE r.last IS NOT NULL
+WITH r.job AS job, max(r.last) AS last, max(CASE WHEN r.offset IS NULL THEN r.last END) AS whole
+RETURN job, last, coalesce(whole = last, false)"""
+_PLACE: Final = f"""\
+MATCH (r:{LABEL} {{job: $job}}) WHERE r.last IS NOT NULL
+RETURN r.last, r.offset ORDER BY r.last DESC, r.offset DESC LIMIT 1"""
+_MESSAGES: Final = f"""\
+MATCH (:Session {{id: $session}})<-[:IN_SESSION]-(m:Memory)
+WHERE coalesce(m.space, '') = coalesce($space, '') AND (m.id > $last OR m.id = $last AND $offset > 0) AND {_IS_MESSAGE}
+WITH m ORDER BY m.id LIMIT {MESSAGES_MAX} RETURN {_FIELDS}"""
+_EACH: Final = f"UNWIND $ids AS id MATCH (m:Memory {{id: id}}) WHERE {IS_GIVEN} RETURN id, {_FIELDS}"
+_MARK: Final = "UNWIND $ids AS id MATCH (m:Memory {id: id}) SET m.distilled = $run"
+_ALWAYS: Final = "0001-01-01T00:00Z"
+_DAYS: Final = ("Thursday", "Friday", "Saturday", "Sunday", "Monday", "Tuesday", "Wednesday")
+"""From 1 January 1970 on."""
+
+
+class Shown(NamedTuple):
+    """A memory as the model is given it."""
+
+    memory: dict[str, Any]
+    text: str
+
+
+def waiting(call: Call, settings: Settings) -> list[Job]:
+    """Return a job for each session with messages that were not read yet."""
+    read: dict[Any, Any] = {job: (last, is_whole) for job, last, is_whole in call.rows(_READ)}
+    quiet = first_id_at(max(call.context.now_ns - QUIET_NS, asked_ns(call)) + 1_000_000)
+    recent, older, since = list[Job](), list[Job](), settings.since or _ALWAYS
+    for session, space, last, at in call.rows(_SESSIONS, since=since):
+        key = key_of(session, space)
+        if isinstance(session, str) and isinstance(last, str) and (last, True) > read.get(key, ("", True)):
+            job = Job(key, "facts", space, partial(_request, key, session, space, since), session, last < quiet)
+            (recent if at.utc_ns() > call.context.now_ns - RECENT_NS else older).append(job)
+    return recent + older
+
+
+def given(call: Call, ids: Iterable[str]) -> dict[str, Any]:
+    """Return the properties of those memories that a model may see, by id."""
+    return {row[0]: row[1] for row in call.rows(_EACH, ids=list(ids))}
+
+
+def redacted(call: Call, space: str | None, memories: Iterable[Any]) -> list[Shown]:
+    """Leave out private parts, secrets and the details of hidden memories, which a program may have stored."""
+    redaction = Redaction(call.rows(HIDDEN, space=space))
+    masked = [(one, redaction.masked(without_private(str(one["content"])))[0]) for one in memories]
+    return [Shown(one, redaction.storable(text).strip()) for one, text in masked]
+
+
+def line_of(call: Call, name: int | str, shown: Shown) -> str:
+    """Return the line of a prompt for a memory."""
+    at, speaker = local(shown.memory["at"], call.zone), shown.memory["speaker"] or shown.memory["role"]
+    day = f"{_DAYS[at.days % 7]} {str(at).partition('T')[0]}" if isinstance(at, DateTime) else None
+    label = "number" if isinstance(name, int) else "name"
+    return prompts.line({label: name, "day": day, "speaker": speaker and str(speaker)[:80], "text": shown.text})
+
+
+def unchanged(call: Call, shown: Mapping[Any, Shown]) -> dict[Any, Shown]:
+    """Leave out what was hidden, retracted or corrected while the model was thinking, and read the rest again."""
+    now = given(call, (one.memory["id"] for one in shown.values()))
+    again = {name: Shown(now.get(one.memory["id"], {}), one.text) for name, one in shown.items()}
+    return {name: one for name, one in again.items() if one.memory.get("content") == shown[name].memory["content"]}
+
+
+def _place(call: Call, key: str) -> tuple[Any, Any]:
+    """Return the id of the last message that was read, and how many of its characters if not all."""
+    return next(((last, offset) for last, offset in call.rows(_PLACE, job=key)), ("", None))
+
+
+def _request(key: str, session: str, space: str | None, since: str, call: Call, size_bytes: int) -> Request | None:
+    start = last, offset = _place(call, key)
+    rows = call.rows(_MESSAGES, session=session, space=space, last=last, offset=offset, since=since)
+    messages: dict[int, Shown] = {}
+    room, end = int(size_bytes * (1 - KNOWN_SHARE)), start
+    for memory, text in redacted(call, space, (row[0] for row in rows)):
+        skipped = offset if memory["id"] == last else 0
+        whole = Shown(memory, text[skipped:])
+        room -= len(line_of(call, MESSAGES_MAX, whole).encode()) if whole.text else 0
+        if room < 0 and messages:
+            break
+        if room < 0:
+            messages[1] = Shown(memory, piece := _start_of(whole.text, int(size_bytes * (1 - KNOWN_SHARE))))
+            end = memory["id"], skipped + len(piece) if piece != whole.text else None
+            break
+        end = memory["id"], None
+        if whole.text:
+            messages[len(messages) + 1] = whole
+    if end == start:
+        return None
+    known = _known(call, space, list(messages.values()), int(size_bytes * KNOWN_SHARE))
+    lines = ([line_of(call, name, one) for name, one in shown.items()] for shown in (messages, known))
+
+    def finish(call: Call, answer: str, run: str) -> dict[str, Any]:
+        if _place(call, key) != start:  # another leader has read this part meanwhile
+            return {}
+        counts = _store(call, answer, run, space, unchanged(call, messages), unchanged(call, known)) if messages else {}
+        return {"last": end[0], "offset": end[1], "messages": len(messages), **counts}
+
+    return Request(prompts.for_facts(*lines) if messages else None, finish)
+
+
+def _start_of(text: str, size_bytes: int) -> str:
+    """Return a piece of a long message, which ends with a sentence or a word if it can."""
+    piece = text[:size_bytes].encode()[:size_bytes].decode(errors="ignore")
+    ends = (re.match(rf"(?s).{{{len(piece) // 2},}}{mark}", piece) for mark in (r"(?:\n|[.!?] )", " "))
+    return piece if piece == text else next((found[0] for found in ends if found), piece)
+
+
+def _known(call: Call, space: str | None, messages: Sequence[Shown], size_bytes: int) -> dict[str, Shown]:
+    """Return the memories other than messages that are most like the messages, by short names."""
+    from ..recall.ranking import Ranking  # loads NumPy
+    from ..recall.sessions import sessions_of
+    from ..recall.space import Space
+
+    within = Space(call, space, CURRENT)
+    projects = list({one.memory["project"] for one in messages})
+    unspoken = within.groups(lambda speaker, role: not (speaker or role))
+    filters = [lambda rows: unspoken.take(within.group_of(rows)) | (sessions_of(within, rows) < 0)]
+    filters += [partial(within.hold_in, projects=projects)] if within.has_projects else []
+    by_people = sorted(messages, key=lambda one: (one.memory["source"] == "llm_inference", -len(one.text)))
+    each = [Ranking(call, within, one.text[:1_000]).best(5, filters).hits for one in by_people[:_SEARCHES_MAX]]
+    ids = dict.fromkeys(hit.passage.id for hit in chain(*zip_longest(*each)) if hit)
+    known: dict[str, Shown] = {}
+    for one in redacted(call, space, given(call, ids).values()):
+        cost = len(line_of(call, "m10", one).encode())
+        if 0 < len(one.text) <= _KNOWN_CHARACTERS_MAX and cost <= size_bytes and len(known) < KNOWN_MAX:
+            known[f"m{len(known) + 1}"], size_bytes = one, size_bytes - cost
+    return known
+
+
+def _store(
+    call: Call, answer: str, run: str, space: str | None, messages: Mapping[int, Shown], known: Mapping[str, Shown]
+) -> dict[str, int]:
+    backed, dropped = proposals(answer, {number: one.text for number, one in messages.items()})
+    texts, ids = [one.text for one in known.values()], list[str]()
+    for proposal in backed:
+        if not any(is_same(proposal.text, text) for text in texts):
+            texts.append(proposal.text)
+            item = _item(call, proposal, messages) | {"space": space}
+            waits = _set_outdated(item, [known[name].memory for name in proposal.texts("supersedes") if name in known])
+            (stored,) = store_items(call, [item], with_similar=False, withhold=waits)
+            ids += [stored.id] * (stored.status in ("created", "pending"))
+    call.rows(_MARK, ids=ids, run=run)
+    return {"stored": len(ids), "dropped": dropped + len(backed) - len(ids)}
+
+
+def _item(call: Call, proposal: Proposal, messages: Mapping[int, Shown]) -> Any:
+    """Return the inputs of ``store``. The model decides neither source nor trust, nor the project's name."""
+    cited, quoted = [messages[number].memory for number in proposal.cited], messages[proposal.quoted].memory
+    said = " ".join((proposal.text, *(messages[number].text for number in proposal.cited)))
+    kind = next((one for one in proposal.texts("type") if one in prompts.TYPES), "fact")
+    at = max((one["at"] for one in cited), key=DateTime.utc_ns)
+    # What an assistant says may come from a file of the project, which must not reach other projects.
+    is_personal = proposal.fields.get("everywhere") is True and quoted["source"] == "user_input"
+    since, until = _day(call, proposal, "since", ""), _day(call, proposal, "until", "T23:59:59")
+    shared = [one for one in quoted["metadata"] or () if all(one in (other["metadata"] or ()) for other in cited)]
+    return {
+        "content": proposal.text,
+        "type": kind,
+        "source": "llm_inference",
+        "at": at,
+        "about": [name for name in proposal.texts("about")[:5] if len(name) <= 80 and mentions(said, name)],
+        "project": None if is_personal else quoted["project"],
+        "metadata": shared or None,
+        "based_on": [one["id"] for one in cited],
+        # Small models give an event's day as its end, which would hide it at once.
+        "valid_from": since if since and since.utc_ns() <= at.utc_ns() else None,
+        "valid_to": until if until and until.utc_ns() > at.utc_ns() + DAY_NS else None,
+    }
+
+
+def _day(call: Call, proposal: Proposal, name: str, time: str) -> DateTime | None:
+    for text in proposal.texts(name):
+        with suppress(MemoraDBError):
+            return moment_of(text + time, None, call.zone) if re.fullmatch(r"[12]\d{3}-\d\d-\d\d", text) else None
+    return None
+
+
+def _set_outdated(item: dict[str, Any], rivals: Sequence[Any]) -> bool:
+    """Decide who ends whom, and return whether a person must approve that.
+
+    A model may end only what a model inferred and no person has kept.
+    If a rival was said later, the new fact is the outdated one.
+    """
+    timed = [(one["at"].utc_ns() - item["at"].utc_ns(), one) for one in rivals if isinstance(one["at"], DateTime)]
+    if later := [one["at"] for gap, one in timed if gap > 0]:
+        item["valid_to"] = min(filter(None, (*later, item["valid_to"])), key=DateTime.utc_ns)
+        return False
+    earlier = [one for _, one in timed if not (one["locked"] or one["held"])]
+    item["supersedes"] = [one["id"] for one in earlier]
+    return not all(_is_inferred(one) and _scope(one) == _scope(item) for one in earlier)
+
+
+def _is_inferred(memory: Any) -> bool:
+    is_weak = level_of(memory["trust"]) <= TRUST["llm_inference"]
+    return memory["source"] == "llm_inference" and is_weak and not (memory["pinned"] or memory["reviewed"])
+
+
+def _scope(memory: Any) -> tuple[Any, Any]:
+    return memory["project"], memory["metadata"]

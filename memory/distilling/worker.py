@@ -1,0 +1,200 @@
+"""The thread that asks the model, in the process that holds the store; in a cluster, on the leader.
+
+A request takes three steps. One transaction counts it against the budget, so that a crash cannot make it free. The
+model answers outside any transaction. A second one stores the answer together with the run that marks the work as done.
+"""
+
+from __future__ import annotations
+
+import logging
+import threading
+import time
+from collections import Counter, deque
+from collections.abc import Callable
+from contextlib import suppress
+from typing import TYPE_CHECKING, Any, Final, TypeVar
+
+from memoradb.core.errors import ArgumentError, ConsensusError, ConstraintError, DatabaseClosed, MemoraDBError
+from memoradb.core.origin import MODEL_TOOL, Origin
+from memoradb.memql.options import Options
+from memoradb.memql.procedures.registry import make_procedure
+
+from ..call import Call
+from . import jobs
+from .jobs import Job, Request
+from .models import Answer, Model, NoAnswer, TooLong, Unavailable, model_of
+from .settings import ASKED, CLIENT, MODEL, Settings, Usage, is_allowed, settings_of
+
+if TYPE_CHECKING:
+    from memoradb.memql.session import QueryEngine
+
+    from ..layer import MemoryLayer
+
+T = TypeVar("T")
+
+LOOK_SECONDS: Final = 60.0
+"""Time between looks for work, and before the first: a command that opens the store briefly must not ask."""
+PAUSE_SECONDS_MAX: Final = 1_800.0
+RESERVED_TOKENS: Final = 600
+"""The instructions of a prompt. Half of the remaining context is kept for the answer."""
+BYTES_PER_TOKEN: Final = 3
+SIZE_BYTES_MIN: Final = 500
+
+_OPTIONS: Final = Options(origin=Origin(CLIENT, MODEL_TOOL))
+"""The worker has the rights of a model: locks, withholding and the policy apply."""
+_PROCEDURE: Final = make_procedure("memory.distil", (), (), list, mode="WRITE")
+
+
+class Distiller:
+    """Works through the jobs. All progress is in the store, so another process can take over at any point."""
+
+    def __init__(self, engine: QueryEngine, layer: MemoryLayer) -> None:
+        self._engine, self._layer = engine, layer
+        self._thread = threading.Thread(target=self.run, name="memoradb-distiller", daemon=True)
+        self._starting = threading.Lock()
+        self._seen = self._orders()
+        self._model: Model | None = None
+        self._queue: deque[Job] = deque()
+        self._halvings = 0
+        """How often the model has found a prompt too long."""
+        self._unanswered: Counter[str] = Counter()
+        """Requests without an answer, by job. Such a job goes last and in smaller parts, since it may be the cause."""
+        self._outages = 0
+        self._idle_at: int | None = None
+        """The log position at which there was nothing to do, nor would be later."""
+
+    def start(self) -> None:
+        """Start the thread, unless it runs. It is a daemon, so a hanging model cannot keep the process alive."""
+        with self._starting:
+            if self._thread.ident is None:
+                self._thread.start()
+
+    def run(self) -> None:
+        """Run steps until the database is closed. ``distil`` and a new choice of model end a pause."""
+        pause = LOOK_SECONDS
+        with suppress(DatabaseClosed):
+            while True:
+                end = time.monotonic() + pause
+                while self._orders() == self._seen and (left := end - time.monotonic()) > 0:
+                    time.sleep(min(left, 0.25))
+                    self._engine.storage.snapshot()  # raises once the database is closed
+                try:
+                    pause = self.step()
+                except DatabaseClosed:
+                    return
+                except ConsensusError:  # the leader has changed
+                    pause = 1.0
+                except Exception as error:  # the work stays queued
+                    logging.getLogger(__name__).warning("Distilling failed and will be retried: %r", error)
+                    pause = self._outage(error)
+
+    def _orders(self) -> tuple[object, object]:
+        notes = self._engine.storage.store.notes
+        return notes.get(MODEL), notes.get(ASKED)
+
+    def step(self) -> float:
+        """Make at most one request. Return the seconds to wait afterwards."""
+        storage = self._engine.storage
+        if (orders := self._orders()) != self._seen:
+            self._seen, self._model, self._idle_at, self._halvings, self._outages = orders, None, None, 0, 0
+            self._queue.clear()
+        if not storage.leads:
+            self._queue.clear()
+            return 1.0
+        if storage.position == self._idle_at or not (settings := self._read(settings_of)):
+            return LOOK_SECONDS
+        if (usage := self._read(Usage.read)).is_asking:  # an earlier holder has ended, or the prompt was too long
+            self._write(_count, 0)
+        if usage.today >= settings.requests or not (found := self._read(self._next, settings)):
+            return LOOK_SECONDS
+        job, request, size_bytes = found
+        if request.prompt is None:
+            self._finish(settings, job, request, Answer("", 0, 0))
+            return 0.0
+        if settings.command and not is_allowed(storage.path, settings.command):
+            problem = "The command was not chosen in this directory. Choose it again with `memoradb memory model`."
+            return self._outage(Unavailable(problem))
+        self._model = self._model or model_of(settings, storage.snapshot)
+        self._write(_count, 1)
+        try:
+            answer = self._model(request.prompt)
+        except NoAnswer as error:
+            if isinstance(error, TooLong) and size_bytes > SIZE_BYTES_MIN and job.task != "contradictions":
+                self._halvings += 1
+                return 0.0
+            if isinstance(error, Unavailable):
+                self._write(_count, -1)
+            return self._outage(error)
+        self._outages = 0
+        del self._unanswered[job.key]
+        self._finish(settings, job, request, answer)
+        return 0.0
+
+    def _next(self, call: Call, settings: Settings) -> tuple[Job, Request, int] | None:
+        """Return the first job that has a request, with that request and its size."""
+        failures = jobs.failures(call, settings)
+        for is_fresh in (False, True):
+            if is_fresh:
+                waiting = [job for job in jobs.waiting(call, settings) if failures.get(job.key, 0) < jobs.ATTEMPTS]
+                self._idle_at = None if waiting else call.context.position
+                self._queue += sorted((job for job in waiting if job.is_due), key=lambda j: self._unanswered[j.key])
+            while self._queue:
+                job = self._queue[0]
+                smaller = self._halvings + (failed := failures.get(job.key, 0)) + min(self._unanswered[job.key], 3)
+                size_bytes = max((settings.context - RESERVED_TOKENS) // 2 * BYTES_PER_TOKEN >> smaller, SIZE_BYTES_MIN)
+                if failed < jobs.ATTEMPTS and (request := job.prepare(call, size_bytes)):
+                    return job, request, size_bytes
+                self._queue.popleft()
+        return None
+
+    def _finish(self, settings: Settings, job: Job, request: Request, answer: Answer) -> None:
+        """Store an answer with its run, or else a run that says why the answer is useless."""
+
+        def store(call: Call, error: str | None) -> None:
+            run, usage = call.new_id(), Usage.read(call)
+            call.context.origin(tool="memory.distil", reason=f"Run {run}")
+            values = {"error": error} if error else request.finish(call, answer.text, run)
+            tokens = {"tokens_in": answer.tokens_in, "tokens_out": answer.tokens_out}
+            jobs.record(call, run, job, values | tokens | {"model": settings.model or settings.command[0]})
+            usage.tokens_in, usage.tokens_out = usage.tokens_in + answer.tokens_in, usage.tokens_out + answer.tokens_out
+            usage.error, usage.is_asking = None, False
+            usage.write(call)
+
+        try:
+            self._write(store, None)
+        except (ArgumentError, ConstraintError) as error:
+            self._write(store, error.message)
+
+    def _outage(self, error: Exception) -> float:
+        """Let ``distilling`` show an error, and return the seconds to wait."""
+
+        def show(call: Call) -> None:
+            usage, text = Usage.read(call), error.message if isinstance(error, MemoraDBError) else repr(error)
+            if usage.error != text or usage.is_asking:
+                usage.error, usage.is_asking = text, False
+                usage.write(call)
+
+        if self._queue and not isinstance(error, Unavailable):
+            self._unanswered[self._queue[0].key] += 1
+        self._queue.clear()
+        with suppress(MemoraDBError):  # the error may be that nothing can be written
+            self._write(show)
+        self._outages += 1
+        return min(LOOK_SECONDS / 4 * 2 ** min(self._outages, 16), PAUSE_SECONDS_MAX)
+
+    def _read(self, work: Callable[..., T], *arguments: Any) -> T:
+        with self._engine.context_of(_PROCEDURE, _OPTIONS) as context:
+            return work(Call(context, self._layer), *arguments)
+
+    def _write(self, work: Callable[..., object], *arguments: Any) -> None:
+        with self._engine.storage.begin_maintenance(_OPTIONS.origin) as transaction:
+            with self._engine.context_of(_PROCEDURE, _OPTIONS, transaction) as context:
+                work(Call(context, self._layer), *arguments)
+            transaction.commit()
+
+
+def _count(call: Call, requests: int) -> None:
+    usage = Usage.read(call)
+    usage.today, usage.requests = max(0, usage.today + requests), usage.requests + requests
+    usage.is_asking = requests > 0
+    usage.write(call)

@@ -1,0 +1,167 @@
+"""``model``, ``distil``, ``distilling`` and ``undo_run``: the store's language model. Models get no tools for them."""
+
+from __future__ import annotations
+
+from typing import Annotated, Any, Final
+
+import msgspec
+
+from memoradb.core.errors import ArgumentError, ConfigurationError
+from memoradb.core.temporal import DateTime
+
+from ..call import Call
+from ..changing import forget_all
+from ..distilling.settings import ASKED, MODEL, Settings, Task, Usage, settings_of
+from ..local_time import local
+from ..operation import Limit, Range, Written, operation
+from ..telling import Moment
+from .curate import Reason
+from .embedding import check_is_owner
+
+LOCAL_CONTEXT, OTHER_CONTEXT = 4_096, 32_000
+"""Default tokens of a model's context. Ollama has the first, and cuts longer prompts without an error."""
+
+_RUNS: Final = "MATCH (r:Distillation) WITH r ORDER BY r.id DESC LIMIT $limit RETURN properties(r)"
+_UNDONE: Final = "UNWIND $runs AS id MATCH (r:Distillation {id: id}) SET r.undone = true RETURN id"
+_STORED: Final = """\
+MATCH (m:Memory) WHERE m.distilled IN $runs AND m.status <> 'retracted'
+RETURN m.id, coalesce(m.locked, m.held, m.revision) IS NOT NULL ORDER BY m.id DESC"""
+
+
+class Run(msgspec.Struct):
+    """One answer of the model."""
+
+    id: Annotated[str, "The run's id, for `undo_run`."]
+    at: Annotated[DateTime, "When it ended."]
+    task: Annotated[str, "facts, summaries or contradictions."]
+    session: Annotated[str | None, "The session that it read."] = None
+    space: Annotated[str | None, "The space of the memories."] = None
+    messages: Annotated[int, "Number of messages that the model was given."] = 0
+    stored: Annotated[int, "Number of memories that it stored."] = 0
+    dropped: Annotated[int, "Number of proposals that were uncited, known or rejected before."] = 0
+    tokens_in: Annotated[int, "Tokens of the request."] = 0
+    tokens_out: Annotated[int, "Tokens of the answer."] = 0
+    error: Annotated[str | None, "Why the answer was useless."] = None
+    undone: Annotated[bool, "Whether it was taken back."] = False
+
+
+class Distilling(msgspec.Struct):
+    """The result of ``distilling``."""
+
+    model: Annotated[str | None, "The chosen model."]
+    busy: Annotated[bool, "Whether work waits, and the model neither fails nor has used up the day's requests."]
+    waiting: Annotated[int, "Sessions, summaries and contradictions that wait for the model."]
+    unfinished: Annotated[int, "Sessions with new messages that are not finished yet."]
+    set_aside: Annotated[int, "Those to which the model gave three useless answers; `distil` tries them again."]
+    today: Annotated[int, "Requests today."]
+    budget: Annotated[int, "The most requests a day."]
+    requests: Annotated[int, "All requests so far."]
+    tokens_in: Annotated[int, "Their tokens, estimated if the model does not count them."]
+    tokens_out: Annotated[int, "The tokens of the answers."]
+    error: Annotated[str | None, "Why the last request got no answer."]
+    runs: Annotated[list[Run], "The latest runs, newest first."]
+
+
+class ModelSet(msgspec.Struct):
+    """The result of ``model`` and ``distil``."""
+
+    model: Annotated[str | None, "The chosen model."]
+
+
+class UndoneRun(Written):
+    """The result of ``undo_run``."""
+
+    retracted: Annotated[list[str], "Ids of the memories that were retracted."]
+    restored: Annotated[list[str], "Ids of the memories that are current again."]
+    kept: Annotated[list[str], "Ids of those that stay, being locked, held or corrected."]
+
+
+@operation(writes=True)
+def model(
+    call: Call,
+    name: Annotated[str, "The model's name at `endpoint`. `none` stops distilling."] = "",
+    *,
+    endpoint: Annotated[str, "An OpenAI-compatible address."] = "",
+    command: Annotated[list[str] | None, "A program and its arguments. `memoradb memory model` must allow it."] = None,
+    context: Annotated[int | None, "Tokens that the model takes.", Range(1_000, 2_000_000)] = None,
+    requests: Annotated[int, "The most requests a day.", Range(0)] = 100,
+    tasks: Annotated[list[Task] | list[str] | str | None, "Only these tasks."] = None,
+    since: Annotated[Moment | None, "Leave earlier messages alone."] = None,
+) -> ModelSet:
+    """Choose the language model that distils sessions in the background. Clients of a server may not."""
+    check_is_owner(call, "the language model", "model")
+    settings = None
+    if name != "none" or endpoint or command:
+        settings = new_settings(name, endpoint, command, context)
+        given = {"requests": requests, "tasks": [*map(str, tasks or Task.NAMES)], "since": since and str(since)}
+        settings = msgspec.structs.replace(settings, **given, chosen_ns=call.context.now_ns)
+    call.context.writer.put_note(MODEL, settings and msgspec.json.encode(settings).decode())
+    return _woken(call, settings)
+
+
+def new_settings(model: str, endpoint: str, command: list[str] | None, context: int | None) -> Settings:
+    """Check what names a model, and return it without tasks."""
+    from ..model_server import checked_url, is_local
+    from ..secrets import without_secrets
+
+    if not (bool(model) == bool(endpoint) != bool(command)):
+        raise ConfigurationError("A model is a name with an endpoint, or else a command.")
+    if any("\0" in word or without_secrets(word)[1] for word in command or () if not word.startswith("/")):
+        raise ConfigurationError("The command is stored, so it may hold no key.", hint="Use an environment variable.")
+    context = context or (LOCAL_CONTEXT if is_local(endpoint) else OTHER_CONTEXT)
+    return Settings(model, endpoint and checked_url(endpoint), command or [], context, 0, [], None, 0)
+
+
+@operation(writes=True)
+def distil(call: Call) -> ModelSet:
+    """Count all sessions as finished, and let the model start now. It works in the background; see `distilling`."""
+    if (settings := settings_of(call)) is None:
+        raise ConfigurationError("No language model is chosen.", hint="Choose one with `memoradb memory model`.")
+    call.context.writer.put_note(ASKED, str(call.context.now_ns))
+    return _woken(call, settings)
+
+
+def _woken(call: Call, settings: Settings | None) -> ModelSet:
+    if (usage := Usage.read(call)).error:
+        usage.error = None
+        usage.write(call)
+    if settings:
+        call.layer.distiller.start()
+    return ModelSet(settings and settings.name)
+
+
+@operation()
+def distilling(call: Call, *, limit: Limit = 10) -> Distilling:
+    """Report what waits for the language model, what it has cost, and its latest runs."""
+    from ..distilling import jobs
+
+    settings, usage = settings_of(call), Usage.read(call)
+    queue, failures = (jobs.waiting(call, settings), jobs.failures(call, settings)) if settings else ([], {})
+    alive = [job for job in queue if failures.get(job.key, 0) < jobs.ATTEMPTS]
+    due, rows = sum(job.is_due for job in alive), list[Any](call.rows(_RUNS, limit=limit))
+    runs = [Run(**{name: run[name] for name in Run.__struct_fields__ if name in run}) for (run,) in rows]
+    return Distilling(
+        settings and settings.name,
+        busy=bool(due and settings and not usage.error and (usage.is_asking or usage.today < settings.requests)),
+        waiting=due,
+        unfinished=len(alive) - due,
+        set_aside=len(queue) - len(alive),
+        today=usage.today,
+        budget=settings.requests if settings else 0,
+        requests=usage.requests,
+        tokens_in=usage.tokens_in,
+        tokens_out=usage.tokens_out,
+        error=usage.error,
+        runs=[msgspec.structs.replace(run, at=local(run.at, call.zone)) for run in runs],
+    )
+
+
+@operation(writes=True)
+def undo_run(call: Call, runs: Annotated[list[str] | str, "Ids of the runs."], *, reason: Reason = None) -> UndoneRun:
+    """Take back what runs of the language model stored, and restore what that ended. Their messages stay read."""
+    if missing := {*runs}.difference(id for (id,) in call.rows(_UNDONE, runs=runs)):
+        raise ArgumentError(f"There is no run `{min(missing)}`.", hint="`memoradb memory model status` lists them.")
+    stored = call.rows(_STORED, runs=runs)
+    retracted = [id for id, stays in stored if not stays]
+    restored = {id for _, ids in forget_all(call, retracted, "retracted").values() for id in ids}
+    return UndoneRun(retracted, sorted(restored - {*retracted}), [id for id, stays in stored if stays])
