@@ -202,6 +202,10 @@ def test_plain_messages_are_one_session_that_can_grow(db, shape):
     assert len(set(said(db, "s.id"))) == 1 and said(db, "toString(m.at)")[-1] == "2024-03-21T14:05+01:00"
 
 
+def test_a_message_that_is_repeated_on_one_day_comes_twice(db):
+    assert "2 added" in bring(write("a.csv", "role,content,date\n" + "user,Yes,2024-03-21\n" * 2))
+
+
 def test_conversations_that_start_alike_stay_apart(db):
     bring(write("a.jsonl", lines(*[{"messages": [{"role": "user", "content": "Hi"}]}] * 2)))
     assert len(set(said(db, "s.id"))) == 2
@@ -242,6 +246,7 @@ def test_the_markers_of_chatgpt_are_removed_in_a_zip_within_a_zip(db):
         "conversations-000.json": json.dumps([chat("a", "Where?", text)]),
         "chat.html": "<script>var jsonData = []",
     }
+    inner["message_feedback.json"] = json.dumps([{"id": "1", "user_id": "u", "rating": "up", "content": "{}"}])
     bring(write("portal.zip", zipped({"Activity/Conversations.zip": zipped(inner)})))
     assert list(current(db)) == ["Where?", "See Rome."]
 

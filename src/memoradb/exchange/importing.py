@@ -15,7 +15,7 @@ from typing import Any, Final
 from msgspec import ValidationError
 from msgspec.structs import asdict
 
-from memoradb.core.errors import ArgumentError, ConstraintError, LimitError, TypeMismatch
+from memoradb.core.errors import ArgumentError, ArithmeticOverflow, ConstraintError, LimitError, TypeMismatch
 from memoradb.core.heap import give_back_freed_memory
 from memoradb.memory.attribute import HasMemory
 from memoradb.memory.operations.transfer import Document, adopt, restore
@@ -52,7 +52,7 @@ _LINKED: Final = "archives that Claude's manifest links to; download them into o
 _WORKING: Final = "transcripts of sub-agents, and other working files of assistants"
 _MASKED: Final = "secrets replaced by [secret]"
 _REFUSED: Final = "records that the store refused"
-_REFUSALS: Final = (ArgumentError, TypeMismatch, ConstraintError, LimitError)
+_REFUSALS: Final = (ArgumentError, ArithmeticOverflow, TypeMismatch, ConstraintError, LimitError)
 
 
 class Import:
@@ -101,7 +101,7 @@ class Import:
     def _file(self, file: File, notes: Notes, errors: list[Exception]) -> None:
         reading, report, name, suffix = self._reading, self._report, str(file.name), file.name.suffix.lower()
         chunks = self._chunks(file, errors)
-        start = b"".join(islice(chunks, 1))
+        start = b"".join(islice(chunks, 2))
         chunks = chain([start], chunks)
         if suffix in (".html", ".htm") and (chat := _CHAT_PAGE.search(start)):
             is_spare = not chat[1] and len(self._files) > 1
@@ -189,7 +189,7 @@ class Import:
                 reading.place = f"{name}, record {number}"
                 yield record
 
-        for format, run in groupby(placed(), _format_of):
+        for format, run in groupby(placed(), lambda record: _format_of(record, file.is_named)):
             if format and format.reads_runs:
                 self._add(format.read(self._counted(run, format.name), reading))
                 continue
@@ -212,7 +212,7 @@ class Import:
                         self._manifest(claude.downloads(record))
                     elif not isinstance(record, Partial):
                         unknown, first_unknown = unknown + 1, first_unknown or number
-                except (ValidationError, ArgumentError) as error:
+                except (ValidationError, UnicodeError, ArgumentError) as error:
                     report.failed.add("invalid records", f"{reading.place}: {error}")
         if lacks_end:
             report.failed.add("exports that lack their last line", name)
@@ -259,9 +259,9 @@ def _may_be_history(file: File) -> bool:
     return is_mail or file.name.name.lower().endswith((*_HISTORY_SUFFIXES, ".mbox.gz"))
 
 
-def _format_of(record: Any) -> Format | None:
+def _format_of(record: Any, is_named: bool) -> Format | None:
     is_special = history.is_of_session(record) or (type(record) is dict and "memoradb" in record)
-    return None if is_special else recognise(record)
+    return None if is_special else recognise(record, is_named)
 
 
 def _whole(head: str, pieces: Iterator[str]) -> str:
@@ -309,7 +309,8 @@ class _Batch:
             self._report.memories.update(counts)
         except _REFUSALS as error:
             if len(some) == 1:
-                self._report.failed.add(_REFUSED, f"{some[0][1]}: {error.message}")
+                cause = re.sub(r"^`documents` of .*?: In item 1: `items`: (?:In item 1: )?", "", error.message)
+                self._report.failed.add(_REFUSED, f"{some[0][1]}: {cause}")
             else:
                 self._store(some[: len(some) // 2])
                 self._store(some[len(some) // 2 :])

@@ -51,18 +51,20 @@ FORMATS: Final = (
     Format("mem0 memories", [{"memory"}, {"id", "content", "state"}], mem0.memory),
     Format("mem0 relations", [{"source", "relationship"}], mem0.relation),
     Format("Telegram chats", [{"telegram_messages"}], telegram.chat),
-    Format("Slack messages", [{"type", "ts"}], slack.day, reads_runs=True),
+    Format("Slack messages", [{"type", "ts", one} for one in ("text", "subtype", "files")], slack.day, reads_runs=True),
     Format("Slack users", [{"id", "name", "profile"}], slack.name),
     Format("Slack channels", [{"id", "created", "members"}, {"id", "created", "is_archived"}], slack.name),
     Format("records", [{"content"}, {"role", "tool_calls"}, {"type", "call_id"}], plain.lines, reads_runs=True),
 )
 
 
-def recognise(record: Any) -> Format | None:
-    """Return the format that can read a record, if any."""
+def recognise(record: Any, is_named: bool) -> Format | None:
+    """Return the format that can read a record, if any. ``is_named`` says that the user named its file."""
     if isinstance(record, dict):
         for format in FORMATS:
             if any(record.keys() >= marks for marks in format.marks):
+                if format.read is plain.lines and not (is_named or plain.is_plain(record)):
+                    return None  # such as the ratings in ChatGPT's export
                 return format if format.reads_partial or not isinstance(record, Partial) else None
         messages = record.get("messages")
         if isinstance(messages, list) and any(isinstance(one, dict) and "role" in one for one in messages):

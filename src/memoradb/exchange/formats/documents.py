@@ -64,7 +64,7 @@ class Reading(Struct):
         """Convert a part of a record. If it is invalid, report it and return None, so that the rest is kept."""
         try:
             return convert(value, kind)
-        except ValidationError as error:
+        except (ValidationError, UnicodeError) as error:
             self.report.failed.add("invalid parts of records", f"{self.place}: {error}")
             return None
 

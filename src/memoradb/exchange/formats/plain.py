@@ -15,14 +15,14 @@ from memoradb.core.csv_records import Dialect, records
 from memoradb.core.errors import ArgumentError
 from memoradb.memory.messages import read_message
 from memoradb.memory.operations.transfer import Document
-from memoradb.memory.telling import Options
+from memoradb.memory.telling import Item
 
 from .conversations import MACHINERY, PERSON, assistant
 from .documents import Reading, digest
 from .written_times import CLOCK, DATE, order_of, time_of
 
 _SYNONYMS: Final = {
-    **dict.fromkeys(("timestamp", "created_at", "date", "datetime", "time"), "at"),
+    **dict.fromkeys(("timestamp", "ts", "created_at", "date", "datetime", "time"), "at"),
     **dict.fromkeys(("session_id", "conversation_id"), "session"),
     **dict.fromkeys(("author", "sender"), "speaker"),
     "tags": "concepts",
@@ -31,6 +31,12 @@ _TIMES: Final = ("at", "valid_from", "valid_to")
 _WRITTEN: Final = re.compile(rf"(?!\d{{4}}-){DATE}(?:,? {CLOCK})?")
 _HEADER: Final = re.compile(r"""(?im)^(?:[^\n]{0,999}?([,;\t|]))? *(["']?)content\2 *(?:([,;\t|])|\r?$)""")
 _TRUTHS: Final = {"true": True, "yes": True, "1": True, "false": False, "no": False, "0": False}
+
+
+def is_plain(record: dict[str, Any]) -> bool:
+    """Return whether a record is a message, or at least half of its fields are those of ``store``."""
+    known = [name for name in record if name in _SYNONYMS or name in Item.__annotations__]
+    return "role" in record or "call_id" in record or 2 * len(known) >= len(record)
 
 
 def conversations(found: Iterator[Any], reading: Reading) -> Iterator[Document]:
@@ -52,7 +58,7 @@ def lines(found: Iterable[Any], reading: Reading) -> Iterator[Document]:
 def _documents(
     found: Iterable[Any], reading: Reading, shared: dict[str, Any], starts: Counter[str], title: str | None
 ) -> Iterator[Document]:
-    session, histories = "", dict[str, str]()
+    session, histories, seen = "", dict[str, str](), Counter[str]()
     for record in found:
         try:
             fields, scope = _fields(record, None if "call_id" in record else reading), None
@@ -67,10 +73,15 @@ def _documents(
                 if not session:
                     starts[said.text] += 1
                     session = digest(said.text, starts[said.text])
-                name = str(fields.get("session", session))
+                given = fields.get("session")
+                name = given or session
                 fields.setdefault("session", f"messages/{PurePath(reading.origin).stem}/{session}")
                 if "at" not in record and fields.get("at") == shared.get("at"):  # only its history tells it apart
                     scope = histories[name] = digest(histories.get(name, name), said.speaker, said.text)
+                else:
+                    same = digest(given, said.speaker, str(fields.get("at")), said.text)
+                    seen[same] += 1
+                    scope = same, seen[same]
             yield _document(fields, scope, title, reading)
         except ArgumentError as error:
             reading.report.failed.add("invalid records", f"{reading.place}: {error.message} {error.hint or ''}".strip())
@@ -83,8 +94,8 @@ def _fields(record: dict[str, Any], reading: Reading | None) -> dict[str, Any]:
         name = _SYNONYMS[given] if given in _SYNONYMS and _SYNONYMS[given] not in (*record, *fields) else given
         if value in (None, "") or ("role" in record and (given == "name" or (given, value) == ("type", "message"))):
             continue
-        if name == "content" or name in Options.__annotations__:
-            fields[name] = str(value) if name in ("session", "space", "key") else value
+        if name in Item.__annotations__:
+            fields[name] = str(value) if name in ("session", "space", "project", "key") else value
         elif reading and given not in ("tool_calls", "tool_call_id"):
             reading.report.warnings.add("fields left out because `store` has none of their name", given)
     return fields
@@ -96,8 +107,8 @@ def _document(fields: dict[str, Any], scope: object, title: str | None, reading:
     for name in filter(fields.__contains__, _TIMES):
         with suppress(ValueError):  # the store reads or refuses other texts, and knows its time zone
             fields[name] = reading.time(float(fields[name])) if float(str(fields[name])) > 1e8 else fields[name]
-    scope = scope or ("plain", *(str(fields.get(name)) for name in ("speaker", "role", "metadata", *_TIMES)))
-    names = {name: fields.pop(name) for name in ("session", "project", "speaker") if name in fields}
+    scope = scope or ("plain", *(str(fields.get(name)) for name in ("speaker", "metadata", *_TIMES)))
+    names = {name: fields.pop(name) for name in ("session", "project") if name in fields}
     item = reading.item(scope, content, **names) | fields
     return reading.document([item], title=title, revised=datetime.now(UTC) if "key" in fields else None)
 
@@ -116,7 +127,11 @@ def table(text: str, reading: Reading) -> Iterator[Document]:
     header, place = _header(text := text if "\n" in text else text.replace("\r", "\n")), reading.place
     assert header
     dialect = Dialect(header[1] or header[3] or "\0", header[2] or '"', multiline=True)
-    first, *rows = records(text[header.start() :].rstrip("\0\x1a"), dialect, text.count("\n", 0, header.start()) + 1)
+    first, *rows = records(
+        text[header.start() :].rstrip("\0\x1a\r\n").removesuffix("\n```"),
+        dialect,
+        text.count("\n", 0, header.start()) + 1,
+    )
     names = [re.sub(r"[ -]", "_", (name or "").strip(" \"'").lower()) for name in first.fields]
     if twice := [name for name, count in Counter(filter(None, names)).items() if count > 1]:
         raise ArgumentError(f"two columns are named {twice[0]}")

@@ -71,11 +71,13 @@ def chat(text: str, reading: Reading) -> Iterator[Document]:
     assert start
     for line in _lines(text):
         if found := start.match(line.lstrip(_MARK)) or start.match(line.replace(_MARK, "")):
-            entries.append((found, [found.string[found.end() :]]))
+            entries.append((found, [found.string[found.end() :].rstrip()]))
         elif entries:
-            entries[-1][1].append(line)
+            entries[-1][1].append(line.rstrip())
+            if line[:1] in "[0123456789" and any(other.match(line) for other in _STARTS):
+                reading.report.warnings.add("lines in another layout, kept with the message above them", line[:60])
         elif line:
-            reading.report.skipped.add("lines above a chat", line[:60])
+            reading.report.warnings.add("lines above a chat, left out", line[:60])
     order = order_of([found["date"] for found, _ in entries], reading, is_chat=True)
     path = PurePath(reading.origin)
     title = re.sub(r"(?: \(\d+\))?(?:\.zip|\.txt)?$", "", path.parent.name if path.stem == "_chat" else path.name)
