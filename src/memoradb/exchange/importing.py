@@ -119,7 +119,8 @@ class Import:
                 head = next(pieces)
             except UnicodeError:
                 is_text = name.lower().endswith((*TEXT_SUFFIXES, *_HISTORY_SUFFIXES)) or b"\0" not in start
-                report.failed.add("files that are not text, or need --encoding" if is_text else UNKNOWN, name)
+                remarks = report.skipped if suffix == ".txt" and not file.is_named else report.failed
+                remarks.add("files that are not text, or need --encoding" if is_text else UNKNOWN, name)
                 return
             self._text(file, notes, head, pieces, errors)
 
