@@ -6,7 +6,9 @@
 Of every question: the share of the messages that answer it among the first ten found, and in the first 500 words of
 what is returned; plain BM25 over whole messages is the reference. ``fit`` is asked to tell a conversation's own
 questions from those of the next one, which get the names of its speakers. Of questions that need several
-paragraphs: the share of these among the first five. Data that are not there are left out.
+paragraphs: the share of these among the first five. With distilled facts, LoCoMo's own are a scripted model's answers;
+they take places among the ten, and count either for nothing or for the messages that they cite.
+Data that are not there are left out.
 """
 
 from __future__ import annotations
@@ -28,6 +30,7 @@ from pathlib import Path
 
 from memory_clients import start_costs, takeovers
 from memory_data import Conversation, Message, beam, hotpotqa, locomo, musique
+from memory_model import distil
 from memory_vectors import CachedModel, await_vectors
 from report import Row, calibration, publish
 
@@ -106,6 +109,25 @@ def quality(
         store = make(conversation.messages)
         every += [shares(store.find(question.text), question.evidence, count) for question in conversation.questions]
     return [100 * statistics.fmean(column) for column in zip(*every, strict=True)]
+
+
+def with_facts(conversations: Sequence[Conversation], reference: float) -> list[Row]:
+    """Measure the evidence among the first ten hits after distilling."""
+    every = []
+    for conversation in conversations:
+        store = Store(conversation.messages)
+        cited = distil(store.database, conversation)
+        for question in conversation.questions:
+            hits = [hit.id for hit in store.database.memory.recall(question.text, limit=10)]
+            reached = [source for id in hits for source in cited.get(id, [id])]
+            found = ({store.messages.get(id) for id in ids} for ids in (hits, reached))
+            every.append([len(question.evidence & one) / len(question.evidence) for one in found])
+        store.database.close()
+    names = ("evidence in the first ten", "the same, counting what facts cite")
+    return [
+        Row(f"LoCoMo with distilled facts: {name}", 100 * statistics.fmean(column), reference, "without facts", "%")
+        for name, column in zip(names, zip(*every, strict=True), strict=True)
+    ]
 
 
 def area_under_curve(conversations: Sequence[Conversation]) -> float:
@@ -196,6 +218,8 @@ def main() -> None:
         for what, ours, reference in zip(("first ten", "first 500 words"), measured, plain, strict=True):
             rows.append(Row(f"{name}: evidence in the {what}", ours, reference, "BM25 over messages", "%"))
         rows.append(Row(f"{name}: area under the curve of fit", area_under_curve(conversations), 0.5, "chance", ""))
+        if name == "LoCoMo":
+            rows += with_facts(conversations, measured[0])
     for name, read in (("HotpotQA", hotpotqa), ("MuSiQue", musique)):
         if not given.hops:
             print(f"{name} is left out: --hops says where a clone of HippoRAG is.")

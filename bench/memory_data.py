@@ -43,9 +43,19 @@ class Question:
 
 
 @dataclass
+class Fact:
+    """What a model wrote about a speaker, with the ids of the messages that it cites."""
+
+    text: str
+    about: str
+    cited: list[str]
+
+
+@dataclass
 class Conversation:
     messages: list[Message] = field(default_factory=list)
     questions: list[Question] = field(default_factory=list)
+    facts: list[Fact] = field(default_factory=list)
 
     def ask(self, text: str, evidence: set[str]) -> None:
         """Keep a question that has evidence among the messages."""
@@ -70,12 +80,20 @@ def _locomo(sample: dict[str, Any]) -> Conversation:
             session, place = re.findall(r"\d+", turn["dia_id"])
             message = f"{int(session)}:{int(place)}"
             found.messages.append(Message(message, turn["text"] + picture, turn["speaker"], str(number), at))
+    known = {message.id for message in found.messages}
+    for speaker, facts in chain(*map(dict.items, sample["observation"].values())):
+        for text, labels in facts:
+            if cited := [id for id in _turns(labels) if id in known]:
+                found.facts.append(Fact(text, speaker, cited))
     for question in sample["qa"]:
-        # Some labels have slips: "D8:6; D9:17", "D:11:26", "D30:05".
-        places = re.findall(r"D:?\s*(\d+)\s*:\s*(\d+)", " ".join(map(str, question.get("evidence", ()))))
         if question["category"] != 5:
-            found.ask(question["question"], {f"{int(session)}:{int(place)}" for session, place in places})
+            found.ask(question["question"], set(_turns(question.get("evidence"))))
     return found
+
+
+def _turns(labels: object) -> list[str]:
+    # Some labels have slips: "D8:6; D9:17", "D:11:26", "D30:05".
+    return [f"{int(session)}:{int(place)}" for session, place in re.findall(r"D:?\s*(\d+)\s*:\s*(\d+)", str(labels))]
 
 
 def beam(clone: str) -> list[Conversation]:
