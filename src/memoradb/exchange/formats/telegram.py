@@ -61,10 +61,10 @@ def _messages(chat: _Chat, values: Iterator[Any], reading: Reading) -> Iterator[
         reading.report.skipped.add(NOT_TEXT, count=bool(one.photo or one.file or not text))
         if text:
             sender = str(one.from_id or "").removeprefix("user")
-            # A chat of two has the id of the other side.
+            # A chat of two has the id and the name of the other side.
             is_of_two = chat.type in ("personal_chat", "bot_chat") and bool(chat.id and sender)
             is_own = chat.type == "saved_messages" or sender == str(chat.user_id) or reading.is_me(one.speaker)
-            is_own = is_own or (is_of_two and not chat.user_id and sender != str(chat.id))
+            is_own = is_own or (is_of_two and not chat.user_id and sender != str(chat.id) and one.speaker != chat.name)
             if one.forwarded_from != "":
                 text, is_own = f"Forwarded from {one.forwarded_from or 'a deleted account'}: {text}", False
             at = reading.time(one.date_unixtime) or one.date
