@@ -211,6 +211,7 @@ def test_documents_that_cannot_be_read_say_why(db, monkeypatch):
         ("a.pdf", pdf("Hi")[:200], "damaged"),
         ("a.docx", word("<p/>" * (1 << 20)), "unpacks to over 1 MB"),
         ("a.docx", b"\xd0\xcf\x11\xe0", "locked"),
+        ("a.html", b"<" * 500_000, "400,000 tags"),
         ("a.docx", b"Hi", "damaged"),
         ("a.html", b"a" * (2 << 20), "over 1 MB"),
     ):

@@ -13,7 +13,9 @@ from unicodedata import normalize
 
 PDF_BYTES_MAX: Final = 256 << 20
 MARKUP_BYTES_MAX: Final = 8 << 20
-"""Size of an HTML file, of the unpacked XML of a Word file, or of a PDF page's commands. Parsers need 50 times that."""
+"""Size of an HTML file, of the unpacked XML of a Word file, or of a PDF page's commands."""
+TAGS_MAX: Final = 400_000
+"""Tags of an HTML or Word file. The parsers need about 1 KB for each."""
 
 _NOT_TEXT: Final = "head, script, style, noscript, template, svg, nav, footer, button, select, iframe, img, [hidden]"
 _ENTRY: Final = re.compile(r"[•●▪◦\uf0b7]|(?:[-*]|\d{1,2}[.)]) ")
@@ -74,7 +76,7 @@ def word_text(content: bytes) -> str:
 
     if content.startswith(b"\xd0\xcf\x11\xe0"):
         raise Unreadable("Word files that are locked or in the old format; save a copy as .docx without a password")
-    checked, left = io.BytesIO(), MARKUP_BYTES_MAX
+    checked, left, tags = io.BytesIO(), MARKUP_BYTES_MAX, 0
     with zipfile.ZipFile(io.BytesIO(content)) as archive, zipfile.ZipFile(checked, "w") as copy:
         for name in dict.fromkeys(archive.namelist()):
             if name.endswith((".xml", ".rels")):  # the sizes that an archive states may be false
@@ -82,8 +84,15 @@ def word_text(content: bytes) -> str:
                 if (left := left - len(part)) < 0:
                     raise Unreadable(f"Word files whose text unpacks to over {MARKUP_BYTES_MAX >> 20} MB; split them")
                 copy.writestr(name, part)
+                tags += part.count(b"<")
+    _check_tags(tags)
     html = mammoth.convert_to_html(checked, convert_image=lambda _: [], include_embedded_style_map=False).value
     return html_text(html)[1]
+
+
+def _check_tags(count: int) -> None:
+    if count > TAGS_MAX:
+        raise Unreadable(f"Word and HTML files with over {TAGS_MAX:,} tags; split them")
 
 
 def html_text(content: bytes | str, encoding: str | None = None) -> tuple[str, str, str | None]:
@@ -91,6 +100,7 @@ def html_text(content: bytes | str, encoding: str | None = None) -> tuple[str, s
     from bs4 import BeautifulSoup
     from markdownify import MarkdownConverter
 
+    _check_tags(content.count(b"<") if isinstance(content, bytes) else 0)
     with warnings.catch_warnings(action="ignore"):  # of pages that look like XML or like a file's name
         page: Any = BeautifulSoup(content, "lxml", from_encoding=encoding)
     if page.select_one(".page_body .history .message"):
