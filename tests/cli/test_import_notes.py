@@ -14,7 +14,10 @@ from memoradb import open as open_database
 from memoradb.exchange.formats import pages
 from memoradb.exchange.formats.documents import digest
 from memoradb.memory.local_time import set_zone
+from memoradb.server.app import running
+from memoradb.server.config import ServerConfig
 from tests.cli.test_memory_import import bring, current
+from tests.ports import free_port
 
 ID = "0123456789abcdef" * 2
 BLOCK = "60311eda-b6f7-4779-8187-8830545b3a64"
@@ -101,6 +104,18 @@ def test_the_old_place_of_a_moved_vault_keeps_no_deleted_note(db):
     Path("w/A.md").unlink()
     bring("w", "--end-deleted")
     assert list(current(db)) == ["B\nTwo"]
+
+
+@pytest.mark.slow
+def test_deleted_notes_end_on_a_server(db):
+    ports = {"http": free_port(), "memoradb": free_port()}
+    with running(db, ServerConfig(http_port=ports["http"], wire_port=ports["memoradb"], mcp_port=0)):
+        for scheme, port in ports.items():
+            url = ("--url", f"{scheme}://127.0.0.1:{port}")
+            write("v/A.md", "- One"), write("v/Zoë 100%.md", "- Two")
+            bring("v", to=url)
+            Path("v/Zoë 100%.md").unlink()
+            assert "1 ended" in bring("v", "--end-deleted", to=url)
 
 
 def test_an_archive_ends_deleted_notes_only_if_it_is_whole(db):

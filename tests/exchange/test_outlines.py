@@ -20,6 +20,7 @@ def items(text):
             "# Food\n- tea\n* jam\n\n1. boil\n2) pour",
             [f"N > Food|{one}" for one in ("tea", "jam", "1. boil", "2) pour")],
         ),
+        ("Food\n====\n- tea\n\nSo it is.\n---\nEnd", ["N > Food|tea", "N > Food|So it is.", "N > Food|End"]),
         ("Never:\n\n- push\n  hard\n\nLater.", ["N > Never|push\nhard", "N|Later."]),
         (
             "- Bo moved to Rome in May\n\t- by train",

@@ -25,6 +25,7 @@ LABEL_WORDS_MAX: Final = 3
 _BULLET: Final = re.compile(r"[-*+•](?:[ \t\xa0]+|$)|(?=\d{1,3}[.)][ \t\xa0])")
 _WORD: Final = re.compile(r"[^\W_]")
 _PROPERTY: Final = re.compile(r"^([\w.-]+):: ?(.*)")
+_UNDERLINED: Final = re.compile(r"(?:\A|(?<=\n\n))([^\W\d].{0,60}[^\s.!:])\n(?:(={3,})|-{3,})$", re.MULTILINE)
 _TABLE_HEAD: Final = re.compile(r"^\|.{0,400}\n\|[-:| ]{1,400}\n", re.MULTILINE)
 
 
@@ -109,6 +110,7 @@ def _shortened(text: str, length: int) -> str:
 def _blocks(text: str) -> list[_Block]:
     blocks: list[_Block] = []
     is_open, margin = False, ""
+    text = _UNDERLINED.sub(lambda found: f"{'#' if found[2] else '##'} {found[1]}\n", text)
     for number, marked in enumerate(text.split("\n")):
         line, last = marked.replace(REMOVED, "").removeprefix(CODE).rstrip(), blocks[-1] if blocks else None
         own = line.lstrip()

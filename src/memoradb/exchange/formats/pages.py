@@ -28,6 +28,7 @@ class Unreadable(Exception):
 def pdf_pages(content: bytes) -> list[list[str] | None]:
     """Return the paragraphs of each page, or None for a page that has pictures or symbols in place of text."""
     import pypdf
+    from pypdf.errors import LimitReachedError
 
     logging.getLogger("pypdf").setLevel(logging.CRITICAL)  # it logs each flaw that it works around
     limits: Any = {
@@ -40,7 +41,7 @@ def pdf_pages(content: bytes) -> list[list[str] | None]:
             if reader.is_encrypted and not reader.decrypt(""):
                 raise Unreadable("PDF files that are locked; save a copy without the password")
             return [_page(reader, page) for page in reader.pages]
-    except pypdf.errors.LimitReachedError:
+    except LimitReachedError:
         raise Unreadable(
             f"PDF files with a page that unpacks to over {MARKUP_BYTES_MAX >> 20} MB, or nests too deeply"
         ) from None
