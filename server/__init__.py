@@ -10,7 +10,7 @@ Start with ``app``, which starts and stops the listeners according to ``config``
 - ``transport/`` bounds connections and bytes in flight, and decodes and encodes large messages in pieces.
 - ``items`` implements the simple node, edge and vector API.
 - ``changes``, ``summary`` and ``retried`` provide the change feed, statement summaries and results of retried writes.
-- ``terms`` has read levels and bookmarks, ``attempts`` the rules for retries, and ``cluster/`` a member's sessions.
+- ``options`` has read levels and bookmarks, ``attempts`` the rules for retries, and ``cluster/`` a member's sessions.
 - ``window_key`` is the secret in the link to the window; ``webui/`` is the window, built from ``ui/``.
 - ``proxy`` serves the ports when another process has the database open.
 - ``replica`` connects storage and consensus into one member of a Raft group.

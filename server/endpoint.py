@@ -10,9 +10,9 @@ from memoradb.database import Database
 
 from .config import ServerConfig
 from .core import core_of
+from .options import ServerStatus
 from .scheduler import Task
 from .statement_log import StatementLog
-from .terms import Standing
 from .tokens import Tokens
 from .window_key import read_key
 from .workers import Workers
@@ -58,11 +58,11 @@ class Endpoint:
 
             self.gateway, self.session_class = gateway.Gateway(self.core), session.MemberSession
 
-    def standing(self) -> Standing:
+    def standing(self) -> ServerStatus:
         """Return what an answer says about this server."""
         if self.gateway is None:
-            return Standing(self.core.database.storage.position)
-        return Standing(self.core.bookmark, self.gateway.member.number, self.gateway.member.leader)
+            return ServerStatus(self.core.database.storage.position)
+        return ServerStatus(self.core.bookmark, self.gateway.member.number, self.gateway.member.leader)
 
     async def drain(self, seconds: float) -> None:
         """Refuse new work and wait up to ``seconds`` for running requests. Then cancel the rest and roll back."""

@@ -35,9 +35,9 @@ from memoradb.storage.view import GraphView
 from .changes import Page, page, wait_for_changes
 from .endpoint import POLL_SECONDS, Endpoint
 from .metrics import Metrics, collect
+from .options import DEFAULT_OPTIONS, RequestOptions, max_age_ms, unknown_bookmark
 from .retried import kept_answer
 from .scheduler import DECODING_NS, LONG_NS, Task
-from .terms import DEFAULT_TERMS, Terms, max_age_ms, unknown_bookmark
 from .tokens import UNNAMED
 from .transactions import Owner
 
@@ -73,7 +73,7 @@ class Session:
     """An authenticated client, for the duration of a connection or of one request. Use it on the endpoint's loop."""
 
     is_member = False
-    terms = DEFAULT_TERMS
+    terms = DEFAULT_OPTIONS
     """The terms of the current request."""
     _commits: CommitMode = "wait"
 
@@ -148,9 +148,9 @@ class Session:
 
     # --- identity and limits
 
-    def expect(self, terms: Terms | None) -> None:
+    def expect(self, terms: RequestOptions | None) -> None:
         """Set the terms of the next request, or raise ``ArgumentError``. A single node satisfies every read level."""
-        self.terms = terms or DEFAULT_TERMS
+        self.terms = terms or DEFAULT_OPTIONS
         if terms is not None and max_age_ms(terms.read) is None:
             if terms.bookmark < 0 or (not self.is_member and terms.bookmark > self._core.bookmark):
                 raise unknown_bookmark(terms.bookmark)

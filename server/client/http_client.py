@@ -16,7 +16,7 @@ from memoradb.result import Result, reported
 from memoradb.storage.transactions.transaction import Isolation
 
 from ..http.values import MSGPACK
-from ..terms import Standing, Terms, from_headers, to_headers
+from ..options import RequestOptions, ServerStatus, from_headers, to_headers
 from ..wire.messages import encode_value
 from .answers import check_text, decode_result, remote_error, sendable
 from .connections import is_dropped
@@ -67,7 +67,7 @@ class HttpClient(RoutingClient):
         if transaction is not None:
             body["transaction"] = transaction
 
-        def send(terms: Terms | None = None) -> Result:
+        def send(terms: RequestOptions | None = None) -> Result:
             if transaction is not None:
                 self._connect()
             status, media_type, answer = self._request("POST", "/query", encode_value(body), self._headers, terms)
@@ -77,7 +77,7 @@ class HttpClient(RoutingClient):
 
         return self._routed(send, read, not read_only) if transaction is None else self._within(transaction, send)
 
-    def _json(self, method: str, path: str, body: Any, terms: Terms | None) -> Any:
+    def _json(self, method: str, path: str, body: Any, terms: RequestOptions | None) -> Any:
         """Send a JSON request and return the decoded response."""
         headers = self._headers | {"Content-Type": "application/json", "Accept": "application/json"}
         status, _, answer = self._request(method, path, b"" if body is None else orjson.dumps(body), headers, terms)
@@ -86,12 +86,12 @@ class HttpClient(RoutingClient):
         return orjson.loads(answer)
 
     def _request(
-        self, method: str, path: str, body: bytes, headers: dict[str, str], terms: Terms | None = None
+        self, method: str, path: str, body: bytes, headers: dict[str, str], terms: RequestOptions | None = None
     ) -> tuple[int, str, bytes]:
         try:
             self._connection.request(method, path, body, headers | to_headers(terms) if terms else headers)
             response = self._connection.getresponse()
-            self._heard(from_headers(Standing, response.headers.get))
+            self._heard(from_headers(ServerStatus, response.headers.get))
             return response.status, response.headers.get("Content-Type", ""), response.read()
         except (OSError, http.client.HTTPException) as error:
             self._disconnect()
@@ -102,7 +102,7 @@ class HttpClient(RoutingClient):
 
     # --- the connection
 
-    def _greet(self, dial: Dial, seconds: float) -> Standing | None:
+    def _greet(self, dial: Dial, seconds: float) -> ServerStatus | None:
         with HttpClient([partial(dial, timeout=seconds)], None, seconds) as probe:
             probe._routed(partial(probe._request, "GET", "/api/v1/health", b"", {}))
             return probe._standing
@@ -144,7 +144,7 @@ class HttpClient(RoutingClient):
         return ClientTransaction(execute, partial(self._finish, name))
 
     def _finish(self, name: Hashable, commit: bool) -> None:
-        def send(terms: Terms | None) -> None:
+        def send(terms: RequestOptions | None) -> None:
             self._connect()
             self._json("POST", f"{_TRANSACTIONS}/{name}/{'commit' if commit else 'rollback'}", None, terms)
 

@@ -14,7 +14,7 @@ from memoradb.core.errors import ConnectionLost, MemoraDBError, ProtocolError, T
 from memoradb.core.forks import reset_in_children
 
 from ..attempts import Attempts, lost_transaction
-from ..terms import DEFAULT_TERMS, Standing, Terms, max_age_ms
+from ..options import DEFAULT_OPTIONS, RequestOptions, ServerStatus, max_age_ms
 from .connections import WatchedSocket
 from .transaction import Transactions
 
@@ -52,7 +52,7 @@ class RoutingClient(Transactions):
         self._is_closed = False
         self._open: set[Hashable] = set()
         """The transactions that are open on the server in use."""
-        self._standing: Standing | None = None
+        self._standing: ServerStatus | None = None
         self._patience = PATIENCE_SECONDS
         self._shunned: dict[Dial, float] = {}
         self._surveyed = -math.inf, 0
@@ -63,7 +63,7 @@ class RoutingClient(Transactions):
         """Leave the transactions to the parent. The socket counts as dropped, so the next request connects again."""
         self._lock, self._open = threading.RLock(), set()
 
-    def _greet(self, dial: Dial, seconds: float) -> Standing | None:
+    def _greet(self, dial: Dial, seconds: float) -> ServerStatus | None:
         """Ask a server for its standing on a new connection, or raise ``ProtocolError``."""
         raise NotImplementedError
 
@@ -74,7 +74,7 @@ class RoutingClient(Transactions):
     def _disconnect(self) -> None:
         raise NotImplementedError
 
-    def _heard(self, standing: Standing | None) -> None:
+    def _heard(self, standing: ServerStatus | None) -> None:
         if standing is not None:
             self._standing, self.bookmark = standing, max(self.bookmark, standing.bookmark)
 
@@ -84,7 +84,7 @@ class RoutingClient(Transactions):
 
     # --- requests
 
-    def _routed(self, send: Callable[[Terms | None], T], read: str | None = None, writes: bool = False) -> T:
+    def _routed(self, send: Callable[[RequestOptions | None], T], read: str | None = None, writes: bool = False) -> T:
         """Send a request, and again while that is safe and ``retry_seconds`` have not passed since it first failed."""
         read = self._read if read is None else read
         max_age_ms(read)
@@ -93,9 +93,9 @@ class RoutingClient(Transactions):
             if len(self._dials) == 1 and not (self._is_clustered and self._retry_seconds):
                 self._connect()
                 is_single = self._standing is not None and not self._is_clustered
-                return send(None if is_single else Terms(read, self.bookmark))
+                return send(None if is_single else RequestOptions(read, self.bookmark))
             attempts, key, after, end = Attempts(writes), os.urandom(12).hex() if writes else "", None, None
-            hold_ms = HOLD_MS if len(self._dials) > 1 else DEFAULT_TERMS.hold_ms
+            hold_ms = HOLD_MS if len(self._dials) > 1 else DEFAULT_OPTIONS.hold_ms
             self._patience = PATIENCE_SECONDS
             while True:
                 is_sent = False
@@ -105,7 +105,7 @@ class RoutingClient(Transactions):
                     if writes and self._standing is not None and not attempts.is_in_doubt:
                         after = self._standing.bookmark
                     is_sent = True
-                    return send(Terms(read, self.bookmark, key, after, attempts.is_in_doubt, hold_ms))
+                    return send(RequestOptions(read, self.bookmark, key, after, attempts.is_in_doubt, hold_ms))
                 except MemoraDBError as error:
                     if not (attempts.may_retry(error) if is_sent else isinstance(error, ProtocolError)):
                         raise attempts.final(error) from None
@@ -130,7 +130,7 @@ class RoutingClient(Transactions):
                 self._surveyed = -math.inf, 0
                 raise lost_transaction() from error
 
-    def _end(self, transaction: Hashable, commit: bool, send: Callable[[Terms | None], object]) -> None:
+    def _end(self, transaction: Hashable, commit: bool, send: Callable[[RequestOptions | None], object]) -> None:
         """Commit or roll back. Any member can tell what became of a commit, so that is sent again like a write."""
         with self._lock:
             try:
@@ -159,10 +159,10 @@ class RoutingClient(Transactions):
             return dial()
         return WatchedSocket(dial(timeout=self._patience), self._timeout, lambda: self._probe(dial))
 
-    def _probe(self, dial: Dial) -> Standing:
+    def _probe(self, dial: Dial) -> ServerStatus:
         began = time.monotonic()
         try:
-            return self._greet(dial, self._patience) or Standing(0)
+            return self._greet(dial, self._patience) or ServerStatus(0)
         except ProtocolError:
             if time.monotonic() - began >= self._patience:
                 self._shunned[dial] = time.monotonic() + SHUN_SECONDS
@@ -185,9 +185,9 @@ class RoutingClient(Transactions):
             self._open.clear()
             self._disconnect()
 
-    def _survey(self) -> tuple[Dial, Standing]:
+    def _survey(self) -> tuple[Dial, ServerStatus]:
         """Return the leader, or else a member that knows one, or else any that answers."""
-        found: list[tuple[Dial, Standing]] = []
+        found: list[tuple[Dial, ServerStatus]] = []
         problems, now = [], time.monotonic()
         others_first = self._dials[1:] + self._dials[:1] if self._standing else self._dials
         for dial in sorted(others_first, key=lambda dial: max(now, self._shunned.get(dial, now))):

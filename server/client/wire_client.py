@@ -15,7 +15,7 @@ from memoradb.memql.parameters import normalise
 from memoradb.result import Result, reported
 from memoradb.storage.transactions.transaction import Isolation
 
-from ..terms import Standing, Terms
+from ..options import RequestOptions, ServerStatus
 from ..wire.frames import FrameDecoder, encode_frame
 from ..wire.messages import (
     Begin,
@@ -81,7 +81,7 @@ class WireClient(RoutingClient):
         self._socket.close()  # stands for a connection that was dropped
         self._routed(lambda _: None)
 
-    def _greet(self, dial: Dial, seconds: float) -> Standing | None:
+    def _greet(self, dial: Dial, seconds: float) -> ServerStatus | None:
         with WireClient(partial(dial, timeout=seconds), self._token) as probe:
             return probe._standing
 
@@ -141,7 +141,7 @@ class WireClient(RoutingClient):
         check_text(query)
         then = to_wire(normalise(as_of, "as_of"))
 
-        def send(terms: Terms | None = None) -> Answer:
+        def send(terms: RequestOptions | None = None) -> Answer:
             given = for_peer(self._packed_lists, sendable, parameters)  # a new connection may reach another version
             fields = query, given, timeout_ms, read_only, transaction, origin, then, terms
             return self._ask(lambda number: Run(number, *fields), query, transaction)
@@ -184,7 +184,7 @@ class WireClient(RoutingClient):
         def execute(query: str, parameters: Mapping[str, Any] | None, timeout_ms: int | None) -> Result:
             return self.run(query, parameters, timeout_ms=timeout_ms, transaction=number)
 
-        def end(commit: bool, terms: Terms | None) -> None:
+        def end(commit: bool, terms: RequestOptions | None) -> None:
             kind = partial(Commit, origin=transaction.origin) if commit else Rollback
             self._ask(partial(kind, transaction=number, terms=terms), transaction=None if terms else number)
 

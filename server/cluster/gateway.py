@@ -35,7 +35,7 @@ CANCEL_SECONDS: Final = 2.0
 """How long the leader has to say whether a cancelled write had an effect."""
 
 
-class Hold:
+class LeaderWait:
     """The time for which a request may wait for the cluster. It starts to run at first use."""
 
     def __init__(self, milliseconds: int) -> None:
@@ -128,7 +128,7 @@ class Gateway:
             self.detours.discard(mark)
             self._wake()
 
-    async def catch_up(self, task: Task, hold: Hold, position: float = math.inf) -> None:
+    async def catch_up(self, task: Task, hold: LeaderWait, position: float = math.inf) -> None:
         """Wait until this member has all that the cluster has committed so far, or has ``position``.
 
         Concurrent callers share read barriers.
@@ -166,7 +166,7 @@ class Gateway:
         error.hint = f"The request had no effect. {error.hint if leader else 'Try again, or ask another member.'}"
         return error
 
-    async def link(self, leader: int, task: Task, hold: Hold) -> Link:
+    async def link(self, leader: int, task: Task, hold: LeaderWait) -> Link:
         """Return the connection to the leader, or raise ``NotLeader``."""
         link = self._links.get(leader)
         if link is None or link.is_closed:
@@ -179,7 +179,7 @@ class Gateway:
             raise self.not_leader()
         return link
 
-    async def answer(self, link: Link, number: int, task: Task, hold: Hold) -> None:
+    async def answer(self, link: Link, number: int, task: Task, hold: LeaderWait) -> None:
         """Wait for the answer to a forwarded request, or raise ``ConnectionLost``. Pass on a cancellation."""
         member = self.member
 

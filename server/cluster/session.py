@@ -33,16 +33,16 @@ from ..attempts import REFUSALS, Attempts, in_doubt, lost_transaction
 from ..changes import Page
 from ..client.answers import Answer, check_text, collect, sendable
 from ..endpoint import Endpoint
+from ..options import RequestOptions, max_age_ms, unknown_bookmark
 from ..retried import kept_answer
 from ..scheduler import Task
 from ..session import Access, Session
-from ..terms import Terms, max_age_ms, unknown_bookmark
 from ..transport.decoding import ON_LOOP_BYTES
 from ..transport.runs import is_light, is_short
 from ..wire.frames import encode_frame
 from ..wire.messages import Begin, Client, Commit, Done, Rollback, Run, for_peer, from_frame, to_frame, to_wire
 from .fingerprints import fingerprint
-from .gateway import REVIEW_SECONDS, Gateway, Hold
+from .gateway import REVIEW_SECONDS, Gateway, LeaderWait
 from .link import Link
 from .writes import OUTDATED, Write
 
@@ -91,9 +91,9 @@ class MemberSession(Session):
         if (age_ms := max_age_ms(terms.read)) is None:
             position = max(position, terms.bookmark, self._core.forwarded_position, 1)  # a joiner starts with nothing
         elif member.age_ns >= age_ms * 1_000_000:
-            await self._held(task, self._gateway.catch_up(task, Hold(terms.hold_ms)))
+            await self._held(task, self._gateway.catch_up(task, LeaderWait(terms.hold_ms)))
         if member.committed < position:
-            await self._held(task, self._gateway.catch_up(task, Hold(terms.hold_ms), position=position))
+            await self._held(task, self._gateway.catch_up(task, LeaderWait(terms.hold_ms), position=position))
             if age_ms is None and member.committed < terms.bookmark:
                 raise unknown_bookmark(terms.bookmark)
 
@@ -120,7 +120,7 @@ class MemberSession(Session):
     async def outcome(self, request: str, since_us: int) -> Answered | None:
         self._admit(continues=True)
         await self._gateway.until(lambda: all(task.request != request for task in self._endpoint.held))
-        await self._gateway.catch_up(self.task(), Hold(self.terms.hold_ms))
+        await self._gateway.catch_up(self.task(), LeaderWait(self.terms.hold_ms))
         return await self.call(partial(self._engine.storage.outcome, request, None))
 
     async def perform(self, work: Callable[[Access], T], given: object = None) -> T:
@@ -129,7 +129,7 @@ class MemberSession(Session):
         await self._freshen(task)
         origin = await self._identified(None, task, given)
         access = _MemberAccess(self, task, loop=asyncio.get_running_loop(), origin=origin, terms=terms)
-        self.terms = Terms(hold_ms=terms.hold_ms)  # the level is met, and the key belongs to the transaction
+        self.terms = RequestOptions(hold_ms=terms.hold_ms)  # the level is met, and the key belongs to the transaction
         try:
             return await self._in_worker(task, partial(work, access))
         finally:
@@ -212,12 +212,12 @@ class MemberSession(Session):
     async def _write(
         self, query: str, parameters: Mapping[str, Any] | None, task: Task, claimed: Origin
     ) -> StatementResult:
-        attempts, hold = Attempts(is_in_doubt=self.terms.repeated), Hold(self.terms.hold_ms)
+        attempts, hold = Attempts(is_in_doubt=self.terms.repeated), LeaderWait(self.terms.hold_ms)
         origin, task.request = self._signed(claimed, None), claimed.request
 
         async def attempt(link: Link | None, after: int) -> StatementResult:
             if link is not None:
-                terms = Terms(after=after, repeated=attempts.is_in_doubt, hold_ms=self.terms.hold_ms)
+                terms = RequestOptions(after=after, repeated=attempts.is_in_doubt, hold_ms=self.terms.hold_ms)
                 return await self._forward(link, Run(0, query, origin=origin, terms=terms), parameters, task, hold)
             own = structs.replace(origin, after=after)
             options = Options(
@@ -242,10 +242,10 @@ class MemberSession(Session):
         attempt: Callable[[Link | None, int], Awaitable[T]],
         attempts: Attempts,
         task: Task,
-        hold: Hold,
+        hold: LeaderWait,
         after: int | None = None,
     ) -> T:
-        """Call ``attempt`` until it has an outcome, with the link to the leader (None here) and ``Terms.after``."""
+        """Call ``attempt`` until it has an outcome, with the link to the leader (None here) and ``RequestOptions.after``."""
         gateway, member, position = self._gateway, self._gateway.member, after
         while True:
             seen = term, leader = member.leading, member.leader
@@ -270,7 +270,7 @@ class MemberSession(Session):
             raise self._gateway.not_leader("does not lead, and the leader cannot read this machine's files")
 
     async def _forward(
-        self, link: Link, run: Run, parameters: Mapping[str, Any] | None, task: Task, hold: Hold
+        self, link: Link, run: Run, parameters: Mapping[str, Any] | None, task: Task, hold: LeaderWait
     ) -> StatementResult:
         """Run a statement on the leader, within the rest of the task's time."""
         check_text(run.query)
@@ -287,7 +287,9 @@ class MemberSession(Session):
         may_import = bool(self._imports) and not self._endpoint.is_local
         return Client(self.principal, self.protocol, self._address, may_import, self._is_remote)
 
-    async def _ask(self, link: Link, number: int, frame: bytes, task: Task, hold: Hold, query: str = "") -> Answer:
+    async def _ask(
+        self, link: Link, number: int, frame: bytes, task: Task, hold: LeaderWait, query: str = ""
+    ) -> Answer:
         if link.is_closed:
             raise self._gateway.not_leader()
         link.send(frame, number)
@@ -314,12 +316,12 @@ class MemberSession(Session):
     async def begin(
         self, name: Hashable, isolation: str = "serializable", timeout_ms: int | None = None, idle_ms: int | None = None
     ) -> None:
-        await self._begin_within(self.task(), Hold(self.terms.hold_ms), name, isolation, timeout_ms, idle_ms)
+        await self._begin_within(self.task(), LeaderWait(self.terms.hold_ms), name, isolation, timeout_ms, idle_ms)
 
     async def _begin_within(
         self,
         task: Task,
-        hold: Hold,
+        hold: LeaderWait,
         name: Hashable,
         isolation: str = "serializable",
         timeout_ms: int | None = None,
@@ -334,7 +336,9 @@ class MemberSession(Session):
                         raise self._gateway.not_leader()
                     return await Session.begin(self, name, isolation, timeout_ms, idle_ms)
             remote = Remote(link, next(link.numbers))
-            begin = Begin(remote.number, isolation, timeout_ms, Terms(hold_ms=self.terms.hold_ms), self._client())
+            begin = Begin(
+                remote.number, isolation, timeout_ms, RequestOptions(hold_ms=self.terms.hold_ms), self._client()
+            )
             try:
                 await self._ask(link, begin.id, encode_frame(to_frame(begin)), task, hold)
                 task.check_stopped()
@@ -354,7 +358,7 @@ class MemberSession(Session):
             remote = cast(Remote, found)
             run.transaction = remote.number
             try:
-                return await self._forward(remote.link, run, parameters, task, Hold(self.terms.hold_ms))
+                return await self._forward(remote.link, run, parameters, task, LeaderWait(self.terms.hold_ms))
             except (ConnectionLost, TransactionClosed, *REFUSALS) as error:
                 remote.rollback()
                 raise lost_transaction() from error
@@ -362,7 +366,7 @@ class MemberSession(Session):
     async def commit(self, name: Hashable, origin: Origin | None = None) -> Committed:
         self._admit(continues=True)
         has_id = self.terms.key or (origin and origin.request)
-        task, attempts, hold = self.task(), Attempts(), Hold(self.terms.hold_ms)
+        task, attempts, hold = self.task(), Attempts(), LeaderWait(self.terms.hold_ms)
         origin = await self._identified(origin, task, name if isinstance(name, str) else None)
         task.is_shielded, task.request = True, origin.request
         after = self.terms.after
@@ -381,7 +385,7 @@ class MemberSession(Session):
 
         return await self._held(task, self._at_leader(settle, Attempts(is_in_doubt=True), task, hold, after))
 
-    async def _commit_once(self, name: Hashable, origin: Origin, task: Task, hold: Hold) -> Committed:
+    async def _commit_once(self, name: Hashable, origin: Origin, task: Task, hold: LeaderWait) -> Committed:
         try:
             with self._gateway.in_transit():
                 transaction = self._core.transactions.end(self._owner, name)
@@ -390,13 +394,18 @@ class MemberSession(Session):
             raise lost_transaction() from error
 
     async def _commit(
-        self, transaction: Transaction | Remote | None, origin: Origin, task: Task, hold: Hold, after: int | None = None
+        self,
+        transaction: Transaction | Remote | None,
+        origin: Origin,
+        task: Task,
+        hold: LeaderWait,
+        after: int | None = None,
     ) -> Committed:
         """Run ``Write.commit``, here or on the member that has the transaction."""
         if not isinstance(transaction, Remote):
             origin = structs.replace(self._signed(origin, transaction), after=after)
             return await Write(self._gateway, self._in_worker, task, hold, origin).commit(transaction)
-        link, terms = transaction.link, Terms(after=after, hold_ms=self.terms.hold_ms)
+        link, terms = transaction.link, RequestOptions(after=after, hold_ms=self.terms.hold_ms)
         commit = Commit(next(link.numbers), transaction.number, self._claimed(origin), terms, self._client())
         summary = (await self._ask(link, commit.id, encode_frame(to_frame(commit)), task, hold)).summary
         return Committed(summary["position"], summary["transaction"], Counters())
@@ -409,7 +418,7 @@ class _MemberAccess(Access):
     loop: asyncio.AbstractEventLoop
     origin: Origin
     """Holds the request id of the commit."""
-    terms: Terms
+    terms: RequestOptions
     name: Hashable = None
     """The name of the open transaction, if any."""
 
@@ -433,7 +442,7 @@ class _MemberAccess(Access):
     def transaction(self, work: Callable[[Access], None]) -> None:
         """Run ``work`` again even if its commit is in doubt: all runs have one request id, so one of them counts."""
         session = cast(MemberSession, self.session)
-        attempts, hold = Attempts(is_in_doubt=self.terms.repeated), Hold(self.terms.hold_ms)
+        attempts, hold = Attempts(is_in_doubt=self.terms.repeated), LeaderWait(self.terms.hold_ms)
 
         def roll_back(name: Hashable) -> None:
             with suppress(TransactionClosed):

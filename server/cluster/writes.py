@@ -37,7 +37,7 @@ from ..retried import check_kept_error, kept_error, kept_result
 from ..scheduler import Task
 from ..session import LOOP_BUDGET_NS
 from .fingerprints import check_fingerprint
-from .gateway import CANCEL_SECONDS, Gateway, Hold
+from .gateway import CANCEL_SECONDS, Gateway, LeaderWait
 
 OUTDATED: Final = "OutdatedRequest"
 """The ``detail`` of the refusal of a request whose ``after`` is older than the table of requests."""
@@ -74,7 +74,7 @@ class Write:
         gateway: Gateway,
         in_worker: Callable[[Task, Callable[[], Any]], Awaitable[Any]],
         task: Task,
-        hold: Hold,
+        hold: LeaderWait,
         origin: Origin,
     ) -> None:
         self._gateway, self._in_worker, self._task, self._hold, self._origin = gateway, in_worker, task, hold, origin

@@ -12,8 +12,8 @@ from tornado.web import HTTPError
 from memoradb.core.errors import ArgumentError, MemoraDBError, RemoteProtocolError
 
 from ..endpoint import Endpoint
+from ..options import HEADERS, RequestOptions, from_headers, to_headers
 from ..session import Session, bearer
-from ..terms import HEADERS, Terms, from_headers, to_headers
 from ..transport.browsers import check_local
 from .body import BodyHandler
 from .errors import problem, status_of, title_of
@@ -53,7 +53,7 @@ class Handler(BodyHandler):
             self.check_origin()
             self.authenticate()
             if hasattr(self, "session") and not _TERMS.isdisjoint(self.request.headers):
-                self.session.expect(from_headers(Terms, self.request.headers.get))
+                self.session.expect(from_headers(RequestOptions, self.request.headers.get))
         except MemoraDBError as error:
             self.refuse(error, 403 if isinstance(error, RemoteProtocolError) else None)
             return

@@ -52,15 +52,15 @@ class Handlers:
     async def _session(self, context: Context) -> Session:
         """Return the session for one request, under the name that the client gave."""
         endpoint, client = await self._endpoint(), context.session.client_params
+        from ..options import RequestOptions, from_headers
         from ..session import Session
-        from ..terms import Terms, from_headers
 
         name = client.client_info.name if client else ""
         if context.request is None:
             return Session(endpoint, "mcp", name=name, address=self._address, import_directory=self._imports)
         try:
             session = _http_session(endpoint, context.request.scope, name)
-            session.expect(from_headers(Terms, context.request.headers.get))
+            session.expect(from_headers(RequestOptions, context.request.headers.get))
         except (ArgumentError, AuthenticationError) as error:  # the token may be revoked while the body arrives
             raise MCPError(types.INVALID_REQUEST, error.message) from error
         return session

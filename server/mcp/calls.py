@@ -21,9 +21,9 @@ from memoradb.memql.notifications import NotificationKind
 from memoradb.memql.result import StatementResult
 from memoradb.memql.syntax.suggest import did_you_mean
 
+from ..options import RequestOptions
 from ..retried import CLOCK_STEP_US, kept_result
 from ..session import Session
-from ..terms import Terms
 from .catalogue import QUERY, REMIND, SKIP, Tool
 from .core_tools import brief
 from .replies import first_part, model_value, shortened
@@ -76,7 +76,7 @@ async def perform(
     """Run a tool's statement, unless it is a retried write that has committed."""
     if writes and origin.request is not None and first_sent_us is not None:
         if session.is_member:
-            session.expect(Terms(repeated=True))
+            session.expect(RequestOptions(repeated=True))
         elif done := await session.outcome(origin.request, first_sent_us - CLOCK_STEP_US):
             return work.present(kept_result(done, work.text))
     elif writes and origin.request is not None and session.is_member and await session.outcome(origin.request, 0):

@@ -21,7 +21,7 @@ from memoradb.core.packed_vectors import pack
 from memoradb.core.serde import decode, encode
 from memoradb.core.values import Node, Path, Relationship, Value
 
-from ..terms import Standing, Terms
+from ..options import RequestOptions, ServerStatus
 from ..transport.decoding import MALFORMED, decode_msgpack
 from .frames import Frame, FrameType
 
@@ -45,7 +45,7 @@ class Welcome(msgspec.Struct, tag=True):
     server: str
     packed_lists: bool = False
     """Whether the server reads packed lists of floats."""
-    standing: Standing | None = None
+    standing: ServerStatus | None = None
 
 
 class Client(msgspec.Struct, frozen=True, array_like=True):
@@ -70,7 +70,7 @@ class Run(msgspec.Struct, tag=True):
     origin: Origin | None = None
     """The principal and reason. Its ``request`` id lets ``Outcome`` find the statement if the response is lost."""
     as_of: Any = None
-    terms: Terms | None = None
+    terms: RequestOptions | None = None
     client: Client | None = None
 
 
@@ -80,7 +80,7 @@ class Begin(msgspec.Struct, tag=True):
     id: int
     isolation: str = "serializable"
     timeout_ms: int | None = None
-    terms: Terms | None = None
+    terms: RequestOptions | None = None
     client: Client | None = None
 
 
@@ -90,7 +90,7 @@ class Commit(msgspec.Struct, tag=True):
     id: int
     transaction: int
     origin: Origin | None = None
-    terms: Terms | None = None
+    terms: RequestOptions | None = None
     client: Client | None = None
 
 
@@ -99,7 +99,7 @@ class Rollback(msgspec.Struct, tag=True):
 
     id: int
     transaction: int
-    terms: Terms | None = None
+    terms: RequestOptions | None = None
 
 
 class Outcome(msgspec.Struct, tag=True):
@@ -112,7 +112,7 @@ class Outcome(msgspec.Struct, tag=True):
     id: int
     request: str
     since_us: int
-    terms: Terms | None = None
+    terms: RequestOptions | None = None
 
 
 class Changes(msgspec.Struct, tag=True):
@@ -125,7 +125,7 @@ class Changes(msgspec.Struct, tag=True):
     after: int
     wait_ms: int = 0
     limit: int = 100
-    terms: Terms | None = None
+    terms: RequestOptions | None = None
 
 
 class Rows(msgspec.Struct, tag=True):
@@ -142,7 +142,7 @@ class Done(msgspec.Struct, tag=True):
     id: int
     columns: list[str]
     summary: dict[str, Any]
-    standing: Standing | None = None
+    standing: ServerStatus | None = None
 
 
 class Failure(msgspec.Struct, tag=True):
@@ -150,7 +150,7 @@ class Failure(msgspec.Struct, tag=True):
 
     id: int
     error: dict[str, Any]
-    standing: Standing | None = None
+    standing: ServerStatus | None = None
 
 
 class Cancel(msgspec.Struct, tag=True):

@@ -13,8 +13,8 @@ from memoradb.core.errors import LimitError
 from memoradb.core.values import Node, Path, Relationship, Value
 from memoradb.memql.result import StatementResult
 
+from ..options import ServerStatus
 from ..summary import summary_value
-from ..terms import Standing
 from ..transport.runs import encoded, is_short, map_runs, runs, slices
 from ..transport.traffic import Payload
 from .frames import FrameType, check_length, encode_frame, frame_header
@@ -27,7 +27,7 @@ _BYTES, _EXTENSION, _TEXT, _LIST, _MAP = b"\xc6", b"\xc9", b"\xdb", b"\xdd", b"\
 """MessagePack's first bytes for values with a 32-bit length."""
 
 
-def answer_frames(number: int, result: StatementResult, standing: Standing | None = None) -> Payload:
+def answer_frames(number: int, result: StatementResult, standing: ServerStatus | None = None) -> Payload:
     """Encode a complete response: the rows, then the summary."""
     done = encode_frame(to_frame(Done(number, list(result.columns), summary_value(result), standing)))
     if not (result.row_count and result.columns):

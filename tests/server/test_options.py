@@ -17,7 +17,7 @@ from memoradb.server.client import WireClient
 from memoradb.server.cluster import gateway
 from memoradb.server.cluster.group_commit import GroupCommit
 from memoradb.server.config import ServerConfig
-from memoradb.server.terms import Terms, to_headers
+from memoradb.server.options import RequestOptions, to_headers
 from memoradb.server.wire.messages import Run
 from tests.ports import free_port
 from tests.server.served import Served, serve
@@ -75,13 +75,13 @@ def member(servers: tuple[Served, Served], monkeypatch: pytest.MonkeyPatch) -> S
     return servers[1]
 
 
-def by_http(method: str, path: str, body: object, served: Served, terms: Terms) -> str:
+def by_http(method: str, path: str, body: object, served: Served, terms: RequestOptions) -> str:
     answer = served.request(method, path, body, to_headers(terms))
     assert int(answer.headers["MemoraDB-Bookmark"]) == served.database.storage.position
     return "" if answer.status == 200 else answer.json()["detail"]
 
 
-def by_wire(served: Served, terms: Terms) -> str:
+def by_wire(served: Served, terms: RequestOptions) -> str:
     with WireClient(served.socket) as client:
         try:
             client._ask(partial(Run, query="RETURN 1", terms=terms))
@@ -91,7 +91,7 @@ def by_wire(served: Served, terms: Terms) -> str:
     return ""
 
 
-def by_mcp(served: Served, terms: Terms) -> str:
+def by_mcp(served: Served, terms: RequestOptions) -> str:
     headers = {"Content-Type": "application/json", "Accept": "application/json, text/event-stream"}
 
     def post(method: str, params: object) -> Any:
@@ -138,7 +138,7 @@ def test_every_protocol_honours_every_level(servers: tuple[Served, Served], memb
             (member, False, alone),
         ):
             member.database.member.has_majority = majority
-            found = READS[protocol](served, Terms(level, bookmark, hold_ms=60_000 if majority else 1))
+            found = READS[protocol](served, RequestOptions(level, bookmark, hold_ms=60_000 if majority else 1))
             assert error in found if error else not found, (level, bookmark, majority)
 
 
@@ -175,9 +175,9 @@ def test_a_follower_that_cannot_forward_names_the_leader(member: Served) -> None
 )
 def test_a_first_attempt_that_arrives_after_its_retry_has_no_effect(member: Served, query: str) -> None:
     member.query("MATCH (n:Late) DELETE n")
-    retry = member.request("POST", "/query", {"query": query}, to_headers(Terms(key="late", repeated=True)))
+    retry = member.request("POST", "/query", {"query": query}, to_headers(RequestOptions(key="late", repeated=True)))
     position = member.query("CREATE (:Late)").json()["summary"]["position"]
-    first = member.request("POST", "/query", {"query": query}, to_headers(Terms(key="late")))
+    first = member.request("POST", "/query", {"query": query}, to_headers(RequestOptions(key="late")))
     assert (first.status, member.database.storage.position) == (retry.status, position)
 
 
@@ -186,7 +186,7 @@ def test_a_client_that_slept_longer_than_requests_are_remembered_still_writes(me
         table: Any = member.database.storage.store.requests
         table.floor = member.query("CREATE ()").json()["summary"]["position"]
         assert client.execute("CREATE ()").summary.position == table.floor + 1
-    forgotten = to_headers(Terms(key="old", after=1, repeated=True, hold_ms=1))
+    forgotten = to_headers(RequestOptions(key="old", after=1, repeated=True, hold_ms=1))
     assert member.request("POST", "/query", {"query": "CREATE ()"}, forgotten).json()["error"] == "OutcomeUnknown"
 
 

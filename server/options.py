@@ -1,4 +1,4 @@
-"""What requests and answers carry for the sake of clusters, in every protocol. A single node takes part too."""
+"""Consistency and retry fields of requests and responses, in every protocol."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ import msgspec
 from memoradb.core.errors import ArgumentError
 
 
-class Terms(msgspec.Struct, frozen=True, omit_defaults=True):
+class RequestOptions(msgspec.Struct, frozen=True, omit_defaults=True):
     """How fresh a read must be, and how a write is recognised when it is sent again."""
 
     read: str = "bookmark"
@@ -29,7 +29,7 @@ class Terms(msgspec.Struct, frozen=True, omit_defaults=True):
     """How long a member may hold the request while it cannot reach a leader."""
 
 
-class Standing(msgspec.Struct, frozen=True, omit_defaults=True):
+class ServerStatus(msgspec.Struct, frozen=True, omit_defaults=True):
     """What a server says about itself with each answer."""
 
     bookmark: int
@@ -40,7 +40,7 @@ class Standing(msgspec.Struct, frozen=True, omit_defaults=True):
     """The leader's number, or 0 if it is unknown."""
 
 
-DEFAULT_TERMS: Final = Terms()
+DEFAULT_OPTIONS: Final = RequestOptions()
 
 HEADERS: Final = {
     "read": "Memoradb-Read",
@@ -75,12 +75,12 @@ def unknown_bookmark(bookmark: int) -> ArgumentError:
     return ArgumentError(f"This database has no bookmark {bookmark}.", hint=hint)
 
 
-def to_headers(fields: Terms | Standing) -> dict[str, str]:
+def to_headers(fields: RequestOptions | ServerStatus) -> dict[str, str]:
     """Encode the fields that differ from their defaults as HTTP headers."""
     return {HEADERS[name]: str(value) for name, value in msgspec.to_builtins(fields).items()}
 
 
-def from_headers(kind: type[Terms | Standing], header: Callable[[str], str | None]) -> Any:
+def from_headers(kind: type[RequestOptions | ServerStatus], header: Callable[[str], str | None]) -> Any:
     """Decode a ``kind``, or return None if it has no header. Raise ``ArgumentError`` for an invalid one."""
     given = {name: value for name in kind.__struct_fields__ if (value := header(HEADERS[name]))}
     try:
