@@ -5,7 +5,7 @@ Start with ``values`` (the Python types of MemQL values) and ``semantics`` (how 
 - Scalar operations: ``semantics``, ``arithmetic`` and ``coercion`` are the reference that vectorised kernels must agree
   with. ``property_type`` describes the types that a constraint can require.
 - Large values: ``pieces`` and ``strings`` work in cancellable steps, ``allocation`` counts what expressions build, and
-  ``patterns`` matches regular expressions. ``huge_text`` builds and encodes strings of many megabytes.
+  ``patterns`` matches regular expressions.
 - Value types: ``temporal`` and ``temporal_*``, ``duration``, ``calendar``, ``zones``, ``spatial``, ``vectors``.
 - Columnar data: ``columns`` and ``batch`` flow between operators; ``arrays`` and ``growth`` are numpy helpers.
   ``lazy_columns`` and ``name_sets`` encode element ids, labels and keys. ``vector_columns`` holds vectors as matrices,

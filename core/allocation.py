@@ -14,9 +14,7 @@ from typing import Any, Final, Protocol, TypeVar
 
 from . import limits
 from .errors import LimitError, QueryMemoryExceeded
-from .garbage import untracked
-from .huge_text import HUGE, assembled
-from .pieces import ITEMS, paced, slices, spend
+from .pieces import HUGE, ITEMS, paced, slices, spend
 from .values import Value
 
 T = TypeVar("T")
@@ -31,7 +29,6 @@ PROBE_BYTES: Final = 16 << 20
 """Growth of a statement's memory between calls of ``probe``."""
 
 _SWEEP_BYTES: Final = 1 << 20
-_HUGE_LIST: Final = 1 << 17
 
 
 def probe(bytes: int = 0) -> None:
@@ -156,15 +153,10 @@ def check_list_length(length: int, what: str) -> None:
         raise LimitError(f"{what} would make {length} elements.", limit="LIST_LENGTH_MAX", value=limits.LIST_LENGTH_MAX)
 
 
-def uncollected(length: int) -> list[Value]:
-    """Return an empty list for ``length`` values, hidden from the garbage collector if that is a large number."""
-    return untracked([]) if length >= _HUGE_LIST else []
-
-
 def new_list(length: int, what: str, item_bytes: int = 0) -> list[Value]:
     """Return an empty list, charged for the ``length`` elements of ``item_bytes`` that the caller will add."""
     check_list_length(length, what)
-    made = uncollected(length)
+    made: list[Value] = []
     return counted(made, length * (8 + item_bytes)) if length > SHORT_LIST else made
 
 
@@ -209,13 +201,8 @@ def joined_text(pieces: Iterable[str], length: int, *sources: str) -> str:
     """Concatenate ``pieces`` into a counted string. They have about ``length`` characters, taken from ``sources``."""
     width = 1 if all(map(str.isascii, sources)) else max(min(4, getsizeof(s) // (len(s) or 99)) for s in sources)
     _admit_text(length, width)
-    made, pieces = "", _admitted(pieces, length, width)
-    if length >= HUGE:
-        made = assembled(pieces, length)
-    else:
-        for piece in pieces:
-            made += piece  # CPython grows the string in place; ``join`` would copy everything in one call
-    is_new = id(made) not in map(id, sources)  # a closure over ``made`` would prevent growing it in place
+    made = "".join(_admitted(pieces, length, width))
+    is_new = id(made) not in map(id, sources)
     return counted(made, getsizeof(made)) if is_new and len(made) > SHORT_TEXT else made
 
 

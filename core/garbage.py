@@ -61,14 +61,6 @@ def tenured() -> Generator[None]:
         gc.unfreeze()
 
 
-def untracked(values: list[T]) -> list[T]:
-    """Hide a list from the collector, whose full passes would visit every item. It must never be part of a cycle."""
-    import ctypes
-
-    ctypes.pythonapi.PyObject_GC_UnTrack(ctypes.py_object(values))
-    return values
-
-
 class ShortCollections:
     """A ``gc.callbacks`` entry that keeps the collector from scanning a growing heap again and again.
 

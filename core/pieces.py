@@ -25,6 +25,9 @@ ITEMS: Final = 8_192
 CHARACTERS: Final = 1 << 17
 """Characters processed between checks."""
 
+HUGE: Final = 1 << 22
+"""Characters or bytes from which one call takes too long."""
+
 CHECKED_ITEMS: Final = 256
 """Items between the checks of ``checked``."""
 
@@ -83,6 +86,12 @@ def text_pieces(text: str, start: int = 0, stop: int | None = None) -> Iterator[
         piece = text[first : min(first + CHARACTERS, stop)]
         spend(len(piece) >> 4)
         yield piece
+
+
+def utf8(text: str) -> bytes:
+    """Encode like ``text.encode("utf-8", "surrogatepass")``. Joining bytes releases the interpreter lock."""
+    starts = range(0, len(text), CHARACTERS)
+    return b"".join([text[start : start + CHARACTERS].encode("utf-8", "surrogatepass") for start in starts])
 
 
 def rows_per_check(columns: Iterable[Sequence[Any]], rows_max: int) -> int:

@@ -25,9 +25,9 @@ from .cancellation import check_cancelled
 from .codec import read_varint, unzigzag, write_varint, zigzag
 from .columns import Column, ConstantColumn, Kind, ListColumn, TypedColumn, lift, packed, with_packed
 from .errors import ArithmeticOverflow, CorruptionError, LimitError, TypeMismatch
-from .huge_text import HUGE, utf8
 from .limits import VALUE_DEPTH_MAX
 from .packed_vectors import TAGS, VECTOR, narrowed, pack, read_packed
+from .pieces import HUGE, utf8
 from .spatial import CRS_NAMES, Point
 from .temporal import Date, DateTime, Duration, LocalDateTime, LocalTime, Time
 from .temporal_columns import DTYPES, KINDS, ZONED, TemporalColumn, TemporalKind

@@ -28,17 +28,19 @@ _NUMBERS: Final[tuple[int, ...]] = tuple(getattr(_native, name) for name in _NAM
 """The signals with which people, supervisors and timers stop a program."""
 
 if sys.platform == "win32":
-    _get_handler = ctypes.PYFUNCTYPE(ctypes.c_void_p, ctypes.c_int)(("PyOS_getsig", ctypes.pythonapi))
-    _set_handler = ctypes.PYFUNCTYPE(ctypes.c_void_p, ctypes.c_int, ctypes.c_void_p)(("PyOS_setsig", ctypes.pythonapi))
+    _signal_in_c: Final = ctypes.PyDLL("ucrtbase").signal  # keeps the GIL, which would be slow to get back
+    _signal_in_c.argtypes, _signal_in_c.restype = (ctypes.c_int, ctypes.c_void_p), ctypes.c_void_p
+    _SIG_GET: Final = 2
+    """Makes the C runtime's ``signal`` return the handler without changing it."""
 
     def _swap(number: int, handler: Handler) -> None:
         """Set Python's handler of a signal, and keep the C runtime's."""
-        native = _get_handler(number)
+        native = _signal_in_c(number, _SIG_GET)
         try:
             _native.signal(number, handler)
         finally:
             if native:  # the runtime shows the default handler, which is null, while it delivers a signal
-                _set_handler(number, native)
+                _signal_in_c(number, native)
 
 else:
     _sigaction: Final = ctypes.PyDLL(None).sigaction  # keeps the GIL, which would be slow to get back

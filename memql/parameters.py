@@ -8,7 +8,6 @@ from itertools import chain
 from typing import Any
 
 from memoradb.core import limits
-from memoradb.core.allocation import uncollected
 from memoradb.core.errors import ArithmeticOverflow, LimitError, TypeMismatch
 from memoradb.core.pieces import ITEMS, fair_step, paced, slices, spend, text_pieces
 from memoradb.core.temporal import DateTime, from_python
@@ -172,7 +171,7 @@ def normalise(value: Any, where: str = "value", depth: int = 0) -> Value:
     if isinstance(value, (list, tuple)):
         if len(value) <= _PIECE:
             return _items(value, 0, where, depth)
-        made = uncollected(len(value))
+        made: list[Value] = []
         for some in slices(value, fair_step(_PIECE)):
             made += _items(some, len(made), where, depth)
         return made

@@ -81,7 +81,6 @@ EXCEPTIONS: Final[dict[tuple[str, str], str]] = {
         "id",
     ): "Counts an object once that a list holds many times: decides when to spill, never what is answered.",
     ("core/allocation.py", "id"): "Counts each live value once; no order or answer follows from it.",
-    ("core/huge_text.py", "id"): "Passes a string to CPython by address; no order or answer follows from it.",
     ("core/patterns/process.py", "os"): "Tells the child who its parent is.",
     ("core/patterns/process.py", "subprocess"): "Runs a long match where it can be stopped; the answer is the same.",
     ("core/hnsw.py", "time"): "Sleeps so that other threads can run; reads no clock.",

@@ -28,8 +28,8 @@ from memoradb.core.columns import (
     with_packed,
 )
 from memoradb.core.errors import ArithmeticOverflow, CorruptionError
-from memoradb.core.huge_text import HUGE, utf8
 from memoradb.core.packed_vectors import pack
+from memoradb.core.pieces import HUGE, utf8
 from memoradb.core.serde import decode as decode_value
 from memoradb.core.serde import encode as encode_value
 from memoradb.core.values import Value

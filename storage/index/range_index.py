@@ -23,7 +23,6 @@ from msgspec import Struct, field
 from memoradb.core.arrays import distinct
 from memoradb.core.columns import Column, ConstantColumn, IntArray, Kind, ListColumn, StringColumn, TypedColumn, lift
 from memoradb.core.footprint import ENTRY_BYTES, NUMBER_BYTES
-from memoradb.core.garbage import untracked
 from memoradb.core.pieces import ITEMS, checked, paced_sorted
 from memoradb.core.semantics import equivalence_key, is_equal_to_itself, order_key
 from memoradb.core.temporal_columns import KINDS
@@ -93,7 +92,7 @@ class RangeIndex(RebuiltIndex):
         self._frozen = Frozen()
         self._entries = _Entries()
         self._removed: list[_Removal] = []
-        self._keys: list[Any] = untracked([])
+        self._keys: list[Any] = []
         """All keys in insertion order. A key that was removed and reinserted appears twice."""
         self._order: _Order | None = None
         self._elements = 0

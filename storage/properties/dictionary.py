@@ -19,9 +19,7 @@ from numpy.typing import NDArray
 from memoradb.core.cancellation import check_cancelled
 from memoradb.core.columns import IntArray, ListColumn
 from memoradb.core.footprint import ENTRY_BYTES
-from memoradb.core.garbage import untracked
-from memoradb.core.huge_text import HUGE, utf8
-from memoradb.core.pieces import ITEMS, fair_step, paced_sorted, slices
+from memoradb.core.pieces import HUGE, ITEMS, fair_step, paced_sorted, slices, utf8
 
 from ..disk.section import Section
 
@@ -79,7 +77,7 @@ class PackedStrings(Sequence[str]):
         self._views: list[tuple[memoryview, memoryview] | None] = [None] * len(parts)
         self._hot = _Hot(-1)
         self.packed = len(parts) * PART
-        self.fresh = untracked(fresh)
+        self.fresh = fresh
 
     def __len__(self) -> int:
         return self.packed + len(self.fresh)
@@ -203,7 +201,7 @@ class StringDictionary:
     """An append-only string dictionary that implements ``core.columns.Dictionary``."""
 
     def __init__(self, strings: Sequence[str] | None = None) -> None:
-        self._strings: Sequence[str] = strings or untracked([])
+        self._strings: Sequence[str] = strings or []
         self._string_bytes = _bytes_of(self._strings)
         self._lookup: _Lookup | None = None
         self._building = threading.Lock()
@@ -228,7 +226,7 @@ class StringDictionary:
     def _read(self) -> None:
         """Decode an ``_Unread`` dictionary into a list. Call with the lock held, before adding strings."""
         if isinstance(self._strings, _Unread):
-            self._strings = untracked(list(self._strings))
+            self._strings = list(self._strings)
             self._string_bytes = _bytes_of(self._strings)
 
     def string(self, code: int) -> str:

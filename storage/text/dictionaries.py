@@ -8,7 +8,6 @@ from collections.abc import Hashable, Iterable, Sequence
 from typing import Final
 
 from memoradb.core.footprint import ENTRY_BYTES, value_bytes
-from memoradb.core.garbage import untracked
 from memoradb.core.pieces import ITEMS, paced_sorted, slices
 from memoradb.core.semantics import equivalence_key
 from memoradb.core.values import Value
@@ -21,7 +20,7 @@ class Vocabulary(dict[str, int]):
     """Numbers the terms in order of first use. Subscripting adds a term, in any thread; readers call ``get``."""
 
     def __init__(self, terms: Sequence[str] = ()) -> None:
-        self.terms = untracked(list(terms))
+        self.terms = list(terms)
         self.memory_bytes = 0
         self.has_tags = False
         """Whether any term may be tagged with a language, as ``haus/g`` is."""

@@ -2,18 +2,17 @@
 
 from itertools import product
 
-from memoradb.core import allocation, huge_text, serde
+from memoradb.core import allocation, pieces, serde
 from memoradb.core.columns import ListColumn
 
 
 def test_every_order_of_widths_and_every_estimate(monkeypatch):
-    monkeypatch.setattr(huge_text, "CHARACTERS", 2)
-    for pieces in product(["", "a\0c", "é", "aa€", "\ud83d", "\ude00", "a😀"], repeat=3):
-        whole = "".join(pieces)
-        assert huge_text.utf8(whole) == whole.encode("utf-8", "surrogatepass")
+    monkeypatch.setattr(pieces, "CHARACTERS", 2)
+    for parts in product(["", "a\0c", "é", "aa€", "\ud83d", "\ude00", "a😀"], repeat=3):
+        whole = "".join(parts)
+        assert pieces.utf8(whole) == whole.encode("utf-8", "surrogatepass")
         for length in (0, 1, len(whole), 50):
-            made = huge_text.assembled(pieces, length)
-            assert made == whole and hash(made) == hash(whole) and made.isascii() == whole.isascii()
+            assert allocation.joined_text(parts, length, *parts) == whole
 
 
 def test_encoding_in_pieces_gives_the_same_bytes(monkeypatch):
