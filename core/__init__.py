@@ -14,7 +14,7 @@ Start with ``values`` (the Python types of MemQL values) and ``semantics`` (how 
 - Errors: ``errors`` is the exception hierarchy, ``error_table`` has the status codes, ``spans`` points into the query
   text, and ``limits`` lists the documented limits. ``printable`` escapes control characters.
 - Memory: ``cache``, ``footprint`` (size estimates), ``regions`` (arrays that files can be mapped over), ``heap`` and
-  ``garbage`` (allocator and collector tuning), ``byte_sizes``.
+  ``garbage`` (allocator and collector tuning), ``tuning`` (whether the interpreter may be tuned), ``byte_sizes``.
 - Environment: ``clock`` and ``rng`` are injectable for tests; ``lock_file`` and ``forks`` lock a data directory.
   ``lazy_modules`` defers imports. ``repository`` finds a folder's git project and branch.
   ``model_marks`` recognises an assistant that works as a store's language model.

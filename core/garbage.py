@@ -1,4 +1,7 @@
-"""Control over Python's garbage collector, and over freeing millions of objects. Both stop all threads."""
+"""Control over Python's garbage collector, and over freeing millions of objects. Both stop all threads.
+
+The collector is changed only in MemoraDB's own commands (see ``tuning``).
+"""
 
 from __future__ import annotations
 
@@ -9,6 +12,7 @@ from contextlib import contextmanager
 from typing import Any, Final, TypeVar
 
 from .clock import Clock
+from .tuning import is_tuning_allowed
 
 T = TypeVar("T")
 
@@ -39,7 +43,7 @@ def collection_deferred(objects: int = DEFERRED_MIN) -> Generator[None]:
     dominates the time to build 100,000 rows. Concurrent use is safe, but collection resumes as soon as the thread that
     disabled it finishes.
     """
-    if objects < DEFERRED_MIN or not gc.isenabled():
+    if objects < DEFERRED_MIN or not is_tuning_allowed() or not gc.isenabled():
         yield
         return
     gc.disable()
@@ -52,7 +56,7 @@ def collection_deferred(objects: int = DEFERRED_MIN) -> Generator[None]:
 @contextmanager
 def tenured() -> Generator[None]:
     """Put the objects that a block creates into the oldest generation without scanning them, as suits modules."""
-    if gc.get_freeze_count():  # what the program has frozen must stay frozen
+    if not is_tuning_allowed() or gc.get_freeze_count():  # what a server has frozen must stay frozen
         yield
         return
     with collection_deferred():

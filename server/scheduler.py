@@ -25,6 +25,7 @@ from typing import Final
 from memoradb.core.cancellation import CURRENT, Cancellation
 from memoradb.core.clock import Clock, SystemClock
 from memoradb.core.errors import MemoraDBError
+from memoradb.core.tuning import is_tuning_allowed
 from memoradb.storage.transactions.writer_lock import WriterLock
 
 LONG_NS: Final = 3_000_000
@@ -374,16 +375,16 @@ class Scheduler:
 
 
 class _QuickSwitches:
-    """Lowers the process-wide switch interval for as long as it has users."""
+    """Lowers the process-wide switch interval for as long as it has users, in MemoraDB's own commands only."""
 
     def __init__(self) -> None:
         self._lock = threading.Lock()
         self._users = 0
-        self._previous = 0.0
+        self._previous: float | None = None
 
     def acquire(self) -> None:
         with self._lock:
-            if not self._users:
+            if not self._users and is_tuning_allowed():
                 self._previous = sys.getswitchinterval()
                 sys.setswitchinterval(SWITCH_SECONDS)
             self._users += 1
@@ -391,8 +392,9 @@ class _QuickSwitches:
     def release(self) -> None:
         with self._lock:
             self._users -= 1
-            if not self._users:
+            if not self._users and self._previous is not None:
                 sys.setswitchinterval(self._previous)
+                self._previous = None
 
 
 QUICK_SWITCHES: Final = _QuickSwitches()

@@ -32,7 +32,8 @@ def test_a_simple_query_imports_no_other_features(tmp_path):
     assert sum(name.startswith("memoradb.") for name in loaded) <= MODULES_MAX
 
 
-def test_importing_leaves_frozen_objects_frozen():
+def test_importing_leaves_frozen_objects_frozen(monkeypatch):
+    monkeypatch.setattr("memoradb.core.tuning._is_allowed", True)
     gc.freeze()
     with tenured():
         pass

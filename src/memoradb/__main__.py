@@ -18,6 +18,9 @@ def main() -> None:
         from memoradb.assistants.hook.command import main as run
     else:
         from memoradb.cli.main import main as run
+        from memoradb.core.tuning import allow_tuning
+
+        allow_tuning()
     run()
 
 

@@ -9,6 +9,11 @@ from memoradb.core.clock import ManualClock
 from memoradb.core.garbage import DEFERRED_MIN, collection_deferred
 
 
+@pytest.fixture(autouse=True)
+def own_command(monkeypatch):
+    monkeypatch.setattr("memoradb.core.tuning._is_allowed", True)
+
+
 def test_collection_is_deferred_for_many_objects_alone():
     with collection_deferred(DEFERRED_MIN):
         assert not gc.isenabled()

@@ -51,6 +51,11 @@ class Machine:
         return self.clock.monotonic_ns() - before
 
 
+@pytest.fixture(autouse=True)
+def own_command(monkeypatch):
+    monkeypatch.setattr("memoradb.core.tuning._is_allowed", True)
+
+
 def test_clients_get_equal_turns_and_a_new_task_overtakes_without_starving_old_ones() -> None:
     machine, turns = Machine(), Turns()
     old, new, other = [machine.task() for _ in range(50)], machine.task(), machine.task("b")

@@ -11,6 +11,7 @@ from typing import Final
 import memoradb
 from memoradb.core.errors import DatabaseLocked
 from memoradb.core.origin import PROGRAM
+from memoradb.core.tuning import allow_tuning
 from memoradb.sharing.claim import Claim
 from memoradb.sharing.holder import holder_of
 from memoradb.sharing.leaving import asked_to_leave
@@ -59,4 +60,5 @@ def hold_until_idle(store: str) -> None:
 
 
 if __name__ == "__main__":
+    allow_tuning()
     main(sys.argv[1])
