@@ -272,13 +272,6 @@ class _CancellableReader(_Reader):
         return _Reader.value(self, depth)
 
 
-def decode_from(data: bytes | memoryview, position: int) -> tuple[Value, int]:
-    """Decode the value at ``position`` and return it with its end offset."""
-    reader = _Reader(data, position)
-    value = reader.value()
-    return value, reader.position
-
-
 def decode(data: bytes | memoryview, *, cancellable: bool = False, keep_packed: bool = False) -> Value:
     """Decode ``data``, which must contain exactly one value. With ``keep_packed``, that value may be ``Packed``.
 

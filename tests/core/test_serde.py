@@ -12,7 +12,7 @@ from memoradb.core.columns import Kind, ListColumn, TypedColumn, lift
 from memoradb.core.errors import ArithmeticOverflow, CorruptionError, LimitError, TypeMismatch
 from memoradb.core.limits import VALUE_DEPTH_MAX
 from memoradb.core.semantics import equivalence_key
-from memoradb.core.serde import decode, decode_column, decode_from, encode, encode_column
+from memoradb.core.serde import decode, decode_column, encode, encode_column
 from memoradb.core.temporal import Date
 from memoradb.core.values import INTEGER_MAX, NodeRef
 from tests.core.core_values import (
@@ -60,16 +60,6 @@ def test_equal_bytes_for_equal_values_whatever_the_order_of_keys(value):
 def test_bytes_tell_values_apart(a, b):
     if equivalence_key(a) != equivalence_key(b):
         assert encode(a) != encode(b)
-
-
-@given(st.lists(storable, max_size=4))
-def test_values_can_stand_one_after_the_other(items):
-    data = b"".join(map(encode, items))
-    position, found = 0, []
-    while position < len(data):
-        value, position = decode_from(data, position)
-        found.append(value)
-    assert same(found, items)
 
 
 @given(storable, st.data())
