@@ -153,7 +153,12 @@ def test_encodings_are_recognised_or_asked_for(db):
     for encoding in ("utf-8-sig", "utf-16", "utf-16-be", "utf-32", "cp1252"):
         shown = bring(write("A.md", "Grüße\r\n“café”".encode(encoding)))
         assert list(current(db)) == ["A\nGrüße\n“café”"] and ("Windows-1252" in shown) == (encoding == "cp1252")
-    for text, encoding in (("Живёт в Риме", "cp1251"), ("東京に住む", "shift_jis"), ("住在北京", "gbk")):
+    for text, encoding in (
+        ("Живёт в Риме", "cp1251"),
+        ("東京に住む", "shift_jis"),
+        ("住在北京", "gbk"),
+        ("Wałęsa", "cp1250"),
+    ):
         assert "--encoding" in bring(write("A.md", text.encode(encoding)), status=1)
         bring("A.md", "--encoding", encoding)
         assert list(current(db)) == [f"A\n{text}"]

@@ -1,8 +1,9 @@
-"""Detect the character encoding of a text file."""
+"""Detect the character encoding of a text file, for imports of graphs and of memories."""
 
 from __future__ import annotations
 
 import codecs
+import json
 import re
 from collections.abc import Callable
 from typing import Final
@@ -11,19 +12,39 @@ from memoradb.core.errors import ArgumentError
 
 from .blocks import read_blocks
 
-_SAMPLE_BYTES: Final = 1 << 20
-_WIDE: Final = {
-    rb"\xff\xfe\0\0|\0\0\xfe\xff": "utf-32",
-    rb"\xff\xfe|\xfe\xff": "utf-16",
-    rb"[^\0]\0\0\0": "utf-32-le",
-    rb"\0\0\0[^\0]": "utf-32-be",
-    rb"[^\0]\0[^\0]\0": "utf-16-le",
-    rb"\0[^\0]\0[^\0]": "utf-16-be",
-}
+SAMPLE_BYTES: Final = 1 << 20
+"""Number of bytes that decide the encoding."""
+
 _BINARY: Final = re.compile(rb"PK\x03\x04|\xd0\xcf\x11\xe0|PAR1\x15|BZh\d1AY|\x28\xb5\x2f\xfd|[^\r\n\x22]{0,40}\0")
 _NOT_WESTERN: Final = re.compile(r"\ufffd|[^\0-\x7f]{4}|[ƒ‚†‡ˆ‰˜¹³¾¼¥¤¦¨¯¸£][^\W\d]|[a-z][ŽŠŸŒ‚¿]")  # noqa: RUF001
 """What other encodings look like when they are read as Windows-1252."""
 _OTHERS: Final = ("cp1252", "cp1250", "cp1251", "mac-roman", "cp850", "cp932", "gbk", "cp949")
+
+
+def wide_encoding(head: bytes) -> str | None:
+    """Return the kind of UTF-16 or UTF-32 that a file starts with, if any."""
+    encoding = json.detect_encoding(head)  # by byte order mark, or by the zeros of a first ASCII character
+    if encoding.startswith("utf-8") or "\0" in head[:4_000].decode(encoding, "replace").rstrip("\0")[:20]:
+        return None
+    return encoding
+
+
+def is_utf8(sample: bytes, *, is_last: bool) -> bool:
+    """Return whether at least half of the runs of non-ASCII bytes are valid UTF-8, so that some damage is allowed."""
+    text = codecs.getincrementaldecoder("utf-8")("surrogateescape").decode(sample, is_last)
+    runs = re.findall(r"[^\0-\x7f]+", text)
+    return 2 * sum(not re.search("[\udc80-\udcff]", run) for run in runs) >= len(runs)
+
+
+def non_western_word(sample: bytes) -> bytes | None:
+    """Return a word that shows that ``sample`` is not Windows-1252, unless fewer than one in twenty do."""
+    words = _accented_words(sample)
+    odd = [word for word in words if _NOT_WESTERN.search(word.decode("cp1252", "replace"))]
+    return odd[0] if 20 * len(odd) > len(words) else None
+
+
+def _accented_words(sample: bytes) -> list[bytes]:
+    return [word for word in re.findall(rb"[A-Za-z\x80-\xff]+", sample) if not word.isascii()]
 
 
 def detect_encoding(path: str, note: Callable[[str], None]) -> str:
@@ -32,10 +53,9 @@ def detect_encoding(path: str, note: Callable[[str], None]) -> str:
     Raises:
         ArgumentError: the file is binary, or in a code page that cannot be told from its bytes.
     """
-    decoder = codecs.getincrementaldecoder("utf-8")("surrogateescape")
-    for number, block in enumerate(read_blocks(path, len, size=_SAMPLE_BYTES)):
+    for number, block in enumerate(read_blocks(path, len, size=SAMPLE_BYTES)):
         if not number:
-            if wide := next((name for start, name in _WIDE.items() if re.match(start, block.data)), None):
+            if wide := wide_encoding(block.data):
                 note(f"the encoding is {wide.upper()}")
                 return wide
             if _BINARY.match(block.data):
@@ -44,20 +64,16 @@ def detect_encoding(path: str, note: Callable[[str], None]) -> str:
                     hint="Unpack it or save it as text, or pass --encoding. Gzip and .zip files are read as they are.",
                 )
         if not block.data.isascii():
-            text = decoder.decode(block.data, len(block.data) < _SAMPLE_BYTES - len(codecs.BOM_UTF8))
-            words = re.findall(r"[^\0-\x7f]+", text)
-            if 2 * sum(not re.search("[\udc80-\udcff]", word) for word in words) >= len(words):
+            if is_utf8(block.data, is_last=len(block.data) < SAMPLE_BYTES - len(codecs.BOM_UTF8)):
                 break
             return _code_page(path, block.data, note)
     return "utf-8"
 
 
 def _code_page(path: str, data: bytes, note: Callable[[str], None]) -> str:
-    words = [word for word in re.findall(rb"[A-Za-z\x80-\xff]+", data) if not word.isascii()]
-    odd = [word for word in words if _NOT_WESTERN.search(word.decode("cp1252", "replace"))]
-    if 20 * len(odd) > len(words):
-        readings = ", ".join(f"{name} gives {odd[0][:20].decode(name, 'replace')!r}" for name in _OTHERS)
+    if odd := non_western_word(data):
+        readings = ", ".join(f"{name} gives {odd[:20].decode(name, 'replace')!r}" for name in _OTHERS)
         raise ArgumentError(f"{path} is not UTF-8, and its encoding is unclear.", hint=f"Pass --encoding: {readings}.")
-    example = words[0][:40].decode("cp1252", "replace")
+    example = _accented_words(data)[0][:40].decode("cp1252", "replace")
     note(f"not UTF-8, so it is read as Windows-1252 (cp1252); if {example!r} is wrong, pass --encoding")
     return "cp1252"
