@@ -201,18 +201,25 @@ def joined_text(pieces: Iterable[str], length: int, *sources: str) -> str:
     """Concatenate ``pieces`` into a counted string. They have about ``length`` characters, taken from ``sources``."""
     width = 1 if all(map(str.isascii, sources)) else max(min(4, getsizeof(s) // (len(s) or 99)) for s in sources)
     _admit_text(length, width)
-    made = "".join(_admitted(pieces, length, width))
-    is_new = id(made) not in map(id, sources)
+    made = ""
+    for part in _admitted(pieces, length, width):
+        made += part  # CPython usually grows the string in place; one ``join`` would copy everything in one call
+    is_new = id(made) not in map(id, sources)  # a closure over ``made`` would prevent growing it in place
     return counted(made, getsizeof(made)) if is_new and len(made) > SHORT_TEXT else made
 
 
 def _admitted(pieces: Iterable[str], length: int, width: int) -> Iterator[str]:
-    """Yield the pieces, checking the limits again once they exceed ``length``."""
-    total = 0
+    """Yield the pieces joined into a few parts, checking the limits again once they exceed ``length``."""
+    total = yielded = 0
+    part: list[str] = []
     for piece in pieces:
         if (total := total + len(piece)) > length:
             _admit_text(total, width)
-        yield piece
+        part.append(piece)
+        if total - yielded >= 2 * HUGE:
+            yield "".join(part)
+            part, yielded = [], total
+    yield "".join(part)
 
 
 def _admit_text(length: int, width: int) -> None:

@@ -8,6 +8,7 @@ from memoradb.core.columns import ListColumn
 
 def test_every_order_of_widths_and_every_estimate(monkeypatch):
     monkeypatch.setattr(pieces, "CHARACTERS", 2)
+    monkeypatch.setattr(allocation, "HUGE", 1)
     for parts in product(["", "a\0c", "é", "aa€", "\ud83d", "\ude00", "a😀"], repeat=3):
         whole = "".join(parts)
         assert pieces.utf8(whole) == whole.encode("utf-8", "surrogatepass")
