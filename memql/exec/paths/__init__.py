@@ -3,7 +3,6 @@
 - ``expand``: single hops; ``expand_except`` counts those that avoid another node and its neighbours.
 - ``intersect``: multiway intersection, which closes cycles in a pattern.
 - ``connecting_relationships``: batched lookup of the relationships between node pairs, used by both.
-- ``pair_counts``: only the number of those relationships, from a matrix if the same nodes recur.
 - ``var_expand``: variable-length patterns, by enumerating trails (paths that repeat no relationship).
 - ``reach``: variable-length patterns of which only the distinct endpoints matter.
 - ``shortest_path``: shortestPath and allShortestPaths.

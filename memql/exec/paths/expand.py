@@ -32,7 +32,6 @@ from ..runtime.traversal import (
     with_nodes,
 )
 from .connecting_relationships import between, ranked
-from .pair_counts import PairCounts
 
 REPEATS_FROM = 64
 """The number of sources from which looking for repeated ones pays off."""
@@ -277,13 +276,13 @@ class ExpandInto(Operator):
 
     def _into(self, batch: Batch, sources: IntArray, targets: IntArray, context: Context) -> Iterator[Batch]:
         if self.relationship is None and not self.unique:
-            counts = context.kept(self, lambda: PairCounts(self.types, self.direction)).of(sources, targets, context)
+            counts = np.zeros(len(sources), np.int64)
+            for pairs, _ in between(sources, targets, self.types, self.direction, context):
+                np.add.at(counts, pairs, 1)
             kept = np.flatnonzero(counts != 0)
             if len(kept):
                 out = batch.take(kept)
-                yield Batch(
-                    out.columns, out.length, out.row, multiplied(out.weight, counts.take(kept).astype(np.int64))
-                )
+                yield Batch(out.columns, out.length, out.row, multiplied(out.weight, counts.take(kept)))
             return
         found = list(between(sources, targets, self.types, self.direction, context))
         if not found:

@@ -1,4 +1,4 @@
-"""Bitsets, the pair matrix and shared expansions count what plain loops count."""
+"""Bitsets and shared expansions count what plain loops count."""
 
 import random
 from collections import Counter
@@ -7,9 +7,7 @@ from itertools import product
 import pytest
 
 import memoradb
-from memoradb.memql.exec.paths import expand_except, pair_counts
-from memoradb.memql.exec.runtime.context import Context
-from memoradb.memql.options import Options
+from memoradb.memql.exec.paths import expand_except
 
 NODES = 70
 ARROWS = ("-[:{}]->", "<-[:{}]-", "-[:{}]-")
@@ -56,22 +54,8 @@ def test_exclusions(graph, monkeypatch):
     assert built
 
 
-@pytest.mark.parametrize("side", [NODES - 5, NODES + 1])
-def test_pair_matrix(graph, monkeypatch, side):
+def test_pairs(graph):
     db, edges = graph
-    monkeypatch.setattr(pair_counts, "SIDE", side)
-    monkeypatch.setattr(pair_counts, "PAIRS_MIN", 1)
     for kind, arrow in product("RS", ARROWS):
         rows = db.execute(f"MATCH (a), (b) RETURN a.i, b.i, COUNT {{ (a){arrow.format(kind)}(b) }}")
         assert {(a, b): n for a, b, n in rows if n} == ways(edges[kind], arrow)
-
-
-@pytest.mark.parametrize("limit", [500_000, 5_000_000])
-def test_the_pair_matrix_is_counted_and_used_only_where_it_fits(graph, monkeypatch, limit):
-    db, edges = graph
-    held, hold = [], Context.hold
-    monkeypatch.setattr(pair_counts, "PAIRS_MIN", 1)
-    monkeypatch.setattr(Context, "hold", lambda context, bytes: held.append(bytes) or hold(context, bytes))
-    text = "MATCH (a), (b) RETURN sum(COUNT { (a)-[:R]->(b) })"
-    assert db.execute(text, options=Options(memory_bytes_max=limit)).value() == len(edges["R"])
-    assert (NODES * pair_counts.SIDE in held) == (limit > 500_000)
