@@ -7,7 +7,6 @@ Start with ``planner.plan``, then read ``physical``, which has one method per lo
   ``uniqueness``, which finds the relationships that could coincide.
 - ``outer_join`` plans OPTIONAL MATCH as a hash join; ``distinct_rows`` finds where duplicates do not matter.
 - ``physical_search`` chooses the partition of a SEARCH and costs the ways to filter it.
-- ``exclusions`` fuses an expansion with a filter that only excludes nodes.
 - ``eager`` places barriers between conflicting reads and writes; ``merging`` and ``update_bodies`` batch MERGE,
   FOREACH and updating CALL.
 - ``value_joins`` joins UNWIND and CALL by value, and finds the hash tables that survive a statement's writes.

@@ -13,7 +13,7 @@ if TYPE_CHECKING:
     from ..exec.trees import fold as folded_tree
     from ..exec.trees import message_passing
     from ..exec.writes import merge, schema
-    from . import exclusions, merging, outer_join, physical_search, physical_subquery, update_bodies, value_joins
+    from . import merging, outer_join, physical_search, physical_subquery, update_bodies, value_joins
 else:
     intersect = LazyModule("memoradb.memql.exec.paths.intersect")
     path_search = LazyModule("memoradb.memql.exec.paths.path_search")
@@ -35,7 +35,6 @@ else:
     message_passing = LazyModule("memoradb.memql.exec.trees.message_passing")
     merge = LazyModule("memoradb.memql.exec.writes.merge")
     schema = LazyModule("memoradb.memql.exec.writes.schema")
-    exclusions = LazyModule("memoradb.memql.optimize.exclusions")
     merging = LazyModule("memoradb.memql.optimize.merging")
     outer_join = LazyModule("memoradb.memql.optimize.outer_join")
     physical_search = LazyModule("memoradb.memql.optimize.physical_search")

@@ -36,7 +36,6 @@ from .join_errors import with_error_checks
 from .match_order import ordered
 from .on_demand import (
     apply,
-    exclusions,
     folded_tree,
     hash_join,
     intersect,
@@ -236,10 +235,7 @@ class _Match:
                         item = costed[position]
                         terms.append(following.predicate)
                         parts += parts_of(following, self._labels, self._selectivity, self._name)
-                    test = self._filter(operator, terms, step.lenient, later[position])
-                    operator = exclusions.with_exclusions(test, self._catalog)
-                    if operator is not test and test.input.estimate is not None:
-                        parts += test.input.estimate.parts
+                    operator = self._filter(operator, terms, step.lenient, later[position])
                 case BindNode(path):
                     bind = path.physical(self._expression)
                     operator = bind.operator(operator, path.variable not in live)

@@ -21,7 +21,6 @@ ALTERNATIVES: Final[dict[str, str]] = {
     "multiway_intersection": "Find a node by intersecting the adjacency lists of its bound neighbours.",
     "expand_into": "Close a cycle with ExpandInto even if an intersection could (off: only as a fallback).",
     "expand_halves": "Expand to a part of a pattern even if a hash join could reach it (off: only as a fallback).",
-    "expand_except": "Count the neighbours that differ from a node, or are not adjacent to it, with bitsets.",
     "factorised_aggregation": "Compute aggregates over a tree pattern by message passing.",
     "first_nodes": "Pass only the best-ranked nodes to a Top that sorts by a per-node aggregate.",
     "merge_by_key": "Find the matches of a MERGE by an index or a hash join instead of filtering them for each row.",

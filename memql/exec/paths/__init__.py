@@ -1,6 +1,6 @@
 """Operators that traverse relationships. Start with ``expand``.
 
-- ``expand``: single hops; ``expand_except`` counts those that avoid another node and its neighbours.
+- ``expand``: single hops.
 - ``intersect``: multiway intersection, which closes cycles in a pattern.
 - ``connecting_relationships``: batched lookup of the relationships between node pairs, used by both.
 - ``var_expand``: variable-length patterns, by enumerating trails (paths that repeat no relationship).

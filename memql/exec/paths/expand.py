@@ -6,7 +6,7 @@ relationship or the target, row weights are multiplied by degrees instead of exp
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterator
 
 import numpy as np
 
@@ -61,10 +61,6 @@ class Expand(Operator):
         return self.relationship is not None or self.target is not None
 
     def run(self, frame: Frame, context: Context) -> Iterator[Batch]:
-        return self.expanded(context.batches(self.input, frame), frame, context)
-
-    def expanded(self, batches: Iterable[Batch], frame: Frame, context: Context) -> Iterator[Batch]:
-        """Yield the output for these input batches."""
         types = self.types or None
         dead = self.relationship is None and self.target is None
         of_types: BoolArray | None = None
@@ -72,7 +68,7 @@ class Expand(Operator):
         # A child operator may write between batches, so counts are cached only on snapshots.
         changing = context.view.is_writable
         labelled = LabelledDegrees(self.types, self.direction, self.target_labels) if self.target_labels else None
-        for batch in batches:
+        for batch in context.batches(self.input, frame):
             batch, (sources,) = with_nodes(batch, self.source)
             if not batch.length:
                 continue

@@ -404,13 +404,6 @@ def batch_updates(p: Pieces) -> str:
     return p.one((f"FOREACH (row IN {rows} | {merge})", f"UNWIND {rows} AS row CALL {{ WITH row {merge} }}"))
 
 
-def expand_except(p: Pieces) -> str:
-    stranger = f"NOT (a){p.arrow()}(c)"
-    where = p.one(("a <> c", stranger, f"c <> a AND {stranger}"))
-    key = p.one(("", "a.id AS k, ", "b.id AS k, "))
-    return f"MATCH {p.chain('a', 'b', 'c')} WHERE {where} RETURN {key}count(*) AS n"
-
-
 def run_once(p: Pieces) -> str:
     inner = f"MATCH {p.chain('a', 'b')} WHERE {p.either('a')}"
     call = f"CALL () {{ {inner} RETURN a.x AS x, count(*) AS c ORDER BY x LIMIT {p.draw.integer(0, 3)} }}\n"
@@ -686,7 +679,6 @@ BIASED: Final[dict[str, Biased]] = {
         multiway_intersection,
         expand_into,
         expand_halves,
-        expand_except,
         index_union,
         factorised_aggregation,
         first_nodes,

@@ -1,4 +1,4 @@
-"""Bitsets and shared expansions count what plain loops count."""
+"""Expansions among few nodes with many relationships count what plain loops count."""
 
 import random
 from collections import Counter
@@ -7,7 +7,6 @@ from itertools import product
 import pytest
 
 import memoradb
-from memoradb.memql.exec.paths import expand_except
 
 NODES = 70
 ARROWS = ("-[:{}]->", "<-[:{}]-", "-[:{}]-")
@@ -35,14 +34,10 @@ def ways(edges, arrow):
     return Counter((forward, back, forward + [(a, b) for a, b in back if a != b])[ARROWS.index(arrow)])
 
 
-def test_exclusions(graph, monkeypatch):
+def test_exclusions(graph):
     db, edges = graph
-    built, bitsets = [], expand_except._bitsets
-    monkeypatch.setattr(expand_except, "_bitsets", lambda *arguments: built.append(1) or bitsets(*arguments))
     first = ways(edges["R"], ARROWS[2])
     for hop, link, label in zip(ARROWS, ARROWS[::-1], ("", ":Even", ""), strict=True):
-        if hop == ARROWS[2]:
-            monkeypatch.delattr("numpy.bitwise_count", raising=False)
         second, linked, expected = ways(edges["R"], hop), ways(edges["S"], link), Counter()
         for (a, b), c in product(first, range(0, NODES, 2 if label else 1)):
             if a != c and (a, c) not in linked:
@@ -51,7 +46,6 @@ def test_exclusions(graph, monkeypatch):
         for split in ("", " WITH a, b SKIP 0 MATCH (b)"):
             text = f"MATCH (a)-[:R]-(b){split}{hop.format('R')}(c{label}) WHERE {where} RETURN a.i, count(*)"
             assert dict(map(tuple, db.execute(text))) == +expected
-    assert built
 
 
 def test_pairs(graph):
