@@ -1,6 +1,6 @@
 """Measures how long clients of a ``memoradb serve`` process wait for one another. Linux only.
 
-    python bench/served.py [--only statements,load,texts,uploads]
+    python bench/served.py [--only statements,load,texts,uploads,workers]
 
 ``--only`` also takes the beginning of statement names, such as ``sort``. Only a full run writes
 ``bench/results/served.json``. ``docs/performance.md`` describes the method.
@@ -24,7 +24,7 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing, contextmanager, suppress
 from functools import partial
 from http.client import HTTPConnection, HTTPException
-from itertools import count
+from itertools import count, product
 from pathlib import Path
 from typing import Any, Final
 
@@ -62,8 +62,9 @@ BYSTANDERS: Final = {
 class Server:
     """A server process on a free loopback port, with its own copy of the database ``original``."""
 
-    def __init__(self, original: Path) -> None:
+    def __init__(self, original: Path, *options: str) -> None:
         self._original = original
+        self._options = options
         self.start()
 
     def start(self) -> None:
@@ -75,7 +76,7 @@ class Server:
         environment = {name: value for name, value in os.environ.items() if not name.startswith("MEMORADB_")}
         log = data.with_name("log")
         with log.open("wb") as errors:
-            command = [sys.executable, "-m", "memoradb", "serve", "--data", str(data), *ports]
+            command = [sys.executable, "-m", "memoradb", "serve", "--data", str(data), *ports, *self._options]
             self.process = subprocess.Popen(command, stdout=subprocess.PIPE, stderr=errors, env=environment)
         assert self.process.stdout
         assert any(b"http://" in line for line in self.process.stdout), log.read_text()
@@ -230,6 +231,28 @@ def uploads(server: Server) -> list[Row]:
     return [Row("memory added by 96 broken-off uploads of 60 MB", server.resident_mb() - before, 60, "target", "MB")]
 
 
+def workers(original: Path) -> list[Row]:
+    """Measure two clients that repeat a long read, and a bystander, with and without two reader processes."""
+    long_read = body_of("MATCH (a:Person)-->(b) WHERE a.id < 2000 RETURN count(DISTINCT a.name + b.name)")
+    with closing(Server(original)) as alone, closing(Server(original, "--workers", "2")) as helped:
+        rates: dict[Server, list[float]] = {alone: [], helped: []}
+        waits: dict[Server, list[float]] = {alone: [], helped: []}
+        for number, server in product(range(ROUNDS + 1), rates):
+            started = time.perf_counter()
+            with repeating(server, [long_read, long_read, BYSTANDERS["reader"]]) as (first, second, short):
+                time.sleep(LOAD_SECONDS)
+            assert {said for _, said in first + second + short} == {"ok"}
+            if number:  # in the first round, the readers start
+                rates[server].append(len(first + second) / (time.perf_counter() - started))
+                waits[server] += [seconds for seconds, _ in short]
+    rate = [statistics.median(rates[server]) for server in (helped, alone)]
+    p99 = [1e3 * sorted(waits[server])[len(waits[server]) * 99 // 100] for server in (helped, alone)]
+    return [
+        Row("two workers: long reads of two clients", rate[0], rate[1], "no workers", "1/s"),
+        Row("two workers: p99 beside them, reader", p99[0], p99[1], "no workers", "ms"),
+    ]
+
+
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--only", default="")
@@ -238,7 +261,8 @@ def main() -> None:
     details: list[dict[str, Any]] = []
     parts: list[Callable[[Server], list[Row]]] = [partial(statements, names=names, details=details)] if names else []
     parts += [part for part in (load, texts, uploads) if not only or part.__name__ in only]
-    if not parts:
+    with_workers = not only or "workers" in only
+    if not parts and not with_workers:
         parser.error("--only names no part and no statement")
     rows: list[Row] = []
     with tempfile.TemporaryDirectory() as folder:
@@ -249,6 +273,8 @@ def main() -> None:
         for part in parts:
             with closing(Server(original)) as server:
                 rows += part(server)
+        if with_workers:
+            rows += workers(original)
     publish("served", "Clients of one server", rows, {"statements": details}, write=not only)
 
 
