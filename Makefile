@@ -146,71 +146,71 @@ test-model: $(VENV)/.test
 
 # Benchmarks do not gate CI, because timings on a shared machine are too noisy.
 bench-social: $(VENV)/.test
-	$(BIN)/python bench/social.py --persons $(PERSONS) --engines $(ENGINES)
+	$(BIN)/python -m bench social --persons $(PERSONS) --engines $(ENGINES)
 
 bench-engine: $(VENV)/.test
-	$(BIN)/python bench/engine.py --only '$(ONLY)' --rounds $(ROUNDS)
+	$(BIN)/python -m bench engine --only '$(ONLY)' --rounds $(ROUNDS)
 
 bench-forms: $(VENV)/.test
-	PYTHONPATH=bench $(BIN)/python -m forms --only '$(ONLY)' --scale $(SCALE) --rounds $(ROUNDS)
+	$(BIN)/python -m bench forms --only '$(ONLY)' --scale $(SCALE) --rounds $(ROUNDS)
 
 bench-point: $(VENV)/.test
-	$(BIN)/python bench/point.py
+	$(BIN)/python -m bench point
 
 bench-storage: $(VENV)/.test
-	$(BIN)/python bench/storage.py --only '$(ONLY)'
+	$(BIN)/python -m bench storage --only '$(ONLY)'
 
 # Compares this checkout with COMMIT on MemoraDB's rows of bench-engine and bench-storage.
 bench-against: $(VENV)/.test
-	$(BIN)/python bench/against.py '$(COMMIT)' --only '$(ONLY)' --rounds $(ROUNDS)
+	$(BIN)/python -m bench against '$(COMMIT)' --only '$(ONLY)' --rounds $(ROUNDS)
 
 bench-language: $(VENV)/.test
-	$(BIN)/python bench/language.py
+	$(BIN)/python -m bench language
 
-# LOCOMO, BEAM and HOPS are clones of the repositories named in bench/memory_data.py. Data sets not given are skipped.
+# LOCOMO, BEAM and HOPS are clones of the repositories named in bench/memory/data.py. Data sets not given are skipped.
 bench-memory: $(VENV)/.test
-	$(BIN)/python bench/memory.py --locomo '$(LOCOMO)' --beam '$(BEAM)' --hops '$(HOPS)' --kit '$(KIT)'
+	$(BIN)/python -m bench memory --locomo '$(LOCOMO)' --beam '$(BEAM)' --hops '$(HOPS)' --kit '$(KIT)'
 
 # Takes LOCOMO and BEAM too. The part `embed` needs that extra.
 bench-assistants: $(VENV)/.test
-	$(BIN)/python bench/assistants.py --only '$(ONLY)' --locomo '$(LOCOMO)' --beam '$(BEAM)'
+	$(BIN)/python -m bench assistants --only '$(ONLY)' --locomo '$(LOCOMO)' --beam '$(BEAM)'
 
-# CLONES holds the flags that `bench/beliefs.py --help` lists, such as `--atise DIR`.
+# CLONES holds the flags that `python -m bench beliefs --help` lists, such as `--atise DIR`.
 .PHONY: bench-beliefs
 bench-beliefs: $(VENV)/.test
-	OPENBLAS_NUM_THREADS=1 $(BIN)/python bench/beliefs.py --only '$(ONLY)' --memories $(MEMORIES) $(CLONES)
+	OPENBLAS_NUM_THREADS=1 $(BIN)/python -m bench beliefs --only '$(ONLY)' --memories $(MEMORIES) $(CLONES)
 
-# LDBC and LSQB are clones of the repositories named in bench/public_queries.py.
+# LDBC and LSQB are clones of the repositories named in bench/public/queries.py.
 bench-public: $(VENV)/.test
-	$(BIN)/python bench/public.py --ldbc '$(LDBC)' --lsqb '$(LSQB)' --only '$(ONLY)' --rounds $(ROUNDS)
+	$(BIN)/python -m bench public --ldbc '$(LDBC)' --lsqb '$(LSQB)' --only '$(ONLY)' --rounds $(ROUNDS)
 
 # STORES is a directory in which to keep the filled stores for later runs.
 bench-retrieval: $(VENV)/.test
 	-$(PIP) apsw sqlite-vec tantivy
-	OPENBLAS_NUM_THREADS=1 $(BIN)/python bench/retrieval.py --only '$(ONLY)' --memories $(MEMORIES) --stores '$(STORES)'
+	OPENBLAS_NUM_THREADS=1 $(BIN)/python -m bench retrieval --only '$(ONLY)' --memories $(MEMORIES) --stores '$(STORES)'
 
 bench-served: $(VENV)/.test
-	$(BIN)/python bench/served.py --only '$(ONLY)'
+	$(BIN)/python -m bench served --only '$(ONLY)'
 
 # These two need Chromium. `pictures` redraws the window's views in docs/images.
 .PHONY: bench-window pictures
 bench-window: $(VENV)/.test
-	PYTHONPATH=. $(BIN)/python bench/window.py --memories $(MEMORIES) --stores '$(STORES)'
+	$(BIN)/python -m bench window --memories $(MEMORIES) --stores '$(STORES)'
 
 pictures: $(VENV)/.test
 	$(BIN)/python -m tests.window.pictures
 
 .PHONY: bench-copies
 bench-copies: $(VENV)/.test
-	PYTHONPATH=. $(BIN)/python bench/copies.py --only '$(ONLY)' --scale $(SCALE)
+	$(BIN)/python -m bench copies --only '$(ONLY)' --scale $(SCALE)
 
 .PHONY: bench-cluster
 bench-cluster: $(VENV)/.test
-	$(BIN)/python bench/cluster.py --only '$(ONLY)' --scale $(SCALE) --rounds $(ROUNDS)
-	$(if $(ONLY),,$(BIN)/python bench/cluster_faults.py)
+	$(BIN)/python -m bench cluster --only '$(ONLY)' --scale $(SCALE) --rounds $(ROUNDS)
+	$(if $(ONLY),,$(BIN)/python -m bench cluster faults)
 
 bench-simulator: $(VENV)/.test
-	$(BIN)/python bench/simulator.py
+	$(BIN)/python -m bench simulator
 
 # Runs the kit with each rewrite rule, physical alternative and kernel disabled.
 sweep: $(VENV)/.test

@@ -13,6 +13,7 @@ import shutil
 import subprocess
 import sys
 from collections.abc import Callable
+from importlib import import_module
 from importlib.util import find_spec
 from pathlib import Path
 from typing import Any
@@ -31,16 +32,16 @@ def part(work: Callable[..., Any]) -> Callable[..., Any]:
     return work
 
 
-def command(file: str, name: str, *arguments: object, python: str = sys.executable) -> list[str]:
-    """Return the command line that runs a part of ``file``."""
-    return [python, str(Path(__file__).with_name(file)), "--part", name, json.dumps(arguments)]
+def command(module: str, name: str, *arguments: object, python: str = sys.executable) -> list[str]:
+    """Return the command line that runs a part of ``module``."""
+    return [python, "-m", "bench", "--part", module, name, json.dumps(arguments)]
 
 
 def alone(
-    file: str, name: str, *arguments: object, python: str = sys.executable, env: dict[str, str] | None = None
+    module: str, name: str, *arguments: object, python: str = sys.executable, env: dict[str, str] | None = None
 ) -> Any:
-    """Run a part of ``file`` in a new process and return its result."""
-    line = command(file, name, *arguments, python=python)
+    """Run a part of ``module`` in a new process and return its result."""
+    line = command(module, name, *arguments, python=python)
     done = subprocess.run(line, stdout=subprocess.PIPE, check=True, env={**os.environ, **(env or {})})
     return json.loads(done.stdout.decode().rpartition("\x1e")[2])
 
@@ -51,8 +52,9 @@ def finish(result: object) -> None:
     sys.stdout.flush()
 
 
-def run_part(name: str, arguments: str) -> None:
+def run_part(module: str, name: str, arguments: str) -> None:
     """Run a part in the child process that ``alone`` started."""
+    import_module(module)
     finish(PARTS[name](*json.loads(arguments)))
 
 
@@ -91,7 +93,7 @@ def require_peers(engines: list[str], *extra: str) -> None:
     if any(name in (*PEER_PACKAGES, *extra) and find_spec(name) is None for name in engines):
         python = peer_python(*extra)
         if Path(sys.prefix).resolve() != python.parents[1].resolve():
-            sys.exit(subprocess.run([python, *sys.argv]).returncode)
+            sys.exit(subprocess.run([python, *sys.orig_argv[1:]]).returncode)
 
 
 def compile_source(source: Path) -> None:

@@ -455,6 +455,6 @@ def test_a_member_that_adopts_a_checkpoint_starts_another_stretch(tmp_path):
 @pytest.mark.slow
 @pytest.mark.skipif(not hasattr(os, "fork"), reason="kills forked processes")
 def test_a_sample_of_the_campaign():
-    script = Path(__file__).parents[2] / "bench/copies_campaign.py"
-    done = subprocess.run([sys.executable, script, "8", "3"], capture_output=True, text=True, timeout=300)
+    command = [sys.executable, "-m", "bench", "copies", "campaign", "8", "3"]
+    done = subprocess.run(command, cwd=Path(__file__).parents[2], capture_output=True, text=True, timeout=300)
     assert json.loads(done.stdout)["equal"] == 8, done.stderr

@@ -1,4 +1,4 @@
-"""Random histories of facts and corrections, for the tests and ``bench/beliefs_facts.py``."""
+"""Random histories of facts and corrections, for the tests and ``bench/beliefs/facts.py``."""
 
 from __future__ import annotations
 

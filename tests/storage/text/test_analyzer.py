@@ -4,11 +4,11 @@
 
 import sys
 import threading
-from importlib import import_module
 
 import pytest
 
 import memoradb
+from bench.retrieval import languages
 from memoradb.core.errors import SemanticError
 from memoradb.storage.text.analyzer import ANALYZERS, analyzer, origin_of_words
 from memoradb.storage.text.tokens import PIECE
@@ -141,11 +141,7 @@ def test_known_words_cost_no_python_call(name: str) -> None:
     assert events.count("call") < 20
 
 
-def test_questions_in_seven_languages_find_their_sentence_first(
-    monkeypatch: pytest.MonkeyPatch, pytestconfig: pytest.Config
-) -> None:
-    monkeypatch.syspath_prepend(pytestconfig.rootpath / "bench")
-    bench = import_module("retrieval_languages")
-    for language, pairs in bench.questions().items():
+def test_questions_in_seven_languages_find_their_sentence_first() -> None:
+    for language, pairs in languages.questions().items():
         sample = dict(list(pairs.items())[::5])
-        assert min(bench.by_index(language, sample), bench.by_recall(sample)) >= 95, language
+        assert min(languages.by_index(language, sample), languages.by_recall(sample)) >= 95, language

@@ -1,6 +1,6 @@
 """Expensive statements check for cancellation between bounded chunks of work, and stop when cancelled.
 
-The tests count checks relative to chunks of ``BOUND`` rows instead of measuring time. ``bench/served.py``
+The tests count checks relative to chunks of ``BOUND`` rows instead of measuring time. ``bench/served/run.py``
 measures the latency.
 """
 

@@ -1,0 +1,136 @@
+"""Compares this checkout with another commit on MemoraDB's rows of the engine and storage benchmarks.
+
+    make bench-against COMMIT=main [ONLY=engine,commit,q9] [ROUNDS=5]
+
+The benchmark code of this checkout drives both versions in alternation, and each figure is the median over all rounds.
+A ratio above 1 means that this checkout is worse, also for throughput. Peers and the growth section are left out, and
+nothing is written to ``bench/results``.
+
+``ONLY`` takes ``engine``, ``storage``, their sections (``open`` is in both) and single engine operations. Data and
+databases are cached under ``.cache``; the ``load`` section reloads the engine's. The storage section's databases are
+written by the other commit, so this checkout must be able to read its format.
+"""
+
+from __future__ import annotations
+
+import argparse
+import itertools
+import os
+import statistics
+import subprocess
+import sys
+import time
+from collections.abc import Iterator
+from pathlib import Path
+
+from bench.engine import run as engine
+from bench.engine.workload import OPERATIONS
+from bench.parts import CACHE, ROOT, SOURCE, compile_source, home
+from bench.report import ROUNDS, Row
+from bench.storage import run as storage
+
+RATIO_MAX = 1.15
+"""Rows with a higher ratio are listed as possible regressions."""
+HIGHER_IS_BETTER = ("commits/s", "1/s", "")
+"""The units of throughput rows, and of commits per fdatasync."""
+SUITES = {"engine": [name for name in engine.SECTIONS if name != "growth"], "storage": list(storage.SECTIONS)}
+
+
+def git(*arguments: str) -> bytes:
+    done = subprocess.run(["git", "-C", ROOT, *arguments], stdout=subprocess.PIPE)
+    if done.returncode:
+        sys.exit(f"git {' '.join(arguments)} failed.")
+    return done.stdout
+
+
+def source_of(commit: str) -> Path:
+    """Export a commit on first use, and return the folder from which its ``memoradb`` is imported."""
+    tree = CACHE / "against" / commit
+    if not tree.exists():
+        unfinished = home("unfinished")
+        unfinished.mkdir()
+        subprocess.run(["tar", "-x", "-C", unfinished], input=git("archive", commit), check=True)
+        tree.parent.mkdir(exist_ok=True)
+        unfinished.rename(tree)
+    return tree / "src"
+
+
+def engine_rows(wanted: list[str], commit: str, options: argparse.Namespace) -> Iterator[Row]:
+    """Measure engine sections and operations. Exits if the two versions return different results."""
+    sources = {"memoradb": SOURCE, commit: source_of(commit)}
+    bench = engine.Run(options, list(sources), sources)
+    bench.measure(wanted)
+    if bench.differences:
+        sys.exit("Answers differ:\n" + "\n".join(bench.differences))
+    for row in bench.rows():  # the other commit is the only peer, and so the reference
+        yield Row(
+            row.name if row.name.startswith(row.operation) else f"{row.operation}: {row.name}",
+            row.measured,
+            row.reference,
+            commit,
+            row.unit,
+        )
+
+
+def storage_rows(section: str, commit: str, options: argparse.Namespace) -> Iterator[Row]:
+    """Measure one storage section, alternating between the versions after every round."""
+    other = source_of(commit)
+    fixtures = CACHE / "against" / f"{commit}-fixtures-{options.scale:g}"
+    samples: dict[tuple[str, str], dict[Path, list[float]]] = {}
+    order = [SOURCE, other]
+    for _ in range(1 if section == "memory" else options.rounds):  # memory use does not depend on timing noise
+        order.reverse()
+        for source in order:
+            setup = storage.Setup(fixtures, source, other, rounds=1, with_peers=False, scale=options.scale)
+            # A figure with several references fills consecutive rows, but counts once.
+            for figure, (row, *_) in itertools.groupby(storage.SECTIONS[section](setup), lambda row: row.measured):
+                samples.setdefault((row.name, row.unit), {}).setdefault(source, []).append(figure)
+    for (name, unit), found in samples.items():
+        yield Row(f"{section}: {name}", statistics.median(found[SOURCE]), statistics.median(found[other]), commit, unit)
+
+
+def slowdown(row: Row) -> float:
+    return 1 / row.ratio if row.unit in HIGHER_IS_BETTER else row.ratio
+
+
+def line(row: Row) -> str:
+    return f"{slowdown(row):6.3f} {row.measured:10.4g} {row.reference:10.4g} {row.unit:9} {row.name}"
+
+
+def report(title: str, measurement: Iterator[Row]) -> list[Row]:
+    """Run a measurement and print its rows at once, so that an interrupted run keeps the finished sections."""
+    started = time.monotonic()
+    rows = list(measurement)
+    print(f"\n{title} ({time.monotonic() - started:.0f} s)\n ratio   checkout {rows[0].reference_name:>10}")
+    print(*map(line, rows), sep="\n", flush=True)
+    return rows
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("commit")
+    parser.add_argument("--only", default="", help="comma-separated suites, sections or operations (default: all)")
+    parser.add_argument("--rounds", type=int, default=ROUNDS)
+    parser.add_argument("--budget", type=float, default=0.05, help="seconds per version, engine operation and round")
+    parser.add_argument("--persons", type=int, default=100_000, help="size of the engine's graph, at least 2000")
+    parser.add_argument("--scale", type=float, default=1.0, help="factor applied to the storage data sizes")
+    options = parser.parse_args()
+    only = [name for name in options.only.split(",") if name] or list(SUITES)
+    engine_names = [*SUITES["engine"], *(operation.name for operation in OPERATIONS)]
+    if unknown := set(only) - {*SUITES, *engine_names, *SUITES["storage"]}:
+        parser.error(f"unknown section or operation: {', '.join(sorted(unknown))}")
+    commit = git("rev-parse", "--short=10", "--verify", f"{options.commit}^{{commit}}").decode().strip()
+    os.environ["PYTHONHASHSEED"] = "0"  # the same hash collisions in both versions
+    for source in (SOURCE, source_of(commit)):
+        compile_source(source)
+
+    rows: list[Row] = []
+    if wanted := [name for name in engine_names if name in only or "engine" in only]:
+        rows += report("engine", engine_rows(wanted, commit, options))
+    for section in SUITES["storage"]:
+        if section in only or "storage" in only:
+            title = f"storage, {section}, at {options.scale:g} times the stated sizes"
+            rows += report(title, storage_rows(section, commit, options))
+    print(f"\nGeometric mean of {len(rows)} ratios: {statistics.geometric_mean(map(slowdown, rows)):.3f}")
+    worse = [row for row in rows if slowdown(row) > RATIO_MAX]
+    print(f"Rows over {RATIO_MAX}: {len(worse)}", *map(line, worse), sep="\n")
