@@ -358,11 +358,11 @@ class Session:
     # --- the log
 
     async def outcome(self, request: str, since_us: int) -> Answered | None:
-        """Wait until a request is no longer in flight, then look up its commit; see ``Engine.answered``."""
+        """Wait until a request is no longer in flight, then look up its commit; see ``Engine.outcome``."""
         self._admit(continues=True)
         while self._core.is_in_flight(request):
             await asyncio.sleep(POLL_SECONDS)
-        return await self.call(lambda: self._engine.storage.answered(request, since_us))
+        return await self.call(lambda: self._engine.storage.outcome(request))
 
     async def changes(self, after: int, limit: int, wait_ms: int, present: Callable[[Page], T]) -> T:
         """Wait up to ``wait_ms`` for a commit after a log position, and return ``present`` of the page there."""

@@ -20,7 +20,7 @@ from collections.abc import Callable, Generator, Iterable
 from contextlib import contextmanager, nullcontext, suppress
 from functools import partial
 from itertools import count
-from typing import TypeVar
+from typing import Final, TypeVar
 from weakref import ref
 
 from memoradb.core import signals
@@ -82,6 +82,9 @@ PACED_BYTES_MIN = 64 << 10
 """Log bytes from which a commit lets a server answer reads while it is applied."""
 
 _T = TypeVar("_T", bound=Transaction)
+
+RETRIES_US: Final = 600_000_000
+"""Microseconds of log from which a missing request table is rebuilt."""
 
 
 class Engine:
@@ -240,6 +243,7 @@ class Engine:
                 retention=retention,
                 history_cache=history_cache,
             )
+            engine.store.keep_requests()
             if background:
                 engine.start_background()
                 engine._gil_handoff = GilHandoff(engine._clock)
@@ -271,6 +275,8 @@ class Engine:
                 history_cache,
                 writer,
             )
+            if store.requests is None:  # the checkpoint is of a release without one, whose clients may still retry
+                store.requests = engine.history.requests_since(clock.now_ns() // 1_000 - RETRIES_US)
         except BaseException:
             lock.release()
             raise
@@ -460,18 +466,6 @@ class Engine:
         """Return the explicit transactions that are open."""
         self.expire(self._clock.monotonic_ns())
         return [found for held in self._explicit.copy() if (found := held()) is not None and found.is_open]
-
-    def answered(self, request: str, since_us: int) -> Answered | None:
-        """Return the transaction committed for a request id at or after ``since_us``, or None.
-
-        Args:
-            request: the id given as ``Origin.request``.
-            since_us: where to start scanning the log, in microseconds since the epoch.
-
-        Raises:
-            HistoryUnavailable: the retained history does not reach back to ``since_us``.
-        """
-        return self.history.answered(request, since_us)
 
     def outcome(self, request: str, after: int | None = None) -> Answered | None:
         """Look a request up in the request table, and wait for its commit. Return None if it is not in the log.

@@ -168,7 +168,7 @@ class WireClient(RoutingClient):
         self._query(Changes, after=after, limit=0)
 
     def outcome(self, request: str, since_us: int) -> Answered | None:
-        """Look up whether a write committed after its response was lost; see ``Engine.answered``."""
+        """Look up whether a write committed after its response was lost; see ``Engine.outcome``."""
         from memoradb.storage.history import Answered
 
         found = self._query(Outcome, request=request, since_us=since_us).summary

@@ -245,7 +245,7 @@ class MemberSession(Session):
         hold: LeaderWait,
         after: int | None = None,
     ) -> T:
-        """Call ``attempt`` until it has an outcome, with the link to the leader (None here) and ``RequestOptions.after``."""
+        """Call ``attempt`` until it has an outcome, with the link to the leader (None here) and ``after``."""
         gateway, member, position = self._gateway, self._gateway.member, after
         while True:
             seen = term, leader = member.leading, member.leader

@@ -79,7 +79,7 @@ async def perform(
             session.expect(RequestOptions(repeated=True))
         elif done := await session.outcome(origin.request, first_sent_us - CLOCK_STEP_US):
             return work.present(kept_result(done, work.text))
-    elif writes and origin.request is not None and session.is_member and await session.outcome(origin.request, 0):
+    elif writes and origin.request is not None and await session.outcome(origin.request, 0):
         origin = Origin()  # the client has reused an id for a new call, which a cluster would take for a retry
     task, origin = session.task(work.timeout_ms), origin.updated(Origin(tool=MODEL_TOOL))
     return await session.run(work.text, work.parameters, work.present, task=task, read_only=not writes, origin=origin)

@@ -10,12 +10,13 @@ from typing import Final
 
 from memoradb.core.cache import Cache, LruPolicy
 from memoradb.core.cancellation import check_cancelled, uninterrupted
-from memoradb.core.errors import ArgumentError, HistoryUnavailable
+from memoradb.core.errors import ArgumentError, CorruptionError, HistoryUnavailable
 from memoradb.core.limits import HISTORY_VIEW_BYTES
 
 from ..changeset import Changeset
 from ..disk.vfs import Vfs
 from ..store.graph_store import GraphStore
+from ..store.requests import RequestTable
 from ..store.snapshot import Snapshot
 from ..view import Element, schema_number
 from .change_index import ChangeIndex
@@ -29,9 +30,6 @@ WAIT_SECONDS: Final = 0.02
 
 REPLAYS_MAX: Final = 4
 """Maximum number of states rebuilt at once. Each may be as large as the graph."""
-
-RECENT_RECORDS_MAX: Final = 8_192
-"""Maximum log records whose request ids are kept in memory, and read without a cancellation check."""
 
 
 class History:
@@ -74,10 +72,6 @@ class History:
         self._comparing = threading.Lock()
         self._committed = threading.Condition()
         self._waiting = 0
-        self._searching = threading.Lock()
-        self._requests: set[str] = set()
-        self._searched = (0, 0)
-        """``_requests`` holds the request ids after the first of these positions, up to the second."""
         self.replayed = 0
         """Total number of changesets replayed to rebuild past states."""
 
@@ -229,21 +223,16 @@ class History:
         commit = self.commit_at(position)
         return self._records.mark_at(position).transaction if commit is None else commit.transaction
 
-    def answered(self, request: str, since_us: int) -> Answered | None:
-        """Find the commit of a request id; see ``Engine.answered``."""
-        mark, newest = self._records.mark_of_time(since_us - 1), self._present().position
-        if mark.time_us >= since_us or newest - mark.position > RECENT_RECORDS_MAX:
-            return self._search(request, since_us)
-        # After a takeover all clients ask at once, mostly in vain. They share one pass over the log.
-        with uninterrupted(), self._searching:
-            after, upto = self._searched
-            if not after <= mark.position <= upto or newest - after > RECENT_RECORDS_MAX:
-                after = upto = mark.position
-                self._requests, self._searched = set(), (after, upto)
-            origins = (entry.origin() for entry in self._records.entries(upto, newest))
-            self._requests.update(origin.request for origin in origins if origin and origin.request is not None)
-            self._searched = after, max(upto, newest)
-            return self._search(request, since_us) if request in self._requests else None
+    def requests_since(self, time_us: int) -> RequestTable:
+        """Build a request table from the log's latest commits, or an empty one if these cannot be read."""
+        newest = self._present().position
+        with suppress(HistoryUnavailable, CorruptionError):
+            table = RequestTable(self.position_at(time_us))
+            for entry in self._records.entries(table.floor, newest):
+                if (origin := entry.origin()) and origin.request is not None:
+                    table.add(origin.request, entry.position)
+            return table
+        return RequestTable(newest)
 
     def answer_at(self, position: int) -> Answered:
         """Return the outcome of the request that committed at ``position``, as far as the log still has it."""
@@ -252,14 +241,6 @@ class History:
                 origin = entry.origin()
                 return Answered(entry.transaction, position, origin and origin.answer)
         return Answered(0, position, None)
-
-    def _search(self, request: str, since_us: int) -> Answered | None:
-        after = self.position_at(since_us - 1)
-        for entry in self._records.entries(after, self._present().position):
-            origin = entry.origin()
-            if origin is not None and origin.request == request:
-                return Answered(entry.transaction, entry.position, origin.answer)
-        return None
 
     # --- changes
 

@@ -111,4 +111,6 @@ def _checkpointed(vfs: Vfs, path: str, uuid: str, postpones: bool) -> tuple[Grap
             return open_store(vfs, path, manifest, postpones=postpones), manifest.place
         except CorruptionError:
             continue
-    return GraphStore(uuid, postpones), START
+    store = GraphStore(uuid, postpones)
+    store.keep_requests()
+    return store, START

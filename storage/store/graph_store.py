@@ -143,7 +143,6 @@ class GraphStore:
     def keep_requests(self) -> None:
         """Keep a request table from this position on, or continue the checkpoint's. Call this before replay."""
         self.requests = self.requests or RequestTable(self.position)
-        _ = self.requests.positions  # before other threads can ask
 
     def succeed(self, old: GraphStore) -> None:
         """Take version numbers that ``old`` never had, so that nothing cached for it matches this store."""

@@ -1,13 +1,13 @@
 """The request table: the log positions of the latest requests, so that a retried write commits only once.
 
-Like the graph, it derives from the log and is stored in checkpoints. Only the members of a cluster keep one.
+Like the graph, it derives from the log and is stored in checkpoints.
 """
 
 from __future__ import annotations
 
 import struct
+import threading
 from collections.abc import Iterable, Mapping
-from functools import cached_property
 from hashlib import blake2b
 from typing import Final
 
@@ -35,11 +35,17 @@ class RequestTable:
         self.floor = floor
         """The table has every request after this position."""
         self._chunks = list(chunks)
+        self._positions: dict[bytes, int] | None = None
+        self._lock = threading.Lock()
 
-    @cached_property
+    @property
     def positions(self) -> dict[bytes, int]:
-        """The positions by hashed id. Built on first use, since past states need none."""
-        return {key: position for chunk in self._chunks for key, position in _ROW.iter_unpack(chunk)}
+        """The positions by hashed id. Built on first use, since past states and most programs need none."""
+        if self._positions is None:
+            with self._lock:
+                if self._positions is None:
+                    self._positions = {key: at for chunk in self._chunks for key, at in _ROW.iter_unpack(chunk)}
+        return self._positions
 
     def find(self, request: str, after: int | None = None) -> int | None:
         """Return a request's position, which may not be committed yet, or None if it is not in the log.
@@ -57,15 +63,17 @@ class RequestTable:
 
     def add(self, request: str, position: int) -> None:
         """Record a request, and forget the oldest chunk if the table is full."""
-        key, chunks, positions = _key(request), self._chunks, self.positions
-        if not chunks or len(chunks[-1]) >= CHUNK_REQUESTS * _ROW.size:
-            if len(chunks) > CHUNKS_MAX:
-                for old, logged in _ROW.iter_unpack(chunks.pop(0)):
-                    self.floor = logged  # first, because ``find`` takes no lock
-                    positions.pop(old, None)
-            chunks.append(bytearray())
-        chunks[-1] += _ROW.pack(key, position)
-        positions[key] = position
+        key, chunks = _key(request), self._chunks
+        with self._lock:
+            positions = {} if self._positions is None else self._positions
+            if not chunks or len(chunks[-1]) >= CHUNK_REQUESTS * _ROW.size:
+                if len(chunks) > CHUNKS_MAX:
+                    for old, logged in _ROW.iter_unpack(chunks.pop(0)):
+                        self.floor = logged  # first, because ``find`` takes no lock
+                        positions.pop(old, None)
+                chunks.append(bytearray())
+            chunks[-1] += _ROW.pack(key, position)
+            positions[key] = position
 
     def dump(self) -> list[Section]:
         """Return a copy as checkpoint sections. Full chunks keep their names, and therefore their files."""

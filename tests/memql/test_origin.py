@@ -5,11 +5,10 @@ import pytest
 import memoradb
 from memoradb import Origin
 from memoradb.core.clock import ManualClock
-from memoradb.core.errors import ConstraintError, HistoryUnavailable, LimitError, MemoraDBError, TypeMismatch
+from memoradb.core.errors import ConstraintError, LimitError, MemoraDBError, TypeMismatch
 from memoradb.core.limits import ANSWER_BYTES_MAX, ORIGIN_TEXT_MAX
 from memoradb.memql.procedures.registry import make_procedure
 from memoradb.memql.session import Options
-from memoradb.storage.history.records import Entry
 
 WHO = Origin("claude", "store", "because")
 SHOWN = ("claude", "store", "because")
@@ -113,29 +112,13 @@ def test_what_cannot_be_kept_is_refused_when_it_is_said(make, error):
 # --- requests
 
 
-def test_a_request_is_found_with_its_answer_from_the_time_on(db):
-    clock, storage = db.query_engine.clock, db.storage
-    began = clock.now_ns() // 1_000
+def test_a_request_is_found_with_its_answer(db):
     for number in range(5):
-        clock.advance(1_000_000)
         options = Options(origin=Origin(request=str(number)), answer=lambda result: str(result.row_count).encode())
         db.execute("UNWIND range(1, $n) AS i CREATE (a:A) RETURN a", {"n": number}, options=options)
     db.execute("CREATE (:A)")
-    found = storage.answered("3", began)
-    assert (found.transaction, found.answer) == (4, b"3")
-    assert storage.answered("3", began + 4_000) == found, "its own microsecond counts"
-    assert storage.answered("3", began + 4_001) is None
-    assert storage.answered("9", 0) is None
-
-
-def test_many_retries_share_one_pass_over_the_log(db, monkeypatch):
-    began, read, origin = db.query_engine.clock.now_ns() // 1_000, [], Entry.origin
-    monkeypatch.setattr(Entry, "origin", lambda entry: read.append(entry) or origin(entry))
-    for request in "abcdef":
-        assert db.storage.answered(request, began) is None
-        db.execute("CREATE ()", options=Options(origin=Origin(request=request)))
-    assert len(read) == 5
-    assert [db.storage.answered(request, began).transaction for request in "fa"] == [6, 1]
+    found = db.storage.outcome("3")
+    assert (found.transaction, found.answer, db.storage.outcome("9")) == (4, b"3", None)
 
 
 def test_a_request_that_failed_was_not_answered(db):
@@ -149,7 +132,7 @@ def test_a_request_that_failed_was_not_answered(db):
 
     with pytest.raises(ValueError):  # noqa: PT011
         db.execute("CREATE (:A {x: 2})", options=Options(origin=Origin(request="1"), answer=fail))
-    assert db.storage.answered("1", 0) is None
+    assert db.storage.outcome("1") is None
     assert db.execute("MATCH (a:A) RETURN count(*)").value() == 1
 
 
@@ -159,22 +142,20 @@ def test_an_answer_that_is_too_large_is_not_kept_and_the_request_is_known(db):
     with db.transaction(origin=Origin(request="2")) as tx:
         tx.execute("CREATE (:A)")
         tx.origin = Origin(request="2", answer=b"yes")
-    assert db.storage.answered("1", 0).answer is None
-    assert db.storage.answered("2", 0).answer == b"yes"
+    assert db.storage.outcome("1").answer is None
+    assert db.storage.outcome("2").answer == b"yes"
 
 
 def test_a_request_is_known_after_the_database_was_opened_again(tmp_path):
     with memoradb.open(tmp_path / "graph") as db:
         db.execute("CREATE (:A)", options=Options(origin=Origin(request="1"), answer=lambda result: b"yes"))
     with memoradb.open(tmp_path / "graph") as db:
-        assert db.storage.answered("1", 0).answer == b"yes"
+        assert db.storage.outcome("1").answer == b"yes"
 
 
-def test_where_the_past_is_forgotten_a_request_may_have_been_done():
+def test_a_request_is_known_where_the_past_is_forgotten():
     with memoradb.open(None, history="2KB", clock=ManualClock(10**18)) as db:
         for number in range(50):
             db.query_engine.clock.advance(1_000_000)
             db.execute("CREATE (:A)", options=Options(origin=Origin(request=str(number))))
-        assert db.storage.answered("49", 10**15 + 50_000) is not None
-        with pytest.raises(HistoryUnavailable):
-            db.storage.answered("1", 10**15)
+        assert (db.storage.outcome("49").transaction, db.storage.outcome("1").position) == (50, 2)

@@ -191,7 +191,7 @@ class JoinedDatabase(Database):
             except ConnectionLost:
                 continue
             if isinstance(place, Database):
-                found = place.storage.answered(request, since_us) if asked_before else None
+                found = place.storage.outcome(request) if asked_before else None
                 return here(place) if found is None or known is None else known(found)
             try:
                 with _unresolved() if asked_before else nullcontext():
@@ -269,7 +269,7 @@ class JoinedDatabase(Database):
     def _was_committed(self, request: str, since_us: int) -> bool:
         with _unresolved():
             found = self._ask(
-                lambda database: database.storage.answered(request, since_us),
+                lambda database: database.storage.outcome(request),
                 lambda client, _: client.outcome(request, since_us),
             )
         if found is not None:

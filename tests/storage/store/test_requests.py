@@ -2,6 +2,7 @@
 
 import pytest
 
+from memoradb.core.clock import ManualClock
 from memoradb.core.errors import DuplicateRequest, OutcomeUnknown
 from memoradb.core.origin import PARTIAL_ANSWER, Origin
 from memoradb.memql.options import Options
@@ -17,9 +18,7 @@ from memoradb.storage.store import requests
 def engine(monkeypatch):
     monkeypatch.setattr(requests, "CHUNK_REQUESTS", 4)
     monkeypatch.setattr(requests, "CHUNKS_MAX", 2)
-    engine = Engine.open("/d", vfs=MemoryVfs(), background=False, history="1B")
-    engine.store.keep_requests()
-    return engine
+    return Engine.open("/d", vfs=MemoryVfs(), background=False, history="1B")
 
 
 def send(engine, request, after=None, text="CREATE ()", transaction=None):
@@ -63,3 +62,18 @@ def test_the_table_is_bounded_and_survives_checkpoint_and_replay(engine):
         with pytest.raises(DuplicateRequest if number > 20 else OutcomeUnknown):
             send(engine, str(number), number - 1)
     assert send(engine, "new", 20).summary.position == 31
+
+
+def test_a_checkpoint_without_a_table_gets_the_latest_requests_from_the_log():
+    vfs, clock = MemoryVfs(), ManualClock(10**18)
+    old = Engine.open("/d", vfs=vfs, background=False, clock=clock)
+    old.store.requests = None
+    for request in ("early", "late"):
+        clock.advance(3_600 * 10**9)
+        send(old, request)
+    old.checkpoint()
+    old.close()
+    engine = Engine.open("/d", vfs=vfs, background=False, clock=clock)
+    assert (engine.outcome("late", 1), engine.outcome("other", 1)) == (Answered(2, 2, b"late"), None)
+    with pytest.raises(OutcomeUnknown):
+        engine.outcome("early", 0)
