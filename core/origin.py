@@ -51,7 +51,7 @@ FINGERPRINT: Final = "\x1f"
 """In a ``request``, separates the id from a hash of the parameters."""
 
 MODEL_TOOL: Final = "mcp"
-"""The ``tool`` with which a model's statement starts. The operation that it calls then records its own name."""
+"""The ``tool`` with which a model's statement starts, also between members. Its operation records its own name."""
 
 WINDOW_TOOL: Final = "window"
 """The ``tool`` with which the window's statements start."""

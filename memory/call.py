@@ -5,7 +5,7 @@ from __future__ import annotations
 from functools import cached_property, partial
 from typing import TYPE_CHECKING, Any, Final, Protocol, TypeVar
 
-from memoradb.core.origin import MODEL_TOOL, PROGRAM, WINDOW_TOOL, Origin
+from memoradb.core.origin import PROGRAM, WINDOW_TOOL, Origin
 from memoradb.core.rng import Random
 from memoradb.core.temporal import DateTime, at_instant
 from memoradb.core.values import Value
@@ -82,8 +82,8 @@ class Call:
 
     @property
     def is_by_model(self) -> bool:
-        """Whether a model made the call, through an MCP tool."""
-        return self._origin.tool == MODEL_TOOL
+        """Whether a model made the call."""
+        return self.context.caller.is_model
 
     @property
     def is_by_window(self) -> bool:

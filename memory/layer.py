@@ -163,6 +163,7 @@ class MemoryLayer:
             wants_context=True,
             optional=optional,
             stages=operation.stages and partial(operation.stages, self),
+            action=operation.action,
         )
 
 

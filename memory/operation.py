@@ -31,6 +31,7 @@ from typing import (
 
 import msgspec
 
+from memoradb.core.caller import Action
 from memoradb.core.errors import ArgumentError, MemQLError
 from memoradb.core.values import Value
 from memoradb.memql.syntax.suggest import did_you_mean
@@ -100,10 +101,11 @@ class Operation(Generic[P, R]):
         writes: bool,
         rows: str,
         stages: Stages | None,
+        action: Action,
         prepare: Prepare | None = None,
     ) -> None:
         self._prepare = prepare
-        self.stages = stages
+        self.stages, self.action = stages, action
         self.function = function
         self.method = function.__name__
         self.name = procedure_name(self.method)
@@ -288,7 +290,12 @@ def procedure_name(spelling: str) -> str:
 
 
 def operation(
-    *, writes: bool = False, rows: str = "memories", stages: Stages | None = None, prepare: Prepare | None = None
+    *,
+    writes: bool = False,
+    rows: str = "memories",
+    stages: Stages | None = None,
+    prepare: Prepare | None = None,
+    action: Action = Action.READ,
 ) -> Callable[[Callable[Concatenate[Call, P], R]], Operation[P, R]]:
     """Declare a function as an operation.
 
@@ -300,9 +307,10 @@ def operation(
         writes: whether it modifies the graph. If not, it may also run in read-only statements.
         rows: the JSON key for a list of results.
         stages: yields the names and descriptions that EXPLAIN lists below a call.
+        action: what its caller must be allowed, apart from writing.
         prepare: converts required inputs, by name, before the client sends them.
     """
-    return lambda function: Operation(function, writes, rows, stages, prepare)
+    return lambda function: Operation(function, writes, rows, stages, action, prepare)
 
 
 def _parameters(function: Callable[..., Any], hints: Mapping[str, Any]) -> Iterator[Parameter]:

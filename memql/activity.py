@@ -6,6 +6,7 @@ from collections.abc import Mapping, Sequence
 from threading import get_ident
 from typing import TYPE_CHECKING, Final
 
+from memoradb.core.caller import Action, refusal
 from memoradb.core.cancellation import Cancellation
 from memoradb.core.clock import Clock
 from memoradb.core.errors import Cancelled, WriteConflict
@@ -151,8 +152,9 @@ class Activity:
         me = self.current()
         if me is None:
             return {}
+        sees_others = not refusal(me.options.caller, Action.SEE_OTHERS, me.options.read_only)
         return {
             f"memoradb-transaction-{number}": found[number]
             for number in sorted(found)
-            if not me.options.read_only or found[number].principal == found[me.number].principal
+            if sees_others or found[number].principal == found[me.number].principal
         }

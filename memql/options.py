@@ -7,6 +7,7 @@ from typing import Final, Literal, TypeAlias
 
 from msgspec import Struct
 
+from memoradb.core.caller import OWNER, Caller
 from memoradb.core.cancellation import Cancellation
 from memoradb.core.origin import Origin
 from memoradb.core.values import Value
@@ -33,7 +34,7 @@ class Options(Struct):
         import_directory: the absolute path that LOAD CSV may read below; empty turns it off. None uses the engine's.
         commit: whether an auto-commit write waits for its commit, leaves that to the caller (``submit``), or raises
             ``NotLeader`` before it starts (``refuse``).
-        is_remote: whether the caller came through a server's port, and so may not own the data directory.
+        caller: who runs the statement, which decides what it may do.
     """
 
     timeout_ms: int | None = None
@@ -49,7 +50,7 @@ class Options(Struct):
     answer: Callable[[StatementResult], bytes] | None = None
     import_directory: str | None = None
     commit: CommitMode = "wait"
-    is_remote: bool = False
+    caller: Caller = OWNER
 
 
 PLAIN_OPTIONS: Final = Options()

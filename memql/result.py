@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
 from itertools import chain
-from typing import TypeAlias
+from typing import TYPE_CHECKING, TypeAlias
 
 from msgspec import Struct
 
@@ -13,6 +13,9 @@ from memoradb.core.values import Value
 from memoradb.storage.view import Counters
 
 from .notifications import Notification
+
+if TYPE_CHECKING:
+    from .plan.logical import LogicalPlan
 
 
 class Summary(Struct):
@@ -45,7 +48,7 @@ Shown: TypeAlias = Column | list[Value]
 class StatementResult:
     """A statement's rows, stored by column. Array values are converted to Python objects on demand."""
 
-    __slots__ = ("_pieces", "_values", "columns", "row_count", "summary")
+    __slots__ = ("_pieces", "_values", "columns", "plan", "row_count", "summary")
 
     def __init__(
         self,
@@ -59,6 +62,8 @@ class StatementResult:
         self.columns = columns
         self.row_count = row_count
         self.summary = summary
+        self.plan: LogicalPlan | None = None
+        """The plan, if the statement ran in this process and on the present graph."""
         self._pieces = pieces
         self._values = values if pieces is None else None
 

@@ -21,6 +21,7 @@ from msgspec import structs
 
 from memoradb.core import signals
 from memoradb.core.allocation import LEDGER, Ledger, out_of_memory
+from memoradb.core.caller import Action, authorize
 from memoradb.core.cancellation import CURRENT, uninterrupted
 from memoradb.core.clock import Clock, SystemClock
 from memoradb.core.errors import (
@@ -231,8 +232,10 @@ class QueryEngine:
         summary = result.summary
         summary.compile_ns = compiled - started
         summary.time_ns = self.clock.monotonic_ns() - started
-        if summary.time_ns > SLOW_NS and prepared is not None:
-            self.preparation.feedback.took(prepared.plan, summary.time_ns - summary.compile_ns)
+        if prepared is not None:
+            result.plan = prepared.plan.logical
+            if summary.time_ns > SLOW_NS:
+                self.preparation.feedback.took(prepared.plan, summary.time_ns - summary.compile_ns)
         return result
 
     def _register(
@@ -276,7 +279,7 @@ class QueryEngine:
                 if statement is not None and logical.is_batched:
                     return None  # left to ``_in_batches``: committed batches must not run again
                 # Signals wait, so that Ctrl-C cannot come between taking the writer lock and the duty to release it.
-                with signals.held(), self._begin_own(text, prepared, given, options, statement) as own:
+                with signals.held(), self._begin_own(prepared, given, options, statement) as own:
                     overlay = own.overlay
                     with signals.allowed():
                         if overlay.base.schema_version != snapshot.schema_version:
@@ -292,12 +295,12 @@ class QueryEngine:
             prepared = self.preparation.prepare(text, snapshot, options.disabled_rules, given=given)
 
     def _begin_own(
-        self, text: str, prepared: Prepared, given: Mapping[str, Value], options: Options, statement: Statement | None
+        self, prepared: Prepared, given: Mapping[str, Value], options: Options, statement: Statement | None
     ) -> Transaction:
         """Begin the transaction of an auto-commit write. Only a point statement is sure to keep the writer lock."""
         if statement is None or (prepared.plan.line is not None and self.storage.store.is_settled):
             return self.storage.begin(exclusive=True, origin=options.origin)
-        may_call_out = self.procedures.has_user_defined and "CALL" in text.upper()
+        may_call_out = self.procedures.has_user_defined and bool(prepared.plan.logical.calls)
         return statement.begin(self.storage, options.origin, may_call_out, is_import(prepared.plan.logical.root, given))
 
     def _in_batches(
@@ -407,12 +410,8 @@ class QueryEngine:
         logical = physical.logical
         if logical.mode is StatementMode.EXPLAIN:
             return self._explained(text, prepared, physical, overlay or view)
-        if options.read_only and not logical.read_only:
-            raise MemQLError(
-                "This connection may only read, and the statement writes.",
-                code="Neo.ClientError.Statement.AccessMode",
-                gqlstatus="25G02",
-            )
+        if not logical.read_only:
+            authorize(options.caller, Action.WRITE, options.read_only)
         parameters = {**given, **prepared.literals} if prepared.literals else given
         if not logical.parameters <= parameters.keys():
             raise _missing(text, min(logical.parameters - parameters.keys()), given)

@@ -18,6 +18,7 @@ from typing import Any, Final, Self, TypeVar, cast
 
 from msgspec import structs
 
+from memoradb.core.caller import Caller
 from memoradb.core.cancellation import CURRENT, Cancellation
 from memoradb.core.errors import AuthenticationError, DatabaseClosed, DeadlineExceeded, MemQLError
 from memoradb.core.origin import WINDOW_TOOL, Origin
@@ -176,6 +177,9 @@ class Session:
         principal = None if self._token else claimed.principal
         return origin.updated(structs.replace(claimed, principal=principal, answer=None))
 
+    def _caller(self, origin: Origin | None) -> Caller:
+        return Caller(is_local=not self._is_remote, is_model=origin is not None and origin.tool == "mcp")
+
     def check_writable(self) -> None:
         """Raise ``MemQLError`` if the client's token is read-only."""
         if self.read_only:
@@ -245,7 +249,7 @@ class Session:
                         answer=None if task.request is None else kept_answer,
                         import_directory=self._imports,
                         commit=self._commits,
-                        is_remote=self._is_remote,
+                        caller=self._caller(origin),
                     )
                     if inside is None:
                         self._core.short.discard(query)
@@ -413,7 +417,7 @@ class Access(HasMemory):
             read_only=session.read_only,
             origin=session._origin,
             import_directory="",
-            is_remote=session._is_remote,
+            caller=session._caller(None),
         )
         started = engine.clock.monotonic_ns()
         try:

@@ -6,8 +6,8 @@ from collections.abc import Iterator
 from functools import partial
 from typing import TYPE_CHECKING, Final
 
-from memoradb.core.errors import ArgumentError, MemQLError
-from memoradb.core.origin import MODEL_TOOL
+from memoradb.core import caller
+from memoradb.core.errors import ArgumentError
 from memoradb.memql.exec.runtime.context import Context
 from memoradb.memql.procedures.registry import Procedure, Rows, make_procedure
 
@@ -41,36 +41,21 @@ def procedures(operator: Operator) -> Iterator[Procedure]:
     """Yield a member's procedures."""
 
     def status(context: Context) -> Rows:
-        _authorize(context, changes=False)
         yield operator.status(context.check)
 
     def verify(context: Context) -> Rows:
-        _authorize(context)
         yield operator.verify(context.check)
 
     def command(action: Action, context: Context, member: int | None = None) -> Rows:
-        _authorize(context)
         if member is not None and member < 1:
             raise ArgumentError(f"There is no member {member}: members are numbered from 1.")
         outcome = operator.run(Command(action, member or 0), context.check).check()
         yield {"member": outcome.member or None, "message": outcome.message}
 
-    make = partial(make_procedure, wants_context=True)
-    yield make("cluster.status", [], _STATUS, status, description="Show who leads, who lags, or why nobody leads.")
+    make = partial(make_procedure, wants_context=True, action=caller.Action.OPERATE_CLUSTER)
+    text = "Show who leads, who lags, or why nobody leads."
+    yield make("cluster.status", [], _STATUS, status, description=text, action=caller.Action.WATCH_CLUSTER)
     yield make("cluster.verify", [], _HASHES, verify, description="Compare the members' state hashes.")
     for action, (inputs, text) in _COMMANDS.items():
         outputs, optional = [("member", "INTEGER?"), ("message", "STRING")], int(action == "transfer")
         yield make(f"cluster.{action}", inputs, outputs, partial(command, action), description=text, optional=optional)
-
-
-def _authorize(context: Context, changes: bool = True) -> None:
-    options = context.options
-    if options and options.origin and options.origin.tool == MODEL_TOOL:
-        message = "A model cannot operate the cluster."
-    elif changes and options and options.read_only:
-        message = "Operating the cluster needs write access."
-    elif changes and context.overlay is not None:  # a rollback could not undo it, and it may need the writer lock
-        message = "A statement that operates the cluster cannot write or be part of a transaction."
-    else:
-        return
-    raise MemQLError(message, phase="runtime", code="Neo.ClientError.Statement.AccessMode", gqlstatus="25G02")

@@ -14,8 +14,9 @@ from collections.abc import Callable
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any, Final, TypeVar
 
+from memoradb.core.caller import Caller
 from memoradb.core.errors import ArgumentError, ConsensusError, ConstraintError, DatabaseClosed, MemoraDBError
-from memoradb.core.origin import MODEL_TOOL, Origin
+from memoradb.core.origin import Origin
 from memoradb.memql.options import Options
 from memoradb.memql.procedures.registry import make_procedure
 
@@ -40,7 +41,7 @@ RESERVED_TOKENS: Final = 600
 BYTES_PER_TOKEN: Final = 3
 SIZE_BYTES_MIN: Final = 500
 
-_OPTIONS: Final = Options(origin=Origin(CLIENT, MODEL_TOOL))
+_OPTIONS: Final = Options(origin=Origin(CLIENT), caller=Caller(is_model=True))
 """The worker has the rights of a model: locks, withholding and the policy apply."""
 _PROCEDURE: Final = make_procedure("memory.distil", (), (), list, mode="WRITE")
 

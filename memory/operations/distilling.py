@@ -6,6 +6,7 @@ from typing import Annotated, Any, Final
 
 import msgspec
 
+from memoradb.core.caller import Action
 from memoradb.core.errors import ArgumentError, ConfigurationError
 from memoradb.core.temporal import DateTime
 
@@ -16,7 +17,6 @@ from ..local_time import local
 from ..operation import Limit, Range, Written, operation
 from ..telling import Moment
 from .curate import Reason
-from .embedding import check_is_owner
 
 LOCAL_CONTEXT, OTHER_CONTEXT = 4_096, 32_000
 """Default tokens of a model's context. Ollama has the first, and cuts longer prompts without an error."""
@@ -76,7 +76,7 @@ class UndoneRun(Written):
     kept: Annotated[list[str], "Ids of those that stay, being locked, held or corrected."]
 
 
-@operation(writes=True)
+@operation(writes=True, action=Action.CHOOSE_MODEL)
 def model(
     call: Call,
     name: Annotated[str, "The model's name at `endpoint`. `none` stops distilling."] = "",
@@ -89,7 +89,6 @@ def model(
     since: Annotated[Moment | None, "Leave earlier messages alone."] = None,
 ) -> ModelSet:
     """Choose the language model that distils sessions in the background. Clients of a server may not."""
-    check_is_owner(call, "the language model", "model")
     settings = None
     if name != "none" or endpoint or command:
         settings = new_settings(name, endpoint, command, context)

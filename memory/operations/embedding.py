@@ -10,6 +10,7 @@ from typing import Annotated
 
 import msgspec
 
+from memoradb.core.caller import Action
 from memoradb.core.errors import ConfigurationError
 
 from ..call import Call
@@ -33,17 +34,7 @@ class Progress(Wanted):
     skipped: Annotated[int, "Memories without a vector, because the wanted model fails on their texts."] = 0
 
 
-def check_is_owner(call: Call, what: str, command: str) -> None:
-    """Raise an error unless the caller has opened the store's directory, and is no model."""
-    if call.context.options is None or call.context.options.is_remote or call.is_by_model:
-        raise ConfigurationError(
-            f"A {'model' if call.is_by_model else 'client of a server'} may not choose {what}.",
-            hint=f"Run `memoradb memory {command}` with --data on the server's machine. The server can keep running.",
-            code="Neo.ClientError.Security.Forbidden",
-        )
-
-
-@operation(writes=True)
+@operation(writes=True, action=Action.CHOOSE_MODEL)
 def reembed(
     call: Call,
     model: Annotated[str, "A name on the hub or at the endpoint, or a folder. `none` turns embedding off."],
@@ -56,7 +47,6 @@ def reembed(
     """Choose the embedding model. Recall switches to it once it has embedded all memories in the background."""
     from ..model_server import checked_url
 
-    check_is_owner(call, "the embedding model", "reembed")
     if call.layer.chosen is None:
         raise ConfigurationError("The program that holds this store has its own embedder.", hint="Close it first.")
     if model == "none":

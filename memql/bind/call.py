@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from memoradb.core.caller import Action
 from memoradb.core.errors import ProcedureError, SemanticError
 
 from ..plan import expr as b
@@ -27,6 +28,8 @@ class CallBuilder:
 
     calls_undeclared = False
     """Whether the statement calls a procedure that does not declare its mode."""
+    actions: frozenset[Action] = frozenset()
+    """The actions of the procedures that it calls."""
 
     def __init__(self, builder: StatementBuilder) -> None:
         self._builder = builder
@@ -38,6 +41,7 @@ class CallBuilder:
             hint = hint or "SHOW PROCEDURES lists what there is."
             raise ProcedureError(f"There is no procedure `{clause.procedure}`.", span=clause.span, hint=hint)
         self.calls_undeclared |= found.mode == UNDECLARED
+        self.actions |= {found.action}
         return found
 
     def _arguments(self, clause: a.Call, procedure: Procedure, scope: Scope) -> tuple[b.Expr, ...]:

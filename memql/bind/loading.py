@@ -29,6 +29,7 @@ def load_csv(builder: StatementBuilder, clause: a.LoadCsv, plan: LogicalNode, sc
         raise SemanticError("FIELDTERMINATOR is one character, and not a quote or line break.", span=clause.span)
     source, _ = builder.expressions.bind(clause.source, scope)
     column = _declare(builder, clause.variable, Type.MAP if clause.headers else Type.LIST, scope)
+    builder.reads_files = True
     return nodes.LoadCsv(plan, source, column, clause.headers, clause.terminator)
 
 

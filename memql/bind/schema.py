@@ -96,6 +96,7 @@ def _show(command: a.Show, builder: StatementBuilder) -> tuple[LogicalNode, tupl
         ids = (builder.expressions.bind(e.ListLiteral(command.ids), scope)[0],) if command.ids else ()
         found = builder.catalog.procedure(procedure)
         assert found is not None
+        builder.calls.actions |= {found.action}
         columns = tuple((o.name, builder.names.user(o.name)) for o in found.outputs)
         plan = nodes.ProcedureCall(nodes.Argument(), procedure, ids, columns)
     for field, column in columns:

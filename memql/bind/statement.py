@@ -64,6 +64,7 @@ class StatementBuilder:
         self.expressions.patterns = self.patterns
         self.projections = ProjectionBuilder(self.expressions, self.names)
         self.calls = CallBuilder(self)
+        self.reads_files = False
         self.writes = WriteBuilder(self)
 
     # --- queries
@@ -285,7 +286,17 @@ def plan_statement(
         kind = "r" if read_only else "s"
         parameters = frozenset(builder.expressions.parameters)
         notes = remarks_on_options(body)
-        return LogicalPlan(root, columns, statement.mode, read_only, parameters, kind, notes, statement.verbose)
+        return LogicalPlan(
+            root,
+            columns,
+            statement.mode,
+            read_only,
+            parameters,
+            kind,
+            notes,
+            statement.verbose,
+            calls=builder.calls.actions,
+        )
     if isinstance(body, a.SingleQuery):
         builder.top_clauses = body.clauses
     plan, shown, _ = builder.query(body, Scope(), nodes.Argument())
@@ -307,4 +318,6 @@ def plan_statement(
         statement.verbose,
         may_write,
         is_batched=builder.stages > 0,
+        calls=builder.calls.actions,
+        reads_files=builder.reads_files,
     )

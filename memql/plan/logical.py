@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from msgspec import Struct
 
+from memoradb.core.caller import Action
+
 from ..notifications import Remark
 from ..syntax.ast import StatementMode
 from .nodes import LogicalNode
@@ -25,6 +27,14 @@ class LogicalPlan(Struct, frozen=True):
     """Whether an otherwise read-only statement calls a procedure without a declared mode."""
     is_batched: bool = False
     """Whether the statement contains CALL { } IN TRANSACTIONS."""
+    calls: frozenset[Action] = frozenset()
+    """The actions of the procedures that it calls; empty only if it calls none."""
+    reads_files: bool = False
+
+    @property
+    def can_restart(self) -> bool:
+        """Whether it may be stopped at any point and run again, without repeating an effect or a long commit."""
+        return not (self.calls or self.reads_files or self.is_batched or self.statement_type == "s")
 
     def writes(self, read_only: bool) -> bool:
         """Return whether the statement may write. With ``read_only``, procedures without a declared mode cannot."""

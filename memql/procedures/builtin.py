@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from memoradb.core.errors import MemQLError
+from memoradb.core.caller import Action
 from memoradb.core.semantics import type_name
 from memoradb.storage.view import Element
 
@@ -75,13 +75,10 @@ def _functions(context: Context) -> Rows:
             }
 
 
-@procedure("db.checkpoint", outputs=[("success", "BOOLEAN"), ("message", "STRING")])
+@procedure("db.checkpoint", outputs=[("success", "BOOLEAN"), ("message", "STRING")], action=Action.CHECKPOINT)
 def _checkpoint(context: Context) -> Rows:
     """Write a checkpoint of the graph to disk. It needs write access."""
     # Not declared WRITE, which would take the writer lock and, in a cluster, move the call to the leader.
-    if context.options is not None and context.options.read_only:
-        message = "This statement may only read, and a checkpoint needs write access."
-        raise MemQLError(message, phase="runtime", code="Neo.ClientError.Statement.AccessMode", gqlstatus="25G02")
     if context.procedures.checkpoint is not None:
         context.procedures.checkpoint()
     yield {"success": True, "message": "Checkpoint completed."}

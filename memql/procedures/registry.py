@@ -12,7 +12,8 @@ from typing import TYPE_CHECKING, Any, Final, Literal, TypeAlias, TypeVar
 import numpy as np
 from msgspec import Struct
 
-from memoradb.core.errors import ConfigurationError, MemoraDBError, ProcedureError, TypeMismatch
+from memoradb.core.caller import Action
+from memoradb.core.errors import ConfigurationError, MemoraDBError, MemQLError, ProcedureError, TypeMismatch
 from memoradb.core.footprint import value_bytes, weighed
 from memoradb.core.semantics import type_name
 from memoradb.core.values import INTEGER_MAX, Node, NodeRef, Relationship, RelationshipRef, Value
@@ -137,6 +138,8 @@ class Procedure(Struct, frozen=True):
     """The number of trailing inputs that may be omitted."""
     stages: Callable[[GraphView], Iterable[tuple[str, str]]] | None = None
     """Returns the names and descriptions that EXPLAIN lists below a call. ``Profile.stopwatch`` measures them."""
+    action: Action = Action.READ
+    """What a call needs to be allowed, apart from the writes of its ``mode``."""
 
     @property
     def is_void(self) -> bool:
@@ -155,6 +158,8 @@ class Procedure(Struct, frozen=True):
 
         Element references in the arguments are materialised unless ``wants_context`` is set.
         """
+        if self.action is not Action.READ:
+            self._authorize(context)
         checked = [self._coerced(f, v) for f, v in zip(self.inputs, arguments, strict=False)]
         if context.engine is None:
             return self._run(checked, context)
@@ -164,6 +169,19 @@ class Procedure(Struct, frozen=True):
             return self._run(checked, context)
         finally:
             running.context, context.procedure = outer, None
+
+    def _authorize(self, context: Context) -> None:
+        if error := context.refusal(self.action):
+            error.phase = error.phase and "runtime"
+            raise error
+        # A rollback could not undo these, and they may need the writer lock.
+        if self.action in (Action.OPERATE_CLUSTER, Action.BACK_UP) and context.overlay is not None:
+            raise MemQLError(
+                f"A statement that calls `{self.name}` cannot write or be part of a transaction.",
+                phase="runtime",
+                code="Neo.ClientError.Statement.AccessMode",
+                gqlstatus="25G02",
+            )
 
     def _run(self, arguments: Sequence[Value], context: Context) -> list[dict[str, Value]]:
         if self.wants_context:
@@ -310,6 +328,7 @@ def make_procedure(
     wants_context: bool = False,
     optional: int = 0,
     stages: Callable[[GraphView], Iterable[tuple[str, str]]] | None = None,
+    action: Action = Action.READ,
 ) -> Procedure:
     """Build a procedure whose inputs and outputs are given as (name, type text) pairs."""
     return Procedure(
@@ -322,6 +341,7 @@ def make_procedure(
         wants_context,
         optional,
         stages,
+        action,
     )
 
 
@@ -342,6 +362,7 @@ def procedure(
     optional: int = 0,
     notes: str = "",
     mode: ProcedureMode = "READ",
+    action: Action = Action.READ,
 ) -> Callable[[_Function], _Function]:
     """Declare a built-in procedure. The function takes the context, then the inputs.
 
@@ -352,7 +373,7 @@ def procedure(
     def declare(function: _Function) -> _Function:
         description = " ".join(f"{function.__doc__ or ''} {notes}".split())
         BUILTINS.append(
-            make_procedure(name, inputs, outputs, function, mode, description, wants_context=True, optional=optional)
+            make_procedure(name, inputs, outputs, function, mode, description, True, optional, action=action)
         )
         return function
 

@@ -226,7 +226,7 @@ class MemberSession(Session):
                 answer=kept_answer,
                 import_directory=self._imports,
                 commit="submit",
-                is_remote=self._is_remote,
+                caller=self._caller(origin),
             )
             write = Write(self._gateway, self._in_worker, task, hold, own)
             return await write.statement(query, parameters, options, attempts.is_in_doubt)

@@ -13,8 +13,8 @@ import pytest
 
 import memoradb
 from memoradb.backup import follower, object_store
+from memoradb.core.caller import Caller
 from memoradb.core.errors import ArgumentError, BackupError, ConfigurationError, MemQLError, TargetUnavailable
-from memoradb.core.origin import MODEL_TOOL, Origin
 from memoradb.memql.options import Options
 from tests.backup.stores import FaultyStore, environment, running
 from tests.cli.command import memoradb as command
@@ -100,7 +100,11 @@ def test_procedures_work_for_the_owner_only(db):
     with pytest.raises(ArgumentError, match="key_file"):
         db.execute("CALL backup.list('vault', {key_command: 'true'})")
     for call in ("create('vault')", "list('vault')", "verify('vault')", "restore('vault', 'other')"):
-        for options in (Options(read_only=True), Options(origin=Origin(tool=MODEL_TOOL)), Options(is_remote=True)):
+        for options in (
+            Options(read_only=True),
+            Options(caller=Caller(is_model=True)),
+            Options(caller=Caller(is_local=False)),
+        ):
             with pytest.raises((MemQLError, ConfigurationError), match=r"AccessMode|Forbidden"):
                 db.execute(f"CALL backup.{call}", options=options)
 

@@ -3,8 +3,9 @@
 import pytest
 
 import memoradb
+from memoradb.core.caller import Caller
 from memoradb.core.errors import ArgumentError, DiskFull
-from memoradb.core.origin import MODEL_TOOL, Origin
+from memoradb.core.origin import Origin
 from memoradb.memory import question_log
 from memoradb.memory.memory import Memory
 from memoradb.memql.options import Options
@@ -91,7 +92,9 @@ def test_a_read_neither_waits_for_the_disk_nor_fails_with_it(db, monkeypatch):
 
 def test_a_model_cannot_stop_the_recording(db):
     with pytest.raises(ArgumentError, match="not available to assistants"):
-        db.execute("CALL memory.recordQuestions(false)", options=Options(origin=Origin("Phone", MODEL_TOOL)))
+        db.execute(
+            "CALL memory.recordQuestions(false)", options=Options(origin=Origin("Phone"), caller=Caller(is_model=True))
+        )
     assert db.question_log.is_on
 
 

@@ -11,10 +11,11 @@ from msgspec.structs import replace
 from memoradb.core import limits
 from memoradb.core.allocation import LEDGER, PROBE_BYTES, probe
 from memoradb.core.batch import Batch
+from memoradb.core.caller import OWNER, Action, Caller, refusal
 from memoradb.core.cancellation import Cancellation
 from memoradb.core.clock import Clock
 from memoradb.core.columns import Column, ListColumn, lift
-from memoradb.core.errors import QueryMemoryExceeded, ReadOnlyDatabase
+from memoradb.core.errors import MemoraDBError, QueryMemoryExceeded, ReadOnlyDatabase
 from memoradb.core.footprint import batch_bytes
 from memoradb.core.origin import Origin
 from memoradb.core.rng import Random
@@ -182,6 +183,15 @@ class Context:
         """
         assert self.engine is not None, "the statement was run by a query engine"
         return self.engine.execute(text, parameters, caller=self)
+
+    @property
+    def caller(self) -> Caller:
+        """Who runs the statement."""
+        return OWNER if self.options is None else self.options.caller
+
+    def refusal(self, action: Action) -> MemoraDBError | None:
+        """Return why the statement may not do something, or None if it may."""
+        return refusal(self.caller, action, self.options is not None and self.options.read_only)
 
     def origin(self, *, tool: str | None = None, reason: str | None = None) -> None:
         """Record the tool and reason for the calling statement's transaction; see ``core.origin``."""

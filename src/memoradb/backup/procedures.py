@@ -13,8 +13,8 @@ from typing import Any, Final, NamedTuple
 
 import msgspec
 
-from memoradb.core.errors import ArgumentError, ConfigurationError, MemQLError
-from memoradb.core.origin import MODEL_TOOL
+from memoradb.core.caller import Action
+from memoradb.core.errors import ArgumentError
 from memoradb.memory.question_log import QuestionLog
 from memoradb.memql.exec.runtime.context import Context
 from memoradb.memql.procedures.registry import Procedure, Rows, make_procedure
@@ -69,16 +69,15 @@ def procedures(engine: Engine, questions: QuestionLog, offers: Sequence[Offer]) 
         offer = next((offer for offer in offers if location in (None, offer.backup.location)), None)
         if offer and options.key_file is None:
             return offer
-        if _is_remote(context):
-            raise _forbidden("use only the target and key that `memoradb serve --backup` was given")
+        _check_chooses(context, "use only the target and key that `memoradb serve --backup` was given")
         if location is None:
             raise ArgumentError("Name the backup's target.")
         return Offer(Backup(location, key_file=options.key_file), None)
 
     def create(context: Context, target: str | None = None, given: object = None) -> Rows:
-        options = _admit(context, given, _CreateOptions)
-        if options.keep is not None and _is_remote(context):
-            raise _forbidden("not drop old backups")
+        options = _options(given, _CreateOptions)
+        if options.keep is not None:
+            _check_chooses(context, "not drop old backups")
         backup = choose(context, target, options).backup
         questions.flush()
         done = backup.update(
@@ -87,23 +86,23 @@ def procedures(engine: Engine, questions: QuestionLog, offers: Sequence[Offer]) 
         yield {"target": backup.location, **fields_of(done)}
 
     def restore(context: Context, target: str | None, directory: str, given: object = None) -> Rows:
-        options = _admit(context, given, _RestoreOptions)
+        options = _options(given, _RestoreOptions)
         backup, parent = choose(context, target, options)
-        if _is_remote(context):
+        if context.refusal(Action.CHOOSE_BACKUP):
             if parent is None or not re.fullmatch(r"\w[\w.-]*", directory):
-                raise _forbidden("restore only to a plain name in the server's --restore-directory")
-            directory = os.path.join(parent, directory)
+                _check_chooses(context, "restore only to a plain name in the server's --restore-directory")
+            directory = os.path.join(parent or "", directory)
         to = None if options.to is None else str(options.to).partition("[")[0]  # the offset suffices without its zone
         yield fields_of(backup.restore(directory, to=to, salvage=options.salvage))
 
     def verify(context: Context, target: str | None = None, given: object = None) -> Rows:
-        found = choose(context, target, _admit(context, given)).backup.verify(engine.path)
+        found = choose(context, target, _options(given)).backup.verify(engine.path)
         yield {"ok": found.ok, **fields_of(found)}
 
     def spans(context: Context, target: str | None = None, given: object = None) -> Rows:
-        return map(fields_of, choose(context, target, _admit(context, given)).backup.list())
+        return map(fields_of, choose(context, target, _options(given)).backup.list())
 
-    make = partial(make_procedure, wants_context=True, optional=2)
+    make = partial(make_procedure, wants_context=True, optional=2, action=Action.BACK_UP)
     inputs = target, options = ("target", "STRING?"), ("options", "MAP?")
     yield make(
         "backup.create",
@@ -124,30 +123,15 @@ def procedures(engine: Engine, questions: QuestionLog, offers: Sequence[Offer]) 
     )
 
 
-def _admit(context: Context, given: object, kind: type[_Options] = _Options) -> Any:
-    """Raise unless the statement may work with backups; return its options as a ``kind``."""
-    options = context.options
-    if options and options.origin and options.origin.tool == MODEL_TOOL:
-        message = "A model cannot work with backups."
-    elif options and options.read_only:
-        message = "Working with backups needs write access."
-    elif context.overlay is not None:  # a rollback could not undo it, and it may hold the writer lock
-        message = "A statement that works with backups cannot write or be part of a transaction."
-    else:
-        try:
-            return msgspec.convert(given or {}, kind)
-        except msgspec.ValidationError as error:
-            raise ArgumentError(f"{error}.", hint=f"The options are {', '.join(kind.__struct_fields__)}.") from None
-    raise MemQLError(message, phase="runtime", code="Neo.ClientError.Statement.AccessMode", gqlstatus="25G02")
+def _options(given: object, kind: type[_Options] = _Options) -> Any:
+    try:
+        return msgspec.convert(given or {}, kind)
+    except msgspec.ValidationError as error:
+        raise ArgumentError(f"{error}.", hint=f"The options are {', '.join(kind.__struct_fields__)}.") from None
 
 
-def _is_remote(context: Context) -> bool:
-    return context.options is None or context.options.is_remote
-
-
-def _forbidden(rule: str) -> ConfigurationError:
-    return ConfigurationError(
-        f"A client of a server may {rule}.",
-        hint="Run `memoradb backup` or `memoradb restore` on the server's machine. The server can keep running.",
-        code="Neo.ClientError.Security.Forbidden",
-    )
+def _check_chooses(context: Context, rule: str) -> None:
+    """Raise unless the caller may go beyond the server's offer. ``rule`` says what others may do."""
+    if error := context.refusal(Action.CHOOSE_BACKUP):
+        error.message = f"A client of a server may {rule}."
+        raise error

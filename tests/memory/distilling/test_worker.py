@@ -5,9 +5,10 @@ from datetime import UTC, datetime
 import pytest
 
 import memoradb
+from memoradb.core.caller import Caller
 from memoradb.core.clock import ManualClock
-from memoradb.core.errors import ArgumentError, ConfigurationError
-from memoradb.core.origin import MODEL_TOOL, Origin
+from memoradb.core.errors import ArgumentError
+from memoradb.core.origin import Origin
 from memoradb.memory.distilling import models
 from memoradb.memory.distilling.worker import Distiller
 from memoradb.memory.operations.remind import remind
@@ -361,9 +362,11 @@ def test_the_model_judges_a_guessed_contradiction_and_changes_no_memory(db, mode
     assert guessed() == [why]
 
 
-@pytest.mark.parametrize("options", [Options(is_remote=True), Options(origin=Origin("claude", MODEL_TOOL))])
+@pytest.mark.parametrize(
+    "options", [Options(caller=Caller(is_local=False)), Options(origin=Origin("claude"), caller=Caller(is_model=True))]
+)
 def test_neither_a_client_of_a_server_nor_a_model_chooses_the_model(db, options):
-    with pytest.raises(ConfigurationError, match="may not choose the language model"):
+    with pytest.raises(memoradb.MemoraDBError, match="choose the store"):
         db.execute("CALL memory.model('none')", options=options)
 
 

@@ -3,6 +3,7 @@
 import pytest
 
 import memoradb
+from memoradb.core.caller import Caller
 from memoradb.core.errors import ArgumentError
 from memoradb.core.origin import MODEL_TOOL, WINDOW_TOOL, Origin
 from memoradb.memory.memory import Memory
@@ -17,7 +18,8 @@ def db():
 
 
 def client(db, *origin):
-    return Memory(lambda text, parameters: db.execute(text, parameters, options=Options(origin=Origin(*origin))))
+    options = Options(origin=Origin(*origin), caller=Caller(is_model=MODEL_TOOL in origin))
+    return Memory(lambda text, parameters: db.execute(text, parameters, options=options))
 
 
 def current(db):

@@ -3,9 +3,10 @@
 import pytest
 
 import memoradb
+from memoradb.core.caller import Caller
 from memoradb.core.clock import ManualClock
 from memoradb.core.errors import ArgumentError, EntityNotFound, MemQLError
-from memoradb.core.origin import MODEL_TOOL, Origin
+from memoradb.core.origin import Origin
 from memoradb.memory.memory import Memory
 from memoradb.memql.options import Options
 
@@ -32,7 +33,9 @@ def memory(db):
 @pytest.fixture
 def model(db):
     return Memory(
-        lambda text, parameters: db.execute(text, parameters, options=Options(origin=Origin("Phone", MODEL_TOOL)))
+        lambda text, parameters: db.execute(
+            text, parameters, options=Options(origin=Origin("Phone"), caller=Caller(is_model=True))
+        )
     )
 
 

@@ -6,8 +6,9 @@ from functools import partial
 import pytest
 
 import memoradb
+from memoradb.core.caller import Caller
 from memoradb.core.errors import ArgumentError
-from memoradb.core.origin import MODEL_TOOL, Origin
+from memoradb.core.origin import Origin
 from memoradb.memory.memory import Memory
 from memoradb.memql.options import Options
 
@@ -22,7 +23,7 @@ def db():
 
 @pytest.fixture
 def model(db):
-    return Memory(partial(db.execute, options=Options(origin=Origin("chat", MODEL_TOOL))))
+    return Memory(partial(db.execute, options=Options(origin=Origin("chat"), caller=Caller(is_model=True))))
 
 
 def known(memory):

@@ -5,9 +5,10 @@ from functools import partial
 import pytest
 
 import memoradb
+from memoradb.core.caller import Caller
 from memoradb.core.clock import ManualClock
 from memoradb.core.errors import ArgumentError, EntityNotFound, TransactionError
-from memoradb.core.origin import MODEL_TOOL, Origin
+from memoradb.core.origin import Origin
 from memoradb.memory import resembling
 from memoradb.memory.memory import Memory
 from memoradb.memql.options import Options
@@ -76,7 +77,9 @@ def test_keeping_all_leaves_what_came_later_or_needs_a_decision(db):
 def test_a_memory_waits_again_when_a_model_changes_it(db):
     id = db.memory.store("Bo sails").id
     db.memory.decide(id, "keep")
-    Memory(partial(db.execute, options=Options(origin=Origin("chat", MODEL_TOOL)))).update(id, "Bo swims")
+    Memory(partial(db.execute, options=Options(origin=Origin("chat"), caller=Caller(is_model=True)))).update(
+        id, "Bo swims"
+    )
     assert cases(db) == [("changed", [id])]
     with pytest.raises(ArgumentError, match="no longer at version 1"):
         db.memory.decide(id, "keep", expected=[1])

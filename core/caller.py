@@ -1,0 +1,97 @@
+"""Who runs a statement, and the one function that decides what they may do.
+
+Procedures and routes declare an ``Action`` and decide nothing themselves.
+"""
+
+from __future__ import annotations
+
+from enum import Enum, Flag, auto
+from typing import Final
+
+from msgspec import Struct
+
+from .errors import ConfigurationError, MemoraDBError, MemQLError
+from .origin import Origin
+
+
+class Caller(Struct, frozen=True):
+    """A client as its session has authenticated it. The default is the program that has the database open."""
+
+    origin: Origin = Origin()
+    """Its name, and the tool to record with its writes."""
+    protocol: str = ""
+    address: str = ""
+    """The client's host or process."""
+    token: str | None = None
+    """The name of its token. A caller with one cannot choose the principal of its writes."""
+    is_read_only: bool = False
+    is_local: bool = True
+    """Whether it can open the data directory, unlike a client of a server's port."""
+    is_model: bool = False
+    is_forwarded: bool = False
+    """Whether another member of the cluster has authenticated it."""
+    import_directory: str = ""
+    """The directory that its LOAD CSV may read."""
+
+    @property
+    def name(self) -> str:
+        """The name of its token, or else what it calls itself."""
+        return self.origin.principal or ""
+
+
+OWNER: Final = Caller()
+
+
+class Need(Flag):
+    """What an action demands of its caller."""
+
+    NOTHING = 0
+    WRITER = auto()
+    NO_MODEL = auto()
+    LOCAL = auto()
+
+
+class Action(Enum):
+    """Something that not every caller may do, with the words for a refusal."""
+
+    READ = "read", Need.NOTHING
+    WRITE = "write", Need.WRITER
+    CHECKPOINT = "write a checkpoint", Need.WRITER
+    SEE_OTHERS = "see the transactions of others", Need.WRITER
+    WATCH_CLUSTER = "look at the cluster", Need.NO_MODEL
+    OPERATE_CLUSTER = "operate the cluster", Need.WRITER | Need.NO_MODEL
+    BACK_UP = "work with backups", Need.WRITER | Need.NO_MODEL
+    CHOOSE_BACKUP = "choose the target, key or retention of backups", Need.WRITER | Need.NO_MODEL | Need.LOCAL
+    CHOOSE_MODEL = "choose the store's models", Need.WRITER | Need.NO_MODEL | Need.LOCAL
+
+    def __init__(self, words: str, needs: Need) -> None:
+        self.words, self.needs = words, needs
+
+
+ADMINISTRATION: Final = frozenset((Action.WATCH_CLUSTER, Action.OPERATE_CLUSTER, Action.BACK_UP))
+"""The actions that concern one member, and that an operator needs most when a cluster has no leader."""
+
+
+def refusal(caller: Caller, action: Action, is_read_only: bool = False) -> MemoraDBError | None:
+    """Return why a caller may not do something, or None if it may. A statement may itself be ``is_read_only``."""
+    if caller.is_model and Need.NO_MODEL in action.needs:
+        message = f"A model cannot {action.words}."
+    elif (caller.is_read_only or is_read_only) and Need.WRITER in action.needs:
+        who = f"The token `{caller.token}`" if caller.is_read_only and caller.token else "This connection"
+        problem = "the statement writes" if action is Action.WRITE else f"needs write access to {action.words}"
+        message = f"{who} may only read, and {problem}."
+    elif not caller.is_local and Need.LOCAL in action.needs:
+        return ConfigurationError(
+            f"A client of a server may not {action.words}.",
+            hint="Run the command with --data on the server's machine. The server can keep running.",
+            code="Neo.ClientError.Security.Forbidden",
+        )
+    else:
+        return None
+    return MemQLError(message, code="Neo.ClientError.Statement.AccessMode", gqlstatus="25G02")
+
+
+def authorize(caller: Caller, action: Action, is_read_only: bool = False) -> None:
+    """Raise the ``refusal``, if there is one."""
+    if error := refusal(caller, action, is_read_only):
+        raise error
