@@ -27,6 +27,8 @@ from memoradb.core.errors import (
 )
 from memoradb.core.lock_file import DirectoryLock, LockHeld
 from memoradb.database import open_here
+from memoradb.server.cluster.route import ClusterRoute
+from memoradb.server.core import core_of
 from memoradb.sharing.door import Door
 from memoradb.storage.disk.vfs import RealVfs
 from memoradb.storage.engine import Engine
@@ -122,7 +124,8 @@ class RunningMember:
         start_voter = partial(VoterChild, launch, self._take_socket)
         child = stack.enter_context(closing(start_voter()))  # first, since it repairs the directory
         self.database = open_here(path, opener=self._open_engine, **settings)
-        self.database.member = self
+        self._core = core_of(self.database)  # which lives only as long as something refers to it
+        self._core.make_route = partial(ClusterRoute, self)
         self.operator = Operator(self, replace(contact, peer=self.address))
         self._link = Link(self.replica, child, start_voter, self._heard)
         self._link.start()

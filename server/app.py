@@ -194,7 +194,7 @@ class Server:
             self._wire = await loop.create_server(
                 lambda: WireConnection(self.endpoint, self._connections), sock=next(sockets)
             )
-        if self.endpoint.gateway is not None:
+        if self.endpoint.core.make_route is not None:
             from .cluster.forwarded import accept_links
 
             accept_links(self.endpoint, self._connections)

@@ -4,14 +4,18 @@ from __future__ import annotations
 
 import threading
 from collections import Counter
+from collections.abc import Callable
 from dataclasses import dataclass, field
 from typing import Final
 from weakref import WeakValueDictionary
 
 from memoradb.database import Database
-from memoradb.memql.result import Summary
+from memoradb.memql.options import Options
+from memoradb.memql.result import StatementResult
+from memoradb.storage.transactions.transaction import Transaction
 
-from .scheduler import Scheduler
+from .request import Request, Route
+from .scheduler import Scheduler, Task
 from .statement_log import StatementLog
 from .transactions import OpenTransactions
 from .workers import Workers
@@ -61,6 +65,8 @@ class SessionCore:
         self.scheduler = Scheduler(database.storage.writer_lock)
         self.transactions = OpenTransactions()
         self.served = Served()
+        self.make_route: Callable[[SessionCore, Workers], Route] | None = None
+        """Set by the member of a cluster. Without it, requests run in this process."""
         self.workers: list[Workers] = []
         """The workers of each open endpoint."""
         self.logs: list[StatementLog] = []
@@ -93,23 +99,24 @@ class SessionCore:
 
     def is_in_flight(self, request: str) -> bool:
         """Return whether the write with this ``Origin.request`` id may still commit."""
-        return any(task.request == request for workers in self.workers.copy() for task in workers.tasks.copy())
+        return any(task.request == request for workers in self.workers.copy() for task in workers.all_tasks())
 
-    def classify(self, query: str, summary: Summary) -> None:
-        """Remember whether a statement is a short read that can be restarted without repeating a side effect."""
+    def execute(
+        self, request: Request, task: Task, options: Options, inside: Transaction | None = None
+    ) -> StatementResult:
+        """Run a statement in this thread, and remember whether it is a short read that can be restarted."""
+        text, engine = request.text, self.database.query_engine
+        result = engine.execute(text, request.parameters, transaction=inside, options=options)
+        summary, plan = result.summary, result.plan
+        if options.commit != "submit":  # a failure would tell the client that the write had no effect
+            task.is_shielded = summary.query_type != "r" or summary.transaction is not None
         if summary.time_ns - summary.compile_ns > SHORT_NS:
-            self.short.discard(query)
-        elif (
-            query not in self.short
-            and summary.query_type == "r"
-            and summary.as_of is None  # a historical snapshot may have to be rebuilt first
-            and len(query) <= SHORT_TEXT_MAX
-            # SHOW TRANSACTIONS and LOAD CSV depend on what the client may do.
-            and not any(word in query.upper() for word in ("CALL", "TRANSACTION", "CSV"))
-        ):
+            self.short.discard(text)
+        elif text not in self.short and plan and plan.read_only and plan.can_restart and len(text) <= SHORT_TEXT_MAX:
             if len(self.short) >= SHORT_MAX:
                 self.short.clear()
-            self.short.add(query)
+            self.short.add(text)
+        return result
 
 
 _cores: Final[WeakValueDictionary[int, SessionCore]] = WeakValueDictionary()

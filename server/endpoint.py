@@ -4,14 +4,14 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable
-from typing import TYPE_CHECKING, Any, Final
+from typing import TYPE_CHECKING, Final
 
 from memoradb.database import Database
 
 from .config import ServerConfig
 from .core import core_of
-from .options import ServerStatus
-from .scheduler import Task
+from .local_route import LocalRoute
+from .request import Route
 from .statement_log import StatementLog
 from .tokens import Tokens
 from .window_key import read_key
@@ -19,8 +19,6 @@ from .workers import Workers
 
 if TYPE_CHECKING:
     from memoradb.backup.follower import Status
-
-    from .cluster.gateway import Gateway
 
 POLL_SECONDS: Final = 0.005
 
@@ -48,38 +46,24 @@ class Endpoint:
         self.is_draining = False
         """Whether only open transactions may start further work."""
         self.is_stopped = False
-        self.held: dict[Task, object] = {}
-        """The requests that wait for the cluster, with their sessions."""
         self.backup_status: Callable[[], Status] | None = None
-        self.gateway: Gateway | None = None
-        self.session_class: Any = None
-        if database.member is not None:
-            from .cluster import gateway, session
-
-            self.gateway, self.session_class = gateway.Gateway(self.core), session.MemberSession
-
-    def standing(self) -> ServerStatus:
-        """Return what an answer says about this server."""
-        if self.gateway is None:
-            return ServerStatus(self.core.database.storage.position)
-        return ServerStatus(self.core.bookmark, self.gateway.member.number, self.gateway.member.leader)
+        self.route: Route = (self.core.make_route or LocalRoute)(self.core, self.workers)
 
     async def drain(self, seconds: float) -> None:
         """Refuse new work and wait up to ``seconds`` for running requests. Then cancel the rest and roll back."""
         self.is_draining = True
         loop = asyncio.get_running_loop()
         end = loop.time() + seconds
-        while (self.workers.tasks or self.held) and loop.time() < end:
+        while self.workers.all_tasks() and loop.time() < end:
             await asyncio.sleep(POLL_SECONDS)
         self.is_stopped = True
-        for task in (*self.workers.tasks, *self.held):
+        for task in self.workers.all_tasks():
             task.cancel()
-        while self.workers.tasks or self.held:
+        while self.workers.all_tasks():
             await asyncio.sleep(POLL_SECONDS)
         await asyncio.sleep(0)  # let the last handlers send their responses
         self.core.transactions.roll_back_endpoint(self)
-        if self.gateway is not None:
-            self.gateway.close()
+        self.route.close()
 
     def expect_takeover(self) -> None:
         """Keep recovery short, because a joined process will take over the store if this one ends."""

@@ -15,6 +15,7 @@ from typing import Any, Final
 
 import numpy as np
 
+from memoradb.core.caller import Action, authorize
 from memoradb.core.cancellation import check_cancelled
 from memoradb.core.columns import ConstantColumn, IntArray
 from memoradb.core.errors import ArgumentError, EntityNotFound
@@ -40,6 +41,18 @@ SCHEMA: Final = (
     f"CREATE VECTOR INDEX {VECTORS} IF NOT EXISTS FOR (n:Item) ON (n.embedding) "
     f"OPTIONS {{indexConfig: {{`vector.dimensions`: {DIMENSIONS}, `vector.similarity_function`: 'cosine'}}}}",
 )
+
+_MISSING: Final = """\
+UNWIND $wanted AS id OPTIONAL MATCH (n:Item {id: id}) WITH min(CASE WHEN n IS NULL THEN id END) AS missing
+"""
+_STEP: Final = "CALL (missing) {{ UNWIND CASE WHEN missing IS NULL THEN ${} ELSE [] END AS row {} }}\n"
+_EDGE: Final = "MATCH (a:Item {{id: row.from}}), (b:Item {{id: row.to}}) CREATE (a)-[:{}]->(b)"
+_WRITES: Final = {
+    "nodes": "MERGE (n:Item {id: row.id}) SET n:$(row.label), n += row.properties",
+    **{kind: _EDGE.format(kind.upper()) for kind in KINDS},
+    "vectors": "MATCH (n:Item {id: row.id}) SET n.embedding = row.dims",
+}
+"""The parts of a batch. They make one statement, so that the batch is atomic and can be sent again like any write."""
 
 _STEP_NODES: Final = 256
 """Nodes read between cancellation checks."""
@@ -85,7 +98,7 @@ class Items:
 
     def _prepare(self) -> None:
         names = {index.name for index in self._access.snapshot().indexes()}
-        if not {"item_id", VECTORS} <= names and not self._access.session.read_only:
+        if not {"item_id", VECTORS} <= names and self._access.session.may(Action.WRITE):
             for statement in SCHEMA:
                 self._access.execute(statement)
 
@@ -113,34 +126,20 @@ class Items:
             ArgumentError: an item is malformed.
             EntityNotFound: an edge or vector refers to a missing node. Nothing is written.
         """
-        self._access.session.check_writable()
+        authorize(self._access.session.caller, Action.WRITE)
         self._prepare()
         nodes = [self._node(n) for n in self._list(parts, "nodes")]
         edges = [self._edge(e) for e in self._list(parts, "edges")]
         vectors = [self._vector(v) for v in self._list(parts, "vectors")]
 
-        def work(transaction: Access) -> None:
-            for label in sorted({n["label"] for n in nodes}):
-                rows = [n for n in nodes if n["label"] == label]
-                transaction.execute(
-                    f"UNWIND $rows AS row MERGE (n:Item {{id: row.id}}) SET n:`{label}`, n += row.properties",
-                    {"rows": rows},
-                )
-            for kind in sorted({e["kind"] for e in edges}):
-                rows = [e for e in edges if e["kind"] == kind]
-                self._ends_exist(transaction, rows)
-                transaction.execute(
-                    "UNWIND $rows AS row MATCH (a:Item {id: row.from}), (b:Item {id: row.to}) "
-                    f"CREATE (a)-[:`{kind.upper()}`]->(b)",
-                    {"rows": rows},
-                )
-            if vectors:
-                self._ends_exist(transaction, [{"from": v["id"], "to": v["id"]} for v in vectors])
-                transaction.execute(
-                    "UNWIND $rows AS row MATCH (n:Item {id: row.id}) SET n.embedding = row.dims", {"rows": vectors}
-                )
-
-        self._access.transaction(work)
+        given = {kind: rows for kind in KINDS if (rows := [edge for edge in edges if edge["kind"] == kind])}
+        given = {name: rows for name, rows in {"nodes": nodes, **given, "vectors": vectors}.items() if rows}
+        wanted = {*(edge[end] for edge in edges for end in ("from", "to")), *(vector["id"] for vector in vectors)}
+        steps = "".join(_STEP.format(name, _WRITES[name]) for name in given)
+        parameters = given | {"wanted": list(wanted.difference(node["id"] for node in nodes))}
+        missing = self._access.execute(f"{_MISSING}{steps}RETURN missing", parameters, has_key=True).value()
+        if missing is not None:
+            raise EntityNotFound(f"There is no node {missing}.", detail="NodeNotFound")
         return {"status": "ok", "nodes": len(nodes), "edges": len(edges), "vectors": len(vectors)}
 
     def _dimensions(self) -> int:
@@ -177,13 +176,6 @@ class Items:
         if not isinstance(dims, list) or not numbers or len(dims) != size:
             raise ArgumentError(f"`dims` must be a list of {size} numbers.")
         return {"id": _integer(vector.get("id"), "id"), "dims": [float(d) for d in dims]}
-
-    def _ends_exist(self, transaction: Access, rows: list[dict[str, Any]]) -> None:
-        wanted = sorted({row[end] for row in rows for end in ("from", "to")})
-        found = transaction.execute("UNWIND $ids AS id MATCH (n:Item {id: id}) RETURN n.id", {"ids": wanted})
-        missing = set(wanted) - {row[0] for row in found}
-        if missing:
-            raise EntityNotFound(f"There is no node {min(missing)}.", detail="NodeNotFound")
 
     # --- reading
 

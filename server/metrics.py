@@ -31,8 +31,7 @@ _COUNTER: Final = re.compile(
 def health(endpoint: Endpoint) -> dict[str, object]:
     """Return the public health report. It omits the reason for a failure, which names paths."""
     endpoint.core.scheduler.note_activity()
-    storage, member = endpoint.core.database.storage, endpoint.core.database.member
-    cluster = member.operator.health() if member else {"mode": "single", "role": "leader", "nodes": 1}
+    storage, cluster = endpoint.core.database.storage, endpoint.route.health()
     return {
         "status": "healthy" if storage.failure is None and cluster.get("state", "ok") == "ok" else "unhealthy",
         "version": __version__,
@@ -61,7 +60,7 @@ def collect(endpoint: Endpoint, history_horizon: int) -> Metrics:
     return {
         **storage.metrics(),
         **core.database.query_engine.metrics(),
-        **(core.database.member.operator.metrics() if core.database.member else {}),
+        **endpoint.route.metrics(),
         **(_backup_metrics(endpoint.backup_status()) if endpoint.backup_status else {}),
         "healthy": int(health(endpoint)["status"] == "healthy"),
         "history_horizon": history_horizon,

@@ -69,6 +69,13 @@ def max_age_ms(read: str) -> int | None:
     return None if read == "bookmark" else int(found[1] or 0)
 
 
+def check_options(options: RequestOptions) -> RequestOptions:
+    """Return the options, or raise ``ArgumentError`` if no server could meet them."""
+    if max_age_ms(options.read) is None and options.bookmark < 0:
+        raise unknown_bookmark(options.bookmark)
+    return options
+
+
 def unknown_bookmark(bookmark: int) -> ArgumentError:
     """Return the error for a bookmark that is not a position in the log."""
     hint = "It may come from another database, or from before a recovery that lost writes. Start again from 0."

@@ -72,6 +72,7 @@ class Task(Cancellation):
     """The id of a write that the client may ask about; see ``Origin.request``."""
     is_shielded = False
     """Whether the task has had its effect, so that it must no longer fail."""
+    was_on_loop = False
     is_unwinding = False
     is_background = False
     used_ns = 0
@@ -92,6 +93,12 @@ class Task(Cancellation):
     def limit(self, timeout_ms: int) -> None:
         """End the task at most ``timeout_ms`` after the arrival of its request."""
         self.end_by(self.arrived_ns + timeout_ms * 1_000_000)
+
+    def shielded(self) -> Task:
+        """Return a task for a step of this request that no time limit or disconnect may stop."""
+        task = Task(self._scheduler, self.client, self._clock)
+        task.is_shielded = True
+        return task
 
     @property
     def left_ms(self) -> int | None:

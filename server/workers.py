@@ -57,6 +57,12 @@ class Workers:
         self._executor = ThreadPoolExecutor(THREADS_MAX, thread_name_prefix="memoradb-query")
         self.tasks: set[Task] = set()
         """The tasks that are queued or running, even if their client has gone."""
+        self.awaited: set[Task] = set()
+        """The tasks of the requests that a session is answering, also while they wait for a cluster."""
+
+    def all_tasks(self) -> set[Task]:
+        """Return the tasks of all requests that are under way. Any thread may call this."""
+        return self.tasks.copy() | self.awaited.copy()
 
     async def run(self, task: Task, work: Callable[[], T]) -> T:
         """Run ``work`` in a thread. Cancelling the caller cancels ``task``."""

@@ -94,26 +94,23 @@ class RoutingClient(Transactions):
                 self._connect()
                 is_single = self._standing is not None and not self._is_clustered
                 return send(None if is_single else RequestOptions(read, self.bookmark))
-            attempts, key, after, end = Attempts(writes), os.urandom(12).hex() if writes else "", None, None
-            hold_ms = HOLD_MS if len(self._dials) > 1 else DEFAULT_OPTIONS.hold_ms
+            hold_ms, end = HOLD_MS if len(self._dials) > 1 else DEFAULT_OPTIONS.hold_ms, 0.0
             self._patience = PATIENCE_SECONDS
+
+            def give_up(error: MemoraDBError) -> MemoraDBError | None:
+                nonlocal end
+                self._surveyed = -math.inf, 0
+                time.sleep(end and PAUSE_SECONDS)
+                end = end or time.monotonic() + self._retry_seconds
+                return error if time.monotonic() >= end or self._is_closed or not self._is_clustered else None
+
+            key = os.urandom(12).hex() if writes else ""
+            attempts = Attempts(RequestOptions(read, self.bookmark, key, hold_ms=hold_ms), give_up, writes)
             while True:
-                is_sent = False
-                try:
+                with attempts:
                     self._choose()
                     self._connect()
-                    if writes and self._standing is not None and not attempts.is_in_doubt:
-                        after = self._standing.bookmark
-                    is_sent = True
-                    return send(RequestOptions(read, self.bookmark, key, after, attempts.is_in_doubt, hold_ms))
-                except MemoraDBError as error:
-                    if not (attempts.may_retry(error) if is_sent else isinstance(error, ProtocolError)):
-                        raise attempts.final(error) from None
-                    self._surveyed = -math.inf, 0
-                    pause, end = end and PAUSE_SECONDS, end or time.monotonic() + self._retry_seconds
-                    if time.monotonic() >= end or self._is_closed or not self._is_clustered:
-                        raise attempts.final(error) from None
-                time.sleep(pause or 0)
+                    return send(attempts.sending(self._standing and self._standing.bookmark))
 
     def _within(self, transaction: Hashable, send: Callable[[], T]) -> T:
         """Send a request of an open transaction, which cannot move to another member."""

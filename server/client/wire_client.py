@@ -26,7 +26,7 @@ from ..wire.messages import (
     Hello,
     Message,
     Outcome,
-    Request,
+    RequestMessage,
     Rollback,
     Run,
     Welcome,
@@ -193,11 +193,11 @@ class WireClient(RoutingClient):
 
     # --- requests and answers
 
-    def _query(self, kind: Callable[..., Request], **fields: Any) -> Answer:
+    def _query(self, kind: Callable[..., RequestMessage], **fields: Any) -> Answer:
         """Send a request that is harmless to repeat."""
         return self._routed(lambda terms: self._ask(partial(kind, terms=terms, **fields)))
 
-    def _ask(self, request: Callable[[int], Request], query: str = "", transaction: int | None = None) -> Answer:
+    def _ask(self, request: Callable[[int], RequestMessage], query: str = "", transaction: int | None = None) -> Answer:
         """Build a request with the next request number, send it and collect the response. Call this under the lock.
 
         Raises:

@@ -1,9 +1,9 @@
-"""Serve clients on any member of a cluster. A server without a cluster does not import this package.
+"""Bring the requests of a member's clients to the leader. A server without a cluster does not import this package.
 
-Start with ``session``, which decides where each request runs.
+What the members do among themselves, such as voting, replicating and joining, is in the top-level ``cluster/``.
+Start with ``route``, which decides where each request runs.
 
-- ``member`` is what the server needs of the cluster, and ``gateway`` lets an event loop wait for it.
-- ``writes`` runs writes on the leader, once each. ``texts`` recognises them, and ``group_commit`` batches them.
-  ``fingerprints`` refuses a reused idempotency key.
+- ``member`` is what a route needs of the cluster, and ``gateway`` lets an event loop wait for it.
+- ``writes`` runs writes on the leader. ``texts`` remembers which statements write, and ``group_commit`` batches them.
 - ``link`` sends requests to the leader in the wire protocol, and ``forwarded`` receives them there.
 """

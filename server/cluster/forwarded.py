@@ -6,20 +6,28 @@ import asyncio
 from contextlib import suppress
 from socket import socket
 
+from memoradb.core.caller import Caller
 from memoradb.core.errors import MemoraDBError, RemoteProtocolError
+from memoradb.core.origin import MODEL_TOOL, WINDOW_TOOL, Origin
 
 from ..endpoint import Endpoint
+from ..session import Session
 from ..transport.traffic import SMALL_BYTES, Payload
 from ..wire.listener import WireConnection
-from ..wire.messages import Begin, Cancel, Commit, Message, Rollback, Run
+from ..wire.messages import Begin, Cancel, Client, Commit, Message, Rollback, Run
 from .link import SILENCE_SECONDS, Outbox, tune
 from .member import Member
-from .session import MemberSession
+from .route import ClusterRoute
+
+
+def _member(endpoint: Endpoint) -> Member:
+    assert isinstance(endpoint.route, ClusterRoute), "only a member has links"
+    return endpoint.route.member
 
 
 def accept_links(endpoint: Endpoint, connections: set[WireConnection]) -> None:
     """Serve other members on the running loop, unless an earlier server of this member does."""
-    member: Member = endpoint.core.database.member
+    member = _member(endpoint)
     loop = asyncio.get_running_loop()
 
     async def accept(connection: socket) -> None:
@@ -47,7 +55,7 @@ class ForwardedConnection(WireConnection):
     def __init__(self, endpoint: Endpoint, connections: set[WireConnection]) -> None:
         super().__init__(endpoint, connections)
         self._welcomed = self._packed_lists = True
-        self._transactions: dict[int | None, MemberSession] = {}
+        self._transactions: dict[int | None, Session] = {}
         self._running: set[asyncio.Task[None]] = set()
         self._streaming = asyncio.Lock()
         self._outbox = Outbox(super()._write)
@@ -61,7 +69,7 @@ class ForwardedConnection(WireConnection):
 
     def data_received(self, data: bytes) -> None:
         try:  # each time, because the member may have been removed
-            self._endpoint.core.database.member.admit(self._transport.get_extra_info("ssl_object"))
+            _member(self._endpoint).admit(self._transport.get_extra_info("ssl_object"))
         except MemoraDBError:
             self.abort()
         else:
@@ -78,7 +86,7 @@ class ForwardedConnection(WireConnection):
                     session.close()
             case Run() | Begin() | Commit() if message.client is not None:
                 name = message.id if isinstance(message, Begin) else message.transaction
-                session = self._transactions.get(name) or MemberSession.on_behalf(self._endpoint, message.client)
+                session = self._transactions.get(name) or self._session_for(message, message.client)
                 if isinstance(message, Begin):
                     self._transactions[name] = session
                 elif isinstance(message, Commit):
@@ -89,6 +97,19 @@ class ForwardedConnection(WireConnection):
                 running.add_done_callback(self._running.discard)
             case _:
                 raise RemoteProtocolError(f"A member does not forward {type(message).__name__}.")
+
+    def _session_for(self, message: Message, client: Client) -> Session:
+        """Return a session for a client of the other member. It never forwards in turn."""
+        caller = Caller(
+            Origin(client.principal, WINDOW_TOOL if client.protocol == WINDOW_TOOL else None),
+            client.protocol,
+            client.address,
+            is_local=not client.is_remote,
+            is_model=type(message) is Run and message.origin is not None and message.origin.tool == MODEL_TOOL,
+            is_forwarded=True,
+            import_directory=self._endpoint.config.import_directory or "" if client.may_import else "",
+        )
+        return Session(self._endpoint, client.protocol, is_connection=True, forwarded=caller)
 
     async def _stream(self, frames: Payload) -> None:
         if frames.size <= SMALL_BYTES and self._sending is None:

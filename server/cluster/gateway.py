@@ -51,9 +51,8 @@ class LeaderWait:
 class Gateway:
     """One endpoint's access to the member and to the leader."""
 
-    def __init__(self, core: SessionCore) -> None:
-        self.core = core
-        self.member: Member = core.database.member
+    def __init__(self, member: Member, core: SessionCore) -> None:
+        self.member, self.core = member, core
         self.texts = WriteTexts()
         self.group = GroupCommit(self.member)
         self._waits: dict[asyncio.Future[bool], tuple[Callable[[], object], float]] = {}
@@ -128,13 +127,13 @@ class Gateway:
             self.detours.discard(mark)
             self._wake()
 
-    async def catch_up(self, task: Task, hold: LeaderWait, position: float = math.inf) -> None:
+    async def catch_up(self, task: Task, wait: LeaderWait, position: float = math.inf) -> None:
         """Wait until this member has all that the cluster has committed so far, or has ``position``.
 
         Concurrent callers share read barriers.
 
         Raises:
-            NotLeader: the hold ran out.
+            NotLeader: the wait ran out.
             Cancelled, DeadlineExceeded: the task was stopped.
         """
         since = monotonic()
@@ -147,7 +146,7 @@ class Gateway:
                 self.member.read_barrier(partial(self._passed, self._asked))
             return task.is_stopped
 
-        if not await self.until(is_current, hold.left()):
+        if not await self.until(is_current, wait.left()):
             raise self.not_leader("cannot confirm that it is up to date")
         task.check_stopped()
 
@@ -166,20 +165,20 @@ class Gateway:
         error.hint = f"The request had no effect. {error.hint if leader else 'Try again, or ask another member.'}"
         return error
 
-    async def link(self, leader: int, task: Task, hold: LeaderWait) -> Link:
+    async def link(self, leader: int, task: Task, wait: LeaderWait) -> Link:
         """Return the connection to the leader, or raise ``NotLeader``."""
         link = self._links.get(leader)
         if link is None or link.is_closed:
             link = self._links[leader] = Link(self.member, leader, self._review)
         if not link.is_open:
             await self.until(
-                lambda: link.is_open or link.is_closed or task.is_stopped or self.member.leader != leader, hold.left()
+                lambda: link.is_open or link.is_closed or task.is_stopped or self.member.leader != leader, wait.left()
             )
         if not link.is_open:
             raise self.not_leader()
         return link
 
-    async def answer(self, link: Link, number: int, task: Task, hold: LeaderWait) -> None:
+    async def answer(self, link: Link, number: int, task: Task, wait: LeaderWait) -> None:
         """Wait for the answer to a forwarded request, or raise ``ConnectionLost``. Pass on a cancellation."""
         member = self.member
 
@@ -192,7 +191,7 @@ class Gateway:
             elif member.leader:
                 if not await self.until(is_over, FAREWELL_SECONDS):
                     link.close()
-            elif not await self.until(lambda: is_over() or task.is_stopped or member.leader, hold.left()):
+            elif not await self.until(lambda: is_over() or task.is_stopped or member.leader, wait.left()):
                 break
         if task.is_stopped and not is_over():
             link.cancel(number)

@@ -1,4 +1,4 @@
-"""What the server needs of a cluster's member. It finds one in ``Database.member``."""
+"""What the server needs of a cluster's member. The member supplies a ``ClusterRoute`` over itself."""
 
 from __future__ import annotations
 

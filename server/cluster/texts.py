@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 import math
-import re
 from time import monotonic
 from typing import Final
+
+from memoradb.memql.plan.logical import LogicalPlan
 
 from ..core import SHORT_MAX, SHORT_TEXT_MAX
 
@@ -15,12 +16,9 @@ OVERRUN_SECONDS: Final = 0.1
 OVERRUNS_MAX: Final = 3
 """Overruns that are tolerated at a time, since a garbage collection can cause one."""
 
-_UNFIT: Final = re.compile(r"\b(CALL|CSV|INDEX|CONSTRAINT)\b", re.IGNORECASE)
-"""Marks statements that cannot be restarted, or whose commit can be long."""
-
 
 class WriteTexts:
-    """A bounded set of statements. Each counts as short, except while it keeps overrunning."""
+    """A bounded set of statements. One whose plan can restart counts as short, except while it keeps overrunning."""
 
     def __init__(self) -> None:
         self._forgiven_at: dict[str, float] = {}
@@ -33,7 +31,12 @@ class WriteTexts:
         if query not in self._forgiven_at and len(query) <= SHORT_TEXT_MAX:
             if len(self._forgiven_at) >= SHORT_MAX:
                 self._forgiven_at.clear()
-            self._forgiven_at[query] = math.inf if _UNFIT.search(query) else 0.0
+            self._forgiven_at[query] = math.inf
+
+    def ran(self, query: str, plan: LogicalPlan | None) -> None:
+        """Take note of a statement's plan."""
+        if plan and plan.can_restart and self._forgiven_at.get(query) == math.inf:
+            self._forgiven_at[query] = 0.0
 
     def is_short(self, query: str) -> bool:
         """Return whether to try a statement on the loop."""

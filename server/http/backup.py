@@ -6,6 +6,7 @@ from typing import Any
 
 from memoradb.result import Result
 
+from ..request import Request
 from .base import Handler
 from .values import json_value
 
@@ -16,7 +17,7 @@ class _BackupHandler(Handler):
         inputs = ("target", "directory") if name == "restore" else ("target",)
         parameters = {field: options.pop(field, None) for field in inputs} | {"options": options}
         statement = f"CALL backup.{name}(${', $'.join(parameters)})"
-        result = await self.session.run(statement, parameters, Result, task=self.session.task(is_capped=False))
+        result = await self.session.run(Request(statement, parameters), Result, self.session.task(is_capped=False))
         return [json_value(row) for row in result.to_dicts()]
 
 

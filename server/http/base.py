@@ -23,7 +23,7 @@ T = TypeVar("T")
 DIGITS_MAX: Final = 19
 """Digits of the largest 64-bit integer."""
 
-_TERMS: Final = frozenset(HEADERS.values())
+_OPTIONS: Final = frozenset(HEADERS.values())
 _RULED_OUT: Final = re.compile(r";\s*q=0(\.0*)?\s*(;|$)")
 
 
@@ -52,8 +52,6 @@ class Handler(BodyHandler):
         try:
             self.check_origin()
             self.authenticate()
-            if hasattr(self, "session") and not _TERMS.isdisjoint(self.request.headers):
-                self.session.expect(from_headers(RequestOptions, self.request.headers.get))
         except MemoraDBError as error:
             self.refuse(error, 403 if isinstance(error, RemoteProtocolError) else None)
             return
@@ -83,7 +81,13 @@ class Handler(BodyHandler):
             secret=bearer(headers.get("Authorization", "")),
             name=headers.get("User-Agent", ""),
             address=self.request.remote_ip or "",
+            options=self.request_options(),
         )
+
+    def request_options(self) -> RequestOptions | None:
+        """Return the options in the headers, if there are any."""
+        headers = self.request.headers
+        return None if _OPTIONS.isdisjoint(headers) else from_headers(RequestOptions, headers.get)
 
     def on_connection_close(self) -> None:
         super().on_connection_close()
@@ -110,7 +114,7 @@ class Handler(BodyHandler):
     # --- responses
 
     def flush(self, include_footers: bool = False) -> Any:
-        self._headers.update(to_headers(self.endpoint.standing()))
+        self._headers.update(to_headers(self.endpoint.route.status()))
         return super().flush(include_footers)
 
     def fail(self, error: MemoraDBError, status: int | None = None) -> None:

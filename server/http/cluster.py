@@ -5,6 +5,7 @@ from __future__ import annotations
 from memoradb.core.errors import ArgumentError, ConfigurationError, ProcedureError
 from memoradb.result import Result
 
+from ..request import Request
 from .base import Handler
 
 
@@ -12,7 +13,7 @@ class _ClusterHandler(Handler):
     async def call(self, name: str, parameters: dict[str, object]) -> None:
         statement = f"CALL cluster.{name}({'$member' if parameters else ''})"
         try:
-            result = await self.session.run(statement, parameters, Result)
+            result = await self.session.run(Request(statement, parameters), Result)
         except ProcedureError:
             raise ConfigurationError("This server is not a member of a cluster.") from None
         self.answer(result.single().data())

@@ -17,6 +17,7 @@ from memoradb.memql.syntax.print_expressions import print_map_key
 from memoradb.memql.syntax.script import split_statements
 from memoradb.memql.syntax.tokens import RESERVED
 
+from ..request import Request
 from ..session import Access
 from ..transport.decoding import decode_json
 from ..transport.runs import encoded
@@ -34,7 +35,7 @@ _BLANK: Final = re.compile(r"(?>\s|//[^\n]*|/\*.*?\*/)*+", re.DOTALL)
 _MODE: Final = re.compile(rf"({_BLANK.pattern}(EXPLAIN|PROFILE)\b)?", re.DOTALL | re.IGNORECASE)
 
 
-class Request(msgspec.Struct):
+class Script(msgspec.Struct):
     """The body of each request."""
 
     text: str = ""
@@ -49,7 +50,7 @@ class ConsoleHandler(WindowHandler):
 
     async def post(self, action: str) -> None:
         try:
-            request = msgspec.convert(await self.body(), Request)
+            request = msgspec.convert(await self.body(), Script)
         except msgspec.ValidationError as error:
             raise RemoteProtocolError(f"{error}.") from None
         if action == "run":
@@ -62,10 +63,11 @@ class ConsoleHandler(WindowHandler):
         else:
             encode, media_type = _FILES[action]
             given = await self._parameters(request.parameters)
-            file = await self.session.run(request.text, given, lambda rows: encoded(encode(rows), rows), read_only=True)
+            reading = Request(request.text, given, read_only=True)
+            file = await self.session.run(reading, lambda rows: encoded(encode(rows), rows))
             await self.send(file, media_type)
 
-    async def _run(self, request: Request) -> dict[str, Any]:
+    async def _run(self, request: Script) -> dict[str, Any]:
         """Run each statement in its own transaction, until one fails. Return the results and the problems."""
         script, mode = request.text, request.mode
         given = await self._parameters(request.parameters)
@@ -75,7 +77,9 @@ class ConsoleHandler(WindowHandler):
             query = _MODE.sub(f"{mode} ", text, count=1) if mode else text
             place = partial(_place, script, end - len(query))
             try:
-                result = await self.session.run(query, given, shown, read_only=mode == "PROFILE", origin=_ORIGIN)
+                result = await self.session.run(
+                    Request(query, given, read_only=mode == "PROFILE", origin=_ORIGIN), shown
+                )
             except MemoraDBError as error:
                 message = f"{error.message} {error.hint or ''}".strip()
                 problems.append({"severity": "error", "message": message, "place": place(error.to_dict())})
@@ -94,7 +98,7 @@ class ConsoleHandler(WindowHandler):
             values = [await self.session.call(partial(decode_json, text.encode()))]
         except (ValueError, RecursionError):
             try:
-                values = await self.session.run(f"RETURN {text}", None, lambda rows: rows.values[0], read_only=True)
+                values = await self.session.run(Request(f"RETURN {text}", read_only=True), lambda rows: rows.values[0])
             except MemoraDBError as error:
                 raise ArgumentError(f"The parameters are not valid: {error.message}", hint=hint) from None
         if len(values) != 1 or not isinstance(values[0], dict):
@@ -129,7 +133,7 @@ def _units(text: str) -> int:
     return len(text.encode("utf-16-le")) // 2
 
 
-def _completions(request: Request, access: Access) -> dict[str, Any]:
+def _completions(request: Script, access: Access) -> dict[str, Any]:
     parameters = re.findall(r"""[{,]\s*"?(\w+)"?\s*:""", request.parameters)  # the map may be unfinished
     length, words = complete(request.text, read_names(access.execute, parameters))
     return {"from": _units(request.text[: len(request.text) - length]), "words": words}

@@ -22,8 +22,7 @@ class ItemHandler(Handler):
     async def create(self, work: Callable[[Items, dict[str, Any]], object]) -> None:
         """Like ``perform``, for a write that the request's body describes."""
         body = await self.body()
-        given = {self.request.path: body}
-        await self.send_json(await self.session.perform(lambda access: work(Items(access), body), given), 201)
+        await self.send_json(await self.session.perform(lambda access: work(Items(access), body)), 201)
 
 
 def identity_of(text: str) -> int:

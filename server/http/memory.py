@@ -11,6 +11,7 @@ from memoradb.memory.operation import Operation, procedure_name
 from memoradb.memql.result import StatementResult
 from memoradb.memql.syntax.suggest import did_you_mean
 
+from ..request import Request
 from .base import Handler
 from .values import json_rows
 
@@ -35,4 +36,4 @@ class MemoryHandler(Handler):
             check_cancelled()
             return operation.json(rows, result.summary.transaction)
 
-        return await self.session.run(operation.statement, operation.statement_parameters(inputs), present)
+        return await self.session.run(Request(operation.statement, operation.statement_parameters(inputs)), present)

@@ -6,6 +6,7 @@ from typing import Final
 
 from memoradb.core.errors import RemoteProtocolError
 
+from ..request import Request
 from .base import Handler
 from .values import JSON, MSGPACK, json_result, msgpack_result
 
@@ -38,6 +39,5 @@ class QueryHandler(Handler):
             raise RemoteProtocolError("`transaction` must be a string.")
         typed = self.accepts(MSGPACK)
         present = msgpack_result if typed else json_result
-        task = self.session.task(timeout)
-        answer = await self.session.run(query, parameters, present, task=task, read_only=read_only, transaction=name)
+        answer = await self.session.run(Request(query, parameters, name, timeout, read_only), present)
         await self.send(answer, MSGPACK if typed else JSON)

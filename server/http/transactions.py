@@ -7,6 +7,7 @@ from typing import Any
 
 from memoradb.core.errors import RemoteProtocolError
 
+from ..request import Request
 from .base import Handler
 
 
@@ -19,7 +20,8 @@ class BeginHandler(Handler):
         if not isinstance(isolation, str):
             raise RemoteProtocolError("`isolation` must be a string.")
         name = secrets.token_urlsafe(18)  # unguessable, because clients may share a token or have none
-        await self.session.begin(name, isolation, _milliseconds(body, "timeout_ms"), _milliseconds(body, "idle_ms"))
+        timeout_ms, idle_ms = _milliseconds(body, "timeout_ms"), _milliseconds(body, "idle_ms")
+        await self.session.begin(Request(transaction=name, timeout_ms=timeout_ms, isolation=isolation, idle_ms=idle_ms))
         self.answer({"id": name}, 201)
 
 
@@ -27,7 +29,7 @@ class CommitHandler(Handler):
     """POST /api/v1/transactions/:name/commit."""
 
     async def post(self, name: str) -> None:
-        committed = await self.session.commit(name)
+        committed = await self.session.commit(Request(transaction=name))
         self.answer({"status": "ok", "position": committed.position, "transaction": committed.transaction})
 
 

@@ -96,7 +96,8 @@ class WindowHandler(Handler):
         secret = unquote(self.get_cookie(COOKIE) or "")
         if not _opens(self.endpoint, secret):
             raise AuthenticationError("This browser is not signed in.", hint="Open the link from `memoradb window`.")
-        self.session = Session(self.endpoint, WINDOW, secret=secret, address=self.request.remote_ip or "")
+        address, options = self.request.remote_ip or "", self.request_options()
+        self.session = Session(self.endpoint, WINDOW, secret=secret, address=address, options=options)
 
 
 class FileHandler(WindowHandler):
@@ -200,5 +201,5 @@ class OperationHandler(WindowHandler, MemoryHandler):
 
         self.session.is_background = True
         reads: SharedReads = self.settings["reads"]
-        key = (self.session.principal, operation.name, repr(inputs))
+        key = (self.session.caller.name, operation.name, repr(inputs))
         return await reads.answer(key, mark, run, "refresh" in self.request.query_arguments)

@@ -18,6 +18,7 @@ from mcp.server.lowlevel import Server
 from mcp.server.transport_security import TransportSecuritySettings
 from mcp.shared.exceptions import MCPError
 
+from memoradb.core.caller import Action
 from memoradb.core.errors import ArgumentError, AuthenticationError, EntityNotFound, MemoraDBError
 from memoradb.core.origin import Origin
 from memoradb.core.version import __version__
@@ -45,11 +46,11 @@ class Handlers:
         self._address = address
         self._relayed = client.session
         self._imports = client.import_directory
-        self._repeated = dict(client.repeated)
+        self._repeated = set(client.repeated)
         self._tools = {tool.name: tool for tool in tools_of(client)}
         self.folder = Folder(client.folder)
 
-    async def _session(self, context: Context) -> Session:
+    async def _session(self, context: Context, is_model: bool = True) -> Session:
         """Return the session for one request, under the name that the client gave."""
         endpoint, client = await self._endpoint(), context.session.client_params
         from ..options import RequestOptions, from_headers
@@ -57,17 +58,27 @@ class Handlers:
 
         name = client.client_info.name if client else ""
         if context.request is None:
-            return Session(endpoint, "mcp", name=name, address=self._address, import_directory=self._imports)
+            return Session(
+                endpoint, "mcp", name=name, address=self._address, is_model=is_model, import_directory=self._imports
+            )
         try:
-            session = _http_session(endpoint, context.request.scope, name)
-            session.expect(from_headers(RequestOptions, context.request.headers.get))
+            options = from_headers(RequestOptions, context.request.headers.get)
+            return _http_session(endpoint, context.request.scope, name=name, is_model=is_model, options=options)
         except (ArgumentError, AuthenticationError) as error:  # the token may be revoked while the body arrives
             raise MCPError(types.INVALID_REQUEST, error.message) from error
-        return session
+
+    async def _is_read_only(self, context: Context) -> bool:
+        return context.request is not None and not (await self._session(context)).may(Action.WRITE)
+
+    def _is_retry(self, context: Context) -> bool:
+        """Return whether the relay has sent this request to an earlier holder."""
+        is_retry = (id := key(context.request_id)) in self._repeated
+        self._repeated.discard(id)
+        return is_retry
 
     async def list_tools(self, context: Context, params: types.PaginatedRequestParams | None) -> types.ListToolsResult:
         """Handle ``tools/list``."""
-        read_only = context.request is not None and (await self._session(context)).read_only
+        read_only = await self._is_read_only(context)
         return types.ListToolsResult(tools=[_tool(t) for t in self._tools.values() if not (read_only and t.writes)])
 
     async def call_tool(self, context: Context, params: types.CallToolRequestParams) -> types.CallToolResult:
@@ -80,14 +91,15 @@ class Handlers:
 
         try:
             tool, origin = find(self._tools | {REMIND.name: REMIND}, params.name), self._origin(context, params)
-            first_sent_us = self._repeated.pop(key(context.request_id), None)
-            answer = await call(session, tool, arguments, await self.folder.place(context), origin, first_sent_us)
+            is_retry = self._is_retry(context)
+            answer = await call(session, tool, arguments, await self.folder.place(context), origin, is_retry)
         except MemoraDBError as error:
             return types.CallToolResult(content=[types.TextContent(text=error_text(error))], is_error=True)
         text, structured = both_forms(answer)
         if tool is QUERY:
             session.record_question("query", arguments, text)
-        meta = {"memoradb/bookmark": (await self._endpoint()).standing().bookmark} if session.is_member else None
+        status = (await self._endpoint()).route.status()
+        meta = {"memoradb/bookmark": status.bookmark} if status.member else None
         return types.CallToolResult(content=[types.TextContent(text=text)], structured_content=structured, _meta=meta)
 
     def _origin(self, context: Context, params: types.CallToolRequestParams) -> Origin:
@@ -236,7 +248,7 @@ class HttpApp:
             await refuse(send, 503, b"The server stops.\n")
             return
         try:
-            principal = _http_session(self._endpoint, scope).principal
+            principal = _http_session(self._endpoint, scope).caller.name
         except AuthenticationError:
             await refuse(send, 401, b"A valid token is needed.\n", (b"www-authenticate", b"Bearer"))
             return
@@ -246,11 +258,11 @@ class HttpApp:
         await guarded(self._app, scope, receive, send, has_token=self._endpoint.tokens.required, limit_ms=limit_ms)
 
 
-def _http_session(endpoint: Endpoint, scope: Any, name: str = "") -> Session:
+def _http_session(endpoint: Endpoint, scope: Any, **settings: Any) -> Session:
     from ..session import Session, bearer
 
     secret = bearer(dict(scope["headers"]).get(b"authorization", b"").decode("latin-1"))
-    return Session(endpoint, "mcp", secret=secret, name=name, address=(scope.get("client") or ("",))[0])
+    return Session(endpoint, "mcp", secret=secret, address=(scope.get("client") or ("",))[0], **settings)
 
 
 def security(config: ServerConfig, has_tokens: bool = False) -> TransportSecuritySettings:

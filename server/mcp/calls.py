@@ -8,7 +8,7 @@ from typing import Any, Final, NamedTuple, TypeVar
 
 from memoradb.core.errors import ArgumentError, MemoraDBError, TypeMismatch
 from memoradb.core.limits import MCP_REPLY_BYTES
-from memoradb.core.origin import MODEL_TOOL, Origin
+from memoradb.core.origin import Origin
 from memoradb.core.repository import Place
 from memoradb.exchange.typed_text import own_words
 from memoradb.memory.fields import read
@@ -21,8 +21,8 @@ from memoradb.memql.notifications import NotificationKind
 from memoradb.memql.result import StatementResult
 from memoradb.memql.syntax.suggest import did_you_mean
 
-from ..options import RequestOptions
-from ..retried import CLOCK_STEP_US, kept_result
+from ..options import DEFAULT_OPTIONS, RequestOptions
+from ..request import Request
 from ..session import Session
 from .catalogue import QUERY, REMIND, SKIP, Tool
 from .core_tools import brief
@@ -50,11 +50,11 @@ async def call(
     arguments: Mapping[str, Any],
     place: Place,
     origin: Origin,
-    first_sent_us: int | None = None,
+    is_retry: bool = False,
 ) -> dict[str, Any]:
     """Run a tool and return its reply.
 
-    ``first_sent_us`` marks a retry: a write that an earlier holder committed since then is answered from the log.
+    A retried write that an earlier holder has committed gets its first answer.
 
     Raises:
         MemoraDBError: the call failed.
@@ -67,22 +67,16 @@ async def call(
     if tool is QUERY:
         check_graph_is_open(session.snapshot())
     work = _operation(tool, arguments, place) if tool.operation else _query(arguments)
-    return await perform(session, work, tool.writes, origin, first_sent_us)
+    return await perform(session, work, tool.writes, origin, is_retry)
 
 
-async def perform(
-    session: Session, work: Work, writes: bool, origin: Origin, first_sent_us: int | None
-) -> dict[str, Any]:
-    """Run a tool's statement, unless it is a retried write that has committed."""
-    if writes and origin.request is not None and first_sent_us is not None:
-        if session.is_member:
-            session.expect(RequestOptions(repeated=True))
-        elif done := await session.outcome(origin.request, first_sent_us - CLOCK_STEP_US):
-            return work.present(kept_result(done, work.text))
-    elif writes and origin.request is not None and await session.outcome(origin.request, 0):
-        origin = Origin()  # the client has reused an id for a new call, which a cluster would take for a retry
-    task, origin = session.task(work.timeout_ms), origin.updated(Origin(tool=MODEL_TOOL))
-    return await session.run(work.text, work.parameters, work.present, task=task, read_only=not writes, origin=origin)
+async def perform(session: Session, work: Work, writes: bool, origin: Origin, is_retry: bool) -> dict[str, Any]:
+    """Run a tool's statement."""
+    if writes and origin.request is not None and not is_retry and await session.outcome(origin.request):
+        origin = Origin()  # the client has reused an id for a new call, which would pass for a retry
+    options = RequestOptions(repeated=True) if is_retry else DEFAULT_OPTIONS
+    request = Request(work.text, work.parameters, None, work.timeout_ms, not writes, origin=origin, options=options)
+    return await session.run(request, work.present)
 
 
 def find(tools: Mapping[str, T], name: str) -> T:
@@ -171,10 +165,8 @@ def _operation(tool: Tool, arguments: Mapping[str, Any], place: Place) -> Work:
 async def reminder(session: Session, operation: Operation[..., Any], inputs: Mapping[str, Any], limit_ms: int) -> str:
     """Return the text of ``remind`` or ``briefing``, or nothing if it fails: a client would show each error."""
     try:
-        parameters, task = operation.statement_parameters(inputs), session.task(limit_ms)
-        return await session.run(
-            operation.statement, parameters, lambda found: found.values[0][0], task=task, read_only=True
-        )
+        request = Request(operation.statement, operation.statement_parameters(inputs), None, limit_ms, read_only=True)
+        return await session.run(request, lambda found: found.values[0][0])
     except MemoraDBError:
         return ""
 
@@ -193,7 +185,7 @@ async def context_text(session: Session, arguments: Mapping[str, str], place: Pl
         return "\n".join(first_part(text.split("\n"), "lines", MCP_REPLY_BYTES)[0])
 
     parameters = operation.statement_parameters(given)
-    return await session.run(operation.statement, parameters, present, read_only=True)
+    return await session.run(Request(operation.statement, parameters, read_only=True), present)
 
 
 # --- query

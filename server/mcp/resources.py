@@ -13,6 +13,7 @@ from memoradb.memql.result import StatementResult
 from memoradb.memql.syntax.print_expressions import print_map_key, print_property_key
 from memoradb.storage.view import Element, GraphView, IndexDefinition, IndexKind
 
+from ..request import Request
 from ..session import Session
 from .calls import integer
 from .replies import first_part, json_text, model_value, shortened
@@ -76,7 +77,7 @@ async def _page(session: Session, name: str, reading: str, given: Mapping[str, s
 
     parameters = {"start": start, "rows": PAGE_ROWS + 1}
     text = f"{reading} SKIP $start LIMIT $rows"
-    return await session.run(text, parameters, present, read_only=True)
+    return await session.run(Request(text, parameters, read_only=True), present)
 
 
 def _colon(name: str | None) -> str:
@@ -136,4 +137,4 @@ async def _memory(session: Session, id: str, start: int) -> str:
         return json_text(page)
 
     text = "MATCH (m:Memory {id: $id}) WHERE m.withheld IS NULL RETURN m"
-    return await session.run(text, {"id": id}, present, read_only=True)
+    return await session.run(Request(text, {"id": id}, read_only=True), present)

@@ -16,6 +16,7 @@ import msgspec
 from mcp.server.lowlevel import Server
 from mcp.shared.exceptions import MCPError
 
+from memoradb.core.caller import Action
 from memoradb.core.errors import ArgumentError, MemoraDBError
 from memoradb.core.version import __version__
 from memoradb.memory.entities import CHANGES
@@ -23,7 +24,7 @@ from memoradb.memory.operations.entities import changeEntities, readEntities
 
 from .app import Context, Handlers
 from .large import attached
-from .relay import Client, key
+from .relay import Client
 
 if TYPE_CHECKING:
     from memoradb.memql.result import StatementResult
@@ -121,10 +122,11 @@ class GraphHandlers(Handlers):
         """Return the session for a request, first importing the file. A damaged file fails one request."""
         session = await self._session(context)
         async with self._importing:
-            if self._file and not session.read_only:
+            if self._file and session.may(Action.WRITE):
                 from .memory_file import import_file
 
-                faults = await session.perform(partial(import_file, self._file))
+                importing = await self._session(context, is_model=False)  # the file is the user's
+                faults = await importing.perform(partial(import_file, self._file))
                 self._file = ""
                 if faults:
                     raise ArgumentError(
@@ -133,7 +135,7 @@ class GraphHandlers(Handlers):
         return session
 
     async def list_tools(self, context: Context, params: Any) -> types.ListToolsResult:
-        read_only = context.request is not None and (await self._session(context)).read_only
+        read_only = await self._is_read_only(context)
         return types.ListToolsResult(tools=[_listed(n) for n in self._offered if not (read_only and n in CHANGES)])
 
     async def call_tool(self, context: Context, params: types.CallToolRequestParams) -> types.CallToolResult:
@@ -146,8 +148,9 @@ class GraphHandlers(Handlers):
             operation = changeEntities if name in CHANGES else readEntities
             given = _inputs(name, find(self._offered, name), arguments)
             work = Work(operation.statement, operation.statement_parameters(given), partial(_reply, name))
-            first_sent_us = self._repeated.pop(key(context.request_id), None)
-            reply = await perform(session, work, operation.writes, self._origin(context, params), first_sent_us)
+            reply = await perform(
+                session, work, operation.writes, self._origin(context, params), self._is_retry(context)
+            )
         except MemoraDBError as error:
             return types.CallToolResult(content=[types.TextContent(text=error.message)], is_error=True)
         if operation.writes and _connection(context) in self._subscribers:
@@ -175,7 +178,10 @@ class GraphHandlers(Handlers):
             raise MCPError(types.INVALID_PARAMS, f"The only resource is {URI}.", {"uri": params.uri})
         try:
             session, parameters = await self._after_import(context), readEntities.statement_parameters({})
-            reply = await session.run(readEntities.statement, parameters, partial(_reply, "read_graph"), read_only=True)
+            from ..request import Request
+
+            request = Request(readEntities.statement, parameters, read_only=True)
+            reply = await session.run(request, partial(_reply, "read_graph"))
         except MemoraDBError as error:
             raise MCPError(types.INTERNAL_ERROR, error.message) from error
         contents = types.TextResourceContents(uri=URI, mime_type="application/json", text=reply["text"])

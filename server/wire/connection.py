@@ -14,7 +14,7 @@ from ..scheduler import limit_current
 from ..transport.decoding import ON_LOOP_BYTES, short_fields
 from ..transport.traffic import SMALL_BYTES, Payload, Watchdog, admit, connections, no_room, stalled
 from .frames import Arrival, Frame, FrameDecoder, FrameType, encode_frame
-from .messages import Failure, Message, Request, Run, from_frame, from_large_frame, to_frame
+from .messages import Failure, Message, RequestMessage, Run, from_frame, from_large_frame, to_frame
 
 T = TypeVar("T")
 
@@ -128,7 +128,7 @@ class FrameConnection(asyncio.Protocol):
             arrival.payload.close()
 
     def _deliver(self, message: Message, size: int) -> None:
-        if isinstance(message, Request):
+        if isinstance(message, RequestMessage):
             self._sizes.append(size)
             self._unanswered.count(size)
         self._received(message)

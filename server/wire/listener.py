@@ -18,9 +18,12 @@ from memoradb.core.errors import (
     RemoteProtocolError,
 )
 from memoradb.core.version import __version__
+from memoradb.memql.result import StatementResult
 
 from ..changes import Page
 from ..endpoint import Endpoint
+from ..options import DEFAULT_OPTIONS
+from ..request import Request
 from ..scheduler import Task
 from ..session import Session
 from ..transport.runs import checked
@@ -37,7 +40,7 @@ from .messages import (
     Hello,
     Message,
     Outcome,
-    Request,
+    RequestMessage,
     Rollback,
     Run,
     Welcome,
@@ -82,7 +85,7 @@ class WireConnection(FrameConnection):
         self._packed_lists = False
         self.ended = asyncio.Event()
         """Set when the connection is gone."""
-        self._queue: asyncio.Queue[Request] = asyncio.Queue(PIPELINED_MAX)
+        self._queue: asyncio.Queue[RequestMessage] = asyncio.Queue(PIPELINED_MAX)
         self._pending: dict[int, Task] = {}
         """The requests that are not answered yet, by id."""
         self._worker: asyncio.Task[None] | None = None
@@ -128,7 +131,7 @@ class WireConnection(FrameConnection):
                 self._welcomed = True
                 self._packed_lists = message.packed_lists
                 welcome = Welcome(f"MemoraDB/{__version__}", packed_lists=True)
-                self._send(structs.replace(welcome, standing=self._endpoint.standing()))
+                self._send(structs.replace(welcome, standing=self._endpoint.route.status()))
             case Run() | Begin() | Commit() | Rollback() | Outcome() | Changes() if self._session is not None:
                 if message.id in self._pending:
                     # Close the connection: the client could not tell which request a failure with this id ends.
@@ -146,7 +149,7 @@ class WireConnection(FrameConnection):
             case _:
                 raise RemoteProtocolError(f"A server does not take {type(message).__name__}.")
 
-    def _enqueue(self, message: Request) -> None:
+    def _enqueue(self, message: RequestMessage) -> None:
         try:
             self._queue.put_nowait(message)
         except asyncio.QueueFull:
@@ -163,12 +166,11 @@ class WireConnection(FrameConnection):
             if not self._queue.empty():
                 await asyncio.sleep(0)  # pipelined reads that run on the loop would not yield by themselves
 
-    async def _serve(self, session: Session, message: Request) -> None:
+    async def _serve(self, session: Session, message: RequestMessage) -> None:
         try:
-            session.expect(message.terms)
             await self._answer(session, message)
         except MemoraDBError as error:
-            self._send(Failure(message.id, error.to_dict(), self._endpoint.standing()))
+            self._send(Failure(message.id, error.to_dict(), self._endpoint.route.status()))
         except Exception:
             _log.exception("A statement failed inside the server.")
             self._send(Failure(message.id, MemoraDBError("The server failed; its log says why.").to_dict()))
@@ -176,8 +178,9 @@ class WireConnection(FrameConnection):
             self._answered()
             del self._pending[message.id]
 
-    async def _answer(self, session: Session, message: Request) -> None:
+    async def _answer(self, session: Session, message: RequestMessage) -> None:
         summary: dict[str, object] = dict(_NO_COUNTERS)
+        options = message.terms or DEFAULT_OPTIONS
         match message:
             case Run():
                 await self._run(session, message)
@@ -186,16 +189,18 @@ class WireConnection(FrameConnection):
                 await self._changes(session, message)
                 return
             case Begin(id=number, isolation=isolation, timeout_ms=timeout_ms):
-                await session.begin(number, isolation, timeout_ms)
+                await session.begin(
+                    Request(transaction=number, timeout_ms=timeout_ms, options=options, isolation=isolation)
+                )
             case Commit(transaction=number, origin=origin):
-                committed = await session.commit(number, origin)
+                committed = await session.commit(Request(transaction=number, origin=origin, options=options))
                 summary |= {"position": committed.position, "transaction": committed.transaction}
             case Rollback(transaction=number):
                 session.rollback(number)
-            case Outcome(request=request, since_us=since_us):
-                answered = await session.outcome(request, since_us)
+            case Outcome(request=request_id):
+                answered = await session.outcome(request_id)
                 summary = {} if answered is None else structs.asdict(answered)
-        self._send(Done(message.id, [], summary, self._endpoint.standing()))
+        self._send(Done(message.id, [], summary, self._endpoint.route.status()))
 
     async def _changes(self, session: Session, message: Changes) -> None:
         def frames(found: Page) -> Payload:
@@ -203,21 +208,16 @@ class WireConnection(FrameConnection):
             for row in rows:
                 row[-1] = [change.to_dict() for change in row[-1]]
             columns = [list(column) for column in zip(*rows, strict=True)]
-            done = Done(message.id, list(COMMITTED), {"position": found.next}, self._endpoint.standing())
+            done = Done(message.id, list(COMMITTED), {"position": found.next}, self._endpoint.route.status())
             return checked(chain(row_frames(message.id, columns), (encode_frame(to_frame(done)),)), is_owed=False)
 
         encode = partial(for_peer, self._packed_lists, frames)
-        await self._stream(await session.changes(message.after, message.limit, message.wait_ms, encode))
+        await self._stream(await session.changes(message.after, message.limit, message.wait_ms, encode, message.terms))
 
     async def _run(self, session: Session, message: Run) -> None:
-        frames = await session.run(
-            message.query,
-            message.parameters,
-            lambda result: for_peer(self._packed_lists, answer_frames, message.id, result, self._endpoint.standing()),
-            task=self._pending[message.id],
-            read_only=message.read_only,
-            transaction=message.transaction,
-            origin=message.origin,
-            as_of=message.as_of,
-        )
-        await self._stream(frames)
+        def present(result: StatementResult) -> Payload:
+            return for_peer(self._packed_lists, answer_frames, message.id, result, self._endpoint.route.status())
+
+        fields = message.transaction, None, message.read_only, message.as_of, message.origin
+        request = Request(message.query, message.parameters, *fields, message.terms or DEFAULT_OPTIONS)
+        await self._stream(await session.run(request, present, self._pending[message.id]))

@@ -103,7 +103,7 @@ class Rollback(msgspec.Struct, tag=True):
 
 
 class Outcome(msgspec.Struct, tag=True):
-    """Ask whether the request with this ``Origin.request`` id committed at or after ``since_us``.
+    """Ask whether the request with this ``Origin.request`` id has committed. Only earlier releases need ``since_us``.
 
     Answered by ``Done``. The summary is empty if it did not commit. Otherwise it holds ``position``, ``transaction``
     and ``answer``: the result in HTTP's MessagePack format, unless it was too large to store.
@@ -159,8 +159,8 @@ class Cancel(msgspec.Struct, tag=True):
     id: int
 
 
-Request = Run | Begin | Commit | Rollback | Outcome | Changes
-Message = Hello | Welcome | Rows | Done | Failure | Cancel | Request
+RequestMessage = Run | Begin | Commit | Rollback | Outcome | Changes
+Message = Hello | Welcome | Rows | Done | Failure | Cancel | RequestMessage
 
 _TYPES: dict[type, FrameType] = {
     Hello: FrameType.HELLO,

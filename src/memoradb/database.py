@@ -150,8 +150,6 @@ class Database(Imports, Exports, HasMemory):
     """
 
     chosen_models: Chosen | None = None
-    member: Any = None
-    """In a cluster, a ``server.cluster.member.Member``, which this layer cannot import."""
     _join: Callable[[], Database] | None = None
     """Creates ``_joined``. It is set if other processes can join this database."""
     _joined: Database | None = None

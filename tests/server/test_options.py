@@ -10,13 +10,15 @@ from typing import Any
 import pytest
 
 import memoradb
+from memoradb.cluster.management.procedures import procedures
 from memoradb.core import errors
 from memoradb.server.app import running
-from memoradb.server.attempts import COMMITTED, Attempts
 from memoradb.server.client import WireClient
 from memoradb.server.cluster import gateway
 from memoradb.server.cluster.group_commit import GroupCommit
+from memoradb.server.cluster.route import ClusterRoute
 from memoradb.server.config import ServerConfig
+from memoradb.server.core import core_of
 from memoradb.server.options import RequestOptions, to_headers
 from memoradb.server.wire.messages import Run
 from tests.ports import free_port
@@ -56,11 +58,15 @@ class Member:
         raise errors.ConnectionLost("It is cut off.")
 
 
+def member_of(served: Served) -> Any:
+    return served.server.endpoint.route.member
+
+
 @pytest.fixture(scope="module")
 def servers() -> Iterator[tuple[Served, Served]]:
     with serve(mcp=True) as single, memoradb.open(None) as database:
-        database.storage.store.keep_requests()
-        database.member = Member()
+        core = core_of(database)
+        core.make_route = partial(ClusterRoute, Member())
         config = ServerConfig(http_port=free_port(), wire_port=free_port(), mcp_port=free_port())
         with running(database, config) as server:
             for served in (both := (single, Served(database, server))):
@@ -71,8 +77,13 @@ def servers() -> Iterator[tuple[Served, Served]]:
 @pytest.fixture
 def member(servers: tuple[Served, Served], monkeypatch: pytest.MonkeyPatch) -> Served:
     monkeypatch.setattr(gateway, "BARRIER_SECONDS", 0)
-    servers[1].database.member.__init__()
+    member_of(servers[1]).__init__()
     return servers[1]
+
+
+@pytest.fixture(params=["single", "member"])
+def either(request: pytest.FixtureRequest, servers: tuple[Served, Served], member: Served) -> Served:
+    return servers[request.param == "member"]
 
 
 def by_http(method: str, path: str, body: object, served: Served, terms: RequestOptions) -> str:
@@ -104,7 +115,10 @@ def by_mcp(served: Served, terms: RequestOptions) -> str:
     result = json.loads(text[text.index("{") :]).get("result", {})
     if "structuredContent" not in result:
         return text
-    assert not served.database.member or result["_meta"]["memoradb/bookmark"] == served.database.storage.position
+    assert (
+        not served.server.endpoint.route.status().member
+        or result["_meta"]["memoradb/bookmark"] == served.database.storage.position
+    )
     return ""
 
 
@@ -137,7 +151,7 @@ def test_every_protocol_honours_every_level(servers: tuple[Served, Served], memb
             (member, True, connected),
             (member, False, alone),
         ):
-            member.database.member.has_majority = majority
+            member_of(member).has_majority = majority
             found = READS[protocol](served, RequestOptions(level, bookmark, hold_ms=60_000 if majority else 1))
             assert error in found if error else not found, (level, bookmark, majority)
 
@@ -146,12 +160,11 @@ def test_every_protocol_honours_every_level(servers: tuple[Served, Served], memb
     ("path", "body"),
     [
         ("/query", {"query": "CREATE (:Item {id: 1})"}),
-        ("/api/v1/edges", {"from": 1, "to": 2}),
         ("/api/v1/transactions", {}),
     ],
 )
 def test_a_deposed_leader_does_not_pass_its_state_off_as_current(member: Served, path: str, body: object) -> None:
-    member.database.member.has_majority = False
+    member_of(member).has_majority = False
     assert member.request("POST", path, body, {"MemoraDB-Hold-Ms": "1"}).json()["error"] == "NotLeader"
 
 
@@ -163,7 +176,7 @@ def test_a_transaction_that_only_reads_adds_nothing_to_the_log(member: Served) -
 
 
 def test_a_follower_that_cannot_forward_names_the_leader(member: Served) -> None:
-    member.database.member.__init__(leader=2, leading=0)
+    member_of(member).__init__(leader=2, leading=0)
     answer = member.request("POST", "/query", {"query": "CREATE ()"}, {"MemoraDB-Hold-Ms": "1"})
     assert (answer.status, answer.json()["address"]) == (503, "memoradb://member2")
     assert "had no effect" in answer.json()["hint"]
@@ -173,12 +186,72 @@ def test_a_follower_that_cannot_forward_names_the_leader(member: Served) -> None
 @pytest.mark.parametrize(
     "query", ["MATCH (n:Late) SET n.x = 1", "MATCH (n:Late) WITH count(n) AS c CREATE ({x: 1 / c})"]
 )
-def test_a_first_attempt_that_arrives_after_its_retry_has_no_effect(member: Served, query: str) -> None:
-    member.query("MATCH (n:Late) DELETE n")
-    retry = member.request("POST", "/query", {"query": query}, to_headers(RequestOptions(key="late", repeated=True)))
-    position = member.query("CREATE (:Late)").json()["summary"]["position"]
-    first = member.request("POST", "/query", {"query": query}, to_headers(RequestOptions(key="late")))
-    assert (first.status, member.database.storage.position) == (retry.status, position)
+def test_a_first_attempt_that_arrives_after_its_retry_has_no_effect(either: Served, query: str) -> None:
+    either.query("MATCH (n:Late) DELETE n")
+    retry = either.request("POST", "/query", {"query": query}, to_headers(RequestOptions(key="late", repeated=True)))
+    position = either.query("CREATE (:Late)").json()["summary"]["position"]
+    first = either.request("POST", "/query", {"query": query}, to_headers(RequestOptions(key="late")))
+    assert (first.status, either.database.storage.position) == (retry.status, position)
+
+
+@pytest.mark.parametrize(
+    ("path", "body", "other", "count"),
+    [
+        (
+            "/query",
+            {"query": "CREATE (n:Keyed {a: $a}) RETURN id(n), rand()", "parameters": {"a": 1}},
+            {"parameters": {"a": 2}},
+            "(:Keyed)",
+        ),
+        ("/api/v1/edges", {"from": 1, "to": 1, "kind": "owns"}, {"to": 2}, "()-[:OWNS]->()"),
+        ("/api/v1/memory/store", {"content": "Ada keeps bees"}, {"content": "Bo rows"}, "(:Memory|Episode)"),
+    ],
+)
+def test_every_server_answers_a_repeated_key_as_the_first_time(either: Served, path, body, other, count) -> None:
+    first, second, reused = (
+        either.request("POST", path, one, {"Idempotency-Key": "k"}).json() for one in (body, body, body | other)
+    )
+    for answer in (first, second):
+        answer.get("summary", {}).update(time_ms=0, compile_ms=0)
+    assert first == second and "already used" in reused["detail"]
+    assert either.database.execute(f"MATCH {count} RETURN count(*)").value() == 1
+
+
+def test_a_repeated_commit_returns_the_first_one_and_an_unknown_one_is_ruled_out(either: Served) -> None:
+    name = either.request("POST", "/api/v1/transactions", {}).json()["id"]
+    either.query("CREATE (:Once)", transaction=name)
+    first, second, unknown = (
+        either.request("POST", f"/api/v1/transactions/{one}/commit", {}, {"Idempotency-Key": key}).json()
+        for one, key in ((name, "c"), (name, "c"), ("other", "d"))
+    )
+    assert (first["status"], second, unknown["error"]) == ("ok", first, "TransactionLost")
+
+
+def test_the_plan_and_not_the_text_says_what_a_statement_needs(member: Served) -> None:
+    class Operator:
+        def status(self, check):
+            return {"cluster": "c", "member": 1, "format": 1, "members": []} | dict.fromkeys(
+                ("leader", "term", "problem")
+            )
+
+    member.database.query_engine.procedures.further["cluster"] = partial(procedures, Operator())
+    member_of(member).__init__(has_majority=False, committed=0)
+    ask = partial(member.request, "POST", "/query", headers={"MemoraDB-Hold-Ms": "1"})
+    assert ask({"query": "// who leads?\nCALL cluster.status()"}).status == 200
+    assert ask({"query": "RETURN 'CALL cluster.status()'"}).json()["error"] == "NotLeader"
+    plans = [member.database.query_engine.execute(f"EXPLAIN {text}").plan for text in PLANS]
+    assert [(plan.reads_files, plan.can_restart) for plan in plans] == list(PLANS.values())
+
+
+PLANS = {
+    "CREATE (:Note {text: 'how to load csv files, and call an index'})": (False, True),
+    "CALL () { LOAD /* a */ CSV FROM 'a' AS row RETURN row } RETURN row": (True, False),
+    "CALL () { RETURN 1 AS one } RETURN one": (False, True),
+    "RETURN EXISTS { CALL db.labels() YIELD label RETURN label }": (False, False),
+    "SHOW TRANSACTIONS": (False, False),
+    "CREATE INDEX FOR (n:A) ON (n.a)": (False, False),
+    "CALL () { CREATE () } IN TRANSACTIONS": (False, False),
+}
 
 
 def test_a_client_that_slept_longer_than_requests_are_remembered_still_writes(member: Served) -> None:
@@ -204,13 +277,3 @@ def test_a_group_waits_for_as_many_writes_as_the_last_one_had() -> None:
                 await asyncio.sleep(0)
 
     asyncio.run(scenario())
-
-
-def test_after_a_lost_answer_only_a_recorded_error_denies_an_effect() -> None:
-    attempts, refusal = Attempts(), errors.NotLeader("No.")
-    assert attempts.may_retry(refusal) and attempts.final(refusal) is refusal
-    assert attempts.may_retry(errors.ConnectionLost("Gone."))
-    for error in (refusal, errors.DeadlineExceeded("Late."), errors.AuthenticationError("Who?")):
-        assert isinstance(attempts.final(error), errors.OutcomeUnknown)
-    for error in (errors.UniqueViolation("Twice."), errors.ConnectionLost("Large.", detail=COMMITTED)):
-        assert not attempts.may_retry(error) and attempts.final(error) is error

@@ -20,8 +20,10 @@ from memoradb.memql.result import StatementResult
 from memoradb.server.config import ServerConfig
 from memoradb.server.core import SessionCore
 from memoradb.server.endpoint import Endpoint
+from memoradb.server.local_route import LOOP_BUDGET_NS
+from memoradb.server.request import Request
 from memoradb.server.scheduler import Task
-from memoradb.server.session import LOOP_BUDGET_NS, Session
+from memoradb.server.session import Session
 from tests.server.served import LONG
 
 Work = Callable[[Session, SessionCore], Any]
@@ -47,7 +49,7 @@ def with_core(work: Work, clock: Clock | None = None, **config: Any) -> None:
 
 
 async def ask(session: Session, query: str, task: Task | None = None) -> list[list[Any]]:
-    return await session.run(query, None, rows, task=task)
+    return await session.run(Request(query), rows, task)
 
 
 def test_a_read_that_was_short_runs_on_the_loop_afterwards() -> None:
@@ -60,7 +62,7 @@ def test_a_read_that_was_short_runs_on_the_loop_afterwards() -> None:
     with_core(work, ManualClock())
 
 
-@pytest.mark.parametrize("text", ["CREATE (:Written)", "CALL db.labels()", "RETURN 1 // and no CALL"])
+@pytest.mark.parametrize("text", ["CREATE (:Written)", "CALL db.labels()", "SHOW TRANSACTIONS"])
 def test_writes_and_calls_never_run_on_the_loop(text: str) -> None:
     async def work(session: Session, core: SessionCore) -> None:
         for _ in range(4):
@@ -168,7 +170,7 @@ def test_fifty_slow_reads_or_waiting_writers_leave_room_for_short_work(crowd: st
 def test_a_committed_write_is_not_reported_as_cancelled() -> None:
     async def work(session: Session, core: SessionCore) -> None:
         task = session.task()
-        await session.run("CREATE ()", None, lambda _: (task.cancel(), task.check()), task=task)
+        await session.run(Request("CREATE ()"), lambda _: (task.cancel(), task.check()), task)
 
     with_core(work)
 
@@ -185,20 +187,20 @@ def test_a_fault_is_counted_and_leaves_nothing_running() -> None:
 
 def test_a_statement_runs_inside_a_given_transaction() -> None:
     async def work(session: Session, core: SessionCore) -> None:
-        await session.begin("t")
-        await session.run("CREATE (:T)", None, rows, transaction="t")
+        await session.begin(Request(transaction="t"))
+        await session.run(Request("CREATE (:T)", transaction="t"), rows)
         assert await ask(session, "MATCH (t:T) RETURN count(t)") == [[0]]
-        await session.commit("t")
+        await session.commit(Request(transaction="t"))
         assert await ask(session, "MATCH (t:T) RETURN count(t)") == [[1]]
         with pytest.raises(TransactionClosed):
-            await session.commit("t")
+            await session.commit(Request(transaction="t"))
 
     with_core(work)
 
 
 def test_tokens_are_compared_whole() -> None:
     async def work(session: Session, core: SessionCore) -> None:
-        assert session.principal == "token"
+        assert session.caller.name == "token"
         for token in (None, "", "secre", "secrets", "\xe9"):
             with pytest.raises(AuthenticationError):
                 Session(session._endpoint, "test", secret=token)

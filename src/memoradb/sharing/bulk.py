@@ -138,8 +138,8 @@ async def serve(endpoint: Endpoint, connection: socket, address: str) -> None:
 
         hung_up = loop.create_task(watch())
         try:
-            if (gateway := endpoint.gateway) and not gateway.member.leading and not operation.startswith("export_"):
-                raise gateway.not_leader("does not lead, and an import runs on the leader's machine and directory")
+            if not operation.startswith("export_"):
+                endpoint.route.check_writes_here()
             send("done", await session.call(partial(run, endpoint.core.database, operation, arguments, report)))
         except MemoraDBError as error:
             send("error", error.to_dict())

@@ -18,6 +18,7 @@ from memoradb.core.forks import keep_from_children
 
 from .greeting import NONCE_BYTES, Stranger, converse, reply, welcome
 from .holder import note
+from .members import is_member
 from .upgrade import is_upgraded
 
 if TYPE_CHECKING:
@@ -152,7 +153,7 @@ class Door:
 
     def _is_outdated(self) -> bool:
         # The commands that restart a cluster's members one by one come through this door after the upgrade.
-        return is_upgraded() and (self._database is None or self._database.member is None)
+        return is_upgraded() and (self._database is None or not is_member(self._database.storage.path or ""))
 
     def _open_host(self) -> Host | None:
         """Wait for the database to open and return its host, or None if the door closes first."""

@@ -1,0 +1,324 @@
+"""The route on a member of a cluster.
+
+Reads run here, once the member is as fresh as their level demands. Writes and explicit transactions run on the leader,
+which may be this member. While there is none, they are held. Every write has a request id, so it can be sent again.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Awaitable, Callable, Mapping
+from contextlib import suppress
+from dataclasses import dataclass
+from functools import partial
+from typing import TypeVar, cast
+
+from msgspec import structs
+
+from memoradb.core.caller import ADMINISTRATION, Caller
+from memoradb.core.errors import (
+    Cancelled,
+    ConnectionLost,
+    MemoraDBError,
+    MemQLError,
+    NotLeader,
+    ProposalDropped,
+    TransactionClosed,
+)
+from memoradb.core.origin import Origin
+from memoradb.memql.plan.logical import LogicalPlan
+from memoradb.memql.result import StatementResult
+from memoradb.storage.history import Answered
+from memoradb.storage.transactions.transaction import Committed, Transaction
+from memoradb.storage.view import Counters
+
+from ..attempts import REFUSALS, Attempts, is_in_doubt, lost_transaction
+from ..client.answers import Answer, check_text, collect, sendable
+from ..core import SessionCore
+from ..local_route import LocalRoute
+from ..options import RequestOptions, ServerStatus, max_age_ms, unknown_bookmark
+from ..request import Request, signed
+from ..scheduler import Task
+from ..transport.decoding import ON_LOOP_BYTES
+from ..transport.runs import is_light
+from ..wire.frames import encode_frame
+from ..wire.messages import Begin, Client, Commit, Done, Rollback, Run, for_peer, from_frame, to_frame, to_wire
+from ..workers import Workers
+from ..writes import identified
+from .gateway import REVIEW_SECONDS, Gateway, LeaderWait
+from .link import Link
+from .member import Member
+from .writes import LeaderWrite
+
+T = TypeVar("T")
+
+
+@dataclass(slots=True)
+class Remote:
+    """Stands in for a transaction that is open on another member."""
+
+    link: Link
+    number: int
+
+    def rollback(self) -> None:
+        """Tell the other member to roll back, without waiting."""
+        self.link.send(encode_frame(to_frame(Rollback(0, self.number))))
+
+
+class ClusterRoute:
+    """A ``Route`` that behaves as a single server's, but may raise a ``ConsensusError``."""
+
+    def __init__(self, member: Member, core: SessionCore, workers: Workers) -> None:
+        self.member, self._core, self._workers = member, core, workers
+        self._gateway, self._local = Gateway(member, core), LocalRoute(core, workers, "refuse")
+
+    # --- reads
+
+    async def freshen(self, options: RequestOptions, task: Task, position: int = 0) -> None:
+        member, age_ms = self.member, max_age_ms(options.read)
+        if age_ms is None:
+            position = max(position, self._needed(options))
+        elif member.age_ns >= age_ms * 1_000_000:
+            await self._gateway.catch_up(task, LeaderWait(options.hold_ms))
+        if member.committed < position:
+            await self._gateway.catch_up(task, LeaderWait(options.hold_ms), position=position)
+            if age_ms is None and member.committed < options.bookmark:
+                raise unknown_bookmark(options.bookmark)
+
+    def _needed(self, options: RequestOptions) -> int:
+        return max(options.bookmark, self._core.forwarded_position, 1)  # a new member starts with nothing
+
+    async def outcome(self, request_id: str, options: RequestOptions, task: Task) -> Answered | None:
+        await self._gateway.catch_up(task, LeaderWait(options.hold_ms))
+        return await self._local.outcome(request_id, options, task)
+
+    async def _plan(self, request: Request, task: Task) -> LogicalPlan | None:
+        """Return a statement's plan, or None if it has none on this member's graph. Running it then says why."""
+
+        def prepare() -> LogicalPlan | None:
+            with suppress(MemQLError):
+                return database.query_engine.prepare(request.text, database.storage.snapshot()).plan.logical
+
+        database = self._core.database
+        return await self._workers.run(task, prepare)
+
+    async def _freshen_for(self, request: Request, task: Task) -> None:
+        options, member = request.options, self.member
+        age_ms = max_age_ms(options.read)
+        if member.committed < self._needed(options) if age_ms is None else member.age_ns >= age_ms * 1_000_000:
+            # Planning in a worker first is the price of a read that is going to wait anyway.
+            is_known = request.text in self._core.short
+            if is_known or not (plan := await self._plan(request, task)) or ADMINISTRATION.isdisjoint(plan.calls):
+                await self.freshen(options, task)
+
+    # --- statements
+
+    async def run(self, caller: Caller, request: Request, task: Task, present: Callable[[StatementResult], T]) -> T:
+        if request.transaction is not None:
+            if not isinstance(self._core.transactions.find(request.owner, request.transaction), Remote):
+                return await self._local.run(caller, request, task, present)
+            result = await self._run_remotely(caller, request, task)
+        else:
+            is_read = request.read_only or request.as_of is not None
+            if is_read or not (caller.is_forwarded or request.text in self._gateway.texts):
+                await self._freshen_for(request, task)
+                with suppress(*() if is_read else (NotLeader,)):  # it turns out to write
+                    return await self._local.run(caller, request, task, present)
+            self._gateway.texts.add(request.text)
+            result = await self._write(caller, request, task)
+        task.is_shielded = True
+        return await self._local.presented(result, task, present)
+
+    async def _write(self, caller: Caller, request: Request, task: Task) -> StatementResult:
+        origin = signed(caller, await identified(caller, request, task, self._workers))
+        wait = LeaderWait(request.options.hold_ms)
+
+        async def attempt(link: Link | None, options: RequestOptions) -> StatementResult:
+            if link is not None:
+                run = Run(0, request.text, origin=origin, terms=_forwarded(options))
+                return await self._forward(link, run, caller, request, task, wait)
+            write = LeaderWrite(self._gateway, self._workers, task, origin, options, wait)
+            return await write.statement(request, self._local.options(caller, request, task))
+
+        if self.member.leader not in (0, self.member.number):
+            await self._check_forwardable(caller, request, task)
+        return await self._at_leader(attempt, caller, request.options, task, wait)
+
+    async def _run_remotely(self, caller: Caller, request: Request, task: Task) -> StatementResult:
+        with self._core.transactions.use(request.owner, request.transaction) as found:
+            await self._check_forwardable(caller, request, task)
+            remote, as_of = cast(Remote, found), to_wire(request.as_of)
+            origin, wait = _claimed(caller, request.origin), LeaderWait(request.options.hold_ms)
+            run = Run(0, request.text, {}, None, request.read_only, remote.number, origin, as_of)
+            try:
+                return await self._forward(remote.link, run, caller, request, task, wait)
+            except (ConnectionLost, TransactionClosed, *REFUSALS) as error:
+                remote.rollback()
+                raise lost_transaction() from error
+
+    # --- reaching the leader
+
+    async def _at_leader(
+        self,
+        attempt: Callable[[Link | None, RequestOptions], Awaitable[T]],
+        caller: Caller,
+        options: RequestOptions,
+        task: Task,
+        wait: LeaderWait,
+        writes: bool = True,
+    ) -> T:
+        """Call ``attempt`` until it has an outcome, with the link to the leader, or None if that is this member."""
+        gateway, member = self._gateway, self.member
+
+        def give_up(error: MemoraDBError) -> MemoraDBError | None:
+            if wait.left() <= 0 or (caller.is_forwarded and member.leader != member.number):
+                return error if isinstance(error, ProposalDropped) else gateway.not_leader()
+
+        attempts = Attempts(options, give_up, writes)
+        while True:
+            seen = term, leader = member.leading, member.leader
+            with attempts:
+                task.check_stopped()
+                if not term and (caller.is_forwarded or leader in (0, member.number)):
+                    raise gateway.not_leader()
+                link = None if term else await gateway.link(leader, task, wait)
+                return await attempt(link, attempts.sending(self._core.bookmark))
+            await gateway.until(lambda seen=seen: (member.leading, member.leader) != seen, REVIEW_SECONDS)
+
+    async def _check_forwardable(self, caller: Caller, request: Request, task: Task) -> None:
+        if (
+            caller.is_local
+            and caller.import_directory
+            and (plan := await self._plan(request, task))
+            and plan.reads_files
+        ):
+            raise self._gateway.not_leader("does not lead, and the leader cannot read this machine's files")
+
+    def check_writes_here(self) -> None:
+        if not self.member.leading:
+            raise self._gateway.not_leader("does not lead, and an import runs on the leader's machine and directory")
+
+    async def _forward(
+        self, link: Link, run: Run, caller: Caller, request: Request, task: Task, wait: LeaderWait
+    ) -> StatementResult:
+        """Run a statement on the leader, within the rest of the task's time."""
+        check_text(run.query)
+        run.id, run.client = next(link.numbers), _client(caller)
+
+        def encode() -> bytes:
+            run.parameters, run.timeout_ms = for_peer(True, sendable, request.parameters), task.left_ms
+            return encode_frame(to_frame(run))
+
+        frame = encode() if is_light(request.parameters) else await self._workers.run(task, encode)
+        return (await self._ask(link, run.id, frame, task, wait, run.query)).result(run.query)
+
+    async def _ask(
+        self, link: Link, number: int, frame: bytes, task: Task, wait: LeaderWait, query: str = ""
+    ) -> Answer:
+        if link.is_closed:
+            raise self._gateway.not_leader()
+        link.send(frame, number)
+        try:
+            await self._gateway.answer(link, number, task, wait)
+        finally:
+            frames = link.take(number)
+        last = cast(Done, from_frame(frames.pop()))
+        if last.standing is not None:
+            self._core.note_forwarded(last.standing.bookmark)
+
+        def decode() -> Answer:
+            return collect(iter([*map(from_frame, frames), last]).__next__, number, query)
+
+        try:
+            is_small = sum(len(frame.payload) for frame in frames) <= ON_LOOP_BYTES
+            return decode() if is_small else await self._workers.run(task.shielded(), decode)
+        except Cancelled:
+            task.check_stopped()  # the reason may have been the time limit
+            raise
+
+    # --- transactions
+
+    async def begin(self, caller: Caller, request: Request, task: Task) -> None:
+        gateway, wait = self._gateway, LeaderWait(request.options.hold_ms)
+
+        async def attempt(link: Link | None, options: RequestOptions) -> None:
+            if link is None:
+                # A transaction that only reads is never validated, so its snapshot must be current.
+                await gateway.catch_up(task, wait)
+                with gateway.in_transit():
+                    if self.member.is_handing_over or not self.member.leading:
+                        raise gateway.not_leader()
+                    return await self._local.begin(caller, request, task)
+            remote, passed = Remote(link, next(link.numbers)), RequestOptions(hold_ms=options.hold_ms)
+            begin = Begin(remote.number, request.isolation, request.timeout_ms, passed, _client(caller))
+            try:
+                await self._ask(link, begin.id, encode_frame(to_frame(begin)), task, wait)
+                task.check_stopped()
+                stand_in = partial(cast, Transaction, remote)
+                self._core.transactions.begin(request.owner, request.transaction, stand_in, request.idle_ms)
+            except BaseException:
+                remote.rollback()
+                raise
+
+        await self._at_leader(
+            attempt, caller, RequestOptions(hold_ms=request.options.hold_ms), task, wait, writes=False
+        )
+
+    async def commit(self, caller: Caller, request: Request, task: Task) -> Committed:
+        transactions, name, after = self._core.transactions, request.transaction, request.options.after
+        origin, wait = await identified(caller, request, task, self._workers), LeaderWait(request.options.hold_ms)
+
+        async def commit(transaction: Transaction | Remote | None, after: int | None) -> Committed:
+            options = RequestOptions(after=after, hold_ms=request.options.hold_ms)
+            if not isinstance(transaction, Remote):
+                own = signed(caller, origin, transaction and transaction.origin)
+                return await LeaderWrite(self._gateway, self._workers, task, own, options, wait).commit(transaction)
+            link, claimed = transaction.link, _claimed(caller, origin)
+            message = Commit(next(link.numbers), transaction.number, claimed, options, _client(caller))
+            summary = (await self._ask(link, message.id, encode_frame(to_frame(message)), task, wait)).summary
+            return Committed(summary["position"], summary["transaction"], Counters())
+
+        if not request.has_id or transactions.find(request.owner, name) is not None:
+            after = self._core.bookmark
+            try:
+                with self._gateway.in_transit():
+                    return await commit(transactions.end(request.owner, name), None)
+            except REFUSALS as error:
+                raise lost_transaction() from error
+            except MemoraDBError as error:
+                if not is_in_doubt(error) or caller.is_forwarded:
+                    raise
+        if caller.is_read_only:  # there is nothing to rule out, and this client must not add to the log
+            raise lost_transaction()
+
+        async def settle(link: Link | None, options: RequestOptions) -> Committed:
+            return await commit(link and Remote(link, 0), options.after)
+
+        return await self._at_leader(settle, caller, RequestOptions(after=after, repeated=True), task, wait)
+
+    # --- the member
+
+    def status(self) -> ServerStatus:
+        return ServerStatus(self._core.bookmark, self.member.number, self.member.leader)
+
+    def health(self) -> dict[str, object]:
+        return self.member.operator.health()
+
+    def metrics(self) -> Mapping[str, float]:
+        return self.member.operator.metrics()
+
+    def close(self) -> None:
+        self._gateway.close()
+
+
+def _forwarded(options: RequestOptions) -> RequestOptions:
+    return RequestOptions(after=options.after, repeated=options.repeated, hold_ms=options.hold_ms)
+
+
+def _claimed(caller: Caller, origin: Origin | None) -> Origin | None:
+    """Return what the caller may add to the origin of a transaction on another member."""
+    return structs.replace(origin, principal=None) if origin and caller.token else origin
+
+
+def _client(caller: Caller) -> Client:
+    may_import = bool(caller.import_directory) and not caller.is_local
+    return Client(caller.name, caller.protocol, caller.address, may_import, not caller.is_local)

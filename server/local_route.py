@@ -1,0 +1,134 @@
+"""Run requests in this process.
+
+Statements normally run in worker threads. A read that proved short runs directly on the loop next time, because a
+thread handoff costs more than a point read. If it overruns its budget there, it is aborted and restarted in a worker,
+which is safe only for reads.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from contextlib import nullcontext
+from functools import partial
+from typing import Final, TypeVar, cast
+
+from memoradb.core.caller import Caller
+from memoradb.core.cancellation import CURRENT, Cancellation
+from memoradb.core.errors import DeadlineExceeded
+from memoradb.memql.options import CommitMode, Options
+from memoradb.memql.result import StatementResult
+from memoradb.storage.history import Answered
+from memoradb.storage.transactions.transaction import Committed, Isolation, Transaction
+
+from .core import SessionCore
+from .options import RequestOptions, ServerStatus, max_age_ms, unknown_bookmark
+from .request import Request, signed
+from .scheduler import Task
+from .transport.runs import is_short
+from .workers import Workers
+from .writes import Write, identified
+
+T = TypeVar("T")
+
+LOOP_BUDGET_NS: Final = 2_000_000
+"""Nanoseconds that a statement may block the loop, and thus all other clients, before it moves to a worker."""
+
+
+class LocalRoute:
+    """The ``Route`` of a single server or holder. A member has one that refuses to commit, for its reads."""
+
+    def __init__(self, core: SessionCore, workers: Workers, commits: CommitMode = "wait") -> None:
+        self._core, self._workers, self._engine = core, workers, core.database.query_engine
+        self._commits: CommitMode = commits
+
+    async def run(self, caller: Caller, request: Request, task: Task, present: Callable[[StatementResult], T]) -> T:
+        core, name = self._core, request.transaction
+        if request.options.bookmark and self._commits == "wait":
+            await self.freshen(request.options, task)
+        if name is None:
+            if request.as_of is None and request.text in core.short:
+                task.check_stopped()
+                if shown := self._on_loop(caller, request, task, present):
+                    task.was_on_loop = True
+                    return shown[0]
+            core.short.discard(request.text)
+            if self._commits == "wait" and not request.read_only and request.has_id:
+                origin = await identified(caller, request, task, self._workers)
+                write = Write(core, self._workers, task, signed(caller, origin), request.options)
+                result = await write.statement(request, self.options(caller, request, task))
+                return await self.presented(result, task, present)
+        with nullcontext() if name is None else core.transactions.use(request.owner, name) as inside:
+            options = self.options(caller, request, task, inside)
+            return await self._workers.run(task, lambda: present(self._core.execute(request, task, options, inside)))
+
+    def options(self, caller: Caller, request: Request, task: Task, inside: Transaction | None = None) -> Options:
+        """Return the engine's options for a request."""
+        return Options(
+            cancellation=task,
+            read_only=request.read_only,
+            as_of=request.as_of,
+            origin=signed(caller, request.origin, inside and inside.origin),
+            import_directory=caller.import_directory,
+            commit=self._commits,
+            caller=caller,
+        )
+
+    async def presented(self, result: StatementResult, task: Task, present: Callable[[StatementResult], T]) -> T:
+        """Return ``present`` of a result, on the loop if it is short."""
+        return present(result) if is_short(result) else await self._workers.run(task, partial(present, result))
+
+    def _on_loop(
+        self, caller: Caller, request: Request, task: Task, present: Callable[[StatementResult], T]
+    ) -> list[T]:
+        """Return the result in a list, which is empty if the statement overran its budget."""
+        clock = self._engine.clock
+        budget = Cancellation(clock, clock.monotonic_ns() + LOOP_BUDGET_NS)
+        options = Options(cancellation=budget, read_only=True, origin=caller.origin, import_directory="", caller=caller)
+        previous = CURRENT.set(budget)
+        try:
+            return [present(self._core.execute(request, task, options))]
+        except DeadlineExceeded:
+            return []
+        finally:
+            CURRENT.reset(previous)
+
+    async def begin(self, caller: Caller, request: Request, task: Task) -> None:
+        def begin() -> Transaction:
+            isolation = cast(Isolation, request.isolation)
+            return cast(Transaction, self._engine.begin(isolation, request.timeout_ms, caller.origin))
+
+        self._core.transactions.begin(request.owner, request.transaction, begin, request.idle_ms)
+
+    async def commit(self, caller: Caller, request: Request, task: Task) -> Committed:
+        transactions, name, origin = self._core.transactions, request.transaction, request.origin
+        if request.has_id:
+            origin = await identified(caller, request, task, self._workers)
+        is_repeat = request.has_id and not caller.is_read_only and transactions.find(request.owner, name) is None
+        transaction = None if is_repeat else transactions.end(request.owner, name)
+        origin = signed(caller, origin, transaction and transaction.origin)
+        return await Write(self._core, self._workers, task, origin, request.options).commit(transaction)
+
+    async def freshen(self, options: RequestOptions, task: Task, position: int = 0) -> None:
+        if options.bookmark > self._core.bookmark and max_age_ms(options.read) is None:
+            raise unknown_bookmark(options.bookmark)
+
+    async def outcome(self, request_id: str, options: RequestOptions, task: Task) -> Answered | None:
+        storage = self._engine.storage
+        if storage.store.requests is None or storage.store.requests.find(request_id) is None:
+            return None
+        return await self._workers.run(task, partial(storage.outcome, request_id))
+
+    def check_writes_here(self) -> None:
+        pass
+
+    def status(self) -> ServerStatus:
+        return ServerStatus(self._engine.storage.position)
+
+    def health(self) -> dict[str, object]:
+        return {"mode": "single", "role": "leader", "nodes": 1}
+
+    def metrics(self) -> Mapping[str, float]:
+        return {}
+
+    def close(self) -> None:
+        pass

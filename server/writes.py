@@ -1,0 +1,162 @@
+"""Run a write so that it has one outcome, however often it is sent. The proof is the database's request table."""
+
+from __future__ import annotations
+
+import json
+import os
+from functools import partial
+from hashlib import blake2b
+from typing import Any, cast
+
+from msgspec import structs
+
+from memoradb.core.caller import Caller
+from memoradb.core.errors import ArgumentError, DuplicateRequest, MemoraDBError, ProposalDropped
+from memoradb.core.origin import FINGERPRINT, Origin
+from memoradb.memql.options import CommitMode, Options
+from memoradb.memql.result import StatementResult
+from memoradb.storage.history import Answered
+from memoradb.storage.store.requests import RequestTable
+from memoradb.storage.transactions.transaction import Committed, Transaction
+from memoradb.storage.view import Counters
+
+from .attempts import OUTDATED, REFUSALS, VERDICTS, in_doubt, lost_transaction
+from .core import SessionCore
+from .options import RequestOptions
+from .request import Request
+from .retried import check_kept_error, kept_answer, kept_error, kept_result
+from .scheduler import Task
+from .transport.runs import is_light
+from .wire.messages import encode_value, to_wire
+from .workers import Workers
+
+
+async def identified(caller: Caller, request: Request, task: Task, workers: Workers) -> Origin:
+    """Return the request's origin with an id. A key holds for one token and text, so none gets another's answer."""
+    origin, key = request.origin or Origin(), request.options.key
+    if origin.request is None and not key:
+        origin = structs.replace(origin, request=os.urandom(12).hex())
+    elif origin.request is None:
+        id = blake2b(f"{caller.token}\0{key}\0{request.text}".encode(errors="replace"), digest_size=12).hexdigest()
+        given = (request.parameters or {}) if request.text else request.transaction
+        if request.options.after is None and not isinstance(given, int):  # our clients never reuse a key
+            id += _fingerprint(given) if is_light(given) else await workers.run(task, partial(_fingerprint, given))
+        origin = structs.replace(origin, request=id)
+    task.request = origin.request
+    return origin
+
+
+def _fingerprint(given: object) -> str:
+    """Return the suffix that tells a repeated request from another with its key. The order of keys does not matter."""
+
+    def plain(value: Any) -> str:
+        return encode_value(to_wire(value)).hex()
+
+    try:
+        text = json.dumps(given, sort_keys=True, default=plain)
+    except (TypeError, ValueError, RecursionError):
+        text = ""  # no statement accepts such a value
+    return FINGERPRINT + blake2b(text.encode(), digest_size=8).hexdigest()
+
+
+class Write:
+    """One attempt at a write. Its errors are as ``Attempts`` expects them. A leader adds the waits for its majority."""
+
+    _commits: CommitMode = "wait"
+
+    def __init__(
+        self, core: SessionCore, workers: Workers, task: Task, origin: Origin, options: RequestOptions
+    ) -> None:
+        self._core, self._workers, self._task, self._is_repeated = core, workers, task, options.repeated
+        self._origin = structs.replace(origin, after=options.after)
+        self._storage = core.database.storage
+        self._store = self._storage.store
+        self._requests = cast(RequestTable, self._store.requests)
+
+    async def statement(self, request: Request, options: Options) -> StatementResult:
+        """Run a statement, or return the result of an earlier attempt."""
+        if not self._is_repeated and self._origin.after is not None and self._origin.after < self._requests.floor:
+            raise ProposalDropped("The request is too old to be told from a repetition.", detail=OUTDATED)
+        options = structs.replace(options, origin=self._origin, answer=kept_answer, commit=self._commits)
+        try:
+            try:
+                result = await self._execute(request, options)
+            except REFUSALS as error:
+                if self._is_applied():  # earlier batches of IN TRANSACTIONS
+                    raise in_doubt(error.message) from error
+                raise
+            except VERDICTS as error:
+                if not self._is_applied():
+                    await (self._record(kept_error(error)) if self._is_repeated else self._confirm())
+                raise
+            # Its request id puts even a write that changed nothing into the log.
+            await self._committed(result.summary.position or 0)
+        except DuplicateRequest as duplicate:
+            return kept_result(await self._first(duplicate), request.text)
+        return result
+
+    async def commit(self, transaction: Transaction | None) -> Committed:
+        """Commit a transaction. Without one, return the request's earlier commit, or rule it out for good."""
+        try:
+            if transaction is None:
+                await self._record(kept_error(lost_transaction()))
+                raise lost_transaction()
+            self._origin = structs.replace(self._origin, after=None)  # it is still open, so this is the first attempt
+            committed = await self._workers.run(self._task, partial(self._submit, transaction))
+        except DuplicateRequest as duplicate:
+            check_kept_error(first := await self._first(duplicate))
+            return Committed(first.position, first.transaction, Counters())
+        await self._committed(committed.position)
+        return committed
+
+    def _submit(self, transaction: Transaction) -> Committed:
+        overlay = transaction.overlay
+        if overlay.counters != Counters() or not overlay.changeset().is_empty:
+            transaction.origin = self._origin  # its request id would put even a reader into the log
+        return transaction.commit(wait=self._commits == "wait")
+
+    def _is_applied(self) -> bool:
+        return self._requests.find(self._origin.request or "") is not None
+
+    async def _execute(self, request: Request, options: Options) -> StatementResult:
+        return await self._workers.run(self._task, partial(self._core.execute, request, self._task, options))
+
+    async def _committed(self, position: int) -> None:
+        """Wait until what was applied up to ``position`` is committed, or raise ``OutcomeUnknown``."""
+
+    async def _confirm(self) -> None:
+        """Raise ``NotLeader`` unless the state that an attempt without effect has read was current."""
+
+    def _check_leads(self) -> None:
+        """Raise ``NotLeader`` if this attempt may no longer commit."""
+
+    async def _record(self, answer: bytes) -> None:
+        """Commit an outcome without effect, so that an attempt that is still on its way cannot have one."""
+
+        def submit() -> int:
+            with self._storage.begin(exclusive=True, origin=structs.replace(self._origin, answer=answer)) as own:
+                self._check_leads()
+                return own.commit(wait=self._commits == "wait").position
+
+        await self._committed(await self._workers.run(self._task, submit))
+
+    async def _first(self, duplicate: DuplicateRequest) -> Answered:
+        """Return the commit of an earlier attempt, or raise ``ArgumentError`` if it had other parameters."""
+        await self._committed(duplicate.first)
+        request, storage = self._origin.request or "", self._storage
+
+        def read() -> tuple[Answered | None, str | None]:
+            found = storage.outcome(request)
+            commit = storage.history.commit_at(duplicate.first) if FINGERPRINT in request else None
+            return found, commit and commit.changeset.origin and commit.changeset.origin.request
+
+        try:
+            found, first = await self._workers.run(self._task, read)
+        except MemoraDBError as error:
+            raise in_doubt(error.message) from error
+        if first and FINGERPRINT in first and first != request:
+            hint = "The request had no effect. Give each write a new key."
+            raise ArgumentError("This idempotency key was already used with other parameters.", hint=hint)
+        if found is None:
+            raise in_doubt("Its first attempt is no longer known.")
+        return found
