@@ -131,7 +131,7 @@ class WireConnection(FrameConnection):
                 self._welcomed = True
                 self._packed_lists = message.packed_lists
                 welcome = Welcome(f"MemoraDB/{__version__}", packed_lists=True)
-                self._send(structs.replace(welcome, standing=self._endpoint.route.status()))
+                self._send(structs.replace(welcome, standing=self._endpoint.route.status(), request_table=True))
             case Run() | Begin() | Commit() | Rollback() | Outcome() | Changes() if self._session is not None:
                 if message.id in self._pending:
                     # Close the connection: the client could not tell which request a failure with this id ends.

@@ -46,6 +46,8 @@ class Welcome(msgspec.Struct, tag=True):
     packed_lists: bool = False
     """Whether the server reads packed lists of floats."""
     standing: ServerStatus | None = None
+    request_table: bool = False
+    """Whether the server answers a repeated write with its first outcome. Members of earlier releases do, too."""
 
 
 class Client(msgspec.Struct, frozen=True, array_like=True):
