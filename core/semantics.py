@@ -17,20 +17,25 @@ conversion in ``core.coercion``.
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterable
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 from msgspec.structs import astuple
 
 from . import strings
 from .allocation import LEDGER, SHORT_LIST, require, sliced_list
 from .errors import TypeMismatch
+from .lazy_modules import LazyModule
 from .limits import PROPERTY_KEY_MAX
-from .patterns.pattern import compile_pattern
 from .pieces import CHARACTERS, ITEMS, paced, spend
 from .spatial import Point
 from .temporal import Date, DateTime, Duration, LocalDateTime, LocalTime, Time
 from .values import NodeRef, PathRef, RelationshipRef, Value
 from .vectors import Vector
+
+if TYPE_CHECKING:
+    from .patterns import pattern as regex
+else:
+    regex = LazyModule("memoradb.core.patterns.pattern")
 
 Truth = bool | None
 
@@ -437,7 +442,7 @@ def matches(a: Value, pattern: Value) -> Truth:
         return None
     if type(pattern) is not str:
         raise TypeMismatch(f"A regular expression is a string, not {type_name(pattern)}.")
-    return compile_pattern(pattern).matches(a) if type(a) is str else None
+    return regex.compile_pattern(pattern).matches(a) if type(a) is str else None
 
 
 # --- storable values ---------------------------------------------------------

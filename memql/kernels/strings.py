@@ -8,7 +8,7 @@ from __future__ import annotations
 import operator
 from collections.abc import Callable, Iterable, Sequence
 from itertools import islice, repeat
-from typing import Any, Final, TypeAlias
+from typing import TYPE_CHECKING, Any, Final, TypeAlias
 
 import numpy as np
 
@@ -22,12 +22,17 @@ from memoradb.core.columns import (
     StringColumn,
     TypedColumn,
 )
+from memoradb.core.lazy_modules import LazyModule
 from memoradb.core.limits import BATCH_ROWS
-from memoradb.core.patterns.pattern import compile_pattern
 from memoradb.core.pieces import rows_per_check, slices
 from memoradb.core.semantics import contains
 
 from .per_string import FEW_STRINGS, DerivedDictionary, Memo, Translation, per_string, remembered
+
+if TYPE_CHECKING:
+    from memoradb.core.patterns import pattern as regex
+else:
+    regex = LazyModule("memoradb.core.patterns.pattern")
 
 _BLOCK: Final = 256
 """The number of strings that CONTAINS searches at once."""
@@ -78,7 +83,7 @@ def _of_list(items: Sequence[Any], verdicts: Callable[[Sequence[str]], BoolArray
 
 
 def _matches(strings: Sequence[str], pattern: str) -> Iterable[bool]:
-    return compile_pattern(pattern).matches_each(strings)
+    return regex.compile_pattern(pattern).matches_each(strings)
 
 
 def _contain(strings: Sequence[str], part: str) -> Iterable[Any]:
