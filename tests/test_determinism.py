@@ -86,6 +86,7 @@ EXCEPTIONS: Final[dict[tuple[str, str], str]] = {
     ("core/hnsw.py", "time"): "Sleeps so that other threads can run; reads no clock.",
     ("core/signals.py", "threading"): "Asks whether it runs in the main thread; computes no database state.",
     ("core/signals.py", "os"): "Resets itself after a fork; computes no database state.",
+    ("core/model_marks.py", "os"): "Takes the last part of a path; asks the system nothing.",
     ("core/forks.py", "os"): "Handles process forks; computes no database state.",
     ("core/lock_file.py", "os"): "Locks a file against other processes; computes no database state.",
     ("core/repository.py", "os"): "Names a caller's project, which is then an argument; computes no database state.",
