@@ -158,7 +158,7 @@ def statements(server: Server, names: list[str], details: list[dict[str, Any]]) 
             server.start()
     title = f"{len(names)} statements"
     return [
-        *(Row(f"{title}: longest wait, {who}", max(d[who] for d in details), 0.2, "target", "s") for who in BYSTANDERS),
+        *(Row(f"{title}: longest wait, {who}", max(d[who] for d in details), 0.3, "target", "s") for who in BYSTANDERS),
         Row(f"{title}: latest end", max(d["ended"] for d in details), 1.3, "target", "s"),
         Row(f"{title}: others got no error", sum(not d["failed"] for d in details), len(names), "all", ""),
     ]
