@@ -9,10 +9,10 @@ import pytest
 
 from memoradb import open as open_database
 from memoradb.assistants.hook.capture import capture
-from memoradb.assistants.hook.events import parse
 from memoradb.exchange import history
 from memoradb.exchange.formats.documents import Reading
 from memoradb.exchange.importing import Import
+from memoradb.server.hook.events import parse
 from tests.cli.test_memory_import import bring
 from tests.repositories import a_repository
 

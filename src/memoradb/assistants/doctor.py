@@ -19,11 +19,11 @@ import memoradb
 from memoradb.core.errors import MemoraDBError
 from memoradb.core.version import __version__
 from memoradb.exchange.transcripts import json_object, text_at, value_at
+from memoradb.server.hook import PROBE
 from memoradb.sharing.call import Unreachable, ask
 from memoradb.sharing.holder import holder_of
 from memoradb.sharing.store import VARIABLE, own_store
 
-from .hook import PROBE
 from .install import NAME
 from .install.clients import clients
 from .install.entries import Hook

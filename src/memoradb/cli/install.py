@@ -15,13 +15,13 @@ from typing import Final
 import click
 
 import memoradb
-from memoradb.assistants.hook.events import Scope
 from memoradb.assistants.install import NAME, files
 from memoradb.assistants.install.clients import Client, clients
 from memoradb.assistants.install.launch import Launch, this_program
 from memoradb.core.errors import MemoraDBError
 from memoradb.core.printable import printable
 from memoradb.exchange import history
+from memoradb.server.hook.events import Scope
 from memoradb.sharing.store import VARIABLE, own_store
 
 TRY: Final = """Restart your assistants. Then try it: say "Remember that I like short answers", and in a new session ask

@@ -21,7 +21,7 @@ PROTOCOLS: Final[Mapping[str, str]] = {
     "bulk": "memoradb.sharing.bulk",
     "turn": "memoradb.sharing.turns",
     "leave": "memoradb.sharing.leaving",
-    "hook": "memoradb.assistants.hook.serving",
+    "hook": "memoradb.server.hook.serving",
 }
 """The module for each protocol that a joiner may request, imported on first use.
 

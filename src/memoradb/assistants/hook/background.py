@@ -12,13 +12,12 @@ import memoradb
 from memoradb.core.errors import DatabaseLocked
 from memoradb.core.origin import PROGRAM
 from memoradb.core.tuning import allow_tuning
+from memoradb.server.hook.events import parse
 from memoradb.sharing.claim import Claim
 from memoradb.sharing.holder import holder_of
 from memoradb.sharing.leaving import asked_to_leave
 from memoradb.sharing.members import is_member
 from memoradb.sharing.upgrade import is_upgraded
-
-from .events import parse
 
 IDLE_SECONDS: Final = 1_800
 """Time without a statement after which the holder ends."""

@@ -8,8 +8,7 @@ from typing import TYPE_CHECKING
 from memoradb.exchange.capturing import Capture
 from memoradb.exchange.transcripts import Message, Turn, turns
 from memoradb.exchange.typed_text import own_words
-
-from .events import Event
+from memoradb.server.hook.events import Event
 
 if TYPE_CHECKING:
     from memoradb.database import Database

@@ -6,10 +6,9 @@ import sys
 import time
 
 from memoradb.core.model_marks import VARIABLE
+from memoradb.server.hook import OPTIONS, PRINT, SAID, WRITE
 from memoradb.sharing.knock import knock
 from memoradb.sharing.store import directory
-
-from . import OPTIONS, PRINT, SAID, WRITE
 
 ANSWER_SECONDS = 1.2
 """How long to wait for the holder. Claude Code allows 1.5 seconds at the end of a session."""

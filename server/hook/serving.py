@@ -13,10 +13,10 @@ from memoradb.core.repository import place_of
 from memoradb.exchange.transcripts import read_turns
 from memoradb.exchange.typed_text import own_words
 from memoradb.memory.operations.remind import briefing, remind
-from memoradb.server.endpoint import Endpoint
-from memoradb.server.mcp.calls import REMINDER_MS, reminder
-from memoradb.server.session import Session
 
+from ..endpoint import Endpoint
+from ..mcp.calls import REMINDER_MS, reminder
+from ..session import Session
 from . import NOTHING_SAID, PRINT, PROBE, SAID, WRITE
 from .events import Event, parse
 

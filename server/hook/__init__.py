@@ -1,0 +1,14 @@
+"""The holder's side of the protocol ``hook``. The process that an assistant starts is in ``assistants.hook``.
+
+``events`` knows the assistants' formats, and ``serving`` answers with ``memory.briefing`` and ``memory.remind``. That
+process imports only the constants here.
+"""
+
+OPTIONS = b"\0"
+"""Precedes each of the hook's own options, as ``name=value``. Two end them, and the client's event follows."""
+PRINT, WRITE = b"p", b"w"
+"""The first byte of the holder's reply: print the text, or write it to Goose's file."""
+SAID, NOTHING_SAID = b"+", b"-"
+"""The second byte: whether the event has something to capture. The text follows."""
+PROBE = "MemoraDBDoctor"
+"""The name of the event of ``memoradb doctor``, and the holder's whole reply to it."""
