@@ -63,6 +63,7 @@ class Action(Enum):
     BACK_UP = "work with backups", Need.WRITER | Need.NO_MODEL
     CHOOSE_BACKUP = "choose the target, key or retention of backups", Need.WRITER | Need.NO_MODEL | Need.LOCAL
     CHOOSE_MODEL = "choose the store's models", Need.WRITER | Need.NO_MODEL | Need.LOCAL
+    CALL = "use the files and ports of the server's process", Need.WRITER | Need.NO_MODEL | Need.LOCAL
 
     def __init__(self, words: str, needs: Need) -> None:
         self.words, self.needs = words, needs

@@ -2,10 +2,9 @@
 
     client  <--->  proxy: the public ports  <--->  upstream: a ``Server`` on private ports, in the database's process
 
-The proxy forwards raw bytes, so it works for every protocol. A control connection carries lines of JSON: the
-``ServerConfig`` upstream, and back an ``Upstream``, entries of the statement log, and last the database's failure as a
-string, if it has one. It also lets each process detect the other's exit. If the upstream process is suspended, the
-proxy itself answers the waiting clients with an error.
+The proxy forwards raw bytes, so it works for every protocol. The call ``serve`` starts the upstream server with the
+proxy's ``ServerConfig``, and lasts as long as both processes do. Its progress is an ``Upstream``, then the entries of
+the statement log. If the upstream process is suspended, the proxy itself answers the waiting clients with an error.
 
 The proxy makes the continuous backup, since it has the store's credentials, and keeps sending its ``Status`` upstream.
 """
@@ -17,7 +16,7 @@ import time
 from collections.abc import Awaitable, Callable, Sequence
 from contextlib import closing, suppress
 from socket import socket
-from typing import Final, TypeAlias
+from typing import Any, Final, TypeAlias
 
 import msgspec
 
@@ -27,11 +26,10 @@ from memoradb.database import Database
 
 from .app import Server, listening_socket
 from .config import ServerConfig
-from .endpoint import Endpoint
 from .http.errors import refusal
 from .statement_log import append
-from .wire.frames import encode_frame
-from .wire.messages import Failure, to_frame
+from .wire.calls import Calling, Running, encoded
+from .wire.messages import Cancel, Failure, Progress
 
 LOOPBACK: Final = "127.0.0.1"
 PIECE_BYTES: Final = 64 << 10
@@ -39,8 +37,8 @@ PIECE_BYTES: Final = 64 << 10
 STATUS_SECONDS: Final = 0.5
 """Interval at which the proxy reports on its backup."""
 
-CONTROL_BYTES_MAX: Final = 16 << 20
-"""Maximum bytes buffered on the control connection."""
+LOG_BYTES_MAX: Final = 16 << 20
+"""Maximum bytes of the statement log that wait for the proxy."""
 
 
 _Waiting: TypeAlias = dict[Callable[[MemoraDBError], None], float]
@@ -68,38 +66,31 @@ class Upstream(msgspec.Struct):
     contents: Contents
 
 
-async def serve(endpoint: Endpoint, connection: socket, address: str) -> None:
-    """Run an upstream server for the proxy on ``connection`` until either side stops."""
-    reader, writer = await asyncio.open_connection(sock=connection)
-    config = msgspec.json.decode(await reader.readline(), type=ServerConfig)
+async def serve(call: Running) -> dict[str, Any]:
+    """Run an upstream server for a proxy until it cancels the call. The result has the database's failure, if any."""
+    config, database = msgspec.convert(call.arguments["config"], ServerConfig), call.endpoint.core.database
     public = (config.http_port, config.wire_port, config.mcp_port)
     listeners = [listening_socket(LOOPBACK, 0) for port in public if port]
     free = iter(listeners)
     ports = [next(free).getsockname()[1] if port else 0 for port in public]
-    loop = asyncio.get_running_loop()
 
     def send_log(lines: bytes) -> None:
-        if writer.is_closing() or writer.transport.get_write_buffer_size() > CONTROL_BYTES_MAX:
+        if call.unsent_bytes > LOG_BYTES_MAX:
             raise BlockingIOError
-        loop.call_soon_threadsafe(writer.write, lines)
+        call.report(log=lines)
 
-    server = Server(endpoint.core.database, config, listeners)
+    server = Server(database, config, listeners)
     if config.backup is not None:
-        status = await reader.readline()
-        server.endpoint.backup_status = lambda: msgspec.json.decode(status, type=Status)
+        server.endpoint.backup_status = lambda: msgspec.convert(call.latest or call.arguments["backup"], Status)
     await server.start()
     try:
-        writer.write(msgspec.json.encode(Upstream(ports, contents_of(endpoint.core.database))) + b"\n")
+        call.report(upstream=msgspec.to_builtins(Upstream(ports, contents_of(database))))
         if config.log_file is None:
             server.endpoint.log.write = send_log  # the operator watches the proxy's standard error
-        while (line := await reader.readline()).endswith(b"\n"):
-            status = line
+        await call.cancelled.wait()
     finally:
         await server.stop()
-        await asyncio.sleep(0)  # send the log's last entries
-        if failure := endpoint.core.database.storage.failure:
-            writer.write(msgspec.json.encode(failure) + b"\n")
-        writer.close()
+    return {"failure": database.storage.failure}
 
 
 async def forward(
@@ -114,7 +105,7 @@ async def forward(
     """Forward client connections until the upstream process exits or ``stopped`` is set.
 
     Args:
-        connection: the control connection, handled by ``serve`` in the other process.
+        connection: a connection to the holder, for the wire protocol.
         config: the settings that apply to clients.
         listeners: sockets for the non-zero ports. They are left open.
         announce: called once clients can connect.
@@ -125,18 +116,30 @@ async def forward(
     Returns:
         Why the database stopped accepting writes, if it did.
     """
-    reader, writer = await asyncio.open_connection(sock=connection, limit=CONTROL_BYTES_MAX)
+    reader, writer = await asyncio.open_connection(sock=connection)
+    started, logged = asyncio.get_running_loop().create_future(), list[bytes]()
 
-    def report() -> None:
-        if backup_status is not None:
-            writer.write(msgspec.json.encode(backup_status()) + b"\n")
+    def on_progress(upstream: object = None, log: bytes = b"") -> None:
+        return started.set_result(upstream) if upstream else logged.append(log)
 
-    writer.write(msgspec.json.encode(config) + b"\n")
-    report()
-    line = await reader.readline()
-    if not line:
-        return None
-    upstream = msgspec.json.decode(line, type=Upstream)
+    def backup() -> dict[str, Any]:
+        return msgspec.to_builtins(backup_status()) if backup_status else {}
+
+    async def follow() -> str | None:
+        with closing(writer), suppress(ConnectionError):
+            while call.result is None and (piece := await reader.read(PIECE_BYTES)):
+                call.receive(piece)
+                while logged:
+                    with suppress(OSError):
+                        await asyncio.to_thread(append, None, logged.pop(0))
+        return (call.result or {}).get("failure")
+
+    call = Calling("serve", {"config": msgspec.to_builtins(config), "backup": backup()}, on_progress)
+    writer.write(call.request)
+    await asyncio.wait((started, ended := asyncio.ensure_future(follow())), return_when=asyncio.FIRST_COMPLETED)
+    if not started.done():
+        return ended.result()
+    upstream = msgspec.convert(started.result(), Upstream)
     waiting: _Waiting = {}
     refusals = [refuse for refuse, port in zip((refusal, _wire_refusal, refusal), upstream.ports, strict=True) if port]
     # Duplicate the sockets, because asyncio closes the ones it listens on.
@@ -145,17 +148,18 @@ async def forward(
         for listener, port, refuse in zip(listeners, filter(None, upstream.ports), refusals, strict=True)
     ]
     announce(upstream.contents)
-    ended, stop = asyncio.ensure_future(_print_log(reader)), asyncio.ensure_future(stopped.wait())
+    stop = asyncio.ensure_future(stopped.wait())
     try:
         while not (await asyncio.wait((ended, stop), timeout=STATUS_SECONDS, return_when=asyncio.FIRST_COMPLETED))[0]:
-            report()
+            if backup_status is not None:
+                writer.write(encoded(Progress(1, backup())))
             if waiting and (error := await asyncio.to_thread(silence, min(waiting.values()))):
                 for refuse in list(waiting):
                     refuse(error)
         for server in forwarding:
             server.close()
-        if stopped.is_set():
-            writer.write_eof()
+        if not ended.done():
+            writer.write(encoded(Cancel(1)))
         since = time.monotonic()
         while not (await asyncio.wait((ended,), timeout=STATUS_SECONDS))[0]:
             if await asyncio.to_thread(silence, since):
@@ -167,19 +171,8 @@ async def forward(
         writer.close()
 
 
-async def _print_log(reader: asyncio.StreamReader) -> str | None:
-    """Print the upstream's statement log until it disconnects. Return the failure that it reported, if any."""
-    with suppress(ConnectionError):
-        while (line := await reader.readline()).endswith(b"\n"):
-            if line.startswith(b'"'):
-                return msgspec.json.decode(line, type=str)
-            with suppress(OSError):
-                await asyncio.to_thread(append, None, line)
-    return None
-
-
 def _wire_refusal(error: MemoraDBError) -> bytes:
-    return encode_frame(to_frame(Failure(-1, error.to_dict())))
+    return encoded(Failure(-1, error.to_dict()))
 
 
 def _to(

@@ -42,6 +42,8 @@ class FrameType(IntEnum):
     ROLLBACK = 10
     OUTCOME = 11
     CHANGES = 12
+    CALL = 13
+    PROGRESS = 14
 
 
 @dataclass(frozen=True, slots=True)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import logging
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from functools import partial
 from itertools import chain
 from socket import socket
@@ -12,7 +12,9 @@ from typing import Final, TypeVar
 
 from msgspec import structs
 
+from memoradb.core.caller import Action, authorize
 from memoradb.core.errors import (
+    ArgumentError,
     LimitError,
     MemoraDBError,
     RemoteProtocolError,
@@ -21,6 +23,7 @@ from memoradb.core.version import __version__
 from memoradb.memql.result import StatementResult
 
 from ..changes import Page
+from ..client.answers import sendable
 from ..endpoint import Endpoint
 from ..options import DEFAULT_OPTIONS
 from ..request import Request
@@ -28,10 +31,12 @@ from ..scheduler import Task
 from ..session import Session
 from ..transport.runs import checked
 from ..transport.traffic import Payload
+from .calls import Handler, Running
 from .connection import FrameConnection
 from .frames import encode_frame
 from .messages import (
     Begin,
+    Call,
     Cancel,
     Changes,
     Commit,
@@ -40,6 +45,7 @@ from .messages import (
     Hello,
     Message,
     Outcome,
+    Progress,
     RequestMessage,
     Rollback,
     Run,
@@ -62,24 +68,29 @@ _NO_COUNTERS: Final = {"query_type": "", "counters": {}, "rows": 0, "time_ms": 0
 _log = logging.getLogger("memoradb.wire")
 
 
-async def serve(endpoint: Endpoint, connection: socket, address: str) -> None:
+async def serve(endpoint: Endpoint, connection: socket, address: str, calls: Mapping[str, Handler] = {}) -> None:
     """Serve the client on a connected socket until it disconnects."""
     loop = asyncio.get_running_loop()
-    _, client = await loop.connect_accepted_socket(lambda: WireConnection(endpoint, set(), address), connection)
+    _, client = await loop.connect_accepted_socket(lambda: WireConnection(endpoint, set(), address, calls), connection)
     try:
         await client.ended.wait()
     finally:
         client.abort()
         await client.ended.wait()
+        if client.worker is not None:  # a call may have a server to stop
+            await asyncio.wait([client.worker])
 
 
 class WireConnection(FrameConnection):
     """One client connection. Requests run one at a time in order, except that CANCEL takes effect immediately."""
 
-    def __init__(self, endpoint: Endpoint, connections: set[WireConnection], address: str = "") -> None:
+    def __init__(
+        self, endpoint: Endpoint, connections: set[WireConnection], address: str = "", calls: Mapping[str, Handler] = {}
+    ) -> None:
         super().__init__()
         self._endpoint = endpoint
         self._address = address
+        self._handlers, self._calls = calls, dict[int, Running]()
         self._connections = connections
         self._session: Session | None = None
         self._packed_lists = False
@@ -88,7 +99,7 @@ class WireConnection(FrameConnection):
         self._queue: asyncio.Queue[RequestMessage] = asyncio.Queue(PIPELINED_MAX)
         self._pending: dict[int, Task] = {}
         """The requests that are not answered yet, by id."""
-        self._worker: asyncio.Task[None] | None = None
+        self.worker: asyncio.Task[None] | None = None
 
     # --- asyncio callbacks
 
@@ -105,8 +116,8 @@ class WireConnection(FrameConnection):
             self._queue.get_nowait()
         if self._session is not None:
             self._session.close()
-        if self._worker is not None:
-            self._worker.cancel()
+        if self.worker is not None:
+            self.worker.cancel()
 
     async def _off_loop(self, work: Callable[[], T]) -> T:
         return await (asyncio.to_thread(work) if self._session is None else self._session.decode(work))
@@ -127,18 +138,20 @@ class WireConnection(FrameConnection):
                     is_connection=True,
                     import_directory=message.import_directory,
                 )
-                self._worker = asyncio.get_running_loop().create_task(self._work(self._session))
+                self.worker = asyncio.get_running_loop().create_task(self._work(self._session))
                 self._welcomed = True
                 self._packed_lists = message.packed_lists
                 welcome = Welcome(f"MemoraDB/{__version__}", packed_lists=True)
                 self._send(structs.replace(welcome, standing=self._endpoint.route.status(), request_table=True))
-            case Run() | Begin() | Commit() | Rollback() | Outcome() | Changes() if self._session is not None:
+            case Run() | Begin() | Commit() | Rollback() | Outcome() | Changes() | Call() if self._session is not None:
                 if message.id in self._pending:
                     # Close the connection: the client could not tell which request a failure with this id ends.
                     raise RemoteProtocolError(
                         f"Request id {message.id} is in use.", hint="Ids must be unique among pending requests."
                     )
                 self._pending[message.id] = self._session.task(message.timeout_ms if type(message) is Run else None)
+                if type(message) is Call:
+                    self._calls[message.id] = Running(self._endpoint, self._session, message, self._transport)
                 self._enqueue(message)
             case _ if self._session is None:
                 raise RemoteProtocolError("The first message must be HELLO.")
@@ -146,6 +159,11 @@ class WireConnection(FrameConnection):
                 self._session.decoding_ns = 0
                 if (task := self._pending.get(number)) is not None:
                     task.cancel()
+                if number in self._calls:
+                    self._calls[number].cancelled.set()
+            case Progress(id=number, value=value):
+                if number in self._calls:
+                    self._calls[number].latest = value
             case _:
                 raise RemoteProtocolError(f"A server does not take {type(message).__name__}.")
 
@@ -177,10 +195,11 @@ class WireConnection(FrameConnection):
         finally:
             self._answered()
             del self._pending[message.id]
+            self._calls.pop(message.id, None)
 
     async def _answer(self, session: Session, message: RequestMessage) -> None:
         summary: dict[str, object] = dict(_NO_COUNTERS)
-        options = message.terms or DEFAULT_OPTIONS
+        options = getattr(message, "terms", None) or DEFAULT_OPTIONS
         match message:
             case Run():
                 await self._run(session, message)
@@ -197,6 +216,12 @@ class WireConnection(FrameConnection):
                 summary |= {"position": committed.position, "transaction": committed.transaction}
             case Rollback(transaction=number):
                 session.rollback(number)
+            case Call(id=number, name=name):
+                authorize(session.caller, Action.CALL)
+                if name not in self._handlers:
+                    raise ArgumentError(f"The process that has the database open has no `{name}`.", hint="Upgrade it.")
+                summary = sendable(await self._handlers[name](self._calls[number]))
+                await asyncio.sleep(0)  # its last progress goes first
             case Outcome(request=request_id):
                 answered = await session.outcome(request_id)
                 summary = {} if answered is None else structs.asdict(answered)

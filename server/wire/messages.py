@@ -130,6 +130,21 @@ class Changes(msgspec.Struct, tag=True):
     terms: RequestOptions | None = None
 
 
+class Call(msgspec.Struct, tag=True):
+    """Start work that is no statement, for a local process; answered by ``Done`` with its result as the summary."""
+
+    id: int
+    name: str
+    arguments: dict[str, Any] = {}
+
+
+class Progress(msgspec.Struct, tag=True):
+    """News of a running ``Call``, from either side."""
+
+    id: int
+    value: dict[str, Any]
+
+
 class Rows(msgspec.Struct, tag=True):
     """A batch of result rows for request ``id``, as encoded columns."""
 
@@ -161,8 +176,8 @@ class Cancel(msgspec.Struct, tag=True):
     id: int
 
 
-RequestMessage = Run | Begin | Commit | Rollback | Outcome | Changes
-Message = Hello | Welcome | Rows | Done | Failure | Cancel | RequestMessage
+RequestMessage = Run | Begin | Commit | Rollback | Outcome | Changes | Call
+Message = Hello | Welcome | Rows | Done | Failure | Cancel | Progress | RequestMessage
 
 _TYPES: dict[type, FrameType] = {
     Hello: FrameType.HELLO,
@@ -177,6 +192,8 @@ _TYPES: dict[type, FrameType] = {
     Rollback: FrameType.ROLLBACK,
     Outcome: FrameType.OUTCOME,
     Changes: FrameType.CHANGES,
+    Call: FrameType.CALL,
+    Progress: FrameType.PROGRESS,
 }
 _CLASSES = {v: k for k, v in _TYPES.items()}
 

@@ -9,6 +9,7 @@ import sys
 from collections.abc import Iterator
 from contextlib import ExitStack, closing
 from pathlib import Path
+from threading import Thread
 from typing import Any
 
 import pytest
@@ -139,13 +140,13 @@ def test_joiners_prepare_one_at_a_time_and_the_prepared_go_first(tmp_path: Path,
         monkeypatch.setattr(mcp_standby, "PAUSE_SECONDS", 0)
         monkeypatch.setattr(mcp_standby, "holder_of", lambda _: holder._replace(pid=0))
         monkeypatch.setattr(mcp_standby, "rehearse", lambda: delays.append(standby.delay))
-        with call(holder, "turn") as earlier:
-            assert earlier.recv(1)
-            call(holder, "turn").close()  # one that exits while it waits
+        with call(holder, "prepare"):
+            (exiting := Thread(target=lambda: call(holder, "prepare").close())).start()
             standby.start()
             standby.join(0.2)
             assert len(delays) == 1
         standby.join()
+        exiting.join()
     assert delays[0] > delays[1] > standby.delay == 0
 
 

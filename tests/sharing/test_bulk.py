@@ -9,10 +9,12 @@ from pathlib import Path
 import pytest
 
 import memoradb as package
-from memoradb.core.errors import ArgumentError, ForeignDirectory, OutcomeUnknown
+from memoradb.core.errors import ArgumentError, ConfigurationError, ForeignDirectory, OutcomeUnknown
 from memoradb.sample import python_library
+from memoradb.server.wire.calls import Calling
 from memoradb.sharing import bulk
 from tests.cli.command import memoradb
+from tests.server.served import serve
 
 
 @pytest.fixture
@@ -65,3 +67,13 @@ def test_the_work_stops_when_either_side_leaves(held, monkeypatch, error):
     with pytest.raises(error):
         bulk.run(held.path, "sample", {}, leave)
     assert stopped.wait(30)
+
+
+def test_a_client_of_a_server_may_not_call(tmp_path):
+    call = Calling("bulk", {"operation": "export_jsonl", "path": str(tmp_path / "a.jsonl")}, print)
+    with serve() as served, served.socket() as connection:
+        connection.sendall(call.request)
+        with pytest.raises(ConfigurationError, match="may not use the files"):  # noqa: PT012
+            while piece := connection.recv(1 << 16):
+                call.receive(piece)
+    assert not list(tmp_path.iterdir())

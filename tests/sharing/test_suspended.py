@@ -98,7 +98,7 @@ def test_a_full_backlog_delays_no_caller(held: Held, monkeypatch: pytest.MonkeyP
 
 def test_an_export_notices(held: Held, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(call, "SILENCE_SECONDS", 0.01)
-    connection = attach(str(held.store), "bulk", pytest.fail)
+    connection = attach(str(held.store), "wire", pytest.fail)
     with connection, held.suspended(), pytest.raises(OutcomeUnknown, match=STOPPED):
         bulk._forward(connection, "export_jsonl", {"path": tmp_path / "graph.jsonl"}, print)
 

@@ -21,7 +21,7 @@ HEAD_START_SECONDS: Final = 0.1
 
 
 class Standby(threading.Thread):
-    """Waits for a turn (see ``sharing.turns``), then loads what a holder needs."""
+    """Waits for a turn (see ``sharing.host``), then loads what a holder needs."""
 
     def __init__(self, directory: str) -> None:
         super().__init__(name="memoradb-standby", daemon=True)
@@ -39,9 +39,8 @@ class Standby(threading.Thread):
                 if holder.pid == os.getpid():
                     return
                 try:
-                    with call(holder, "turn") as turn:
-                        if turn.recv(1):
-                            self._prepare()
+                    with call(holder, "prepare"):
+                        self._prepare()
                 except Unreachable as error:
                     if error.is_final:  # such as an older version, which grants no turns
                         self._prepare()

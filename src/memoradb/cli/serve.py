@@ -150,7 +150,7 @@ async def serve_until_stopped(
 
     while not stopped.is_set():
         await asyncio.to_thread(dismiss, data)
-        place = await asyncio.to_thread(attach, data, "server", opener)
+        place = await asyncio.to_thread(attach, data, "wire", opener)
         if isinstance(place, memoradb.Database):
             with place as database:
                 server = Server(database, configure(), listeners)

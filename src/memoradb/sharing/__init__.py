@@ -11,8 +11,7 @@ Start with ``open``, which implements ``memoradb.open``. It builds on ``attach``
   ``members`` waits for a cluster's member, which no joiner may replace.
 - Both: ``holder`` is the lock file format, ``greeting`` the handshake, ``store`` the default directory.
   ``upgrade`` notices that the package was replaced.
-- Small protocols: ``bulk`` forwards imports and exports, ``turns`` lets joiners prepare for a takeover one at a time,
-  and ``leaving`` dismisses a background holder.
+- ``bulk`` forwards imports and exports, and ``leaving`` dismisses a background holder.
 
 Modules that a joiner needs before its first response avoid heavy imports.
 """

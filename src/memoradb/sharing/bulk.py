@@ -1,25 +1,22 @@
 """Run an import, an export or the loading of the sample in whichever process has the directory open.
 
-The holder reads and writes the files itself. The protocol is lines of JSON: the joiner sends the operation and its
-arguments, and the holder sends any number of ``progress`` messages, then ``done`` or ``error``. Hanging up cancels.
+The holder reads and writes the files itself. A joiner asks for that with the call ``bulk``; hanging up cancels it.
 """
 
 from __future__ import annotations
 
-import asyncio
 import json
 import os
 import time
-from collections.abc import Callable, Iterator, Mapping
-from contextlib import closing, suppress
+from collections.abc import Callable, Mapping
+from contextlib import suppress
 from dataclasses import asdict
 from functools import partial
 from pathlib import Path
-from socket import socket
-from typing import TYPE_CHECKING, Any, Final, TypeAlias
+from typing import TYPE_CHECKING, Any, TypeAlias
 
 from memoradb.core.cancellation import check_cancelled
-from memoradb.core.errors import ArgumentError, MemoraDBError, OutcomeUnknown
+from memoradb.core.errors import ArgumentError, OutcomeUnknown
 from memoradb.database import Database
 
 from .attach import attach
@@ -27,13 +24,11 @@ from .greeting import TICK_SECONDS
 from .open import hold
 
 if TYPE_CHECKING:
-    from memoradb.server.endpoint import Endpoint
+    from memoradb.server.wire.calls import Running
 
     from .call import Connection
 
 Report: TypeAlias = Callable[[str, float], None]
-
-REQUEST_BYTES_MAX: Final = 16 << 20
 
 
 def run(place: str | Database, operation: str, arguments: Mapping[str, Any], report: Report) -> dict[str, Any]:
@@ -51,7 +46,7 @@ def run(place: str | Database, operation: str, arguments: Mapping[str, Any], rep
     """
     if isinstance(place, Database):
         return asdict(_function(place, operation)(**arguments, progress=report))
-    with attach(place, "bulk", partial(hold, place, create=not operation.startswith("export_"))) as found:
+    with attach(place, "wire", partial(hold, place, create=not operation.startswith("export_"))) as found:
         if isinstance(found, Database):
             return run(found, operation, arguments, report)
         return _forward(found, operation, arguments, report)
@@ -68,42 +63,35 @@ def _function(database: Database, operation: str) -> Callable[..., Any]:
 
 
 def _forward(holder: Connection, operation: str, arguments: Mapping[str, Any], report: Report) -> dict[str, Any]:
-    from memoradb.server.client.answers import remote_error
-
-    with suppress(ConnectionError):
-        for line in _answers(holder, json.dumps([operation, arguments], default=_for_holder).encode() + b"\n"):
-            kind, content = json.loads(line)
-            if kind == "done":
-                return content
-            if kind == "error":
-                raise remote_error(content, arguments.get("query"))
-            report(*content)
-    raise OutcomeUnknown(
-        "The process that had the database open ended while it did this work.",
-        hint="What it loaded is kept. Continue an import with --resume; run an export again.",
-    )
-
-
-def _answers(holder: Connection, request: bytes) -> Iterator[bytes]:
-    """Send a request and yield the lines of the answer. Raise ``OutcomeUnknown`` if the holder is suspended."""
     from memoradb.server.client.connections import send_patiently
+    from memoradb.server.wire.calls import Calling
 
     def watch() -> None:
         if error := holder.silence(since):
             raise error
 
-    since, rest = time.monotonic(), b""
+    plain = json.loads(json.dumps(arguments, default=_for_holder))
+    call, since = (
+        Calling("bulk", plain | {"operation": operation}, lambda phase, share: report(phase, share)),
+        time.monotonic(),
+    )
     holder.settimeout(TICK_SECONDS)
-    send_patiently(holder, request, watch)
-    while True:
-        try:
-            if not (piece := holder.recv(1 << 16)):
-                return
-        except TimeoutError:
-            watch()
-        else:
-            *lines, rest = (rest + piece).split(b"\n")
-            yield from lines
+    with suppress(ConnectionError):
+        send_patiently(holder, call.request, watch)
+        while call.result is None:
+            try:
+                if not (piece := holder.recv(1 << 16)):
+                    break
+            except TimeoutError:
+                watch()
+            else:
+                call.receive(piece)
+    if call.result is None:
+        raise OutcomeUnknown(
+            "The process that had the database open ended while it did this work.",
+            hint="What it loaded is kept. Continue an import with --resume; run an export again.",
+        )
+    return call.result
 
 
 def _for_holder(path: Path) -> str:
@@ -112,35 +100,13 @@ def _for_holder(path: Path) -> str:
     return os.path.realpath(name) if name.startswith(("/dev/", "/proc/")) else name
 
 
-async def serve(endpoint: Endpoint, connection: socket, address: str) -> None:
+async def serve(call: Running) -> dict[str, Any]:
     """Run a joiner's operation in a worker, where it gives way to the statements of other clients."""
-    from memoradb.server.session import Session
-
-    loop = asyncio.get_running_loop()
-    reader, writer = await asyncio.open_connection(sock=connection, limit=REQUEST_BYTES_MAX)
-
-    def send(kind: str, content: object) -> None:
-        writer.write(json.dumps([kind, content]).encode() + b"\n")
 
     def report(phase: str, share: float) -> None:
         check_cancelled()
-        loop.call_soon_threadsafe(send, "progress", (phase, float(share)))
+        call.report(phase=phase, share=float(share))
 
-    with closing(writer):
-        if not (line := await reader.readline()).endswith(b"\n"):
-            return
-        operation, arguments = json.loads(line)
-        session = Session(endpoint, "bulk", address=address, is_connection=True)
-
-        async def watch() -> None:
-            with closing(session), suppress(ConnectionError):
-                await reader.read(1)
-
-        hung_up = loop.create_task(watch())
-        try:
-            if not operation.startswith("export_"):
-                endpoint.route.check_writes_here()
-            send("done", await session.call(partial(run, endpoint.core.database, operation, arguments, report)))
-        except MemoraDBError as error:
-            send("error", error.to_dict())
-        await hung_up
+    if not (operation := call.arguments.pop("operation")).startswith("export_"):
+        call.endpoint.route.check_writes_here()
+    return await call.session.call(partial(run, call.endpoint.core.database, operation, call.arguments, report))

@@ -144,8 +144,7 @@ class Door:
                 self._strangers.release()
             host = self._open_host()
             if host is not None:
-                converse(connection, reply(host.answer(wanted)), GREETING_SECONDS)
-                host.serve(connection, wanted)
+                host.greet(connection, wanted, lambda fields: converse(connection, reply(fields), GREETING_SECONDS))
                 return
         except (OSError, Stranger):
             pass

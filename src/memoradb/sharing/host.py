@@ -6,33 +6,59 @@ import asyncio
 import logging
 import threading
 from collections import Counter
-from collections.abc import Mapping
+from collections.abc import Awaitable, Callable, Mapping
+from contextlib import nullcontext
+from functools import partial
 from importlib import import_module
 from socket import socket
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final, TypeAlias
 
 from memoradb.database import Database
 from memoradb.server.endpoint import Endpoint
 
-PROTOCOLS: Final[Mapping[str, str]] = {
-    "wire": "memoradb.server.wire.listener",
-    "server": "memoradb.server.proxy",
-    "mcp": "memoradb.server.mcp.stream",
-    "bulk": "memoradb.sharing.bulk",
-    "turn": "memoradb.sharing.turns",
-    "leave": "memoradb.sharing.leaving",
-    "hook": "memoradb.server.hook.serving",
-}
-"""The module for each protocol that a joiner may request, imported on first use.
+from . import leaving
 
-Its coroutine ``serve(endpoint, connection, address)`` takes a connected socket and runs until the session ends or is
-cancelled. The host then closes the socket.
-"""
+if TYPE_CHECKING:
+    from memoradb.server.wire.calls import Running
 
-STATUS: Final = "status"
-"""Pseudo-protocol for a joiner that only wants the handshake reply."""
+PROTOCOLS: Final = ("wire", "mcp", "hook")
+"""What a joiner may speak after the handshake."""
+
+QUESTIONS: Final = ("status", "leave", "prepare")
+"""What the handshake's reply answers by itself."""
+
+TURN_SECONDS: Final = 20.0
+"""Time after which a turn to prepare passes on, since its process may be suspended."""
 
 _log = logging.getLogger("memoradb.sharing")
+
+
+Serve: TypeAlias = Callable[[Endpoint, socket, str], Awaitable[None]]
+"""Takes a connected socket and the joiner's address, and runs until the session ends or is cancelled."""
+
+
+def _server_of(protocol: str) -> Serve:
+    """Import what serves a protocol; MCP takes a second."""
+    if protocol == "mcp":
+        from memoradb.server.mcp.stream import serve
+    elif protocol == "hook":
+        from memoradb.server.hook.serving import serve
+    else:
+        from memoradb.server.wire import listener
+
+        return partial(listener.serve, calls={"bulk": _bulk, "serve": _serve})
+    return serve
+
+
+async def _bulk(call: Running) -> Mapping[str, Any]:
+    from . import bulk
+
+    return await bulk.serve(call)
+
+
+async def _serve(call: Running) -> Mapping[str, Any]:
+    proxy = await asyncio.to_thread(import_module, "memoradb.server.proxy")  # Tornado would hold up the other joiners
+    return await proxy.serve(call)
 
 
 class Host:
@@ -50,45 +76,55 @@ class Host:
         self._gate = threading.Lock()
         """Serialises admitting a joiner with closing the host."""
         self._is_closed = False
+        self._turn = threading.Lock()
 
     def _run(self) -> None:
         # Closing the runner cancels leftover tasks. The thread that closes the host cannot: it may run another loop.
         with self._runner:
             self._loop.run_forever()
 
-    def answer(self, wanted: Mapping[str, str]) -> dict[str, str]:
-        """Return the handshake reply: the number of joined processes, and an ``error`` for an unknown protocol."""
-        told = {"joined": str(len(self._joined))}
-        protocol = wanted.get("protocol", "")
-        if protocol not in PROTOCOLS and protocol != STATUS:
-            told["error"] = f"It does not speak `{protocol}`."
-        return told
+    def greet(self, connection: socket, wanted: Mapping[str, str], reply: Callable[[Mapping[str, str]], None]) -> None:
+        """Finish a joiner's handshake in the calling thread, and serve its protocol. Takes ownership of the socket."""
+        fields, protocol = {"joined": str(len(self._joined))}, wanted.get("protocol", "")
+        if protocol not in (*PROTOCOLS, *QUESTIONS):
+            fields["error"] = f"It does not speak `{protocol}`."
+        elif protocol == "leave" and not self._endpoint.core.is_busy:  # leaving would interrupt a joiner
+            fields["leaving"] = "yes"
+        # Preparing for a takeover takes over a second of processor time. If twenty joiners did it at once, none would
+        # be ready until all were. So each gets its reply in turn, and hangs up when it is ready.
+        with self._turn if protocol == "prepare" else nullcontext():
+            reply(fields)
+            if protocol == "prepare":
+                connection.settimeout(TURN_SECONDS)
+                connection.recv(1)
+        if "leaving" in fields:
+            leaving.asked_to_leave.set()
+        if protocol in PROTOCOLS:
+            self.serve(connection, wanted)
+        else:
+            connection.close()
 
     def serve(self, connection: socket, wanted: Mapping[str, str]) -> None:
-        """Start the requested protocol after the handshake. Takes ownership of the socket."""
-        protocol = PROTOCOLS.get(wanted.get("protocol", ""))
-        if protocol is None:
-            connection.close()
-            return
+        """Start one of the ``PROTOCOLS``. Takes ownership of the socket."""
         connection.setblocking(False)
-        module = import_module(protocol)
+        serve = _server_of(wanted["protocol"])
         with self._gate:
             if not self._is_closed:
-                self._loop.call_soon_threadsafe(self._begin, module, connection, wanted.get("pid", ""))
+                self._loop.call_soon_threadsafe(self._begin, serve, connection, wanted.get("pid", ""))
                 return
         connection.close()
 
-    def _begin(self, protocol: Any, connection: socket, pid: str) -> None:
-        task = self._loop.create_task(self._converse(protocol, connection, pid))
+    def _begin(self, serve: Serve, connection: socket, pid: str) -> None:
+        task = self._loop.create_task(self._converse(serve, connection, pid))
         self._conversations.add(task)
         task.add_done_callback(self._conversations.discard)
         # Close in a callback, because a task that is cancelled immediately never runs.
         task.add_done_callback(lambda _: connection.close())
 
-    async def _converse(self, protocol: Any, connection: socket, pid: str) -> None:
+    async def _converse(self, serve: Serve, connection: socket, pid: str) -> None:
         self._joined[pid] += 1
         try:
-            await protocol.serve(self._endpoint, connection, f"process {pid}")
+            await serve(self._endpoint, connection, f"process {pid}")
         except ConnectionError:
             pass  # the joiner is gone
         except Exception:

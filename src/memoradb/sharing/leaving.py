@@ -5,15 +5,10 @@ from __future__ import annotations
 import threading
 import time
 from contextlib import suppress
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from .attach import PAUSE_SECONDS
 from .holder import holder_of
-
-if TYPE_CHECKING:
-    from socket import socket
-
-    from memoradb.server.endpoint import Endpoint
 
 LEAVING_SECONDS: Final = 30.0
 """How long to wait for the store to be closed."""
@@ -28,18 +23,13 @@ def dismiss(directory: str) -> None:
         holder = holder_of(directory)
         if holder is None or not holder.is_background:
             return
-        from .call import Unreachable, call
+        from .call import Unreachable, ask
 
-        with suppress(Unreachable), call(holder, "leave") as connection:
-            connection.settimeout(LEAVING_SECONDS)
-            if connection.recv(1):
-                end = time.monotonic() + LEAVING_SECONDS
-                while (now := holder_of(directory)) and now.pid in (0, holder.pid) and time.monotonic() < end:
-                    time.sleep(PAUSE_SECONDS)
-
-
-async def serve(endpoint: Endpoint, connection: socket, address: str) -> None:
-    """Agree with one byte, unless leaving would interrupt a joiner."""
-    if not endpoint.core.is_busy:
-        connection.send(b"!")
-        asked_to_leave.set()
+        with suppress(Unreachable):
+            connection, reply = ask(holder, "leave")
+            with connection:
+                connection.settimeout(LEAVING_SECONDS)
+                is_leaving = "leaving" in reply or connection.recv(1)  # version 0.1.0 agrees with a byte
+            end = time.monotonic() + LEAVING_SECONDS * bool(is_leaving)
+            while (now := holder_of(directory)) and now.pid in (0, holder.pid) and time.monotonic() < end:
+                time.sleep(PAUSE_SECONDS)
