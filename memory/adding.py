@@ -22,6 +22,7 @@ from .operations.messages import Added
 from .projects import placed
 from .redacting import HIDDEN, Redaction, without_private
 from .schema import possible_values
+from .secrets import for_key
 from .selection import session_in
 from .storing import store_items
 
@@ -46,7 +47,8 @@ def add_messages(call: Call, messages: Sequence[Said], session: str, shared: Map
         (one, *redaction.masked(text)) for one in checked(messages) if (text := without_private(one.text).strip())
     ]
     log = _digest(ascii((session, space)), 12)
-    passed = [_digest(f"{log}\n{one.role}\n{one.speaker}\n{one.at}\n{text}", 6) for one, text, _ in checked(spoken)]
+    keyed = (f"{log}\n{one.role}\n{one.speaker}\n{one.at}\n{for_key(text)}" for one, text, _ in checked(spoken))
+    passed = [_digest(text, 6) for text in keyed]
     pages = call.rows(_READ, id=log) if "MessageLog" in view.labels() else ()
     stored = " ".join(str(page) for (page,) in pages).split()
     places = new_places(stored, passed, [one.role == "user" and len(text) >= LONG for one, text, _ in spoken])

@@ -1,6 +1,7 @@
 """Leave strings that look like credentials out of what is stored, and of what is offered unasked.
 
-The patterns are heuristics, and take linear time. Commit hashes, UUIDs, paths and names in code are kept.
+The patterns are heuristics, and take linear time. Commit hashes, UUIDs, paths, addresses of pictures and names in code
+are kept.
 """
 
 from __future__ import annotations
@@ -43,6 +44,21 @@ def _is_random(text: str) -> bool:
     return all(runs) and sum(runs) > 0.45 * len(text)
 
 
+def _is_public(match: re.Match[str]) -> bool:
+    """Test whether a random string is so only by UUIDs, or by the name of a media file in a web address."""
+    rest = _UUID.sub("", match[1])
+    before, after = match.string[max(0, match.start() - 300) : match.start()], match.end()
+    if _MEDIA.match(match.string, after) and _ADDRESS.search(before):
+        return not any(len(folder) >= _PART_MIN and _is_random(folder) for folder in rest.split("/")[:-1])
+    return rest != match[1] and not any(len(part) >= _PART_MIN and _is_random(part) for part in rest.split("/"))
+
+
+_RANDOM: Final = r"(?<![\w+/-])([\w+/-]{32,}={0,2})"
+_UUID: Final = re.compile(r"(?i)(?<![^/])[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}")
+"""Not after a prefix, as some keys have it."""
+_ADDRESS: Final = re.compile(r"https?://[\w.,%~+/-]*\Z")
+_MEDIA: Final = re.compile(r"(?i)[\w.,@%-]{0,80}\.(?:jpe?g|png|gif|webp|avif|svg|mp[34]|webm)(?![\w/])")
+_PART_MIN: Final = 12
 _NAMED: Final = ("pass", "_pwd", "secret", "token", "api", "access", "private", "account")
 _RULES: Final[tuple[tuple[tuple[str, ...], str, Callable[[str], bool]], ...]] = (
     (("private key",), r"(?s)(-----BEGIN [A-Z ]{0,20}PRIVATE KEY.*?(?:-----END [A-Z ]{1,40}-----|\Z))", bool),
@@ -53,7 +69,7 @@ _RULES: Final[tuple[tuple[tuple[str, ...], str, Callable[[str], bool]], ...]] = 
     (("password",), rf"(?im)password(?:: | is ){_VALUE}\.?\r?$", lambda value: _is_literal(value) and len(value) > 8),
     (_NAMED, rf"{_NAME}{_IS}`?{_VALUE}", _is_no_word),
     (("password", "--"), rf"(?i)(?:password(?: to)?|--token|--api-key) `?{_VALUE}", _is_no_word),
-    ((), r"(?<![\w+/-])([\w+/-]{32,}={0,2})", _is_random),
+    ((), _RANDOM, _is_random),
 )
 """Patterns whose group is a secret if it passes the test. Each needs one of its hints, or else a long word."""
 _HINT: Final = re.compile("pass|_pwd|secret|token|key|@")
@@ -78,6 +94,11 @@ def without_secrets(text: str, found: list[str] | None = None) -> tuple[str, int
     return text, len(own)
 
 
+def for_key(masked: str) -> str:
+    """Also mask the random strings that are public. Stored keys of messages derive from this, so it must not change."""
+    return re.sub(_RANDOM, lambda match: MARK if _is_random(match[1]) else match[1], masked, flags=re.ASCII)
+
+
 def _masked_text(text: str, found: list[str], is_name: bool = False) -> str:
     """Mask a text, and append its secrets to ``found``."""
     lower, long_words = text.lower(), " ".join([word for word in text.split() if len(word) >= _TOKEN_MIN])
@@ -89,7 +110,7 @@ def _masked_text(text: str, found: list[str], is_name: bool = False) -> str:
             check_cancelled()
             kept, start = list[str](), 0
             for match in re.finditer(pattern, text, re.ASCII):
-                if is_secret(match[1]):
+                if is_secret(match[1]) and not (is_secret is _is_random and _is_public(match)):
                     kept.append(text[start : match.start(1)])
                     found.append(match[1].strip("\"'"))
                     start = match.end(1)

@@ -1,7 +1,7 @@
 import pytest
 
 import memoradb
-from memoradb.memory.secrets import MARK, without_secrets
+from memoradb.memory.secrets import MARK, for_key, without_secrets
 
 
 @pytest.mark.parametrize(
@@ -30,6 +30,43 @@ def test_ordinary_text_is_kept():
     src/components/UserProfile2/AccountSettingsPage.tsx token = read_token2(path) API_KEY=$API_KEY
     The secret is patience. Use a password manager. http://localhost:8080/@ada"""
     assert without_secrets(text) == (text, 0)
+
+
+UUID = "40a5d5bb-94b1-4bcf-a777-78163cc94fd3"
+RANDOM = "aB3xK9" * 7
+
+
+@pytest.mark.parametrize(
+    ("text", "keyed"),
+    [
+        (f"on slave {UUID}-S0", f"on slave {MARK}"),
+        (f"in /a/{UUID}-S0/b/{UUID}-0001", f"in {MARK}"),
+        (f"https://m.example.com/images/M/{RANDOM}@._V1_SX300.jpg", f"https://m.example.{MARK}@._V1_SX300.jpg"),
+        (f"![](https://example.com/{RANDOM}.png?w=2)", f"![](https://example.{MARK}.png?w=2)"),
+    ],
+)
+def test_ids_and_addresses_of_pictures_are_kept_and_their_keys_stay(db, monkeypatch, text, keyed):
+    assert (without_secrets(text), for_key(text)) == ((text, 0), keyed)
+    with monkeypatch.context() as earlier:
+        earlier.setattr("memoradb.memory.secrets._is_public", lambda _: False)
+        assert db.memory.add(text, session="s").masked
+    assert db.memory.add(text, session="s").known == 1
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        f"{UUID}-{RANDOM}",
+        f"token: {UUID}-S0",
+        f"Key-{UUID}",
+        f"https://example.com/webhooks/1/{RANDOM}",
+        f"https://example.com/file/{RANDOM}/photo.jpg",
+        f"https://example.com/a.jpg?sig={RANDOM}.jpg",
+        f"https://example.com/private-{RANDOM}.ics",
+    ],
+)
+def test_a_secret_beside_an_id_or_in_an_address_is_masked(text):
+    assert without_secrets(text)[1] == 1
 
 
 TOKEN = "ghp_" + "a1B2" * 9

@@ -16,6 +16,7 @@ from memoradb.core.repository import Place, name_of_remote, place_of
 from memoradb.memory.attribute import HasMemory
 from memoradb.memory.redacting import HIDDEN, Redaction
 from memoradb.memory.reminding import CAPTURED
+from memoradb.memory.secrets import for_key
 from memoradb.memory.selection import session_in
 
 from .transcripts import Message, Turn, read_turns
@@ -94,7 +95,7 @@ class Capture:
             self._question = None
         for number, message in enumerate(turn.messages, 1):
             text, secrets = self._redaction.masked(message.text)
-            keys = self._keys(turn, message._replace(text=text))
+            keys = self._keys(turn, message._replace(text=for_key(text)))
             text = self._redaction.storable(text)
             item = {"content": text, "speaker": message.speaker, "at": message.at, "key": keys[0]}
             item |= {"source": "user_input" if message.speaker == "user" else "llm_inference", "project": place.project}
