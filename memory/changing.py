@@ -17,7 +17,7 @@ from .local_time import refers_to
 from .names import Names
 from .predicates import Predicate
 from .rejection import KEYS, claims, retraction
-from .schema import CURRENT, MEDIUM, RESTS_ON, STALE_VECTORS, MemoryType
+from .schema import CURRENT, MEDIUM, RESTS_ON, STALE_VECTORS, TRUST, MemoryType
 from .selection import has_passed
 from .sources import inherit_links, revision_of
 from .storing import TIMES, Stored, check, keys_of, store_items
@@ -190,6 +190,15 @@ def rejected_claims(known: Known, given: dict[str, Any]) -> dict[str, str]:
     if KEYS[0] in old and old.get("reviewed") is not False:
         return {}
     return claims(old) if revision_of(old | given) != revision_of(old) else {}
+
+
+def credit(call: Call, known: Known, given: dict[str, Any]) -> dict[str, Any]:
+    """Return the source and trust of a text that a person rewrites in the window. What it rests on still caps it."""
+    old = known.values
+    is_rewritten = call.is_by_window and revision_of(old | given) != revision_of(old)
+    if not is_rewritten or "source" in given or old.get("source") in ("user_input", "human_curation"):
+        return {}
+    return {"source": "human_curation", "trust": given.get("trust", TRUST["human_curation"])}
 
 
 def _type_statement(old: Iterable[str], new: str) -> str:

@@ -9,7 +9,7 @@ from msgspec import field
 from memoradb.core.errors import ArgumentError
 
 from ..call import Call
-from ..changing import Known, correct, forget_all, needs_approval, rejected_claims, replace, restated
+from ..changing import Known, correct, credit, forget_all, needs_approval, rejected_claims, replace, restated
 from ..metadata import members_of
 from ..operation import Written, operation
 from ..schema import FORGOTTEN, Forgetting, Grade, MemoryType, Mode, Role, Source
@@ -83,7 +83,7 @@ def update(
         given = restated(call, known) | given
     elif mode == "correct":
         overrules = not call.is_by_model and (call.is_by_window or call.client != known.values.get("client"))
-        correct(call, known, given | rejected_claims(known, given) if overrules else given)
+        correct(call, known, given | rejected_claims(known, given) | credit(call, known, given) if overrules else given)
         if (status := known.values.get("status")) in FORGOTTEN:
             note = f"It stays {status}, and is not recalled until it is revived. {note or ''}".strip()
         return Updated(id, "corrected", known.version + 1, note=note)
@@ -106,7 +106,7 @@ def approve(
     if given := {name: value for name, value in {"content": content, "object": object}.items() if value is not None}:
         known = Known(call, id)
         known.check(expected, overrides_lock=False)
-        correct(call, known, given | rejected_claims(known, given))
+        correct(call, known, given | rejected_claims(known, given) | credit(call, known, given))
         expected = known.version + 1
     return decide.function(call, [id], "keep", expected=None if expected is None else [expected])
 

@@ -28,10 +28,11 @@ _HERE: Final = f"""\
 _STANDING: Final = f"""\
 m.status = 'active' AND NOT coalesce(m.pinned, false) AND coalesce(m.importance, 3) >= 3
   AND NOT coalesce(m.source, '') IN ['external_api', 'external_tool']
-  AND (m.distilled IS NULL OR m:Preference|Decision AND EXISTS {{ (m)-[:BASED_ON]->({{source: 'user_input'}}) }})
+  AND (m.distilled IS NULL OR m.source = 'human_curation'
+    OR m:Preference|Decision AND EXISTS {{ (m)-[:BASED_ON]->({{source: 'user_input'}}) }})
   AND NOT EXISTS {{ (m)-[:IN_SESSION]->(s:Session) WHERE s.id STARTS WITH '{CAPTURED}:' }}"""
 """What a web page or tool said is not repeated in every session, since that would make injected text permanent.
-Of what a model distilled, only the user's own preferences and decisions are."""
+Of what a model distilled, only the user's own preferences, decisions and corrections are."""
 _BEST: Final = f"""\
 WITH m, coalesce(m.source, '') = 'memory_transfer' AS is_imported
 ORDER BY coalesce(m.importance, 3) DESC, is_imported, m.distilled IS NOT NULL,

@@ -8,7 +8,7 @@ import memoradb
 from memoradb.core.caller import Caller
 from memoradb.core.clock import ManualClock
 from memoradb.core.errors import ArgumentError
-from memoradb.core.origin import Origin
+from memoradb.core.origin import MODEL_TOOL, WINDOW_TOOL, Origin
 from memoradb.memory.distilling import models
 from memoradb.memory.distilling.worker import Distiller
 from memoradb.memory.operations.remind import remind
@@ -379,3 +379,22 @@ def test_a_key_goes_only_to_the_address_that_the_environment_names(db, model, mo
         db._clock.advance(MINUTE), db.memory.distil()
         work(db)
     assert [request["key"] for request in model.requests] == [None, "Bearer ours"]
+
+
+@pytest.mark.parametrize(("source", "trust"), [("user_input", 4), ("external_tool", 2)])
+def test_a_correction_in_the_window_is_the_persons_within_the_trust_of_its_sources(db, model, source, trust):
+    def corrected(text, tool):
+        options = Options(origin=Origin("a", tool), caller=Caller(is_model=tool == MODEL_TOOL))
+        db.execute("CALL memory.update($id, $text)", {"id": id, "text": text}, options=options)
+        return state()
+
+    def state():
+        return db.execute("MATCH (m:Memory {id: $id}) RETURN m.source, m.trust", {"id": id}).rows[0]
+
+    said(db, MOVED, source=source)
+    model.answers = [[LISBON]]
+    work(db)
+    id = db.memory.recall("Lisbon", types="fact")[0].id
+    assert corrected("The user lives near Lisbon", MODEL_TOOL) == ("llm_inference", 2)
+    assert corrected("The user lives near Lisbon.", WINDOW_TOOL) == ("llm_inference", 2)
+    assert corrected("The user lives in Sintra", WINDOW_TOOL) == ("human_curation", trust)

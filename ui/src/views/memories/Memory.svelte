@@ -131,7 +131,9 @@
         </p>
       {/if}
       <p class="lead">
-        {#if details.distilled}Your language model distilled it from the messages that it rests on.
+        {#if details.distilled && memory.source === 'human_curation'}
+          You corrected it after your language model had distilled it. Its trust is at most that of its messages.
+        {:else if details.distilled}Your language model distilled it from the messages that it rests on.
         {:else}{sourceWords(memory.source)[1]} <bdi>{who(memory.client)}</bdi> stored it.{/if}
         {#if details.valid_to}Valid until {exact(details.valid_to)}.{/if}
       </p>
