@@ -404,15 +404,31 @@ class Ranking:
         hits: list[Hit] = []
         spelled = [(word, said[term].tobytes()) for term, word in checked(self.asked.words.items()) if term in said]
         for score, slot, place, shares, passage in checked(sorted(best.values(), reverse=True)[:k]):
-            words = list({word: None for word, holds in spelled if holds[place]})
+            shown = place
+            if passage.offsets and shares.keys().isdisjoint(("time", "date", "exact", "link")):
+                shown = _fullest(place, np.flatnonzero(slots == slot), said, bounds)
+                passage = space.passage(rows.item(shown)) or passage
+            words = list({word: None for word, holds in spelled if holds[shown]})
             reason = why(
                 words, self.asked.speaker if "speaker" in shares else None, shares, self._links.way_to(rows.item(place))
             )
             reason = reason or (NEAR_IN_MEANING if self.meaning else "")
             adds = {name: weights[name] * share for name, share in shares.items()}
-            hits.append(Hit(slot, sessions.item(place), passage, score, adds, reason, match=matches.item(place)))
+            hits.append(Hit(slot, sessions.item(place), passage, score, adds, reason, match=matches.item(shown)))
             self.rows[slot] = rows.item(place)
         return hits
+
+
+def _fullest(best: int, places: IntArray, said: dict[str, BoolArray], scores: FloatArray) -> int:
+    """Return the passage of a memory to show: one that has the question's words of the ``best`` and more, or else that.
+
+    A passage also scores with the words of its neighbours, so a small bonus can lift it above the one that has them.
+    """
+    counts = np.zeros(len(places))
+    for holds in said.values():
+        counts += np.where(holds[places], 1, -np.inf if holds[best] else 0)
+    fullest = places[np.lexsort((scores[places], counts))[-1]]
+    return int(fullest) if counts.max() > counts[places == best][0] else best
 
 
 def _measured(filters: list[Filter], search: str, lap: Lap | None) -> list[Filter]:

@@ -71,7 +71,7 @@ def command_of(operation: Operation[..., Any]) -> click.Command:
     words = Words(operation)
 
     def run(data: str | None, url: str | None, token: str | None, form: str, **given: Any) -> None:
-        from .memory_output import VIEWS, say_undo
+        from .memory_output import LISTS, VIEWS, say_undo, show_memories
         from .output import show, show_notes
         from .target import opened
 
@@ -81,7 +81,10 @@ def command_of(operation: Operation[..., Any]) -> click.Command:
             if searches and (chosen := getattr(database, "chosen_models", None)):
                 chosen.catch_up(seconds=10)  # this process has only just opened the store, and searches once
             result = database.execute(operation.statement, operation.statement_parameters(inputs))
-            if form == "table" and operation.name in VIEWS:
+            if form == "table" and operation.name in LISTS:
+                show_memories(operation.answer(result.to_dicts()), inputs.get("space"), database.execute)
+                show_notes(result)
+            elif form == "table" and operation.name in VIEWS:
                 VIEWS[operation.name](operation.answer(result.to_dicts()))
                 show_notes(result)
             else:

@@ -27,6 +27,10 @@ SHOWN_CHARACTERS_MAX: Final = 600
 """Length at which a listed text is shortened on a terminal."""
 WEAK_FIT: Final = 0.3
 """The ``fit`` below which the store probably knows nothing about a question."""
+SPACES_MAX: Final = 10
+
+_SPACES: Final = "MATCH (m:Memory) WHERE m.space IS NOT NULL RETURN DISTINCT toString(m.space) AS space ORDER BY space"
+_LENGTH: Final = "MATCH (m:Memory {id: $id}) RETURN size(rtrim(m.content))"
 
 
 def say(text: str, prefix: str = "", **style: Any) -> None:
@@ -62,9 +66,13 @@ def say_masked(count: int | None) -> None:
         say(f"Secrets replaced by [secret]: {count:,}. `store` and `update` keep them with --keep-secrets.")
 
 
-def _show_list(memories: Sequence[Found | Remembered]) -> None:
+def show_memories(memories: Sequence[Found | Remembered], space: str | None, execute: Callable[..., Any]) -> None:
+    """Print the memories that were found in a space, or else where others are."""
     if not memories:
         say("No memories found.")
+        _say_spaces(space, [name for (name,) in execute(_SPACES).rows])
+    elif getattr(memories[0], "fit", 1) < WEAK_FIT:
+        say("Probably nothing is known about this. The closest memories are:\n")
     for number, memory in enumerate(memories):
         if number:
             say("")
@@ -72,17 +80,25 @@ def _show_list(memories: Sequence[Found | Remembered]) -> None:
         status = memory.status != "active" and memory.status
         source = memory.source and f"from {memory.source}"
         session = memory.session and f"in {memory.session}"
+        page = "page" in memory.metadata and f"page {memory.metadata['page']}"
         project = memory.project and f"project {memory.project}"
         days = memory.refers_to and f"refers to {', '.join(memory.refers_to)}"
-        say_memory(
-            (memory.id, day, days, memory.type, status, memory.speaker, project, session, source), memory.content
-        )
+        text = memory.content
+        if offsets := getattr(memory, "passage", None):
+            goes_on = any(length > offsets[1] for (length,) in execute(_LENGTH, {"id": memory.id}).rows)
+            text = f"{'... ' * bool(offsets[0])}{text}{' ...' * goes_on}"
+        say_memory((memory.id, day, days, memory.type, status, memory.speaker, project, session, page, source), text)
 
 
-def _show_recalled(memories: Sequence[Found]) -> None:
-    if memories and memories[0].fit < WEAK_FIT:
-        say("Probably nothing is known about this. The closest memories are:\n")
-    _show_list(memories)
+def _say_spaces(asked: str | None, spaces: list[str]) -> None:
+    from difflib import get_close_matches
+
+    if asked and asked not in spaces:
+        say(f"There is no space {asked!r}.{'' if spaces else ' The store has none, so leave out --space.'}")
+    if spaces and asked not in spaces:
+        shown = list(dict.fromkeys((*get_close_matches(asked or "", spaces), *spaces[:SPACES_MAX])))[:SPACES_MAX]
+        more = f", and {len(spaces) - len(shown):,} more" if len(spaces) > len(shown) else ""
+        say(printable(f"Spaces, which --space chooses: {', '.join(shown)}{more}", keep=""))
 
 
 def _show_stored(stored: Stored) -> None:
@@ -146,7 +162,9 @@ def show_distilling(status: Distilling) -> None:
     """Print the work of the language model."""
     say(f"Model: {status.model or 'none'}", bold=True)
     if status.model:
-        say(f"Waiting: {status.waiting:,}. Sessions that are not finished: {status.unfinished:,}.")
+        say(f"Waiting: {status.waiting:,}.")
+        if status.unfinished:
+            say(f"Sessions that follow later, as a message was stored in the last ten minutes: {status.unfinished:,}.")
         used_up = " The rest waits for tomorrow." if status.waiting and status.today >= status.budget else ""
         say(f"Requests today: {status.today:,} of {status.budget:,}.{used_up}")
     if status.requests:
@@ -173,12 +191,11 @@ def _show_undone_run(undone: UndoneRun) -> None:
         say(f"Kept, being locked, held or corrected: {', '.join(undone.kept)}")
 
 
+LISTS: Final = ("recall", "recent", "concepts")
+"""The operations whose result ``show_memories`` prints."""
 VIEWS: Final[dict[str, Callable[[Any], None]]] = {
     "store": _show_stored,
     "add": _show_added,
-    "recall": _show_recalled,
-    "recent": _show_list,
-    "concepts": _show_list,
     "briefing": _show_briefing,
     "projects": _show_projects,
     "renameProject": _show_moved,

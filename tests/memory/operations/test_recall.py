@@ -105,3 +105,12 @@ def test_what_is_pinned_is_in_every_context(db: Database) -> None:
     assert db.memory.context("Who won the chess tournament?").ids == [rule.id]
     assert len(set(db.memory.context("Where does Ada live?").ids) & {rule.id}) == 1
     assert db.memory.context("peanuts", space="other").ids == []
+
+
+def test_the_passage_with_the_words_is_shown_rather_than_its_neighbour(db):
+    first = "GA is parallelizable. " + "The search agents of a population exchange no messages. " * 7
+    second = "I always prefer GA, since GA is faster. " + "Small problems run in batch mode at night. " * 7
+    db.memory.store(f"{first}\n\n{second}", role="person")
+    db.memory.store_all([{"content": f"Note {n} on parallelizable work"} for n in range(3)])
+    (found,) = (one for one in db.memory.recall("Is GA parallelizable?") if one.passage)
+    assert found.content.startswith("GA is parallelizable") and "parallelizable" in found.why
