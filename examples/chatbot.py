@@ -18,11 +18,13 @@ session, history = str(uuid.uuid4()), []
 with memoradb.open("chatbot-memory") as db:
     print(f"Hello, {user}. Type a message, or Ctrl-D to leave.")
     for line in filter(None, map(str.strip, sys.stdin)):
-        remembered = db.memory.context(line, space=user).text
+        system = {"role": "system", "content": f"Be a helpful assistant.\n{db.memory.context(line, space=user).text}"}
         history.append({"role": "user", "content": line})
-        system = {"role": "system", "content": f"You are a helpful assistant.\n{remembered}"}
         body = json.dumps({"model": model, "messages": [system, *history[-19:]]}).encode()
-        with urlopen(Request(f"{address.rstrip('/')}/chat/completions", body, headers), timeout=300) as response:
-            history.append(json.load(response)["choices"][0]["message"])
+        try:
+            with urlopen(Request(f"{address.rstrip('/')}/chat/completions", body, headers), timeout=300) as response:
+                history.append(json.load(response)["choices"][0]["message"])
+        except (OSError, ValueError, LookupError) as error:
+            sys.exit(f"No answer from a model at {address}: {error}")
         print(history[-1]["content"])
         db.memory.add(history, space=user, session=session)  # only the new messages are stored

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import re
 from time import monotonic
 from typing import Any, Final, NamedTuple
 from urllib.parse import urlsplit
@@ -58,6 +59,13 @@ class ModelServer:
                     raise TimeoutError("the response does not end")
             after = response.headers.get("Retry-After", "")
             return Response(response.status, bytes(body), float(after) if after.isdecimal() else None)
+
+    def refusal(self, status: int, body: str) -> str:
+        """Describe a response that is no answer. A web page is left out, and a likely wrong address is named."""
+        is_page = re.match(r"\s*<[!?a-zA-Z]", body)
+        said = f"answered {status} with a web page." if is_page else f"answered {status}: {self.quoted(body)}"
+        is_elsewhere = status in (404, 405, 501) or (is_page and status < 400)
+        return f"{said} Did you mean {self.url}/v1?" if is_elsewhere and "/v1" not in self.url else said
 
     def quoted(self, text: str) -> str:
         """Return the start of a text that the server sent, on one line and without the key."""

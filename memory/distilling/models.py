@@ -105,10 +105,12 @@ class Chat:
         if self._takes_schema and status in (400, 422) and not _TOO_LONG.search(body):
             status, body = self._post(prompt, with_schema=False)
             self._takes_schema = status != 200
-        if status != 200:
+        if status != 200 or body.lstrip().startswith("<"):
             kind = Unavailable if status in (401, 402, 403, 404, 429, 503) else NoAnswer
-            is_long = kind is NoAnswer and (status == 413 or _TOO_LONG.search(body))
-            raise self._error(TooLong if is_long else kind, f"answered {status}: {body}")
+            is_long = kind is NoAnswer and status != 200 and (status == 413 or _TOO_LONG.search(body))
+            raise (TooLong if is_long else kind)(
+                f"The model at {self._server.url} {self._server.refusal(status, body)}"
+            )
         try:
             found = msgspec.json.decode(body, type=_Completion)
         except (msgspec.DecodeError, RecursionError) as error:

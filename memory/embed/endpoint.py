@@ -48,7 +48,7 @@ class Endpoint:
             if len(texts[0]) > _SHORT_TEXT:
                 return self([texts[0][: len(texts[0]) // 2]])
         if status != 200:
-            raise self._error(f"answered {status}: {body.decode(errors='replace')}", is_outage=not is_refused)
+            raise self._error(self._server.refusal(status, body.decode(errors="replace")), is_outage=not is_refused)
         try:
             items = msgspec.json.decode(body, type=_Answer).data
         except msgspec.DecodeError as error:

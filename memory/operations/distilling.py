@@ -22,7 +22,7 @@ LOCAL_CONTEXT, OTHER_CONTEXT = 4_096, 32_000
 """Default tokens of a model's context. Ollama has the first, and cuts longer prompts without an error."""
 
 _RUNS: Final = "MATCH (r:Distillation) WITH r ORDER BY r.id DESC LIMIT $limit RETURN properties(r)"
-_UNDONE: Final = "UNWIND $runs AS id MATCH (r:Distillation {id: id}) SET r.undone = true RETURN id"
+_NAMED: Final = "UNWIND $runs AS id MATCH (r:Distillation {id: id})"
 _STORED: Final = """\
 MATCH (m:Memory) WHERE m.distilled IN $runs AND m.status <> 'retracted'
 RETURN m.id, coalesce(m.locked, m.held, m.revision) IS NOT NULL ORDER BY m.id DESC"""
@@ -51,7 +51,7 @@ class Distilling(msgspec.Struct):
     model: Annotated[str | None, "The chosen model."]
     busy: Annotated[bool, "Whether work waits, and the model neither fails nor has used up the day's requests."]
     waiting: Annotated[int, "Sessions, summaries and contradictions that wait for the model."]
-    unfinished: Annotated[int, "Sessions with new messages that are not finished yet."]
+    unfinished: Annotated[int, "Sessions that wait because a message was stored in the last ten minutes."]
     set_aside: Annotated[int, "Those to which the model gave three useless answers; `distil` tries them again."]
     today: Annotated[int, "Requests today."]
     budget: Annotated[int, "The most requests a day."]
@@ -158,8 +158,9 @@ def distilling(call: Call, *, limit: Limit = 10) -> Distilling:
 @operation(writes=True)
 def undo_run(call: Call, runs: Annotated[list[str] | str, "Ids of the runs."], *, reason: Reason = None) -> UndoneRun:
     """Take back what runs of the language model stored, and restore what that ended. Their messages stay read."""
-    if missing := {*runs}.difference(id for (id,) in call.rows(_UNDONE, runs=runs)):
+    if missing := {*runs}.difference(id for (id,) in call.rows(f"{_NAMED} RETURN id", runs=runs)):
         raise ArgumentError(f"There is no run `{min(missing)}`.", hint="`memoradb memory model status` lists them.")
+    call.rows(f"{_NAMED} WHERE r.undone IS NULL SET r.undone = true", runs=runs)
     stored = call.rows(_STORED, runs=runs)
     retracted = [id for id, stays in stored if not stays]
     restored = {id for _, ids in forget_all(call, retracted, "retracted").values() for id in ids}

@@ -92,6 +92,9 @@ def test_the_chatbot_remembers_each_user_apart(tmp_path: Path, monkeypatch: pyte
                 runpy.run_path(str(EXAMPLES / "chatbot.py"), run_name="__main__")
         finally:
             server.shutdown()
+    monkeypatch.setattr("sys.stdin", io.StringIO("Hi"))
+    with pytest.raises(SystemExit, match="No answer from a model"):
+        runpy.run_path(str(EXAMPLES / "chatbot.py"), run_name="__main__")
     assert [prompt.count("Miso") for prompt in prompts] == [0, 0, 0, 1]
     assert len((EXAMPLES / "chatbot.py").read_text("utf-8").splitlines()) <= 30
 

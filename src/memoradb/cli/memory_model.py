@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Any
 import click
 import msgspec
 
+from memoradb.core.errors import ArgumentError, ConfigurationError
 from memoradb.memory.distilling.settings import Task, allow_command
 from memoradb.sharing.store import directory
 
@@ -35,6 +36,10 @@ def _words(ctx: click.Context, param: click.Parameter, text: str | None) -> list
     except ValueError:
         raise click.BadParameter("It is a program and its arguments, such as 'claude -p'.") from None
     if not (program := shutil.which(os.path.expanduser(name))):
+        if os.path.dirname(name) and os.path.isfile(os.path.expanduser(name)):
+            raise click.BadParameter(
+                f"{name!r} is not executable. Run `chmod +x` on it, or name its interpreter first."
+            )
         raise click.BadParameter(f"There is no program {name!r}.")
     if {"|", "&&", ">", "<", ";"}.intersection(arguments):
         raise click.BadParameter("It runs without a shell. Put it into a script, or after `sh -c` in quotes.")
@@ -80,12 +85,20 @@ def model(model: str, form: str, data: str | None, url: str | None, token: str |
 
 
 def _try(model: str, endpoint: str, command: list[str] | None) -> None:
-    """Raise an error unless the model answers."""
-    from memoradb.memory.distilling import models, prompts
+    """Raise an error unless the model answers a request for facts with the JSON that it asks for."""
+    from memoradb.memory.distilling import answers, models, prompts
     from memoradb.memory.operations.distilling import new_settings
 
-    statements = (prompts.line({"number": n, "text": f"The shop opens at {8 + n}."}) for n in (1, 2))
-    models.model_of(new_settings(model, endpoint, command, None))(prompts.for_contradiction(statements))
+    said = {"number": 1, "day": "Monday 2026-03-02", "speaker": "user", "text": "My shop opens at nine."}
+    ask = models.model_of(new_settings(model, endpoint, command, None))
+    text = ask(prompts.for_facts([prompts.line(said)], [])).text
+    try:
+        answers.proposals(text, {})
+    except ArgumentError:
+        raise ConfigurationError(
+            f"The model was not chosen: its answer to a test question was {answers.cleaned(text)[:200]!r}.",
+            hint='It must answer with JSON of the form {"memories": [...]}, as the prompt describes.',
+        ) from None
 
 
 @click.command("distil")

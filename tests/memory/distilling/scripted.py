@@ -33,9 +33,10 @@ def serving():
 
     class Handler(BaseHTTPRequestHandler):
         def do_POST(self):
-            assert self.path == "/v1/chat/completions"
             request = json.loads(self.rfile.read(int(self.headers["Content-Length"])))
-            if response := model.respond(request | {"key": self.headers["Authorization"]}):
+            if self.path != "/v1/chat/completions":
+                self.send_error(404)
+            elif response := model.respond(request | {"key": self.headers["Authorization"]}):
                 self.send_response(response[0])
                 self.end_headers()
                 self.wfile.write(response[1].encode())

@@ -35,16 +35,17 @@ def run(tmp_path):
 
 def test_a_command_is_chosen_distils_shows_its_cost_and_is_undone(run, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
-    (tmp_path / "my model.py").write_text(f"import sys; print({ANSWER!r} if 'Lisbon' in sys.stdin.read() else 'ok')")
+    (tmp_path / "my model.py").write_text(f"import sys; sys.stdin.read(); print({ANSWER!r})")
     run("add", MOVED, "--session", "monday")
     assert "No language model is chosen" in str(run("distil").exception)
-    assert "not finished: 1" in run("model", "--command", f"{shlex.quote(sys.executable)} 'my model.py'").output
+    assert "last ten minutes: 1" in run("model", "--command", f"{shlex.quote(sys.executable)} 'my model.py'").output
     done = run("distil")
     assert (done.exit_code, "monday: 1 stored, 0 dropped" in done.output) == (0, True)
     assert "Requests today: 1 of 100" in run("model", "status").output == run("distilling").output
     assert "The user lives in Lisbon" in run("recall", "Where does the user live?").output
     (last,) = json.loads(run("model", "--format", "json").output)["runs"]
     assert "Retracted: 1" in run("undo-run", last["id"]).output
+    assert "takes it back" not in run("undo-run", last["id"]).output
     assert run("model", "none").output.startswith("Model: none")
 
 
@@ -58,7 +59,7 @@ def test_the_last_request_of_the_budget_is_waited_for(run, model):
 
 def test_a_copy_of_a_store_does_not_run_its_command_nor_does_a_statement(run, tmp_path):
     trace = tmp_path / "ran"
-    command = python(f"open({str(trace)!r}, 'w')")
+    command = python(f"open({str(trace)!r}, 'w'); print({ANSWER!r})")
     run("add", MOVED, "--session", "monday")
     run("model", "--command", shlex.join(command))
     trace.unlink()
@@ -78,6 +79,8 @@ def test_a_copy_of_a_store_does_not_run_its_command_nor_does_a_statement(run, tm
         (["--command", "cat | cat"], "without a shell"),
         (["--command", "'"], "a program and its arguments"),
         (["--command", "cat --api-key sk-abcdefghijklmnop1234567890"], "may hold no key"),
+        (["--command", "echo hi"], "test question was 'hi'"),
+        (["--command", shlex.quote(__file__)], "not executable"),
         (["--command", "false"], "exited with status 1"),
         (["small", "--endpoint", "http://me:secret@127.0.0.1/v1"], "without user"),
     ],
@@ -86,6 +89,16 @@ def test_a_model_that_does_not_work_is_not_chosen(run, words, told):
     refused = run("model", *words)
     assert (refused.exit_code > 0, told in f"{refused.output}{refused.exception}") == (True, True)
     assert "Model: none" in run("model").output
+
+
+def test_a_server_that_is_no_model_does_not_replace_one(run, model):
+    run("model", "small", "--endpoint", model.url)
+    model.answers = ["Hello", (200, "<!DOCTYPE html><p>Welcome")]
+    assert "was 'Hello'" in str(run("model", "other", "--endpoint", model.url).exception)
+    assert "200 with a web page" in str(run("model", "other", "--endpoint", model.url).exception)
+    told = str(run("model", "other", "--endpoint", model.url.removesuffix("/v1")).exception)
+    assert f"with a web page. Did you mean {model.url}?" in told and "<" not in told
+    assert "Model: small" in run("model").output
 
 
 @pytest.mark.parametrize(

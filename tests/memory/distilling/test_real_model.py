@@ -30,7 +30,9 @@ def url():
 
     with socket.create_server(("127.0.0.1", 0)) as free:
         port = free.getsockname()[1]
-    options = f"--host 127.0.0.1 --port {port} --ctx-size 2048 --parallel 1 --threads 1 --temp 0 --n-predict 700".split()
+    options = (
+        f"--host 127.0.0.1 --port {port} --ctx-size 2048 --parallel 1 --threads 1 --temp 0 --n-predict 700".split()
+    )
     with subprocess.Popen(["llama-server", "--model", GGUF, *options], stderr=subprocess.DEVNULL) as server:
         try:
             wait_for(is_up, "llama-server")
