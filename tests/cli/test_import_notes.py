@@ -182,7 +182,8 @@ def pdf(*texts, password=None):
     writer, out = pypdf.PdfWriter(), io.BytesIO()
     for text in texts:
         page, commands = writer.add_blank_page(300, 300), DecodedStreamObject()
-        commands.set_data(f"BT /F 9 Tf 9 99 Td ({text}) Tj ET".encode() if text else b"0 0 9 9 re f")
+        lines = text.replace("\n", ") Tj 0 -12 Td (")
+        commands.set_data(f"BT /F 9 Tf 9 99 Td ({lines}) Tj ET".encode() if text else b"0 0 9 9 re f")
         page.replace_contents(commands.flate_encode())
         font = DictionaryObject({NameObject("/Subtype"): NameObject("/Type1")})
         fonts = DictionaryObject({NameObject("/F"): font})
@@ -207,6 +208,20 @@ def test_a_pdf_names_its_pages_and_a_text_that_moves_stays_retracted(db):
     assert dry.metadata == {"file": "Manual.pdf", "page": 3}
     db.memory.forget(dry.id)
     assert " 0 added" in bring(write("Manual.pdf", pdf("Oil it.", "Dry it.")))
+
+
+def test_a_pdf_loses_its_running_lines_and_headings_start_paragraphs(db):
+    full = [f"The {part} of the boat is oiled in every spring." for part in ("hull", "mast", "deck", "keel")]
+    texts = [f"{full[0]}\n1.1. Why oil?\n{full[1]}", f"{full[2]}\nWinter\n{full[3]}", "Costs 70", "Costs 95"]
+    bring(write("M.pdf", pdf(*(f"Boats\n{text}\nPage {n} of 9" for n, text in enumerate(texts, 5)))))
+    assert [text.partition("\n")[2] for text in current(db)] == [
+        f"Boats\n{full[0]}",
+        f"1.1. Why oil?\n{full[1]}",
+        full[2],
+        f"Winter\n{full[3]}",
+        "Costs 70",
+        "Costs 95",
+    ]
 
 
 def test_word_and_html_come_in_as_items(db):

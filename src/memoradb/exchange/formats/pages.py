@@ -7,6 +7,7 @@ import logging
 import re
 import warnings
 import zipfile
+from collections import defaultdict
 from collections.abc import Iterator
 from typing import Any, Final
 from unicodedata import normalize
@@ -19,6 +20,9 @@ TAGS_MAX: Final = 400_000
 
 _NOT_TEXT: Final = "head, script, style, noscript, template, svg, nav, footer, button, select, iframe, img, [hidden]"
 _ENTRY: Final = re.compile(r"[•●▪◦\uf0b7]|(?:[-*]|\d{1,2}[.)]) ")
+_SECTION: Final = re.compile(r"(?:\d{1,2}|[A-Z])(?:\.\d{1,2})+\.? ")
+_EDGE: Final = 2
+"""Lines at the top and at the bottom of a page that may be a running header or footer."""
 
 
 class Unreadable(Exception):
@@ -40,33 +44,73 @@ def pdf_pages(content: bytes) -> list[list[str] | None]:
             reader = pypdf.PdfReader(io.BytesIO(content))
             if reader.is_encrypted and not reader.decrypt(""):
                 raise Unreadable("PDF files that are locked; save a copy without the password")
-            return [_page(reader, page) for page in reader.pages]
+            pages = [_lines(reader, page) for page in reader.pages]
+            return [lines and list(_paragraphs(lines)) for lines in without_running_lines(pages)]
     except LimitReachedError:
         raise Unreadable(
             f"PDF files with a page that unpacks to over {MARKUP_BYTES_MAX >> 20} MB, or nests too deeply"
         ) from None
 
 
-def _page(reader: Any, page: Any) -> list[str] | None:
+def _lines(reader: Any, page: Any) -> list[str] | None:
     commands = page.get_contents()
     is_blank = commands is None or not commands.get_data().strip()
     text = re.sub("[\ufb00-\ufb06]", lambda ligature: normalize("NFKC", ligature[0]), page.extract_text())
     reader.resolved_objects.clear()  # it would keep every page's unpacked streams
     legible = re.sub(r"[\0-\x08\x0e-\x1f\x7f\ufffd]", "", text)
     if re.search(r"\w", legible) and len(legible) > 0.8 * len(text):
-        return list(_paragraphs(legible))
+        return [line for one in legible.splitlines() if (line := " ".join(one.split()))]
     return [] if is_blank else None
 
 
-def _paragraphs(text: str) -> Iterator[str]:
-    """Join the lines of a page. A paragraph ends before a bullet, or with a sentence that leaves its line short."""
-    lines = [line for one in text.splitlines() if (line := " ".join(one.split()))]
+def without_running_lines(pages: list[list[str] | None]) -> Iterator[list[str] | None]:
+    """Remove page numbers, and lines that recur at the edges of nearby pages. The first of these stays, as a title.
+
+    >>> list(without_running_lines([["Guide", "Oil it.", "Total 5", "-1-"], ["Guide", "Dry it.", "Total 9", "-2-"]]))
+    [['Guide', 'Oil it.', 'Total 5'], ['Dry it.', 'Total 9']]
+    """
+    seen = defaultdict[tuple[str, int | None], set[int]](set)
+    for number, lines in enumerate(pages, 1):
+        for line in (*lines[:_EDGE], *lines[-_EDGE:]) if lines else ():
+            for form in _forms(line, number):
+                seen[form].add(number)
+    enough, first = 3 if len(pages) > 3 else 2, {form: min(numbers) for form, numbers in seen.items()}
+
+    def is_running(line: str, number: int) -> bool:
+        near = {*range(number - 4, number + 5)}
+        recurring = (form for form in _forms(line, number) if len(seen[form] & near) >= enough)
+        return line == str(number) or any(form[1] is not None or first[form] < number for form in recurring)
+
+    for number, lines in enumerate(pages, 1):
+        kept = list(lines or ())
+        for edge in (0, -1) * _EDGE:
+            if len(kept) > 1 and is_running(kept[edge], number):
+                del kept[edge]
+        yield lines and kept
+
+
+def _forms(line: str, page: int) -> Iterator[tuple[str, int | None]]:
+    """Yield a line as it is, and without each number together with that number's distance from the page's."""
+    yield line, None
+    for found in re.finditer(r"(?<![\d.,])\d{1,4}(?![\d,]|\.\d)", line[:200]):
+        if abs(int(found[0]) - page) <= 50 or found[0] == line:  # others count something else, such as invoices
+            yield f"{line[: found.start()]}#{line[found.end() :]}", int(found[0]) - page
+
+
+def _paragraphs(lines: list[str]) -> Iterator[str]:
+    """Join lines. A paragraph ends before a bullet or heading, or with a sentence that leaves its line short."""
     width, kept = sorted(map(len, lines))[len(lines) * 4 // 5], list[str]()
+
+    def is_heading(line: str) -> bool:
+        return len(line) < 0.7 * width and (line[0].isupper() or line[0].isdigit()) and line[-1] not in ".!?。,;:"
+
     for line, following in zip(lines, [*lines[1:], ""], strict=True):
         is_short = len(line) < 0.85 * width
         is_broken = re.search(r"[^\W\d]-$", line) and following[:1].islower()
         kept.append(line[:-1] if is_broken else line + ("\n" if is_short else " "))
-        if not following or _ENTRY.match(following) or (is_short and line[-1] in ".!?。"):
+        is_end = line[-1] in ".!?。" and not _SECTION.match(line) and (is_short or is_heading(following or "."))
+        is_section = _SECTION.match(following) and len(following) < max(0.7 * width, 50) and following[-1] not in ".,;:"
+        if not following or _ENTRY.match(following) or is_end or (is_section and not all(map(is_heading, kept))):
             yield "".join(kept).strip()
             kept.clear()
 
