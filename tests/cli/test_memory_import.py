@@ -224,7 +224,7 @@ def test_import_and_export_work_on_a_server(db):
 
 
 def test_secrets_are_masked_and_counted_unless_they_are_kept_and_an_export_keeps_them(db):
-    assert "secrets replaced by [secret] (1)" in bring(write("a.md", "The password is hunter2"))
+    assert "--keep-secrets (1)\n    a.md" in bring(write("a.md", "The password is hunter2"))
     assert "0 added" in bring("a.md")
     bring(write("b.md", "The password is hunter3"), "--keep-secrets")
     assert memoradb("memory", "export", "all.jsonl", "--data", "data").exit_code == 0

@@ -154,6 +154,17 @@ def test_slack_has_names_threads_and_edits(db):
     assert "0 added" in bring(export("Sunday?", edited={"ts": "1711026500.0"}))
 
 
+def test_a_bot_is_a_speaker_and_a_name_that_nobody_has_is_reported(db):
+    day = [
+        {"type": "message", "user": "U1", "username": "Ada", "text": "Push", "ts": "1711026301.1"},
+        {"type": "message", "subtype": "bot_message", "bot_id": "B1", "text": "Built", "ts": "1711026302.1"},
+    ]
+    told = bring(write("boat/2024-03-21.json", json.dumps(day)), "--me", "Nobody")
+    assert "no speaker has (1)\n    Nobody" in told and "--me NAME (1)\n    Ada" in told
+    assert said(db) == [("Ada", "Push", 2), ("bot B1", "Built", 2)]
+    assert "Warnings" not in bring("boat", "--me", "ada")
+
+
 @pytest.mark.parametrize("line_end", [b"\n", b"\r\n"])
 def test_a_mailbox_gives_threads_in_order_without_what_was_quoted(db, line_end):
     write("mail/Inbox", MAILBOX.replace(b"\n", line_end))

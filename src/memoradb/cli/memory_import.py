@@ -12,7 +12,7 @@ import msgspec
 from memoradb.exchange import formats, history, importing, note_files
 from memoradb.exchange.formats.documents import Reading
 from memoradb.exchange.formats.written_times import ORDERS
-from memoradb.exchange.report import Report
+from memoradb.exchange.report import EXAMPLES_MAX, Report
 
 from .memory_output import say
 from .options import project_named, target_options
@@ -77,6 +77,8 @@ def command(
             for path in paths:
                 with progress("Importing") as advance:
                     importing.Import(db, reading, advance).run(path)
+            for name in sorted({*reading.me} - reading.met):
+                reading.report.warnings.add("names of --me that no speaker has", name)
         except OSError as error:
             raise click.ClickException(str(error)) from None
         finally:  # an interrupted import keeps what it has stored
@@ -103,6 +105,8 @@ def _show(report: Report, form: str) -> None:
             say(f"{what} ({remark.count:,})", "  ")
             for example in remark.examples:
                 say(example, "    ")
+            if remark.count > len(remark.examples) == EXAMPLES_MAX:
+                say("...", "    ")
     if known:
         say("Known formats, also in zip and tar archives:", bold=True)
     for name in known:

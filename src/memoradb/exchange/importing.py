@@ -8,6 +8,7 @@ from __future__ import annotations
 import re
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import ExitStack
+from copy import deepcopy
 from itertools import chain, groupby, islice
 from pathlib import Path
 from typing import Any, Final
@@ -19,6 +20,7 @@ from memoradb.core.errors import ArgumentError, ArithmeticOverflow, ConstraintEr
 from memoradb.core.heap import give_back_freed_memory
 from memoradb.memory.attribute import HasMemory
 from memoradb.memory.operations.transfer import Document, adopt, restore
+from memoradb.memory.secrets import mask_inputs
 
 from . import history, json_lines
 from .capturing import Capture
@@ -50,7 +52,8 @@ _DAMAGED: Final = "damaged places; the whole records before them were read"
 _PAGES: Final = "chats as web pages; import the export in JSON instead"
 _LINKED: Final = "archives that Claude's manifest links to; download them into one folder, and import that"
 _WORKING: Final = "transcripts of sub-agents, and other working files of assistants"
-_MASKED: Final = "secrets replaced by [secret]"
+_MASKED: Final = "secrets replaced by [secret]; if they are none, import with --keep-secrets"
+_MASKED_SESSIONS: Final = "secrets replaced by [secret] in assistants' sessions"
 _REFUSED: Final = "records that the store refused"
 _REFUSALS: Final = (ArgumentError, ArithmeticOverflow, TypeMismatch, ConstraintError, LimitError)
 
@@ -157,7 +160,7 @@ class Import:
             try:
                 capture = Capture(self._db, name, space=self._reading.space)
                 report.memories.update(capture.store(chain([turn], found))._asdict())
-                report.warnings.add(_MASKED, count=capture.masked)
+                report.warnings.add(_MASKED_SESSIONS, str(file.name), capture.masked)
             except _REFUSALS as error:
                 report.failed.add(_REFUSED, f"{file.name}: {error.message}")
 
@@ -306,7 +309,8 @@ class _Batch:
             operation, others = adopt, {"keep_secrets": self._keeps_secrets}
         try:
             counts = asdict(self._db.memory.run(operation, others | {self._argument: [value for value, _ in some]}))
-            self._report.warnings.add(_MASKED, count=counts.pop("masked") or 0)
+            for value, place in some if counts.pop("masked") else ():  # the store gives only the sum
+                self._report.warnings.add(_MASKED, place, sum(mask_inputs({"documents": [deepcopy(value)]})))
             self._report.memories.update(counts)
         except _REFUSALS as error:
             if len(some) == 1:

@@ -42,6 +42,7 @@ class Message(NamedTuple):
     thread: str | None = None
     edited: Any = None
     """The time of its last edit, which replaces the text of an earlier import."""
+    is_bot: bool = False
 
 
 def sessions(reading: Reading, chat: str, title: str | None, messages: Iterable[Message]) -> Iterator[Document]:
@@ -52,7 +53,7 @@ def sessions(reading: Reading, chat: str, title: str | None, messages: Iterable[
             if last is None or abs(message.at.replace(tzinfo=None) - last) > SILENCE or count == SESSION_MESSAGES_MAX:
                 session, count = f"{chat}/{message.at:%Y-%m-%dT%H:%M:%S}", 0
             count, last = count + 1, message.at.replace(tzinfo=None)
-        if message.is_own or message.speaker not in reading.speakers:
+        if message.is_own or (message.speaker and not message.is_bot and message.speaker not in reading.speakers):
             reading.speakers[message.speaker or ""] = message.is_own
         options = {"speaker": message.speaker, "session": f"{chat}/{message.thread}" if message.thread else session}
         options |= PERSON if message.is_own else _OTHER

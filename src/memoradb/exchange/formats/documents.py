@@ -55,10 +55,14 @@ class Reading(Struct):
     """The names of Slack's users and channels, by id."""
     speakers: dict[str, bool] = {}
     """Whether each speaker in chats and mail has been the user."""
+    met: set[str] = set()
+    """The names of ``me`` that a speaker has had."""
 
     def is_me(self, *names: str | None) -> bool:
         """Return whether one of a speaker's names is the user's."""
-        return any(name and name.casefold() == own.casefold() for own in self.me for name in names)
+        same = {own for own in self.me for name in names if name and name.casefold() == own.casefold()}
+        self.met |= same
+        return bool(same)
 
     def part(self, value: Any, kind: type[T]) -> T | None:
         """Convert a part of a record. If it is invalid, report it and return None, so that the rest is kept."""

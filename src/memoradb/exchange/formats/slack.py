@@ -52,6 +52,7 @@ class _Message(Struct):
     text: str | None = None
     user: str | None = None
     username: str | None = None
+    bot_id: str | None = None
     user_profile: _Named | None = None
     bot_profile: _Named | None = None
     thread_ts: str | float | None = None
@@ -92,9 +93,11 @@ def _said(records: Iterator[Any], reading: Reading) -> Iterator[Message]:
             speaker = reading.names.get(one.user or "") or (profile and profile.shown()) or one.username or one.user
             if speaker and speaker == one.user:
                 reading.report.warnings.add("Slack users known only by id; import the whole export", speaker)
+            speaker = speaker or (one.bot_id and f"bot {one.bot_id}")  # older exports do not name integrations
             text = _MARKUP.sub(plain, text).replace("&lt;", "<").replace("&gt;", ">").replace("&amp;", "&")
-            is_own = bool(one.text) and one.subtype != "bot_message" and reading.is_me(speaker, one.user)
+            is_bot = one.subtype == "bot_message"
+            is_own = not is_bot and reading.is_me(speaker, one.user) and bool(one.text)
             thread, edited = str(one.thread_ts or ""), one.edited and one.edited.get("ts")
             yield Message(
-                ("slack", one.ts, one.user), speaker, reading.time(one.ts), text, is_own, thread or None, edited
+                ("slack", one.ts, one.user), speaker, reading.time(one.ts), text, is_own, thread or None, edited, is_bot
             )

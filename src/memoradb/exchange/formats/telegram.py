@@ -63,7 +63,7 @@ def _messages(chat: _Chat, values: Iterator[Any], reading: Reading) -> Iterator[
             sender = str(one.from_id or "").removeprefix("user")
             # A chat of two has the id and the name of the other side.
             is_of_two = chat.type in ("personal_chat", "bot_chat") and bool(chat.id and sender)
-            is_own = chat.type == "saved_messages" or sender == str(chat.user_id) or reading.is_me(one.speaker)
+            is_own = reading.is_me(one.speaker) or chat.type == "saved_messages" or sender == str(chat.user_id)
             is_own = is_own or (is_of_two and not chat.user_id and sender != str(chat.id) and one.speaker != chat.name)
             if one.forwarded_from != "":
                 text, is_own = f"Forwarded from {one.forwarded_from or 'a deleted account'}: {text}", False
