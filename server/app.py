@@ -45,6 +45,7 @@ from .http.memory import MemoryHandler
 from .http.query import QueryHandler
 from .http.transactions import BeginHandler, CommitHandler, RollbackHandler
 from .http.window import FeedHandler, FileHandler, OperationHandler, SharedReads
+from .mcp.http import McpHandler
 from .scheduler import QUICK_SWITCHES
 from .wire.listener import WireConnection
 
@@ -153,13 +154,12 @@ class Server:
         self.config = config
         self.endpoint = Endpoint(database, config)
         self.core = self.endpoint.core
-        self._http: HttpListener | None = None
+        self._http: list[HttpListener] = []
         self._wire: asyncio.Server | None = None
         self._connections: set[WireConnection] = set()
         self._mcp_stopped = asyncio.Event()
         self._background: list[asyncio.Task[Any]] = []
         self._sockets = list(listeners)
-        self._stopping = False
         self._backup = contextlib.AsyncExitStack()
 
     async def start(self) -> None:
@@ -183,13 +183,7 @@ class Server:
         sockets = iter(self._sockets)
         loop = asyncio.get_running_loop()
         if config.http_port:
-            # The handlers enforce the body limit and report an error. Tornado would just close the connection.
-            http = self._http = HttpListener(
-                make_application(self.endpoint),
-                note_activity=self.endpoint.note_activity,
-                max_body_size=4 * DISCARD_BYTES_MAX,
-            )
-            http.add_socket(next(sockets))
+            self._listen(make_application(self.endpoint), next(sockets))
         if config.wire_port:
             self._wire = await loop.create_server(
                 lambda: WireConnection(self.endpoint, self._connections), sock=next(sockets)
@@ -200,7 +194,15 @@ class Server:
             accept_links(self.endpoint, self._connections)
         self._in_background(self._warm_up())
         if config.mcp_port:
-            self._in_background(self._serve_mcp(next(sockets)))
+            given = {"endpoint": self.endpoint, "loaded": (loaded := loop.create_future())}
+            self._listen(Application([(".*", McpHandler, given)], log_function=lambda handler: None), next(sockets))
+            self._in_background(self._serve_mcp(loaded))
+
+    def _listen(self, application: Application, listener: socket.socket) -> None:
+        # The handlers enforce the body limit and report an error. Tornado would just close the connection.
+        note_activity = self.endpoint.note_activity
+        self._http.append(HttpListener(application, note_activity=note_activity, max_body_size=4 * DISCARD_BYTES_MAX))
+        self._http[-1].add_socket(listener)
 
     async def _start_backup(self) -> None:
         database = self.core.database
@@ -220,54 +222,29 @@ class Server:
         await asyncio.to_thread(lambda: self.core.database.execute("RETURN 1"))
         await asyncio.to_thread(import_lazy_modules)
 
-    async def _serve_mcp(self, listener: socket.socket) -> None:
+    async def _serve_mcp(self, loaded: asyncio.Future[Any]) -> None:
         try:
-            uvicorn = await asyncio.to_thread(lambda: import_module("uvicorn"))
-            app = await asyncio.to_thread(lambda: import_module("memoradb.server.mcp.app"))
-        except BaseException:
-            listener.close()  # disconnect waiting clients instead of letting them hang
-            raise
-        if self._stopping:
-            return
-        # Silence the SDK's startup messages, which repeat our own.
-        logging.getLogger("mcp").setLevel(logging.WARNING)
-
-        from .mcp.http import Connection
-
-        http = app.HttpApp(self.endpoint)
-        settings = uvicorn.Config(
-            http,
-            http=Connection,
-            ws="none",
-            log_level="warning",
-            access_log=False,
-            proxy_headers=False,
-            lifespan="off",
-            timeout_graceful_shutdown=1,
-        )
-        server = uvicorn.Server(settings)
-        server.capture_signals = contextlib.nullcontext  # the command handles signals
-        async with http.open():
-            serving = asyncio.ensure_future(server.serve(sockets=[listener]))
-            await self._mcp_stopped.wait()
-        # Stop uvicorn last. Otherwise it waits for open event streams, then cancels them with a traceback.
-        server.should_exit = True
-        await serving
+            app = (await asyncio.to_thread(import_module, "memoradb.server.mcp.app")).HttpApp(self.endpoint)
+            logging.getLogger("mcp").setLevel(logging.WARNING)  # its startup messages repeat our own
+            async with app.open():
+                loaded.set_result(app)
+                await self._mcp_stopped.wait()
+        finally:
+            loaded.cancel()  # if the SDK failed to load, waiting clients must not hang
 
     async def stop(self) -> None:
         """Stop accepting connections, let running statements finish or cancel them, then disconnect all clients."""
-        self._stopping = True
-        if self._http is not None:
-            self._http.stop()
+        for listener in self._http:
+            listener.stop()
         if self._wire is not None:
             self._wire.close()
         await self.endpoint.drain(self.config.grace_seconds)
         self._mcp_stopped.set()
-        if self._http is not None:
-            await self._http.close_all_connections()
         for connection in list(self._connections):
             connection.close()
-        await asyncio.gather(*self._background, return_exceptions=True)
+        await asyncio.gather(*self._background, return_exceptions=True)  # this ends MCP's event streams
+        for listener in self._http:
+            await listener.close_all_connections()
         self._close()
         QUICK_SWITCHES.release()
         await self._backup.aclose()

@@ -30,6 +30,7 @@ _RULED_OUT: Final = re.compile(r";\s*q=0(\.0*)?\s*(;|$)")
 class Handler(BodyHandler):
     """A handler of JSON requests."""
 
+    protocol = "http"
     endpoint: Endpoint
     session: Session
     """Set by ``authenticate``."""
@@ -77,7 +78,7 @@ class Handler(BodyHandler):
         headers = self.request.headers
         self.session = Session(
             self.endpoint,
-            "http",
+            self.protocol,
             secret=bearer(headers.get("Authorization", "")),
             name=headers.get("User-Agent", ""),
             address=self.request.remote_ip or "",

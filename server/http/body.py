@@ -90,6 +90,14 @@ class BodyHandler(RequestHandler):
             hint="Send it in parts, for example as several UNWIND statements.",
         )
 
+    def upload(self) -> Payload:
+        """Return the request body, or raise ``LimitError`` if it is too long or there was no room for it."""
+        if self.received_bytes > self._bytes_max:
+            raise self._too_long()
+        if self._upload.size < self.received_bytes:
+            raise no_room()
+        return self._upload
+
     async def body(self, *, msgpack: bool = False, timed: bool = False) -> dict[str, Any]:
         """Take the request body and decode it as a JSON object or a MessagePack map.
 
@@ -99,13 +107,10 @@ class BodyHandler(RequestHandler):
             LimitError: the body is too long, or there was no room for it.
             RemoteProtocolError: the body is something else.
         """
-        if self.received_bytes > self._bytes_max:
-            raise self._too_long()
-        if self._upload.size < self.received_bytes:
-            raise no_room()
+        upload = self.upload()
 
         def decode() -> Any:
-            data = self._upload.take()
+            data = upload.take()
             if timed and len(data) > SKIMMED_BYTES_MIN:
                 limit_current(short_fields(data).get("timeout_ms") if msgpack else json_timeout(data))
             try:
@@ -144,14 +149,20 @@ class BodyHandler(RequestHandler):
         self._watchdog.stop()
         try:
             for step in body.steps():
-                self._watchdog.watch(self._stream.close, len(step))
-                self.write(step)
-                await self._while_connected(self.flush())
+                await self.send_step(step)
         except (Cancelled, OSError):
             self._finished = True  # the client is gone
         finally:
             body.close()
             self._release()
+
+    async def send_step(self, step: bytes) -> None:
+        """Send a part of the body. Raise ``Cancelled`` or ``OSError`` if the client is gone, or does not read it."""
+        if self._is_gone:
+            raise Cancelled("The client has disconnected.")
+        self._watchdog.watch(self._stream.close, len(step))
+        self.write(step)
+        await self._while_connected(self.flush())
 
     def send_bytes(self, body: bytes, media_type: str, status: int = 200) -> None:
         """Send a short encoded body."""

@@ -54,7 +54,7 @@ class Handlers:
         """Return the session for one request, under the name that the client gave."""
         endpoint, client = await self._endpoint(), context.session.client_params
         from ..options import RequestOptions, from_headers
-        from ..session import Session
+        from ..session import Session, bearer
 
         name = client.client_info.name if client else ""
         if context.request is None:
@@ -62,8 +62,11 @@ class Handlers:
                 endpoint, "mcp", name=name, address=self._address, is_model=is_model, import_directory=self._imports
             )
         try:
-            options = from_headers(RequestOptions, context.request.headers.get)
-            return _http_session(endpoint, context.request.scope, name=name, is_model=is_model, options=options)
+            headers, address = context.request.headers, context.request.client.host
+            secret, options = bearer(headers.get("Authorization", "")), from_headers(RequestOptions, headers.get)
+            return Session(
+                endpoint, "mcp", secret=secret, name=name, address=address, is_model=is_model, options=options
+            )
         except (ArgumentError, AuthenticationError) as error:  # the token may be revoked while the body arrives
             raise MCPError(types.INVALID_REQUEST, error.message) from error
 
@@ -214,11 +217,9 @@ def make_server(endpoint: Callable[[], Awaitable[Endpoint]], client: Client, add
 
 
 class HttpApp:
-    """The ASGI application that serves MCP at ``/mcp`` and checks the server's token, if any."""
+    """The ASGI application that serves MCP at ``/mcp``, for clients that ``http.McpHandler`` has admitted."""
 
     def __init__(self, endpoint: Endpoint) -> None:
-        self._endpoint = endpoint
-
         async def ready() -> Endpoint:
             return endpoint
 
@@ -228,41 +229,23 @@ class HttpApp:
             host=endpoint.config.host, transport_security=security(endpoint.config, endpoint.tokens.required)
         )
         self._sessions = server.session_manager
-        self._is_open = False
+        self.is_open = False
 
     @asynccontextmanager
     async def open(self) -> AsyncIterator[None]:
         """Accept requests within the block. On exit, end those still open, such as event streams."""
         async with self._sessions.run():
-            self._is_open = True
+            self.is_open = True
             try:
                 yield
             finally:
-                self._is_open = False
+                self.is_open = False
 
-    async def __call__(self, scope: Any, receive: Any, send: Any) -> None:
+    async def __call__(self, principal: str, scope: Any, receive: Any, send: Any) -> None:
         """Answer one request."""
-        from .http import guarded, refuse
-
-        if not self._is_open:
-            await refuse(send, 503, b"The server stops.\n")
-            return
-        try:
-            principal = _http_session(self._endpoint, scope).caller.name
-        except AuthenticationError:
-            await refuse(send, 401, b"A valid token is needed.\n", (b"www-authenticate", b"Bearer"))
-            return
         # The SDK lets only the user who opened an MCP session use it, cancel its requests or end it.
         scope["user"] = AuthenticatedUser(AccessToken(token="", client_id=principal, scopes=[]))
-        limit_ms = self._endpoint.config.query_timeout_ms
-        await guarded(self._app, scope, receive, send, has_token=self._endpoint.tokens.required, limit_ms=limit_ms)
-
-
-def _http_session(endpoint: Endpoint, scope: Any, **settings: Any) -> Session:
-    from ..session import Session, bearer
-
-    secret = bearer(dict(scope["headers"]).get(b"authorization", b"").decode("latin-1"))
-    return Session(endpoint, "mcp", secret=secret, address=(scope.get("client") or ("",))[0], **settings)
+        await self._app(scope, receive, send)
 
 
 def security(config: ServerConfig, has_tokens: bool = False) -> TransportSecuritySettings:

@@ -1,98 +1,86 @@
-"""Apply the bounds and checks of ``transport`` to MCP over HTTP."""
+"""MCP over HTTP: a Tornado handler that calls the SDK's ASGI application. It does not import the SDK."""
 
 from __future__ import annotations
 
-from typing import Any
+import asyncio
+from collections.abc import Awaitable
+from typing import TYPE_CHECKING, Any, Final
 
-import h11
-from uvicorn.protocols.http.h11_impl import H11Protocol
+from memoradb.core.errors import Cancelled, DatabaseClosed, RemoteProtocolError
 
-from memoradb.core.errors import LimitError, RemoteProtocolError
-
-from ..http.errors import refusal
+from ..endpoint import Endpoint
+from ..http.base import Handler
 from ..transport.browsers import check_local
-from ..transport.traffic import Payload, Watchdog, admit, connections, no_room
 from .large import REQUEST_BYTES_MAX, detach
 
+if TYPE_CHECKING:
+    from .app import HttpApp
 
-class Connection(H11Protocol):
-    """A uvicorn connection that is counted, and closed when a request or response stalls."""
+STEP_BYTES: Final = 1 << 16
 
-    def connection_made(self, transport: Any) -> None:
-        self._reading, self._writing = Watchdog(), Watchdog()
-        super().connection_made(transport)
+
+class McpHandler(Handler):
+    """Every request on the MCP port. ``loaded`` gives the application once the SDK is imported."""
+
+    protocol = "mcp"
+
+    def initialize(self, endpoint: Endpoint, loaded: Awaitable[HttpApp] | None = None) -> None:
+        super().initialize(endpoint)
+        self._loaded, self._disconnected = loaded, asyncio.Event()
+
+    def prepare(self) -> None:
         try:
-            admit(self)
-        except LimitError as error:
-            transport.write(refusal(error))
-            transport.close()
-
-    def connection_lost(self, exc: Exception | None) -> None:
-        connections.discard(self)
-        self._reading.stop()
-        self._writing.stop()
-        super().connection_lost(exc)
-
-    def data_received(self, data: bytes) -> None:
-        super().data_received(data)
-        self._watch(len(data))
-
-    def on_response_complete(self) -> None:
-        super().on_response_complete()
-        self._watch(0)  # a pipelined request may have begun
-
-    def _watch(self, moved: int) -> None:
-        state = self.conn.their_state
-        if state is h11.SEND_BODY or (state is h11.IDLE and self.conn.trailing_data[0]):
-            self._reading.watch(self.transport.abort, moved)
-        else:
-            self._reading.stop()
-
-    def pause_writing(self) -> None:
-        super().pause_writing()
-        self._writing.watch(self.transport.abort)
-
-    def resume_writing(self) -> None:
-        super().resume_writing()
-        self._writing.stop()
-
-
-async def guarded(app: Any, scope: Any, receive: Any, send: Any, *, has_token: bool, limit_ms: int) -> None:
-    """Check where a request comes from, receive its body, and pass it to the SDK's ASGI application."""
-    headers = {name: value.decode("latin-1") for name, value in scope["headers"]}
-    for status, origin in () if has_token else ((421, None), (403, headers.get(b"origin"))):
-        try:
-            check_local(headers.get(b"host", ""), origin)
+            if not self.endpoint.tokens.required:
+                check_local(self.request.host, None)
         except RemoteProtocolError as error:
-            return await refuse(send, status, f"{error.message}\n".encode())
-    body, is_coming = Payload(), True
-    try:
+            self.refuse(error, 421)  # as the SDK answers a foreign host
+        else:
+            super().prepare()
+
+    def admit(self) -> None:
+        self.expect_body(REQUEST_BYTES_MAX)
+
+    def on_connection_close(self) -> None:
+        super().on_connection_close()
+        self._disconnected.set()
+
+    async def get(self, *_: str) -> None:
+        text, _kept = await detach(self.upload(), self.endpoint.config.query_timeout_ms)
+        assert self._loaded is not None
+        if not (app := await asyncio.shield(self._loaded)).is_open:
+            raise DatabaseClosed("The server is stopping.")
+        request, events = self.request, [{"type": "http.request", "body": text}]
+
+        async def receive() -> dict[str, Any]:
+            return events.pop() if events else await self._disconnected.wait() and {"type": "http.disconnect"}
+
+        scope = {
+            "type": "http",
+            "asgi": {"version": "3.0"},
+            "http_version": request.version.removeprefix("HTTP/"),
+            "method": request.method,
+            "scheme": request.protocol,
+            "path": request.path,
+            "query_string": request.query.encode("latin-1"),
+            "headers": [(name.lower().encode(), text.encode("latin-1")) for name, text in request.headers.get_all()],
+            "client": (request.remote_ip, 0),
+        }
+        await app(self.session.caller.name, scope, receive, self._send)
+
+    post = delete = get
+
+    async def _send(self, event: dict[str, Any]) -> None:
+        if event["type"] == "http.response.start":
+            self.set_status(event["status"])
+            self.clear_header("Content-Type")
+            for name, value in event.get("headers", ()):
+                self.set_header(name.decode("latin-1"), value)
+            if event["status"] != 200:
+                return  # else the client must learn at once that an event stream is open
+        body = event.get("body", b"")
         try:
-            while max(body.size, int(headers.get(b"content-length", 0))) <= REQUEST_BYTES_MAX:
-                if not is_coming:
-                    break
-                event = await receive()
-                if event["type"] != "http.request":
-                    return None
-                body.add(event.get("body", b""))
-                is_coming = event.get("more_body", False)
-            else:
-                return await refuse(send, 413, b"Request body too large\n")
-            text, _kept = await detach(body, limit_ms)
-        except (LimitError, MemoryError):
-            return await refuse(send, 503, f"{no_room()}\n".encode())
-        events = [{"type": "http.request", "body": text}]
-
-        async def replay() -> Any:
-            return events.pop() if events else await receive()
-
-        return await app(scope, replay, send)
-    finally:
-        body.abandon()
-
-
-async def refuse(send: Any, status: int, why: bytes, *headers: tuple[bytes, bytes]) -> None:
-    """Send a plain-text response."""
-    start = {"type": "http.response.start", "status": status, "headers": [(b"content-type", b"text/plain"), *headers]}
-    await send(start)
-    await send({"type": "http.response.body", "body": why})
+            for start in range(0, len(body) or 1, STEP_BYTES):
+                await self.send_step(body[start : start + STEP_BYTES])
+        except (Cancelled, OSError):
+            self._finished = True  # the client is gone, which ``receive`` tells the SDK
+        self._watchdog.stop()  # an event stream may be silent for any time
