@@ -13,12 +13,11 @@ from memoradb.core.values import Value
 from .call import Call
 from .facts import Topic, settle_again
 from .fields import to_value
-from .local_time import refers_to
+from .local_time import has_passed, refers_to
 from .names import Names
 from .predicates import Predicate
 from .rejection import KEYS, claims, retraction
 from .schema import CURRENT, MEDIUM, RESTS_ON, STALE_VECTORS, TRUST, MemoryType
-from .selection import has_passed
 from .sources import inherit_links, revision_of
 from .storing import TIMES, Stored, check, keys_of, store_items
 from .telling import Item

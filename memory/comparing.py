@@ -14,7 +14,7 @@ from typing import Any, Final
 
 from memoradb.core.temporal import DateTime
 
-from .selection import has_passed
+from .local_time import has_passed
 from .texts import fold
 
 _LONG_MIN: Final = 6

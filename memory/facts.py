@@ -20,9 +20,9 @@ from memoradb.core.temporal import DateTime, at_instant
 from memoradb.core.values import Value
 
 from .call import Call
+from .local_time import bound
 from .names import IS_OF_SUBJECT, SELF, SPEAKER, USER, Names, key_of
 from .predicates import Predicate, spellings
-from .selection import bound
 from .texts import fold
 
 FEW: Final = 64

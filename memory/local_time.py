@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 from memoradb.core import calendar
 from memoradb.core.calendar import DAY_NS, SECOND_NS
-from memoradb.core.errors import ArgumentError, MemoraDBError
+from memoradb.core.errors import ArgumentError, MemoraDBError, MemQLError
 from memoradb.core.temporal import Date, DateTime, LocalDateTime, at_instant, at_zone
 from memoradb.core.temporal_parse import parse_datetime
 
@@ -123,3 +123,16 @@ def _in_words(text: str, now: DateTime, zone: str | None) -> DateTime | None:
     if len(days) > 1:
         raise ArgumentError(f"{text!r} may be past or to come.", hint="Add `last`, `next` or the year.")
     return _unnamed(at_zone(LocalDateTime(days.pop(), ns), zone or 0)) if days and ns < DAY_NS else None
+
+
+def bound(time: DateTime) -> DateTime:
+    """Return the least datetime of an instant, for ``>=`` and ``<``: MemQL orders equal instants by their offsets."""
+    try:
+        return at_instant(time.utc_ns(), -18 * 3_600)
+    except MemQLError:  # the first hours of the calendar
+        return time
+
+
+def has_passed(end: object, now_ns: int) -> bool:
+    """Return whether a ``valid_to`` has been reached. A current memory then counts as ended, whatever its status."""
+    return isinstance(end, DateTime) and end.utc_ns() <= now_ns

@@ -119,6 +119,9 @@ class Relation(Choice):
     )
 
 
+IS_MEMORY: Final = "m.id IS NOT NULL AND m.content IS NOT NULL"
+"""Excludes nodes that have the label, but no id or no text."""
+
 RESTS_ON: Final = ("BASED_ON", "DERIVES_FROM")
 """The relationship types from a memory to its sources."""
 

@@ -8,13 +8,13 @@ from typing import Annotated, Any, Final, TypedDict
 
 import msgspec
 
-from memoradb.core.errors import ArgumentError, MemQLError
-from memoradb.core.temporal import DateTime, at_instant
+from memoradb.core.errors import ArgumentError
+from memoradb.core.temporal import DateTime
 
 from . import metadata
 from .call import Call
 from .fields import to_value
-from .local_time import local
+from .local_time import bound, has_passed, local
 from .projects import present_name
 from .schema import CURRENT, Grade, MemoryType, Status
 from .telling import Moment
@@ -42,7 +42,7 @@ HAS_LAPSED: Final = f"m.valid_to IS NOT NULL AND m.valid_to <= datetime() AND m.
 IN_STATUSES: Final = f"""\
 (m.status IN $statuses AND (m.valid_to IS NULL OR NOT coalesce({HAS_LAPSED}, false))
   OR 'ended' IN $statuses AND {HAS_LAPSED})"""
-"""The MemQL predicate on ``m`` for ``statuses``; see ``has_passed``."""
+"""The MemQL predicate on ``m`` for ``statuses``; see ``local_time.has_passed``."""
 STATUS: Final = f"CASE WHEN {HAS_LAPSED} THEN 'ended' ELSE m.status END"
 """The status of ``m`` as it is shown. Over all memories, grouping by ``HAS_LAPSED`` is much faster."""
 CONDITIONS: Final = {
@@ -105,19 +105,6 @@ def check_period(selection: Mapping[str, Any]) -> None:
     since, until = selection.get("since"), selection.get("until")
     if since is not None and until is not None and until.utc_ns() < since.utc_ns():
         raise ArgumentError(f"`until`, {until}, is before `since`, {since}.")
-
-
-def bound(time: DateTime) -> DateTime:
-    """Return the least datetime of an instant, for ``>=`` and ``<``: MemQL orders equal instants by their offsets."""
-    try:
-        return at_instant(time.utc_ns(), -18 * 3_600)
-    except MemQLError:  # the first hours of the calendar
-        return time
-
-
-def has_passed(end: object, now_ns: int) -> bool:
-    """Return whether a ``valid_to`` has been reached. A current memory then counts as ended, whatever its status."""
-    return isinstance(end, DateTime) and end.utc_ns() <= now_ns
 
 
 def conditions(call: Call, selection: Selection) -> tuple[str, dict[str, Any]]:

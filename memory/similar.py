@@ -16,8 +16,8 @@ import msgspec
 
 from memoradb.core.pieces import checked, slices
 
+from .local_time import has_passed
 from .schema import CURRENT
-from .selection import has_passed
 
 if TYPE_CHECKING:
     from .call import Call

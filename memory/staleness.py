@@ -15,16 +15,17 @@ from typing import Any, Final, NamedTuple, TypeAlias
 
 import numpy as np
 
-from memoradb.core.columns import BoolArray, IntArray, StringColumn
+from memoradb.core.columns import BoolArray, Column, IntArray, StringColumn
 from memoradb.core.errors import HistoryUnavailable
-from memoradb.core.temporal import DateTime, at_instant
+from memoradb.core.pieces import paced
+from memoradb.core.temporal import SECOND_NS, DateTime, at_instant
+from memoradb.core.temporal_columns import TemporalColumn, TemporalKind
 from memoradb.storage.store.snapshot import Snapshot
 from memoradb.storage.view import Element
 
 from .call import Call
 from .derivation import SOURCES, grouped, read, spread, walk
-from .recall.times import on_side
-from .selection import has_passed
+from .local_time import has_passed
 from .sources import Mark, marks_in
 
 KEPT_MIN: Final = 64
@@ -161,3 +162,14 @@ class Staleness:
                     self.stale[slot] = self.stale.get(slot, 0) | 1 << place
         accepted = cache(lambda slot: sum(1 << places[mark] for mark in marks(slot).values() if mark in places))
         spread(self.stale, dependants, accepted)
+
+
+def on_side(times: Column, bound: DateTime, *, before: bool) -> BoolArray:
+    """Return a mask of the times before ``bound``, or else of those from it on. Other values are in neither."""
+    limit = bound.utc_ns()
+    if isinstance(times, TemporalColumn) and times.kind is TemporalKind.DATETIME:
+        found = (times.arrays[0] - (times.arrays[1] < limit % SECOND_NS) < limit // SECOND_NS) == before
+        return found if times.mask is None else found & ~times.mask
+    return np.array(
+        [type(at) is DateTime and (at.utc_ns() < limit) == before for at in paced(times.values())], np.bool_
+    )

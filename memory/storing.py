@@ -25,7 +25,7 @@ from . import texts
 from .call import Call
 from .facts import Fact, Settled, Told, hold, settle_again
 from .fields import to_value
-from .local_time import refers_to
+from .local_time import has_passed, refers_to
 from .metadata import members_of
 from .names import Names
 from .operation import Written
@@ -33,7 +33,6 @@ from .predicates import predicate_name
 from .rejection import Rejections
 from .schema import CURRENT, MEDIUM, RESTS_ON, make_schema, possible_values
 from .secrets import Masked
-from .selection import has_passed
 from .similar import SIMILAR_MAX, WRITER_WAIT_SECONDS, Similar, similar_to_each
 from .sources import accept_sources, basis_of, record_origin
 from .telling import Item

@@ -15,9 +15,8 @@ from memoradb.core.temporal import DateTime
 
 from ..call import Call, first_id_at
 from ..local_time import local, moment_of
-from ..operations.listing import IS_MEMORY
 from ..redacting import HIDDEN, Redaction, without_private
-from ..schema import CURRENT, TRUST, level_of
+from ..schema import CURRENT, IS_MEMORY, TRUST, level_of
 from ..storing import store_items
 from ..texts import is_same
 from . import prompts

@@ -12,14 +12,13 @@ from memoradb.core.temporal import DateTime, at_instant
 from ..call import Call, time_of_id
 from ..facts import settle_again, topics_of
 from ..fields import Choice
+from ..local_time import bound, has_passed
 from ..names import IS_OF_SUBJECT, Names
 from ..operation import Limit, Skip, Written, operation
 from ..predicates import Predicate, predicate_name, spellings
-from ..schema import CURRENT, make_schema
-from ..selection import bound, has_passed
+from ..schema import CURRENT, IS_MEMORY, make_schema
 from ..telling import Moment
 from .curate import Reason
-from .listing import IS_MEMORY
 
 _BELIEVED: Final = [*CURRENT, "ended"]
 _OF_SUBJECT: Final = f"MATCH (m:Memory) WHERE {IS_OF_SUBJECT}"

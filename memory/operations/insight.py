@@ -12,9 +12,10 @@ from memoradb.core.temporal import Date, DateTime, at_instant
 
 from ..call import Call
 from ..fields import Choice, to_value
+from ..local_time import bound
 from ..operation import Limit, operation
 from ..schema import CURRENT, Source
-from ..selection import CONDITIONS, HAS_LAPSED, bound, check_period
+from ..selection import CONDITIONS, HAS_LAPSED, check_period
 from ..telling import Moment
 
 _PERIODS: Final = ("day", "week", "month")

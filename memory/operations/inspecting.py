@@ -12,13 +12,13 @@ from memoradb.core.temporal import DateTime
 from ..call import Call
 from ..operation import Limit, operation
 from ..rejection import KEYS
-from ..schema import BOOKKEEPING
+from ..schema import BOOKKEEPING, IS_MEMORY
 from ..selection import SHOWN, Remembered, shown
 from ..similar import similar_to
 from ..splitting import Wording, wordings_of
 from ..withholding import check_not_withheld
 from ..writes import no_memory
-from .listing import EXCERPT, IS_MEMORY, LISTED, Listed, listed, with_values
+from .listing import EXCERPT, LISTED, Listed, listed, with_values
 
 _AROUND_MAX: Final = 20
 """Maximum topics, and linked memories, of one memory."""

@@ -14,8 +14,8 @@ from memoradb.core.temporal import DAY_NS, DateTime, at_instant
 
 from ..call import Call
 from ..changing import Known, set_end
+from ..local_time import has_passed
 from ..operation import Range, operation
-from ..selection import has_passed
 from ..telling import Moment
 from ..writes import check_hold
 from .curate import Ids, Marked, Reason

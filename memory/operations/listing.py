@@ -13,10 +13,11 @@ from memoradb.core.temporal import DateTime
 from ..call import Call
 from ..exploring import named_nodes
 from ..fields import Choice, to_value
+from ..local_time import bound
 from ..operation import Limit, Skip, operation
 from ..projects import present_name
-from ..schema import CURRENT, TEXT_INDEX, Grade, MemoryType, Status
-from ..selection import HAS_LAPSED, STATUS, bound, session_in
+from ..schema import CURRENT, IS_MEMORY, TEXT_INDEX, Grade, MemoryType, Status
+from ..selection import HAS_LAPSED, STATUS, session_in
 from ..telling import Moment
 
 EXCERPT: Final = 300
@@ -43,8 +44,6 @@ m.id AS id, left(toStringOrNull(m.content), {EXCERPT}) AS content, m.at AS at,
   m.space AS space, m.pinned AS pinned, m.locked AS locked, m.version AS version, m.project AS project,
   m.hidden AS hidden"""
 """The columns that ``listed`` expects, for memories bound to ``m``."""
-IS_MEMORY: Final = "m.id IS NOT NULL AND m.content IS NOT NULL"
-"""Excludes nodes that have the label, but no id or no text."""
 
 
 class Order(Choice):

@@ -16,9 +16,8 @@ from ..facts import settle_again
 from ..local_time import local
 from ..operation import Written, operation
 from ..projects import LABEL, present_name
-from ..schema import CURRENT
+from ..schema import CURRENT, IS_MEMORY
 from .curate import Ids, Reason
-from .listing import IS_MEMORY
 
 _COUNTS: Final = f"""\
 MATCH (m:Memory) WHERE m.project >= '' AND {IS_MEMORY}

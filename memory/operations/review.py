@@ -23,13 +23,13 @@ from ..changing import Known, admit, forget_one, supersede
 from ..facts import believed, contradict, settle_again
 from ..fields import Choice
 from ..operation import Limit, Written, operation
-from ..schema import CURRENT
+from ..schema import CURRENT, IS_MEMORY
 from ..secrets import Masked
 from ..similar import TEXT_MAX
 from ..withholding import policy_of
 from ..writes import no_memory
 from .curate import Reason, merge, read_current
-from .listing import IS_MEMORY, LISTED, Listed, listed, with_values
+from .listing import LISTED, Listed, listed, with_values
 
 COMPARED_MIN: Final = 200
 """The newest waiting memories that are compared with the store, unless the limit is higher."""

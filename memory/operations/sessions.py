@@ -14,9 +14,10 @@ from memoradb.core.temporal import DateTime
 from ..call import Call
 from ..changing import forget_all
 from ..facts import settle_again
+from ..local_time import bound
 from ..operation import Range, Skip, Written, operation
 from ..question_log import excerpt
-from ..selection import bound, session_in
+from ..selection import session_in
 from ..writes import check_lock
 from .questions import Mentioned
 

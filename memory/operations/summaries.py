@@ -11,13 +11,12 @@ from ..changing import forget_one
 from ..exploring import named_nodes
 from ..local_time import local
 from ..operation import Range, Written, operation
-from ..schema import CURRENT, level_of
+from ..schema import CURRENT, IS_MEMORY, level_of
 from ..selection import IN_STATUSES
 from ..storing import store_items
 from ..telling import Item
 from ..texts import fold
 from .curate import Reason
-from .listing import IS_MEMORY
 
 SOURCES_MAX: Final = 1_000
 """The newest memories that are considered."""

@@ -19,11 +19,10 @@ from ..call import Call
 from ..metadata import wanted
 from ..schema import CURRENT, MEDIUM
 from ..selection import session_in
-from ..staleness import Staleness
+from ..staleness import Staleness, on_side
 from .kept import Kept
 from .sessions import sessions_of
 from .space import Space
-from .times import on_side
 
 Filter: TypeAlias = Callable[[IntArray], BoolArray]
 """Takes passages and returns a mask of those that may be recalled."""

@@ -12,9 +12,9 @@ from numpy.typing import NDArray
 from memoradb.core.arrays import run_starts
 from memoradb.core.calendar import DAY_SECONDS
 from memoradb.core.cancellation import check_cancelled
-from memoradb.core.columns import BoolArray, Column, FloatArray, IntArray
+from memoradb.core.columns import Column, FloatArray, IntArray
 from memoradb.core.pieces import checked, paced
-from memoradb.core.temporal import SECOND_NS, DateTime
+from memoradb.core.temporal import DateTime
 from memoradb.core.temporal_columns import TemporalColumn, TemporalKind
 from memoradb.core.zones import offsets_at_instants
 from memoradb.storage.view import Element
@@ -150,14 +150,3 @@ def _local_days(times: Column, zone: str | None) -> FloatArray:
         return days.astype(np.float64) if times.mask is None else np.where(times.mask, np.nan, days)
     each = paced(times.values())
     return np.array([local(at, zone).days if type(at) is DateTime else np.nan for at in each], np.float64)
-
-
-def on_side(times: Column, bound: DateTime, *, before: bool) -> BoolArray:
-    """Return a mask of the times before ``bound``, or else of those from it on. Other values are in neither."""
-    limit = bound.utc_ns()
-    if isinstance(times, TemporalColumn) and times.kind is TemporalKind.DATETIME:
-        found = (times.arrays[0] - (times.arrays[1] < limit % SECOND_NS) < limit // SECOND_NS) == before
-        return found if times.mask is None else found & ~times.mask
-    return np.array(
-        [type(at) is DateTime and (at.utc_ns() < limit) == before for at in paced(times.values())], np.bool_
-    )

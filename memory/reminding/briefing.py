@@ -6,9 +6,8 @@ from typing import Final
 
 from ..call import Call
 from ..finding import HIT, Found, whole
-from ..operations.listing import IS_MEMORY
 from ..recall.space import Space
-from ..schema import CURRENT
+from ..schema import CURRENT, IS_MEMORY
 from ..selection import IN_STATUSES
 from . import CAPTURED
 from .notes import Notes
