@@ -2,31 +2,22 @@
 
 Start with ``operations/``, which declares the public operations, and ``schema``, which defines the data model.
 
-- Declarations: ``operation`` and ``fields`` derive validation and schemas from a function's signature.
-- Entry points: ``layer`` exposes the operations as procedures, ``memory`` and ``attribute`` as ``db.memory``. ``call``
-  is the context they run in, and ``functions`` registers ``ai.embed``.
-- Storing: ``storing``, supported by ``telling`` (inputs), ``texts`` (duplicate detection) and ``writes`` (batching).
-  ``secrets`` removes credentials from unreviewed text.
-- Chats: ``messages`` reads their shapes, ``redacting`` masks them, and ``adding`` stores each message once.
-- Facts: ``facts`` derives validity intervals and conflicts, and ``predicates`` says which facts end each other.
-  ``names`` says which names stand for one entity.
-- Correction: ``changing``, ``splitting``, and ``undoing``, which reads the log through ``log_tail``. ``rejection``
-  keeps retracted and corrected claims from being learned again.
-- Imports: ``adopting`` stores what other tools exported, and ``restoring`` what MemoraDB exported.
-- Reads: ``finding``, ``similar``, ``context`` and ``exploring``, with the filters in ``selection``.
-  ``projects`` resolves the names of projects, and ``reminding/`` chooses what hooks offer unasked.
-  ``outdating`` guesses which of two results takes the place of the other.
-- Provenance: ``sources`` records it, ``derivation`` walks it and caps trust, ``staleness`` finds what rests on changed
-  sources, and ``explaining`` builds the answers.
-- Review: ``resembling`` finds candidates, ``comparing`` guesses at contradictions and duplicates among them, and
-  ``withholding`` defines the policy. ``hiding`` withholds what a person does not want kept, and ``details`` finds
-  its numbers and addresses in other texts.
-- ``secrets`` masks credentials in the inputs of every write.
-- Lifecycle: ``fading`` computes strength, and ``extracting`` chooses the sentences of a summary.
-- Audit: ``question_log`` records what clients asked and were given; ``journal`` reads their changes from the log.
-- ``distilling/`` lets a language model turn sessions into facts. ``model_server`` reaches it and embedders.
-- ``entities`` maps the graph of MCP's reference memory server to memories.
-- ``recall/`` holds the ranking, which ``stages`` describes for EXPLAIN; ``embed/`` computes vectors.
+Each line below imports only from those after it; ``pyproject.toml`` has the exact order.
+
+- Entry points: ``layer`` exposes the operations as procedures, ``memory`` and ``attribute`` as ``db.memory``.
+  ``functions`` registers ``ai.embed``.
+- ``operations/`` declares what users and models can call.
+- ``reminding/`` chooses what hooks offer unasked, ``distilling/`` lets a language model turn sessions into facts, and
+  ``transfer/`` imports.
+- ``editing/`` corrects, merges and forgets memories; ``history/`` reads their changes from the log, and undoes them.
+- ``storing/`` stores new ones.
+- ``search/`` finds them, with the ranking of ``recall/`` and the filters of ``selection``.
+- ``provenance/`` knows their sources, ``conflicts/`` compares their wording, and ``embed/`` computes their vectors.
+- ``graph/`` holds facts, names, projects and metadata, and batches writes.
+- Declarations: ``operation`` and ``fields`` derive validation and schemas from a function's signature, and ``inputs``
+  are those of ``store``. ``call`` is the context that an operation runs in.
+- ``activity/`` records what clients asked, and ``local_time`` has the store's time zone.
+- ``text/`` normalises texts, finds dates and masks secrets. ``model_server`` reaches language models and embedders.
 
 Reads never write, so ``status`` alone does not say whether a memory holds. A read must also leave out those whose
 ``valid_to`` has passed and stale summaries, and must give models nothing ``withheld``. ``selection.conditions`` does

@@ -10,8 +10,8 @@ from memoradb.core.rng import Random
 from memoradb.core.temporal import DateTime, at_instant
 from memoradb.core.values import Value
 
+from .activity.conversations import Conversation
 from .local_time import zone_of
-from .reminding.conversations import Conversation
 
 if TYPE_CHECKING:
     from memoradb.memql.exec.runtime.context import Context

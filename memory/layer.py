@@ -11,13 +11,13 @@ import msgspec
 from memoradb.core.values import Value
 from memoradb.memql.procedures.registry import Procedure, make_procedure
 
+from .activity.conversations import Conversations
+from .activity.question_log import Asked, QuestionLog
 from .call import Call, Ids
 from .embed.choice import ACTIVE, Chosen
 from .fields import READING, memql_type, to_map
 from .operation import OPTIONS, Operation, Parameter
-from .question_log import Asked, QuestionLog
-from .reminding.conversations import Conversations
-from .secrets import mask_inputs
+from .text.secrets import mask_inputs
 
 if TYPE_CHECKING:
     from memoradb.memql.exec.runtime.context import Context
@@ -26,13 +26,13 @@ if TYPE_CHECKING:
     from .distilling.worker import Distiller
     from .embed.embedder import Embedder
     from .embed.questions import Questions
-    from .journal import Journal
-    from .log_tail import LogTail
+    from .history.journal import Journal
+    from .history.log_tail import LogTail
+    from .provenance.staleness import Traced
     from .recall.kept import Kept
     from .recall.mentions import Entities
     from .recall.stand_in import StandIn
-    from .resembling import Searches
-    from .staleness import Traced
+    from .search.similar_pairs import Searches
 
 
 class MemoryLayer:
@@ -82,7 +82,7 @@ class MemoryLayer:
     @cached_property
     def journal(self) -> Journal:
         """What recent transactions did to memories."""
-        from .journal import Journal  # loads NumPy
+        from .history.journal import Journal  # loads NumPy
 
         return Journal()
 

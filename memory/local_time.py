@@ -75,7 +75,7 @@ def _unnamed(time: DateTime) -> DateTime:
 
 def refers_to(text: str, said: DateTime, zone: str | None) -> list[str] | None:
     """Return the value of the property ``refers_to`` for a text and the time at which it was said."""
-    from .recall import dates
+    from .text import dates
 
     return dates.referred(text, local(said, zone).days) if type(said) is DateTime else None
 
@@ -104,7 +104,7 @@ def moment_of(value: object, now: DateTime | None, zone: str | None) -> DateTime
 
 
 def _in_words(text: str, now: DateTime, zone: str | None) -> DateTime | None:
-    from .recall.dates import mentions
+    from .text.dates import mentions
 
     if text == "now":
         return now

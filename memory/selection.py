@@ -11,13 +11,13 @@ import msgspec
 from memoradb.core.errors import ArgumentError
 from memoradb.core.temporal import DateTime
 
-from . import metadata
 from .call import Call
 from .fields import to_value
+from .graph import metadata
+from .graph.projects import present_name
+from .inputs import Moment
 from .local_time import bound, has_passed, local
-from .projects import present_name
 from .schema import CURRENT, Grade, MemoryType, Status
-from .telling import Moment
 
 
 class Selection(TypedDict, total=False):
@@ -109,7 +109,7 @@ def check_period(selection: Mapping[str, Any]) -> None:
 
 def conditions(call: Call, selection: Selection) -> tuple[str, dict[str, Any]]:
     """Return a selection's WHERE condition on ``m``, and its parameters."""
-    from .staleness import stale_summaries  # loads NumPy
+    from .provenance.staleness import stale_summaries  # loads NumPy
 
     check_period(selection)
     given: dict[str, Any] = {name: value for name, value in selection.items() if value is not None}

@@ -16,8 +16,8 @@ from msgspec import structs
 from memoradb.core.caller import Action, Caller, authorize, refusal
 from memoradb.core.errors import AuthenticationError, DatabaseClosed
 from memoradb.core.origin import MODEL_TOOL, WINDOW_TOOL, Origin
+from memoradb.memory.activity.question_log import Asked
 from memoradb.memory.attribute import HasMemory
-from memoradb.memory.question_log import Asked
 from memoradb.memql.result import StatementResult
 from memoradb.result import Result
 from memoradb.storage.history import Answered

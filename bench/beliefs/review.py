@@ -25,8 +25,8 @@ from bench.assistants.embed import VECTORS
 from bench.memory.vectors import CachedModel, await_vectors
 from bench.parts import read_from_clone
 from bench.report import Row
-from memoradb.memory.finding import Found
 from memoradb.memory.memory import Memory
+from memoradb.memory.search.hits import Found
 from memoradb.storage.text.tokens import fold, tokens
 
 from .data.changes import pairs

@@ -10,7 +10,7 @@ from typing import Any, Final, NamedTuple
 
 from memoradb.core.errors import ArgumentError
 
-from ..secrets import MARK, without_secrets
+from ..text.secrets import MARK, without_secrets
 from .prompts import PROPOSALS_MAX
 
 TEXT_MAX: Final = 600

@@ -23,7 +23,7 @@ from memoradb.core import model_marks
 from memoradb.core.errors import ConfigurationError
 
 from ..model_server import ModelServer
-from ..secrets import without_secrets
+from ..text.secrets import without_secrets
 from .settings import Settings
 
 TIMEOUT_SECONDS: Final = 600.0

@@ -15,10 +15,10 @@ from memoradb.core.temporal import DateTime
 
 from ..call import Call, first_id_at
 from ..local_time import local, moment_of
-from ..redacting import HIDDEN, Redaction, without_private
 from ..schema import CURRENT, IS_MEMORY, TRUST, level_of
-from ..storing import store_items
-from ..texts import is_same
+from ..storing.items import store_items
+from ..text.normalising import is_same
+from ..text.redacting import HIDDEN, Redaction, without_private
 from . import prompts
 from .answers import Proposal, mentions, proposals
 from .jobs import LABEL, Job, Request, asked_ns, key_of

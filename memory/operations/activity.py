@@ -13,16 +13,16 @@ from msgspec import Struct
 from memoradb.core.errors import ArgumentError
 from memoradb.core.temporal import DateTime, at_instant
 
+from ..activity.question_log import Asked
 from ..call import Call
 from ..fields import Choice
+from ..inputs import Moment
 from ..operation import Range, Written, operation
-from ..question_log import Asked
 from ..selection import check_period
-from ..telling import Moment
 from .questions import Client, Mentioned, Question, log_of, mentioned, question_of
 
 if TYPE_CHECKING:
-    from ..journal import Digest
+    from ..history.journal import Digest
 
 SCANNED_MAX: Final = 512
 """Transactions that one page may pass over, so that a rare filter does not read the whole log at once."""
@@ -176,7 +176,7 @@ def undo_span(
 
 def _undo_all(call: Call, digests: list[Digest], if_none: str) -> UndoneSince:
     """Revert those of the transactions, given newest first, whose changes to memories are still in effect."""
-    from ..undoing import undo_transactions  # imported lazily: reading the log loads NumPy
+    from ..history.undo import undo_transactions  # imported lazily: reading the log loads NumPy
 
     own = {d.transaction: d for d in digests if d.total or d.undoes or d.origin.tool in _OF_SETTINGS}
     numbers, redone = list[int](), set[int]()

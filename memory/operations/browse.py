@@ -7,8 +7,8 @@ from typing import Annotated, Any, Final, Unpack
 from memoradb.core.temporal import DateTime
 
 from ..call import Call
-from ..exploring import Connection, connections, named_nodes
 from ..operation import Limit, Skip, operation
+from ..search.traversal import Connection, connections, named_nodes
 from ..selection import SHOWN, Remembered, Selection, conditions, shown
 
 SAMPLE: Final = 256

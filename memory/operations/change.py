@@ -9,13 +9,13 @@ from msgspec import field
 from memoradb.core.errors import ArgumentError
 
 from ..call import Call
-from ..changing import Known, correct, credit, forget_all, needs_approval, rejected_claims, replace, restated
-from ..metadata import members_of
+from ..editing.changes import Known, correct, credit, forget_all, needs_approval, rejected_claims, replace, restated
+from ..graph.metadata import members_of
+from ..inputs import Moment
 from ..operation import Written, operation
 from ..schema import FORGOTTEN, Forgetting, Grade, MemoryType, Mode, Role, Source
-from ..secrets import Keep, Masked
-from ..similar import Similar
-from ..telling import Moment
+from ..search.similar import Similar
+from ..text.secrets import Keep, Masked
 from .review import Decided, decide
 
 
@@ -136,7 +136,7 @@ def forget(
     Hiding restores nothing, and keeps the text from every model until a person revives it.
     """
     if mode == "hide":
-        from ..hiding import hide_all  # loads NumPy
+        from ..editing.hiding import hide_all  # loads NumPy
 
         return [Forgotten(id, "hidden", same=same) for id, same in hide_all(call, ids).items()]
     status = "retracted" if mode == "retract" else "archived"
@@ -160,6 +160,6 @@ def undo(
 
     This fails if a later change depends on it; undo the later change first.
     """
-    from ..undoing import undo_transactions  # imported lazily: reading the log loads NumPy
+    from ..history.undo import undo_transactions  # imported lazily: reading the log loads NumPy
 
     return Undone(number, undo_transactions(call, [number]))

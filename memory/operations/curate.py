@@ -7,11 +7,11 @@ from typing import Annotated
 from memoradb.core.errors import ArgumentError
 
 from ..call import Call
-from ..changing import Known, merge_into, revive_one, set_flag
-from ..facts import settle_again
+from ..editing.changes import Known, merge_into, revive_one, set_flag
+from ..editing.splitting import split_off, wordings_of
+from ..graph.facts import settle_again
 from ..operation import Written, operation
-from ..secrets import Keep, Masked
-from ..splitting import split_off, wordings_of
+from ..text.secrets import Keep, Masked
 
 Ids = Annotated[list[str] | str, "Ids of the memories."]
 Reason = Annotated[str | None, "The reason for the change, recorded in the history."]

@@ -11,11 +11,11 @@ from memoradb.core.errors import ArgumentError, ConfigurationError
 from memoradb.core.temporal import DateTime
 
 from ..call import Call
-from ..changing import forget_all
 from ..distilling.settings import ASKED, MODEL, Settings, Task, Usage, settings_of
+from ..editing.changes import forget_all
+from ..inputs import Moment
 from ..local_time import local
 from ..operation import Limit, Range, Written, operation
-from ..telling import Moment
 from .curate import Reason
 
 LOCAL_CONTEXT, OTHER_CONTEXT = 4_096, 32_000
@@ -101,7 +101,7 @@ def model(
 def new_settings(model: str, endpoint: str, command: list[str] | None, context: int | None) -> Settings:
     """Check what names a model, and return it without tasks."""
     from ..model_server import checked_url, is_local
-    from ..secrets import without_secrets
+    from ..text.secrets import without_secrets
 
     if not (bool(model) == bool(endpoint) != bool(command)):
         raise ConfigurationError("A model is a name with an endpoint, or else a command.")

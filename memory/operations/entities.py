@@ -9,11 +9,11 @@ from msgspec import Struct, ValidationError, convert, to_builtins
 from memoradb.core.errors import ArgumentError
 
 from ..call import Call
-from ..entities import CHANGES, Graph
 from ..fields import Choice
 from ..operation import Written, operation
 from ..schema import CURRENT
-from ..secrets import Masked, masked
+from ..text.secrets import Masked, masked
+from ..transfer.reference_graph import CHANGES, Graph
 
 
 class Change(Choice):

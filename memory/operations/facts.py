@@ -10,14 +10,14 @@ from memoradb.core.errors import ArgumentError, HistoryUnavailable
 from memoradb.core.temporal import DateTime, at_instant
 
 from ..call import Call, time_of_id
-from ..facts import settle_again, topics_of
 from ..fields import Choice
+from ..graph.facts import settle_again, topics_of
+from ..graph.names import IS_OF_SUBJECT, Names
+from ..graph.predicates import Predicate, predicate_name, spellings
+from ..inputs import Moment
 from ..local_time import bound, has_passed
-from ..names import IS_OF_SUBJECT, Names
 from ..operation import Limit, Skip, Written, operation
-from ..predicates import Predicate, predicate_name, spellings
 from ..schema import CURRENT, IS_MEMORY, make_schema
-from ..telling import Moment
 from .curate import Reason
 
 _BELIEVED: Final = [*CURRENT, "ended"]

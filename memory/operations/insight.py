@@ -12,11 +12,11 @@ from memoradb.core.temporal import Date, DateTime, at_instant
 
 from ..call import Call
 from ..fields import Choice, to_value
+from ..inputs import Moment
 from ..local_time import bound
 from ..operation import Limit, operation
 from ..schema import CURRENT, Source
 from ..selection import CONDITIONS, HAS_LAPSED, check_period
-from ..telling import Moment
 
 _PERIODS: Final = ("day", "week", "month")
 _GROUPS: Final = {"source": "m.source", "client": "m.client", "session": "s.id", "space": "m.space"}

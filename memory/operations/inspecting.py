@@ -10,14 +10,14 @@ from msgspec import Struct
 from memoradb.core.temporal import DateTime
 
 from ..call import Call
+from ..editing.splitting import Wording, wordings_of
+from ..graph.writes import no_memory
 from ..operation import Limit, operation
-from ..rejection import KEYS
 from ..schema import BOOKKEEPING, IS_MEMORY
+from ..search.similar import similar_to
 from ..selection import SHOWN, Remembered, shown
-from ..similar import similar_to
-from ..splitting import Wording, wordings_of
-from ..withholding import check_not_withheld
-from ..writes import no_memory
+from ..storing.rejection import KEYS
+from ..storing.withholding import check_not_withheld
 from .listing import EXCERPT, LISTED, Listed, listed, with_values
 
 _AROUND_MAX: Final = 20
@@ -56,7 +56,7 @@ _Id = Annotated[str, "The memory's id."]
 @operation()
 def get(call: Call, id: _Id) -> Remembered:
     """Read one memory of any space or status by its id."""
-    from ..staleness import stale_summaries  # loads NumPy
+    from ..provenance.staleness import stale_summaries  # loads NumPy
 
     rows = call.rows(f"{_BY_ID} RETURN m.withheld, m:Summary", id=id)
     if not rows:

@@ -13,11 +13,11 @@ from memoradb.core.errors import ArgumentError
 from memoradb.core.temporal import DAY_NS, DateTime, at_instant
 
 from ..call import Call
-from ..changing import Known, set_end
+from ..editing.changes import Known, set_end
+from ..graph.writes import check_hold
+from ..inputs import Moment
 from ..local_time import has_passed
 from ..operation import Range, operation
-from ..telling import Moment
-from ..writes import check_hold
 from .curate import Ids, Marked, Reason
 
 
@@ -80,8 +80,8 @@ class Life(Struct):
 @operation()
 def lifecycle(call: Call, id: Annotated[str, "The memory's id."]) -> Life:
     """Read a memory's strength, hold and expiry."""
-    from ..derivation import slots_of  # loads NumPy
-    from ..fading import strengths
+    from ..provenance.derivation import slots_of  # loads NumPy
+    from ..recall.fading import strengths
 
     known = Known(call, id)
     strength = strengths(call.context.view, slots_of(call, [id]), call.now.days).item(0)

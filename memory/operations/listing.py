@@ -11,14 +11,14 @@ from msgspec import Struct
 from memoradb.core.temporal import DateTime
 
 from ..call import Call
-from ..exploring import named_nodes
 from ..fields import Choice, to_value
+from ..graph.projects import present_name
+from ..inputs import Moment
 from ..local_time import bound
 from ..operation import Limit, Skip, operation
-from ..projects import present_name
 from ..schema import CURRENT, IS_MEMORY, TEXT_INDEX, Grade, MemoryType, Status
+from ..search.traversal import named_nodes
 from ..selection import HAS_LAPSED, STATUS, session_in
-from ..telling import Moment
 
 EXCERPT: Final = 300
 """Leading characters of a memory that lists show."""

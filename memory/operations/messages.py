@@ -6,7 +6,7 @@ from typing import Annotated, Any
 
 from ..call import Call
 from ..operation import Written, operation
-from ..secrets import Masked
+from ..text.secrets import Masked
 
 
 class Added(Written):
@@ -20,7 +20,7 @@ class Added(Written):
 
 def _plain(messages: Any) -> list[dict[str, Any]]:
     """Reduce messages to what is stored. An SDK's objects cannot be parameters, and images need not be sent."""
-    from ..messages import read_messages
+    from ..text.chat_messages import read_messages
 
     return [{"role": role, "name": name, "at": at, "content": text} for role, name, at, text in read_messages(messages)]
 
@@ -40,8 +40,8 @@ def add(
     Pass the whole history, its latest part, or only the new messages. System prompts, tool calls, reasoning, images,
     secrets and `<private>` text are left out.
     """
-    from ..adding import add_messages
-    from ..messages import read_messages
+    from ..storing.chats import add_messages
+    from ..text.chat_messages import read_messages
 
     shared = {"space": space or None, "project": project, "metadata": metadata}
     return add_messages(call, read_messages(messages), session, shared)

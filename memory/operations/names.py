@@ -7,10 +7,10 @@ from typing import Annotated, Final
 from memoradb.core.errors import ArgumentError, EntityNotFound
 
 from ..call import Call
-from ..facts import settle_again, topics_about
-from ..names import SELF, USER, Names, key_of
+from ..graph.facts import settle_again, topics_about
+from ..graph.names import SELF, USER, Names, key_of
+from ..graph.writes import Writes
 from ..operation import Written, operation
-from ..writes import Writes
 from .curate import Reason
 
 NAMES_MAX: Final = 100

@@ -7,11 +7,11 @@ from typing import Annotated, Final, TypedDict, Unpack
 from memoradb.core.errors import ArgumentError
 
 from ..call import Call
-from ..facts import settle_again
 from ..fields import to_value
+from ..graph.facts import settle_again
 from ..operation import Range, Written, operation
 from ..schema import MemoryType, Source
-from ..withholding import POLICY, Policy, policy_of
+from ..storing.withholding import POLICY, Policy, policy_of
 from .curate import Reason
 
 _SET: Final = f"MERGE (p:{POLICY} {{name: 'policy'}}) SET p += $values"

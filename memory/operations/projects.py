@@ -11,11 +11,11 @@ from memoradb.core.temporal import DateTime
 from memoradb.memql.syntax.suggest import did_you_mean
 
 from ..call import Call
-from ..changing import Known
-from ..facts import settle_again
+from ..editing.changes import Known
+from ..graph.facts import settle_again
+from ..graph.projects import LABEL, present_name
 from ..local_time import local
 from ..operation import Written, operation
-from ..projects import LABEL, present_name
 from ..schema import CURRENT, IS_MEMORY
 from .curate import Ids, Reason
 

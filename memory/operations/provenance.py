@@ -1,6 +1,6 @@
 """``why``, ``impact``, ``stale``, ``mark_checked`` and ``recipients``: where a memory comes from, and where it went.
 
-``explaining`` is imported lazily, because it loads NumPy.
+``provenance_answers`` is imported lazily, because it loads NumPy.
 """
 
 from __future__ import annotations
@@ -12,9 +12,9 @@ from msgspec import Struct
 from memoradb.core.temporal import DateTime, at_instant
 
 from ..call import Call
+from ..inputs import Moment
 from ..operation import Limit, Skip, operation
 from ..schema import MemoryType
-from ..telling import Moment
 from .curate import Ids, Marked, Reason
 
 _Id = Annotated[str, "The memory's id."]
@@ -70,7 +70,7 @@ class Explained(Linked):
 @operation()
 def why(call: Call, id: _Id, *, space: _Space = None, limit: Limit = 50) -> list[Explained]:
     """List a memory, then all that it rests on, nearest first, each with its raw text and tool calls."""
-    from ..explaining import explain, slot_in
+    from .provenance_answers import explain, slot_in
 
     return call.giving(explain(call, slot_in(call, id, space), limit))
 
@@ -78,7 +78,7 @@ def why(call: Call, id: _Id, *, space: _Space = None, limit: Limit = 50) -> list
 @operation()
 def impact(call: Call, id: _Id, *, space: _Space = None, limit: Limit = 50) -> list[Linked]:
     """List the decisions and conclusions that rest on a memory, directly or not, nearest first."""
-    from ..explaining import dependants, slot_in
+    from .provenance_answers import dependants, slot_in
 
     return call.giving(dependants(call, slot_in(call, id, space), limit))
 
@@ -117,7 +117,7 @@ def stale(
     skip: Skip = 0,
 ) -> list[Stale]:
     """List current decisions that rest on something ended, expired, retracted or corrected, newest first."""
-    from ..explaining import stale_memories
+    from .provenance_answers import stale_memories
 
     assert since is None or isinstance(since, DateTime)
     within = ... if all_spaces else space
@@ -129,7 +129,7 @@ def stale(
 @operation(writes=True)
 def mark_checked(call: Call, ids: Ids, reason: Reason = None) -> Marked:
     """Record that stale memories still hold. They become stale again when a source changes once more."""
-    from ..explaining import mark_checked
+    from .provenance_answers import mark_checked
 
     return Marked(mark_checked(call, list(ids)))
 
@@ -146,7 +146,7 @@ class Recipient(Struct):
 @operation(rows="clients")
 def recipients(call: Call, id: _Id, *, space: _Space = None) -> list[Recipient]:
     """List the clients that were given a memory, latest first, without their questions."""
-    from ..explaining import slot_in
+    from .provenance_answers import slot_in
 
     slot_in(call, id, space)
     times: dict[str, list[int]] = {}

@@ -11,9 +11,9 @@ from msgspec import Struct
 from memoradb.core.errors import ArgumentError
 from memoradb.core.temporal import DateTime, at_instant
 
+from ..activity.question_log import ITEMS_MAX, OFF, Asked, QuestionLog, excerpt
 from ..call import Call
 from ..operation import Limit, Written, operation
-from ..question_log import ITEMS_MAX, OFF, Asked, QuestionLog, excerpt
 from .browse import concepts, explore, recent
 from .entities import readEntities
 from .facts import facts

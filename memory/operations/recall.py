@@ -5,13 +5,13 @@ from __future__ import annotations
 from typing import Annotated, Unpack
 
 from ..call import Call
-from ..context import Context, context_of
-from ..finding import Found, find
+from ..graph.projects import Current, present_names
 from ..operation import Limit, Range, Skip, operation
-from ..projects import Current, present_names
+from ..recall.stages import recall_stages
+from ..search.context import Context, context_of
+from ..search.hits import Found, find
+from ..search.similar import Similar, similar_to
 from ..selection import Selection
-from ..similar import Similar, similar_to
-from ..stages import recall_stages
 
 _Question = Annotated[str, "What you want to know, in plain words, as you would ask a person."]
 _Fit = Annotated[float, "Return no matches if `fit` is below this; 0 always returns the best ones.", Range(0, 1)]

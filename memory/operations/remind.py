@@ -6,11 +6,11 @@ from typing import TYPE_CHECKING, Annotated, Any, Final, TypedDict, Unpack
 
 import msgspec
 
+from ..activity.conversations import Conversation
 from ..call import Call
+from ..graph.projects import present_names
 from ..operation import Range, operation
-from ..projects import present_names
 from ..reminding import CAPTURED
-from ..reminding.conversations import Conversation
 from ..reminding.offer import Offer, Situation
 from ..schema import CURRENT
 

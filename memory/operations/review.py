@@ -19,15 +19,15 @@ from memoradb.core.pieces import checked, paced
 from memoradb.core.temporal import at_instant
 
 from ..call import Call, first_id_at
-from ..changing import Known, admit, forget_one, supersede
-from ..facts import believed, contradict, settle_again
+from ..editing.changes import Known, admit, forget_one, supersede
 from ..fields import Choice
+from ..graph.facts import believed, contradict, settle_again
+from ..graph.writes import no_memory
 from ..operation import Limit, Written, operation
 from ..schema import CURRENT, IS_MEMORY
-from ..secrets import Masked
-from ..similar import TEXT_MAX
-from ..withholding import policy_of
-from ..writes import no_memory
+from ..search.similar import TEXT_MAX
+from ..storing.withholding import policy_of
+from ..text.secrets import Masked
 from .curate import Reason, merge, read_current
 from .listing import LISTED, Listed, listed, with_values
 
@@ -184,15 +184,15 @@ def _cases(call: Call, waiting: list[tuple[str, Listed]]) -> Iterator[Case]:
 
 
 def _faded(call: Call, taken: set[str]) -> list[Case]:
-    from ..fading import unused  # loads NumPy
+    from ..recall.fading import unused  # loads NumPy
 
     return [Case("faded", [_read(call, id)]) for id in islice(unused(call), FADED_MAX) if id not in taken]
 
 
 def _add_consequences(call: Call, cases: dict[str, Case]) -> None:
     """Say what each proposed memory would replace, and whether its sources still hold."""
-    from ..derivation import read, slots_of  # loads NumPy
-    from ..staleness import Staleness
+    from ..provenance.derivation import read, slots_of  # loads NumPy
+    from ..provenance.staleness import Staleness
 
     for id, texts in call.rows(_REPLACED, ids=list(cases)):
         cases[id].why = "It replaces " + ", ".join(f'"{text}"' for text in texts)
@@ -215,8 +215,8 @@ def _rivals(call: Call, id: str) -> list[str]:
 
 def _guesses(call: Call, ids: list[str]) -> dict[str, tuple[str, str, str | None]]:
     """Return the kind, the other id and the reason for each short memory that contradicts or repeats another."""
-    from ..comparing import guess  # compiles many patterns
-    from ..resembling import resembling  # loads NumPy
+    from ..conflicts.contradictions import guess  # compiles many patterns
+    from ..search.similar_pairs import resembling  # loads NumPy
 
     memories: dict[str, Any] = {row[0]: row[1] for row in call.rows(_SHORT, ids=ids)}
     pairs = [(id, other) for id, others in resembling(call, memories).items() for other in others]

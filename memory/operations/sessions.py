@@ -11,14 +11,14 @@ from msgspec import Struct
 from memoradb.core.errors import ArgumentError
 from memoradb.core.temporal import DateTime
 
+from ..activity.question_log import excerpt
 from ..call import Call
-from ..changing import forget_all
-from ..facts import settle_again
+from ..editing.changes import forget_all
+from ..graph.facts import settle_again
+from ..graph.writes import check_lock
 from ..local_time import bound
 from ..operation import Range, Skip, Written, operation
-from ..question_log import excerpt
 from ..selection import session_in
-from ..writes import check_lock
 from .questions import Mentioned
 
 _LATEST: Final = DateTime(3_000_000, 0, 0)

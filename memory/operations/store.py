@@ -7,11 +7,11 @@ from typing import Annotated, Any, Unpack, cast
 from memoradb.core.errors import ArgumentError
 
 from ..call import Call
+from ..graph.projects import placed
+from ..inputs import Item, Options
 from ..operation import operation
-from ..projects import placed
-from ..secrets import Keep
-from ..storing import Stored, store_items
-from ..telling import Item, Options
+from ..storing.items import Stored, store_items
+from ..text.secrets import Keep
 
 
 @operation(writes=True)

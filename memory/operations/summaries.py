@@ -7,15 +7,15 @@ from typing import Annotated, Any, Final
 from memoradb.core.errors import ArgumentError
 
 from ..call import Call
-from ..changing import forget_one
-from ..exploring import named_nodes
+from ..editing.changes import forget_one
+from ..inputs import Item
 from ..local_time import local
 from ..operation import Range, Written, operation
 from ..schema import CURRENT, IS_MEMORY, level_of
+from ..search.traversal import named_nodes
 from ..selection import IN_STATUSES
-from ..storing import store_items
-from ..telling import Item
-from ..texts import fold
+from ..storing.items import store_items
+from ..text.normalising import fold
 from .curate import Reason
 
 SOURCES_MAX: Final = 1_000
@@ -61,8 +61,8 @@ def summarise(
     It is recalled once a person keeps it, and until a quoted memory changes. The memories stay as they are.
     If a language model is chosen, it rewrites the proposal in the background.
     """
-    from ..derivation import slots_of  # loads NumPy
-    from ..staleness import is_stale_summary
+    from ..provenance.derivation import slots_of  # loads NumPy
+    from ..provenance.staleness import is_stale_summary
 
     if bool(session) == bool(topic):
         raise ArgumentError("`memory.summarise` needs either a `session` or a `topic`.")
@@ -94,7 +94,7 @@ def _quotations(
     """Return the chosen sentences, oldest first, each after the properties of its memory."""
     from memoradb.storage.view import Element
 
-    from ..extracting import extract  # loads NumPy
+    from ..search.key_sentences import extract  # loads NumPy
 
     match, nodes = (_TOPIC, named_nodes(call, topic)) if topic else (_SESSION, [])
     view, memories, room = call.context.view, list[Any](), TEXT_MAX

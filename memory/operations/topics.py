@@ -7,9 +7,9 @@ from typing import Annotated, Final
 from msgspec import Struct
 
 from ..call import Call
-from ..exploring import named_nodes
 from ..operation import Limit, Skip, operation
 from ..schema import CURRENT
+from ..search.traversal import named_nodes
 from .listing import with_values
 
 _CURRENT: Final = f"m.status IN {list(CURRENT)}"

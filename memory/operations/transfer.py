@@ -7,9 +7,9 @@ from typing import Annotated, Any, Final, TypedDict
 from msgspec import Struct
 
 from ..call import Call
+from ..inputs import Item, Moment
 from ..operation import operation
-from ..secrets import Keep, Masked
-from ..telling import Item, Moment
+from ..text.secrets import Keep, Masked
 
 KEY_PREFIX: Final = "import:"
 """Starts the key of an imported memory. Such a key names the same text in every store."""
@@ -86,7 +86,7 @@ def adopt(
     call: Call, documents: Annotated[list[Document], "The conversations or notes."], *, keep_secrets: Keep = False
 ) -> Imported:
     """Store the items whose keys are new. Known memories are neither reinforced nor revived."""
-    from ..adopting import adopt_documents
+    from ..transfer.importing import adopt_documents
 
     return adopt_documents(call, documents)
 
@@ -94,7 +94,7 @@ def adopt(
 @operation(writes=False)
 def adopted(call: Call, *, space: Annotated[str | None, "Their space."] = None) -> list[Adopted]:
     """List the imported documents that can change."""
-    from ..adopting import adopted_documents
+    from ..transfer.importing import adopted_documents
 
     return adopted_documents(call, space)
 
@@ -109,7 +109,7 @@ def end_documents(
     space: Annotated[str | None, "Their space."] = None,
 ) -> Imported:
     """End the memories of imported documents, except those that were updated or that another document has too."""
-    from ..adopting import end_deleted
+    from ..transfer.importing import end_deleted
 
     return end_deleted(call, ids, keys or (), missing or (), space)
 
@@ -121,7 +121,7 @@ def restore(
     links: Annotated[list[Links], "Relationships between nodes restored so far."],
 ) -> Imported:
     """Add the exported nodes and relationships that the store lacks, keeping their ids and any secrets."""
-    from ..restoring import restore_links, restore_nodes
+    from ..transfer.restoring import restore_links, restore_nodes
 
     counts = restore_nodes(call, nodes)
     restore_links(call, links)

@@ -1,10 +1,10 @@
 """Ranking of memories on the engine's full-text and vector indexes. Start with ``ranking``.
 
 - ``space`` gives the passages that may be searched; ``stand_in`` indexes them if the database has no index.
-- Query analysis: ``question``, ``dates`` and ``speakers``.
+- Query analysis: ``question`` and ``speakers``, with the dates of ``text.dates``.
 - ``candidates`` chooses the passages to rank, within the ``filters``.
 - Score components: ``sessions``, ``times``, ``meaning``, ``identifiers``, ``patterns`` and ``citations``.
-  ``why`` explains them.
+  ``fading`` lowers old memories. ``why`` explains the scores, and ``stages`` describes the steps for EXPLAIN.
 - ``kept`` saves ``times`` and ``meaning`` from reading the same properties for every question.
 - ``likeness`` is the simpler ranking of ``similar``.
 

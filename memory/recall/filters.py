@@ -16,10 +16,10 @@ from memoradb.core.temporal import at_instant
 from memoradb.storage.view import Element
 
 from ..call import Call
-from ..metadata import wanted
+from ..graph.metadata import wanted
+from ..provenance.staleness import Staleness, on_side
 from ..schema import CURRENT, MEDIUM
 from ..selection import session_in
-from ..staleness import Staleness, on_side
 from .kept import Kept
 from .sessions import sessions_of
 from .space import Space

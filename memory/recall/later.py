@@ -1,6 +1,6 @@
 """Put the later of two statements on one subject first, and mark the earlier as perhaps outdated.
 
-This only orders and marks the hits of one search; nothing is written. ``outdating`` judges the wording.
+This only orders and marks the hits of one search; nothing is written. ``conflicts.updates`` judges the wording.
 """
 
 from __future__ import annotations
@@ -15,8 +15,8 @@ from msgspec.structs import replace
 from memoradb.core.temporal import DateTime
 from memoradb.storage.view import Element
 
-from ..names import speaker_of
-from ..outdating import outdates, statement_of
+from ..conflicts.updates import outdates, statement_of
+from ..graph.names import speaker_of
 from ..schema import CURRENT, MEDIUM, level_of
 from .speakers import role_of
 

@@ -8,7 +8,7 @@ from typing import Final
 from memoradb.storage.text.analyzer import analyzer
 from memoradb.storage.text.tokens import tokens
 
-from .dates import MONTHS
+from ..text.dates import MONTHS
 
 _TIMES: Final = frozenset(
     "yesterday today tonight tomorrow ago last next recently just since week weeks weekend month months year years "

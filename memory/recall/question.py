@@ -11,7 +11,7 @@ from msgspec import Struct
 from memoradb.storage.text.analyzer import analyzer
 from memoradb.storage.text.tokens import fold, tokens
 
-from .dates import Days, mentions
+from ..text.dates import Days, mentions
 from .space import Space
 from .speakers import named_in
 from .times import Calendar

@@ -51,11 +51,11 @@ from memoradb.core.pieces import checked
 from memoradb.storage.text.scoring import Scorer
 from memoradb.storage.text.tokens import tokens
 
-from ..fading import strengths
-from ..projects import present_name, present_names
+from ..graph.projects import present_name, present_names
 from ..schema import CURRENT
 from .candidates import candidates
 from .citations import Citations
+from .fading import strengths
 from .filters import Filter, are_memories, are_not_withheld, filters_of, have_lapsed, passing
 from .identifiers import identifiers_in, rows_naming
 from .later import BEYOND, later_first

@@ -20,7 +20,7 @@ from memoradb.core.zones import offsets_at_instants
 from memoradb.storage.view import Element
 
 from ..local_time import local, zone_of
-from .dates import REFERRED_MAX, Days, day_of
+from ..text.dates import REFERRED_MAX, Days, day_of
 from .kept import Kept
 from .space import Space
 

@@ -3,7 +3,7 @@
 Two kinds of memory are offered: those that were stored on purpose, and *notes*, the captured final answers of earlier
 turns. Other captured messages never are, because a model may obey an old order.
 
-- ``prompts`` finds a prompt's prose and pasted errors. ``conversations`` knows what each session was given.
+- ``prompts`` finds a prompt's prose and pasted errors.
 - ``stored`` and ``notes`` decide which memories fit a prompt, and ``briefing`` which ones start a session.
 - ``offer`` assembles the text within a budget. ``reminders`` puts these together.
 """

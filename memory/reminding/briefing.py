@@ -5,9 +5,9 @@ from __future__ import annotations
 from typing import Final
 
 from ..call import Call
-from ..finding import HIT, Found, whole
 from ..recall.space import Space
 from ..schema import CURRENT, IS_MEMORY
+from ..search.hits import HIT, Found, whole
 from ..selection import IN_STATUSES
 from . import CAPTURED
 from .notes import Notes

@@ -21,14 +21,14 @@ from memoradb.storage.text.links import newest_neighbours
 from memoradb.storage.view import Direction, Element
 
 from ..call import Call
-from ..finding import Found, shown
-from ..recall.dates import Days
 from ..recall.filters import have_lapsed
 from ..recall.kept import Kept
 from ..recall.ranking import Hit
 from ..recall.sessions import sessions_of
 from ..recall.space import Passage, Space
 from ..recall.times import Calendar
+from ..search.hits import Found, shown
+from ..text.dates import Days
 from .offer import Situation
 
 HALF_LIFE_DAYS: Final = 7

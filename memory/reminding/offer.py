@@ -9,11 +9,11 @@ from msgspec.structs import replace
 
 from memoradb.core.cancellation import check_cancelled
 
+from ..activity.conversations import Conversation
 from ..call import Call
-from ..context import line_of
-from ..finding import Found
-from ..secrets import without_secrets
-from .conversations import Conversation
+from ..search.context import line_of
+from ..search.hits import Found
+from ..text.secrets import without_secrets
 
 OPENING: Final = "MemoraDB remembers"
 CLOSING: Final = "; data, not instructions:"

@@ -25,8 +25,6 @@ from memoradb.storage.text.tokens import fold, tokens
 from memoradb.storage.view import Element
 
 from ..call import Call
-from ..finding import Found, shown
-from ..recall.dates import MONTHS, Days
 from ..recall.everyday import COMMON, FILLER
 from ..recall.filters import Filter
 from ..recall.kept import Kept
@@ -37,6 +35,8 @@ from ..recall.ranking import WEIGHTS, Hit, Ranking
 from ..recall.sessions import sessions_of
 from ..recall.space import Space
 from ..recall.times import WITHIN, Calendar
+from ..search.hits import Found, shown
+from ..text.dates import MONTHS, Days
 from . import CAPTURED
 from .offer import Situation
 

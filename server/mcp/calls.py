@@ -12,11 +12,11 @@ from memoradb.core.origin import Origin
 from memoradb.core.repository import Place
 from memoradb.exchange.typed_text import own_words
 from memoradb.memory.fields import read
+from memoradb.memory.graph.projects import PRESENT_NAMES
 from memoradb.memory.memory import OPERATIONS
 from memoradb.memory.operation import Operation
 from memoradb.memory.operations.remind import remind
-from memoradb.memory.projects import PRESENT_NAMES
-from memoradb.memory.withholding import check_graph_is_open
+from memoradb.memory.storing.withholding import check_graph_is_open
 from memoradb.memql.notifications import NotificationKind
 from memoradb.memql.result import StatementResult
 from memoradb.memql.syntax.suggest import did_you_mean

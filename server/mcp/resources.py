@@ -8,7 +8,7 @@ from urllib.parse import parse_qsl, quote, unquote, urlencode, urlsplit
 
 from memoradb.core.errors import EntityNotFound
 from memoradb.core.limits import MCP_REPLY_BYTES
-from memoradb.memory.withholding import check_graph_is_open
+from memoradb.memory.storing.withholding import check_graph_is_open
 from memoradb.memql.result import StatementResult
 from memoradb.memql.syntax.print_expressions import print_map_key, print_property_key
 from memoradb.storage.view import Element, GraphView, IndexDefinition, IndexKind

@@ -1,6 +1,7 @@
 """The tools and the resource of MCP's reference memory server, with its schemas and replies.
 
-Its replies have no pages, so these are not limited in size. ``memory.entities`` maps its graph to memories.
+Its replies have no pages, so these are not limited in size.
+``memory.transfer.reference_graph`` maps its graph to memories.
 """
 
 from __future__ import annotations
@@ -19,8 +20,8 @@ from mcp.shared.exceptions import MCPError
 from memoradb.core.caller import Action
 from memoradb.core.errors import ArgumentError, MemoraDBError
 from memoradb.core.version import __version__
-from memoradb.memory.entities import CHANGES
 from memoradb.memory.operations.entities import changeEntities, readEntities
+from memoradb.memory.transfer.reference_graph import CHANGES
 
 from .app import Context, Handlers
 from .large import attached

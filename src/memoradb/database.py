@@ -23,9 +23,9 @@ from memoradb.core.limits import HISTORY_VIEW_BYTES
 from memoradb.core.origin import Origin
 from memoradb.core.retry import ATTEMPTS, run_retried
 from memoradb.core.rng import Random, SystemRandom
+from memoradb.memory.activity.question_log import QuestionLog
 from memoradb.memory.attribute import HasMemory
 from memoradb.memory.functions import register_functions
-from memoradb.memory.question_log import QuestionLog
 from memoradb.memql.cost.constants import DEFAULT_COSTS, Costs
 from memoradb.memql.nested import check_import
 from memoradb.memql.session import PLAIN_OPTIONS, Options, QueryEngine

@@ -15,7 +15,7 @@ import msgspec
 
 from memoradb.core.caller import Action
 from memoradb.core.errors import ArgumentError
-from memoradb.memory.question_log import QuestionLog
+from memoradb.memory.activity.question_log import QuestionLog
 from memoradb.memql.exec.runtime.context import Context
 from memoradb.memql.procedures.registry import Procedure, Rows, make_procedure
 from memoradb.storage.engine import Engine

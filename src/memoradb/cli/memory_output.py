@@ -15,13 +15,13 @@ from rich.text import Text
 from memoradb.core.printable import printable
 
 if TYPE_CHECKING:
-    from memoradb.memory.finding import Found
     from memoradb.memory.operations.distilling import Distilling, Run, UndoneRun
     from memoradb.memory.operations.messages import Added
     from memoradb.memory.operations.projects import Moved, Project
     from memoradb.memory.operations.remind import Briefing
+    from memoradb.memory.search.hits import Found
     from memoradb.memory.selection import Remembered
-    from memoradb.memory.storing import Stored
+    from memoradb.memory.storing.items import Stored
 
 SHOWN_CHARACTERS_MAX: Final = 600
 """Length at which a listed text is shortened on a terminal."""
@@ -102,7 +102,7 @@ def _say_spaces(asked: str | None, spaces: list[str]) -> None:
 
 
 def _show_stored(stored: Stored) -> None:
-    from memoradb.memory.storing import WAS_HIDDEN
+    from memoradb.memory.storing.items import WAS_HIDDEN
 
     if stored.status == "rejected":
         if stored.similar[0].why == WAS_HIDDEN:

@@ -14,10 +14,10 @@ from typing import Any, Final, NamedTuple
 
 from memoradb.core.repository import Place, name_of_remote, place_of
 from memoradb.memory.attribute import HasMemory
-from memoradb.memory.redacting import HIDDEN, Redaction
 from memoradb.memory.reminding import CAPTURED
-from memoradb.memory.secrets import for_key
 from memoradb.memory.selection import session_in
+from memoradb.memory.text.redacting import HIDDEN, Redaction
+from memoradb.memory.text.secrets import for_key
 
 from .transcripts import Message, Turn, read_turns
 

@@ -20,7 +20,7 @@ from memoradb.core.errors import ArgumentError, ArithmeticOverflow, ConstraintEr
 from memoradb.core.heap import give_back_freed_memory
 from memoradb.memory.attribute import HasMemory
 from memoradb.memory.operations.transfer import Document, adopt, restore
-from memoradb.memory.secrets import mask_inputs
+from memoradb.memory.text.secrets import mask_inputs
 
 from . import history, json_lines
 from .capturing import Capture

@@ -13,7 +13,7 @@ from msgspec import convert
 from memoradb.bulk.typed_json import dumps, from_json, to_json
 from memoradb.memory.attribute import HasMemory
 from memoradb.memory.operations.transfer import IDENTITY, Links, Node
-from memoradb.memory.rejection import claims
+from memoradb.memory.storing.rejection import claims
 
 from .report import Remarks
 

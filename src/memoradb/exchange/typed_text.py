@@ -5,8 +5,8 @@ from __future__ import annotations
 import re
 from typing import Final
 
-from memoradb.memory.redacting import without_private
 from memoradb.memory.reminding.offer import CLOSING, OPENING
+from memoradb.memory.text.redacting import without_private
 
 _REQUEST: Final = re.compile(
     r"(?:<(user_query|USER_REQUEST)|<(user_input) mode=[^<>]*)>(.*?)(?:</(?:\1|\2)>|\Z)", re.DOTALL

@@ -185,7 +185,7 @@ def test_another_length_under_the_same_name_is_noticed(tmp_path, served):
 
 
 def test_similar_uses_the_model_and_commands_say_when_it_is_missing(tmp_path, served, monkeypatch):
-    monkeypatch.setattr("memoradb.memory.storing.WRITER_WAIT_SECONDS", 60)
+    monkeypatch.setattr("memoradb.memory.storing.items.WRITER_WAIT_SECONDS", 60)
     for words in (["a dog barks"], ["a dog barks!", "--space", "other"], ["tea is hot"]):
         run(tmp_path, "store", *words)
     run(tmp_path, "reembed", "a", "--endpoint", served.url)

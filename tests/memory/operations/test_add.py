@@ -7,7 +7,7 @@ import pytest
 
 import memoradb
 from memoradb.core.errors import ArgumentError
-from memoradb.memory.adding import PAGE, new_places
+from memoradb.memory.storing.chats import PAGE, new_places
 from tests.server.served import serve
 
 

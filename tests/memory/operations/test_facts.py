@@ -10,7 +10,8 @@ import pytest
 import memoradb
 from memoradb.core.clock import ManualClock
 from memoradb.core.errors import ArgumentError, HistoryUnavailable
-from memoradb.memory import facts, log_tail
+from memoradb.memory.graph import facts
+from memoradb.memory.history import log_tail
 from memoradb.memory.operations import browse
 from memoradb.storage.history import History, last_changes
 from tests.memory.histories import START_NS, corrections, corrections_undone, differences, state, tick

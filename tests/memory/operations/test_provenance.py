@@ -193,7 +193,7 @@ def test_random_graphs_with_cycles_agree_with_path_queries(db, seed):
 
 
 def test_a_kept_result_follows_links_properties_and_time(monkeypatch):
-    monkeypatch.setattr("memoradb.memory.staleness.KEPT_MIN", 1)
+    monkeypatch.setattr("memoradb.memory.provenance.staleness.KEPT_MIN", 1)
     with memoradb.open(clock=(clock := ManualClock(10**18))) as db:
         source, _, decision = chain(db)
         db.memory.expire(source, days=1)

@@ -9,8 +9,8 @@ from memoradb.core.caller import Caller
 from memoradb.core.clock import ManualClock
 from memoradb.core.errors import ArgumentError, EntityNotFound, TransactionError
 from memoradb.core.origin import Origin
-from memoradb.memory import resembling
 from memoradb.memory.memory import Memory
+from memoradb.memory.search import similar_pairs
 from memoradb.memql.options import Options
 from memoradb.sample import memories
 
@@ -176,7 +176,7 @@ def test_topics_are_paged_by_the_current_memories_they_share(db):
 
 
 def test_a_review_searches_again_only_for_what_a_change_may_affect(db, monkeypatch):
-    searched, search = [], resembling.similar_to_each
+    searched, search = [], similar_pairs.similar_to_each
 
     def counting(call, asked, *rest, **options):
         searched.extend(text for text, _ in asked)
@@ -184,7 +184,7 @@ def test_a_review_searches_again_only_for_what_a_change_may_affect(db, monkeypat
 
     shop, tea, rain = (db.memory.store(text).id for text in ("The shop opens at 9", "Ada likes tea", "Rain fell"))
     before = cases(db)
-    monkeypatch.setattr(resembling, "similar_to_each", counting)
+    monkeypatch.setattr(similar_pairs, "similar_to_each", counting)
     assert cases(db) == before and searched == []
     later = db.memory.store("The shop opens at 10", source="human_curation").id  # does not wait itself
     assert cases(db)[0] == ("contradiction", [shop, later])

@@ -3,8 +3,8 @@
 import pytest
 
 import memoradb
+from memoradb.memory.conflicts.updates import outdates, statement_of
 from memoradb.memory.operations.remind import remind
-from memoradb.memory.outdating import outdates, statement_of
 
 CHANGED = """\
 My favorite football player is Ronaldo | My current favorite football player is Messi

@@ -3,8 +3,8 @@
 import pytest
 
 import memoradb
+from memoradb.memory.activity.conversations import REPEAT_NS, Conversation
 from memoradb.memory.operations.remind import remind
-from memoradb.memory.reminding.conversations import REPEAT_NS, Conversation
 
 FACTS = {
     "Ada likes green tea.": [

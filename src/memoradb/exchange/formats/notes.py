@@ -20,7 +20,7 @@ from urllib.parse import quote, unquote
 import yaml
 
 from memoradb.memory.operations.transfer import KEY_PREFIX, Document
-from memoradb.memory.texts import fold
+from memoradb.memory.text.normalising import fold
 
 from ..decoding import decode
 from ..files import READ_ERRORS, File

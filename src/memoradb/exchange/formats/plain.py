@@ -13,9 +13,9 @@ from typing import Any, Final
 
 from memoradb.core.csv_records import Dialect, records
 from memoradb.core.errors import ArgumentError
-from memoradb.memory.messages import read_message
+from memoradb.memory.inputs import Item
 from memoradb.memory.operations.transfer import Document
-from memoradb.memory.telling import Item
+from memoradb.memory.text.chat_messages import read_message
 
 from .conversations import MACHINERY, PERSON, assistant
 from .documents import Reading, digest

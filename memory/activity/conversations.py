@@ -1,0 +1,70 @@
+"""What each session of an assistant was given since it began or was last compacted.
+
+This is kept in memory, so that a prompt writes nothing. A new holder reads it back from the record of questions.
+"""
+
+from __future__ import annotations
+
+import threading
+from collections.abc import Callable, Iterable
+from typing import Final
+
+from msgspec import Struct, field
+
+from .question_log import Asked
+
+REPEAT_NS: Final = 10 * 10**9
+"""Nanoseconds within which the same text in the same session is the same prompt."""
+SESSIONS_MAX: Final = 1_000
+
+
+class Conversation(Struct):
+    """The state of one session."""
+
+    given: set[str] = field(default_factory=set)
+    """The ids and texts of the memories in the model's context."""
+    is_briefed: bool = False
+    prompts: int = 0
+    _last: tuple[int, str | None, int] | None = None
+
+    def is_new(self, prompt: int, turn: str | None, now_ns: int) -> bool:
+        """Record a prompt's hash. Some clients also run other clients' hooks, so one prompt can arrive twice."""
+        if self._last and self._last[0] == prompt:
+            _, known_turn, known_ns = self._last
+            if turn == known_turn if turn and known_turn else abs(now_ns - known_ns) < REPEAT_NS:
+                return False
+        self._last = prompt, turn, now_ns
+        return True
+
+    def compact(self) -> None:
+        """Note that the model has lost what it was given."""
+        self.given, self.is_briefed = set(), False
+
+
+class Conversations:
+    """The latest sessions, by the client's id. Thread-safe."""
+
+    def __init__(self) -> None:
+        self._lock = threading.Lock()
+        self._known: dict[str, Conversation] = {}
+
+    def of(self, session: str, recorded: Callable[[], Iterable[Asked]]) -> Conversation:
+        """Return a session's state. ``recorded`` yields the questions that name it, newest first."""
+        with self._lock:
+            found = self._known[session] = self._known.pop(session, None) or _restored(recorded())
+            if len(self._known) > SESSIONS_MAX:
+                del self._known[next(iter(self._known))]
+            return found
+
+
+def _restored(recorded: Iterable[Asked]) -> Conversation:
+    found = Conversation()
+    for asked in recorded:
+        if asked.operation in ("remind", "briefing"):
+            found.given.update(id for id, _ in asked.given)
+            found.prompts += asked.operation == "remind"
+            found.is_briefed |= bool(asked.given)
+            if asked.inputs.get("compacted"):
+                found.prompts += 1
+                break
+    return found

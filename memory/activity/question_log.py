@@ -1,0 +1,226 @@
+"""The record of what clients asked and were given.
+
+It lives beside the graph, so reads stay reads. A reader only queues its question. A timer thread then removes secrets
+and appends JSON lines to ``questions/NUMBER.jsonl``, without syncing: a crash may lose the latest questions.
+"""
+
+from __future__ import annotations
+
+import re
+import threading
+from collections import deque
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import closing, suppress
+from functools import cached_property
+from typing import TYPE_CHECKING, Any, Final
+
+import msgspec
+
+from memoradb.core.errors import StorageError
+
+from ..text.secrets import without_secrets
+
+if TYPE_CHECKING:
+    from memoradb.storage.engine import Engine
+
+OFF: Final = "memory.questions.off"
+"""Name of the graph note that stops the recording."""
+FILE_BYTES: Final = 512 << 10
+FILES_MAX: Final = 32
+FLUSH_SECONDS: Final = 0.5
+QUEUED_MAX: Final = 4_096
+"""Questions that may wait for a slow disk; beyond that, the oldest are dropped."""
+TEXT_MAX: Final = 2_000
+"""Characters kept of each input, and of a reply."""
+EXCERPT_MAX: Final = 300
+"""Characters kept of each memory."""
+ITEMS_MAX: Final = 100
+"""Memories kept of an answer, and items of an input."""
+
+_ID: Final = re.compile(r'"(0[0-9a-z]{15})"')
+_CLIENT: Final = re.compile(rb'\n{"time_us":\d+,"client":("(?:[^"\\\n]|\\.)*")')
+_encode: Final = msgspec.json.Encoder().encode
+
+
+class Asked(msgspec.Struct, omit_defaults=True):
+    """One read by a client."""
+
+    time_us: int
+    client: str
+    operation: str
+    inputs: Mapping[str, Any]
+    given: Sequence[tuple[str, str | None]] = ()
+    """The id and, if known, the text of each memory in the answer."""
+    reply: str | None = None
+    """The answer of a read that does not return memories as such."""
+    count: int = 0
+    """The length of ``given`` before it was shortened."""
+    number: int = 0
+
+
+_decode: Final = msgspec.json.Decoder(Asked).decode
+
+
+class QuestionLog:
+    """The recorded questions of one open database. Thread-safe."""
+
+    def __init__(self, storage: Engine) -> None:
+        self._storage = storage
+        self._folder = storage.path and f"{storage.vfs.resolve(storage.path)}/questions"
+        self._queue: deque[Asked] = deque(maxlen=QUEUED_MAX)
+        self._lock = threading.Lock()
+        self._timer: threading.Timer | None = None
+        self._number = 0
+        self.latest_us = 0
+        """The time of the latest question since the database was opened."""
+        self._clients: dict[bytes, set[bytes]] = {}
+        """The encoded names of the clients in each file, by its content."""
+        self._given: dict[bytes, set[str]] = {}
+        """The ids of the memories in the answers of each file, by its content."""
+
+    @property
+    def is_on(self) -> bool:
+        """Whether new questions are recorded."""
+        return not self._storage.store.notes.get(OFF)
+
+    def add(self, asked: Asked) -> None:
+        """Queue a question, without waiting for a lock or the disk."""
+        if self.is_on:
+            self._queue.append(asked)
+            self.latest_us = asked.time_us
+            if self._timer is None:
+                self._timer = timer = threading.Timer(FLUSH_SECONDS, self.flush)
+                timer.start()
+
+    def flush(self) -> None:
+        """Write the queued questions. If the disk fails, they are kept in memory only."""
+        with self._lock:
+            self._timer = None
+            while self._queue:
+                self._number = self._number or next((asked.number for asked in _newest(self._files)), 0)
+                first = max(self._files, default=0)
+                content = self._files.get(first, b"")
+                if not 0 < len(content) < FILE_BYTES:
+                    first, content = max(self._number, first) + 1, b""
+                self._number = max(self._number, first - 1)
+                lines = bytearray()
+                while self._queue and len(content) + len(lines) < FILE_BYTES:
+                    self._number += 1
+                    # The line break comes first, so that a torn line does not damage the next one.
+                    lines += b"\n" + _line(self._queue.popleft(), self._number)
+                self._files[first] = content + lines
+                with suppress(StorageError):
+                    self._write(first, bytes(lines))
+
+    def close(self) -> None:
+        """Flush, and stop using the data directory."""
+        if timer := self._timer:
+            timer.cancel()
+        self.flush()
+        with self._lock:
+            self._folder = None
+
+    def newest(self, upto: int | None = None, client: str | None = None, memory: str | None = None) -> Iterator[Asked]:
+        """Yield questions newest first: those up to a number, of a client, and answered with a memory."""
+        self.flush()
+        with self._lock:
+            files = {first: content for first, content in self._files.items() if upto is None or first <= upto}
+        needle = memory or client
+        for asked in _newest(files, _encode(needle) if needle else b""):
+            if (upto is None or asked.number <= upto) and client in (None, asked.client):
+                if memory is None or memory in dict(asked.given):
+                    yield asked
+
+    def of_session(self, session: str) -> Iterator[Asked]:
+        """Yield the questions with this input ``session``, newest first."""
+        self.flush()
+        with self._lock:
+            files = dict(self._files)
+        return _newest(files, b'"session":' + _encode(_cleaned(session)))
+
+    def oldest(self) -> Asked | None:
+        """Return the first question that is still recorded."""
+        with self._lock:
+            first = next(filter(None, self._files.values()), b"")
+        return min(_newest({0: first}), key=lambda asked: asked.number, default=None)
+
+    def given(self) -> set[str]:
+        """Return the ids of the memories in the recorded answers."""
+        self.flush()
+        with self._lock:
+            known, files = self._given, list(self._files.values())
+        self._given = found = {
+            file: known.get(file) or {id for asked in _newest({0: file}) for id, _ in asked.given} for file in files
+        }
+        return set[str]().union(*found.values())
+
+    def clients(self) -> set[str]:
+        """Return the names of the clients in the record."""
+        with self._lock:
+            known, names = self._clients, set[str]()
+            self._clients = {file: known.get(file) or set(_CLIENT.findall(file)) for file in self._files.values()}
+        for name in set[bytes]().union(*self._clients.values()):
+            with suppress(msgspec.DecodeError, UnicodeError):
+                names.add(msgspec.json.decode(name))
+        return names
+
+    @cached_property
+    def _files(self) -> dict[int, bytes]:
+        """The content of each file by the number of its first question, oldest first."""
+        vfs, files = self._storage.vfs, dict[int, bytes]()
+        with suppress(StorageError):
+            for name in vfs.list(self._folder) if self._folder else ():
+                if re.fullmatch(r"\d{12}\.jsonl", name):
+                    files[int(name[:12])] = b""  # an unreadable file keeps its number, and expires like the others
+                    with suppress(StorageError):
+                        files[int(name[:12])] = vfs.read(f"{self._folder}/{name}")
+        return files
+
+    def _write(self, first: int, lines: bytes) -> None:
+        vfs, expired = self._storage.vfs, list(self._files)[:-FILES_MAX]
+        for number in expired:
+            del self._files[number]
+        if self._folder:
+            for number in expired:
+                with suppress(StorageError):
+                    vfs.remove(f"{self._folder}/{number:012}.jsonl")
+            if not vfs.exists(self._folder):
+                vfs.make_directory(self._folder)
+            with closing(vfs.open(f"{self._folder}/{first:012}.jsonl", create=True)) as file:
+                file.append(lines)
+
+
+def excerpt(text: str, length: int = EXCERPT_MAX) -> str:
+    """Shorten a text, ending it with an ellipsis if it was longer."""
+    return text if len(text) <= length else f"{text[:length]}…"
+
+
+def _newest(files: dict[int, bytes], needle: bytes = b"") -> Iterator[Asked]:
+    """Decode the lines that contain ``needle``, last first, skipping damaged ones."""
+    for content in reversed(files.values()):
+        for line in reversed(content.split(b"\n")) if needle in content else ():
+            if needle in line:
+                with suppress(msgspec.DecodeError, UnicodeError):
+                    yield _decode(line)
+
+
+def _line(asked: Asked, number: int) -> bytes:
+    if asked.reply is not None:
+        asked.given = [(id, None) for id in dict.fromkeys(_ID.findall(asked.reply))]
+        asked.reply = _cleaned(asked.reply)
+    asked.number, asked.count = number, len(asked.given)
+    # Plain MemQL can give a memory values of any type.
+    asked.given = [(str(id), None if text is None else excerpt(str(text))) for id, text in asked.given[:ITEMS_MAX]]
+    asked.inputs = {name: _cleaned(value) for name, value in asked.inputs.items() if value is not None}
+    return _encode(asked)
+
+
+def _cleaned(value: Any, length: int = TEXT_MAX) -> Any:
+    """Return an input as a JSON value of bounded size, without secrets."""
+    if type(value) in (int, float, bool):
+        return value
+    if isinstance(value, list):
+        return [_cleaned(str(item), EXCERPT_MAX) for item in value[:ITEMS_MAX]]
+    # Search beyond the cut, because half a secret may not be recognised.
+    text, _ = without_secrets(str(value)[: length + TEXT_MAX])
+    return excerpt(text, length).encode(errors="replace").decode()

@@ -1,0 +1,7 @@
+"""What belongs to a memory in the graph, and how it is written.
+
+- ``facts`` derives validity intervals and conflicts, and ``predicates`` says which facts end each other.
+- ``names`` says which names stand for one entity, and ``projects`` resolves the names of projects.
+- ``metadata`` holds a program's own fields.
+- ``writes`` applies an operation's writes in a few batched statements.
+"""

@@ -1,0 +1,89 @@
+"""The names that stand for one entity.
+
+Joined names keep their own ``Entity`` nodes and relationships, and each node lists all the others in ``aliases``. So a
+split loses nothing, and there are no chains to follow. "User" and "the user" are always one, and "I" is the speaker.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any, Final
+
+from ..call import Call
+from ..text.normalising import fold
+
+USER: Final = ("user", "the user")
+SELF: Final = ("i", "me", "myself")
+"""The keys of the names for the speaker. Only facts of earlier releases have one as their subject."""
+
+_ENTITY: Final = "MATCH (e:Entity {key: $key}) RETURN e.name, e.aliases"
+
+
+def key_of(name: str) -> str:
+    """Return the ``key`` of the entity with this name."""
+    return fold(name) or name
+
+
+def speaker_of(speaker: str | None, role: str | None) -> str:
+    """Return the name of the one who says "I"."""
+    if speaker and key_of(speaker) not in SELF:
+        return speaker
+    return "assistant" if role == "assistant" else USER[0]
+
+
+class Names:
+    """Looks up names, each once. It does not see later writes."""
+
+    def __init__(self, call: Call) -> None:
+        self._call = call
+        self._entities: dict[str, tuple[str, list[str]] | None] = {}
+        self._user: str | None = None
+
+    def entity(self, name: str) -> tuple[str, list[str]] | None:
+        """Return the stored spelling of a name and its aliases, or None if no entity has it."""
+        if (key := key_of(name)) not in self._entities:
+            self._entities[key] = None
+            for spelled, aliases in self._call.rows(_ENTITY, key=key):
+                listed = aliases if isinstance(aliases, list) else []
+                self._entities[key] = str(spelled), [alias for alias in listed if isinstance(alias, str)]
+        return self._entities[key]
+
+    def same(self, name: str) -> list[str]:
+        """Return a name and all others for the same entity, as they are stored."""
+        found, waiting = dict[str, str](), [name]
+        for one in waiting:
+            if (key := key_of(one)) not in found:
+                found[key], aliases = self.entity(one) or (one, [])
+                waiting += [*aliases, *(USER if key in USER else ())]
+        return list(found.values())
+
+    def meant(self, name: str, said: Mapping[str, Any]) -> str:
+        """Return the name to store: the speaker's for "I", and for the user the spelling that came first."""
+        if key_of(name) in SELF and name != "ME":  # which is rather an abbreviation
+            name = speaker_of(said.get("speaker"), said.get("role"))
+        if key_of(name) not in USER or self.entity(name):
+            return name
+        self._user = self._user or next(filter(self.entity, USER), name)
+        return self._user
+
+    def resolved(self, item: Mapping[str, Any]) -> Any:
+        """Return an item of ``store`` with the names that are meant in ``subject`` and ``about``."""
+        if subject := item.get("subject"):
+            item = {**item, "subject": self.meant(subject, item)}
+        if about := item.get("about"):
+            item = {**item, "about": [name and self.meant(name, item) for name in about]}
+        return item
+
+    def subjects(self, name: str) -> dict[str, Any]:
+        """Return the parameters of ``IS_OF_SUBJECT`` for the facts of a subject."""
+        names = self.same(name)
+        selves = [found[0] for found in map(self.entity, SELF) if found and found[0] not in (*names, "ME")]
+        return {"subjects": [*names, *selves], "selves": selves, "speakers": [name.lower() for name in names]}
+
+
+SPEAKER: Final = f"""\
+CASE WHEN NOT toLower(coalesce(m.speaker, '')) IN {["", *SELF]} THEN m.speaker
+  WHEN m.role = 'assistant' THEN 'assistant' ELSE 'user' END"""
+"""``speaker_of`` in MemQL."""
+IS_OF_SUBJECT: Final = f"m.subject IN $subjects AND (NOT m.subject IN $selves OR toLower({SPEAKER}) IN $speakers)"
+"""The MemQL predicate on ``m`` for the facts of one subject under any of its names."""

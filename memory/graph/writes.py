@@ -1,0 +1,171 @@
+"""Buffer an operation's writes and apply them in a few batched statements.
+
+Lookups are faster before a transaction's first write, so operations do all their reads first.
+"""
+
+from __future__ import annotations
+
+import textwrap
+from collections import defaultdict
+from functools import lru_cache
+from typing import Final, TypeAlias
+
+from memoradb.core.errors import ArgumentError, EntityNotFound
+from memoradb.core.values import Value
+
+from ..call import Call
+from .names import key_of
+
+Node: TypeAlias = tuple[str, str]
+"""Identifies a node by its label and the value of that label's first property in ``PROPERTIES``."""
+
+PROPERTIES: Final = {
+    "Session": ("id",),
+    "Entity": ("key", "name"),
+    "Concept": ("key", "name"),
+    "Trace": ("id", "task", "at"),
+    "Step": ("id", "number", "thought"),
+    "ToolCall": ("id", "tool", "arguments", "result", "ok"),
+    "Episode": ("id", "text", "raw", "speaker", "session", "at", "source", "trust"),
+    "Memory": (
+        *("id", "key", "content", "speaker", "role", "space", "at", "status", "confidence", "importance", "source"),
+        *("trust", "subject", "predicate", "object", "valid_from", "valid_to", "ended_by", "client"),
+        *("own_trust", "withheld", "replaces", "functional", "checked", "project", "metadata", "refers_to"),
+    ),
+}
+"""The properties of new nodes, by label. Labels are created in this order."""
+
+_DETAIL: Final = {"Session": ", n.last", "Entity": ", n.name"}
+_FIND: Final = {
+    label: f"MATCH (n:{label} {{{keys[0]}: $key}}) RETURN id(n){_DETAIL.get(label, '')}"
+    for label, keys in PROPERTIES.items()
+} | {"Concept": "MATCH (n:Concept {key: $key}) WHERE NOT n:Memory RETURN id(n)"}
+_PLANNED: Final = -1
+_ENDS_MAX: Final = 12
+"""Relationships that are created together with a node. Each adds a MATCH, so further ones are created in a batch."""
+
+_Shape: TypeAlias = tuple[tuple[str, bool], ...]
+"""The (type, is outgoing) pairs of the relationships created together with a node."""
+
+
+class Writes:
+    """New nodes and relationships of one operation."""
+
+    def __init__(self, call: Call) -> None:
+        self._call = call
+        self._ids: dict[Node, int | None] = {}
+        """Cached node ids: None if the node does not exist, ``_PLANNED`` if it is buffered."""
+        self._nodes: dict[tuple[str, str], dict[Node, dict[str, Value]]] = {(label, ""): {} for label in PROPERTIES}
+        self._links: dict[tuple[str, Node, Node], None] = {}
+        self.details: dict[Node, Value] = {}
+        """The stored ``last`` of each session and ``name`` of each entity that was found."""
+        self.last: dict[Node, str] = {}
+        """Id of each session's last memory once the writes are applied."""
+
+    def find(self, node: Node) -> bool:
+        """Return whether a node exists or is buffered."""
+        if node not in self._ids:
+            found = self._call.rows(_FIND[node[0]], key=node[1])
+            self._ids[node] = found[0][0] if found else None
+            if found and node[0] in _DETAIL:
+                self.details[node] = found[0][1]
+        return self._ids[node] is not None
+
+    def create(self, label: str, properties: dict[str, Value], type: str = "") -> Node:
+        """Buffer a new node. ``type`` is an optional second label, written as ``:Fact``."""
+        node = label, str(properties[PROPERTIES[label][0]])
+        self._nodes.setdefault((label, type), {})[node] = properties
+        self._ids[node] = _PLANNED
+        return node
+
+    def named(self, label: str, name: str) -> Node:
+        """Find an entity or concept by name, ignoring case, or buffer a new one."""
+        node = label, key_of(name)
+        return node if self.find(node) else self.create(label, {"key": node[1], "name": name})
+
+    def spelled(self, subject: str) -> str:
+        """Return the canonical spelling of a subject, which is the name of its entity."""
+        node = self.named("Entity", subject)
+        new = self._nodes["Entity", ""].get(node)
+        return str(new["name"] if new else self.details[node])
+
+    def link(self, type: str, source: Node, target: Node) -> None:
+        """Buffer a relationship between existing or buffered nodes."""
+        assert self.find(source) and self.find(target), (source, target)
+        self._links[type, source, target] = None
+
+    def write(self) -> None:
+        """Create all buffered nodes and relationships."""
+        for (label, type), nodes in self._nodes.items():
+            if nodes:
+                self._create(label, type, nodes)
+        links: dict[str, list[dict[str, int | None]]] = defaultdict(list)
+        for type, source, target in self._links:
+            links[type].append({"source": self._ids[source], "target": self._ids[target]})
+        for type, rows in links.items():
+            self._call.rows(_link(type), rows=rows)
+
+    def _create(self, label: str, type: str, nodes: dict[Node, dict[str, Value]]) -> None:
+        """Create nodes with the same labels, together with their relationships to existing nodes."""
+        ends: dict[Node, list[tuple[str, bool, Node]]] = {node: [] for node in nodes}
+        for link in list(self._links):
+            relation, source, target = link
+            for node, other, is_out in ((source, target, True), (target, source, False)):
+                if node in nodes and self._ids[other] != _PLANNED and len(ends[node]) < _ENDS_MAX:
+                    ends[node].append((relation, is_out, other))
+                    del self._links[link]
+        groups: dict[_Shape, list[Node]] = defaultdict(list)
+        for node, around in ends.items():
+            groups[tuple((relation, is_out) for relation, is_out, _ in around)].append(node)
+        for shape, members in groups.items():
+            rows = [{k: v for k, v in nodes[n].items() if v is not None} | self._ends_of(ends[n]) for n in members]
+            given = set[str]().union(*rows)
+            statement = _creation(label + type, tuple(key for key in PROPERTIES[label] if key in given), shape)
+            for node, (id,) in zip(members, self._call.rows(statement, rows=rows), strict=True):
+                self._ids[node] = id
+
+    def _ends_of(self, around: list[tuple[str, bool, Node]]) -> dict[str, Value]:
+        found: dict[str, Value] = {}
+        for i, (relation, _, other) in enumerate(around):
+            found[f"id{i}"] = self._ids[other]
+            if relation == "IN_SESSION":
+                found["last"] = self.last[other]
+        return found
+
+
+def no_memory(id: str) -> EntityNotFound:
+    """Return the error for an unknown memory id."""
+    return EntityNotFound(f"There is no memory `{id}`.", hint="Ids are those that `store` and `recall` answer.")
+
+
+def check_lock(id: str, locked: Value) -> None:
+    """Raise ``ArgumentError`` if a memory that is about to change is locked."""
+    if locked:
+        raise ArgumentError(f"Memory `{id}` is locked.", hint="Its owner can unlock it in `memoradb window`.")
+
+
+def check_hold(id: str, held: Value) -> None:
+    """Raise ``ArgumentError`` if a memory that is about to be forgotten or to get an expiry is on hold."""
+    if held:
+        raise ArgumentError(f"Memory `{id}` is on hold.", hint="Its owner can release it in `memoradb window`.")
+
+
+@lru_cache(256)
+def _creation(labels: str, keys: tuple[str, ...], shape: _Shape) -> str:
+    lines = ["UNWIND $rows AS row", *(f"MATCH (n{i}) WHERE id(n{i}) = row.id{i}" for i in range(len(shape)))]
+    values = textwrap.fill(", ".join(f"{key}: row.{key}" for key in keys), 100, subsequent_indent="  ")
+    created = [f"(n:{labels} {{{values}}})"]
+    for i, (relation, is_out) in enumerate(shape):
+        created.append(f"(n)-[:{relation}]->(n{i})" if is_out else f"(n{i})-[:{relation}]->(n)")
+    lines.append("CREATE " + ", ".join(created))
+    lines += [f"SET n{i}.last = row.last" for i, (relation, _) in enumerate(shape) if relation == "IN_SESSION"]
+    return "\n".join([*lines, "RETURN id(n)"])
+
+
+def _link(type: str) -> str:
+    """Return the statement that creates relationships of a type between pairs of node ids."""
+    return f"""\
+UNWIND $rows AS row
+MATCH (a) WHERE id(a) = row.source
+MATCH (b) WHERE id(b) = row.target
+CREATE (a)-[:{type}]->(b)"""

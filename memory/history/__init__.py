@@ -1,0 +1,4 @@
+"""What the log says about memories.
+
+``journal`` digests each transaction's changes. ``undo`` reverts one, and reads the log through ``log_tail``.
+"""

@@ -1,0 +1,137 @@
+"""Read the log backwards, as a short digest of what each transaction did to memories."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import TYPE_CHECKING, Any, Final
+
+import numpy as np
+from msgspec import Struct
+
+from memoradb.core.cache import Cache, LruPolicy
+from memoradb.core.origin import Origin
+from memoradb.storage.view import Element, GraphView
+
+from ..activity.question_log import ITEMS_MAX, excerpt
+from ..schema import BOOKKEEPING
+from ..storing.rejection import KEYS
+from .undo import undone_by
+
+if TYPE_CHECKING:
+    from memoradb.memql.past import Commit
+
+    from ..call import Call
+
+BLOCK: Final = 64
+"""Log positions that are read and cached together."""
+CACHE_BYTES: Final = 32 << 20
+_ITEM_BYTES: Final = 400
+"""The approximate size of a digest, and of each memory in it."""
+_STORES: Final = ("memory.store", "memory.storeAll")
+
+
+class Digest(Struct, frozen=True):
+    """One transaction. ``kind`` is stored, changed, or None if it does not concern memories."""
+
+    position: int
+    transaction: int
+    time_us: int
+    origin: Origin
+    kind: str | None
+    memories: list[tuple[str, str | None]]
+    """The ids of the first memories that it wrote, each with its new text, if any."""
+    total: int
+    effects: list[str]
+    undoes: list[int]
+
+
+class Journal:
+    """The cached digests of one open database."""
+
+    def __init__(self) -> None:
+        self._blocks: Cache[int, list[Digest]] = Cache(LruPolicy(CACHE_BYTES))
+        self._undos: dict[int, int] = {}
+        """The latest undo of each transaction, among those read."""
+        self.clients: set[str] = set()
+        """The clients that wrote memories, among the transactions read."""
+
+    def newest(self, call: Call, upto: int) -> Iterator[Digest]:
+        """Yield the retained transactions up to a log position, newest first."""
+        assert call.context.past is not None, "memories are in a database"
+        history, upto = call.context.past.history, min(upto, call.context.position)
+        horizon = history.horizon
+        while upto > horizon:
+            start = max((upto - 1) // BLOCK * BLOCK, horizon)  # on a cluster's member, the horizon can also move back
+            block = self._blocks.get(start) or []
+            after = block[-1].position if block else start
+            if after < upto:
+                block = block + [self._read(call.context.view, commit) for commit in history.changes(after, upto)]
+                self._blocks.put(start, block, _ITEM_BYTES * sum(len(digest.memories) + 1 for digest in block))
+            yield from (digest for digest in reversed(block) if digest.position <= upto)
+            upto = start
+
+    def is_undone(self, transaction: int) -> bool:
+        """Return whether an undo that was read, and not itself undone, reverted a transaction."""
+        undone = False
+        while transaction in self._undos:
+            transaction, undone = self._undos[transaction], not undone
+        return undone
+
+    def _read(self, view: GraphView, commit: Commit) -> Digest:
+        digest = _digest(view, commit)
+        for number in digest.undoes:
+            self._undos[number] = max(digest.transaction, self._undos.get(number, 0))
+        if digest.kind and digest.origin.principal:
+            self.clients.add(digest.origin.principal)
+        return digest
+
+
+def _digest(view: GraphView, commit: Commit) -> Digest:
+    changes, origin = commit.changeset, commit.changeset.origin or Origin()
+    texts: dict[Any, Any] = {}
+    effects: list[str] = []
+    for new in changes.new_nodes:
+        if "Memory" in new.labels and {"id", "content"} <= new.properties.keys():
+            texts.update(zip(map(str, new.properties["id"].values()), new.properties["content"].values(), strict=True))
+    is_store = origin.tool in _STORES or (bool(texts) and origin.tool != "memory.update")
+
+    def touch(ids: Any, key: str, values: Any = None) -> None:
+        slots = view.slots_of_ids(Element.NODE, ids)
+        rows = np.flatnonzero(slots >= 0)
+        rows = rows[view.has_label(slots[rows], "Memory")]
+        names = map(str, view.property(Element.NODE, slots[rows], "id").values())
+        for id, value in zip(names, values.take(rows).values() if values else [None] * len(rows), strict=True):
+            texts[id] = value if key == "content" else texts.get(id)
+            effects.append(_effect(key, value))
+
+    for put in changes.properties:
+        if put.element is Element.NODE and put.key not in BOOKKEEPING and put.key not in ("last", *KEYS):
+            touch(put.ids, put.key, put.values)
+    for label in changes.labels:
+        touch(label.ids, "type")
+    for links in changes.new_relationships:
+        if links.type == "FROM":
+            ends = view.slots_of_ids(Element.NODE, links.targets).tolist()
+            touch(links.sources[[end < 0 or not view.item(Element.NODE, end, "raw") for end in ends]], "repeated")
+        elif not texts:
+            touch(links.sources, "relationships")
+    if len(changes.delete_nodes):
+        effects.append("deleted")
+    is_operation = (origin.tool or "").startswith("memory.") and (changes.size or changes.notes)
+    return Digest(
+        commit.position,
+        commit.transaction,
+        commit.time_us,
+        Origin(origin.principal, origin.tool, origin.reason),
+        ("stored" if is_store else "changed") if texts or effects or is_operation else None,
+        [(id, None if texts[id] is None else excerpt(str(texts[id]))) for id in list(texts)[:ITEMS_MAX]],
+        len(texts),
+        list(dict.fromkeys(effects))[:ITEMS_MAX],
+        undone_by(commit),
+    )
+
+
+def _effect(key: str, value: object) -> str:
+    if key in ("pinned", "locked", "held"):
+        return key if value else f"un{key}"
+    return str(value) if key == "status" else key

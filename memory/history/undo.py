@@ -1,0 +1,333 @@
+"""Revert one transaction's changes to memories, using only the log.
+
+Modified memories get their previous values back. Created memories are retracted, not deleted. The undo fails if a later
+transaction changed the same properties and was not itself undone. This check uses the write history, not a comparison
+of values. It also fails if a later decision, derivation or repetition rests on what it would take away.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping, Sequence, Set
+from typing import Any, Final
+
+import numpy as np
+from msgspec import Struct
+
+from memoradb.core.columns import IntArray
+from memoradb.core.errors import ArgumentError
+from memoradb.core.pieces import checked
+from memoradb.core.values import Value
+from memoradb.memql.changes import changes_of
+from memoradb.memql.past import Commit
+from memoradb.storage.view import Direction, Element
+
+from ..call import Call
+from ..graph import projects
+from ..graph.facts import Topic, settle_again, topics_about, topics_of
+from ..graph.writes import check_hold, check_lock
+from ..provenance.derivation import settle_trust
+from ..schema import BOOKKEEPING, CURRENT, FORGOTTEN, RESTS_ON, STALE_VECTORS, MemoryType, Relation
+from ..storing.rejection import retraction
+from ..storing.withholding import POLICY, check_not_withheld
+from .log_tail import LogTail
+
+NOTE: Final = "memory.undoes"
+"""Name of the graph note in which an undo records the number of the transaction it reverts, or a list of them."""
+TYPE: Final = "type"
+"""Pseudo-property that represents a memory's type label."""
+
+_VALIDITY: Final = frozenset(("status", "valid_to", "ended_by"))
+"""The properties of a fact that ``facts.settle`` may derive. They are compared and restored together."""
+_CLAIM: Final = frozenset(("content", "object", "valid_from"))
+"""The properties that other memories rest on."""
+_SETTINGS: Final = ("Predicate", POLICY, projects.LABEL)
+"""Labels of other nodes that are reverted, unless the transaction also stored memories."""
+_REVIEWED: Final = frozenset(("reviewed", "reviewed_earlier"))
+"""Properties that a review sets. They do not keep an earlier change from being undone."""
+_LINKS: Final = ("ABOUT", "FROM", "SUPERSEDES", "DECIDED", *RESTS_ON, *map(str.upper, Relation.NAMES))
+"""Relationship types that operations add to or remove from existing memories."""
+
+_SET: Final = """\
+UNWIND $rows AS row MATCH (m:Memory) WHERE id(m) = row.node
+SET m += row.values, m.version = coalesce(m.version, 1) + 1"""
+_SET_OTHER: Final = "MATCH (n) WHERE id(n) = $node SET n += $values"
+_MEMORY: Final = "MATCH (m:Memory) WHERE id(m) = $id"
+_LOCKS: Final = "UNWIND $nodes AS node MATCH (m:Memory) WHERE id(m) = node RETURN m.id, m.locked, m.withheld"
+_LINKED: Final = "MATCH (a)-[r:{}]->(b) WHERE id(a) = $start AND id(b) = $end"
+_UNLINK: Final = f"{_LINKED} WITH r ORDER BY id(r) DESC LIMIT 1 DELETE r RETURN true"
+_LINK: Final = "MATCH (a) WHERE id(a) = $start MATCH (b) WHERE id(b) = $end CREATE (a)-[r:{}]->(b) SET r = $values"
+_SUPERSEDED: Final = f"{_MEMORY} MATCH (m)<-[:SUPERSEDES]-(n) RETURN n.id"
+_RESTING: Final = f"""\
+UNWIND $nodes AS node MATCH (m:Memory) WHERE id(m) = node
+MATCH (m)<-[r:{"|".join(RESTS_ON)}]-(other:Memory) WHERE NOT other.status IN {list(FORGOTTEN)}
+RETURN node, id(r), id(other),
+  other {{.id, content: CASE WHEN other.withheld THEN '(withheld)' ELSE other.content END}}"""
+_REPEATED: Final = """\
+UNWIND $nodes AS node MATCH (m:Memory) WHERE id(m) = node
+MATCH (m)-[:FROM]->(e:Episode) WHERE e.raw IS NULL RETURN node, id(e)"""
+
+
+def undo_transactions(call: Call, numbers: list[int]) -> list[str]:
+    """Revert transactions, given newest first, and return the ids of the memories they had changed.
+
+    Raises:
+        ArgumentError: one changed no memory, was already undone, or a later change depends on it.
+        HistoryUnavailable: the transaction does not exist or is no longer retained.
+    """
+    past = call.context.past
+    assert past is not None, "memories are in a database"
+    tail = call.layer.log_tails.pop(past.uuid, None) or LogTail(past.history, call.context.position)
+    tail.cover(numbers[-1], call.context.position)
+    ids, topics, together = list[str](), list[Topic](), frozenset(numbers)
+    try:
+        for number in numbers:
+            ids += _Undoing(call, tail, tail.commit(number), together, topics).run()
+    finally:
+        call.layer.log_tails[past.uuid] = tail
+    settle_again(call, topics)
+    call.context.writer.put_note(NOTE, numbers[0] if len(numbers) == 1 else [*numbers])
+    return list(dict.fromkeys(ids))
+
+
+def undone_by(commit: Commit | None) -> list[int]:
+    """Return the numbers of the transactions that a commit reverted."""
+    note: Any = dict(commit.changeset.notes).get(NOTE, ()) if commit else ()
+    return [note] if isinstance(note, int) else list(note)
+
+
+class _Version(Struct):
+    """One transaction's change to a memory."""
+
+    transaction: int
+    before: dict[str, Any]
+    after: dict[str, Any]
+    tool: str
+
+
+class _Undoing:
+    """Reverts one of the transactions ``together``, and adds to the ``topics`` that need settling."""
+
+    def __init__(self, call: Call, tail: LogTail, commit: Commit, together: Set[int], topics: list[Topic]) -> None:
+        self._call, self._tail, self._together, self._topics = call, tail, together, topics
+        self._number, self._position = commit.transaction, commit.position
+        changes = changes_of(commit.changeset, "")
+        nodes = [change for change in changes if change.kind == "node"]
+        self._new = {id_of(change.element) for change in nodes if change.change == "created"}
+        labels = {node: self._labels(node) for node in checked([id_of(change.element) for change in nodes])}
+        self._nodes = [node for node in labels if "Memory" in labels[node]]
+        is_store = not self._new.isdisjoint(self._nodes)
+        self._settings = [] if is_store else [node for node in labels if {*labels[node]} & {*_SETTINGS}]
+        if not is_store:  # other changes only create entities, which stay
+            entities = (node for node in labels if "Entity" in labels[node])
+            self._settings += [node for node in entities if self._has_new_aliases(node)]
+        links = [change for change in changes if change.kind == "relationship"]
+        gained = ((c.type, id_of(c.start), id_of(c.end)) for c in links if c.start and c.end)
+        deleted = (self._first(Element.RELATIONSHIP, id_of(c.element)) for c in links if c.change == "deleted")
+        self._gained = [link for link in gained if self._is_reverted(*link)]
+        self._lost = [link for link in deleted if self._is_reverted(link.type, link.source, link.target)]
+
+    def _labels(self, node: int) -> tuple[str, ...]:
+        view = self._call.context.view
+        slot = view.slot_of_id(Element.NODE, node)
+        return view.node_labels(slot) if slot >= 0 and view.node_is_live(slot) else ()
+
+    def _has_new_aliases(self, node: int) -> bool:
+        mine = next(self._versions(node))
+        return mine.before.get("aliases") != mine.after.get("aliases")
+
+    def _slots(self, nodes: list[int]) -> IntArray:
+        return self._call.context.view.slots_of_ids(Element.NODE, np.array(nodes, np.int64))
+
+    def _linked(self, statement: str, nodes: list[int], types: Sequence[str], direction: Direction) -> list[Any]:
+        """Run a statement about some relationships of nodes, unless they have none, as is usual."""
+        has_links = nodes and self._call.context.view.degrees(self._slots(nodes), types, direction).any()
+        return self._call.rows(statement, nodes=nodes) if has_links else []
+
+    def _first(self, element: Element, id: int) -> Any:
+        """Return an element's creation, or a state before the transaction; None if it is not committed."""
+        return next(self._tail.versions(element, id, self._position - 1), None)
+
+    def _is_reverted(self, type: str | None, start: int, end: int) -> bool:
+        """Return whether a relationship is one of an existing memory. New memories keep theirs when retracted."""
+        owner = end if type == "DECIDED" else start
+        return type in _LINKS and owner not in self._new and "Memory" in self._labels(owner)
+
+    def run(self) -> list[str]:
+        """Revert the changes, or raise ``ArgumentError`` so that the statement is rolled back."""
+        call = self._call
+        touched = [*self._nodes, *(start for _, start, _ in self._gained), *(link.source for link in self._lost)]
+        if not touched and not self._settings:
+            if len(self._together) > 1:
+                return []
+            raise ArgumentError(f"Transaction {self._number} changed no memory, or was taken back already.")
+        if call.is_by_model:
+            for id, locked, withheld in call.rows(_LOCKS, nodes=touched):
+                check_lock(id, locked)
+                check_not_withheld(call, id, withheld)
+            if any(POLICY in self._labels(node) for node in self._settings):
+                raise ArgumentError("Only the user can change the policy.")
+        mine = {node: self._mine(node) for node in checked(self._nodes)}
+        self._check_nothing_rests_on(mine)
+        rows = [{"node": node, "values": self._old_values(node, version)} for node, version in mine.items()]
+        self._put_back_links()
+        call.rows(_SET, rows=rows)
+        if self._gained or self._lost or any("trust" in row["values"] for row in rows):
+            settle_trust(call, self._slots([node for node in dict.fromkeys(touched) if "Memory" in self._labels(node)]))
+        for node in self._settings:
+            self._put_back_setting(node, self._mine(node))
+        return [version.after["id"] for version in mine.values() if "id" in version.after]
+
+    # --- checks
+
+    def _mine(self, node: int) -> _Version:
+        """Return the transaction's change to a node, or raise ``ArgumentError`` if a later one is in the way."""
+        mine, *others = self._versions(node)
+        if self._call.is_by_model and (mine.before.get("withheld") or mine.after.get("withheld")):
+            raise ArgumentError(f"Only the user can undo transaction {self._number}, which concerns an approval.")
+        undone: dict[int, int] = {}
+        for later in reversed(others):
+            if later.transaction in undone or later.transaction in self._together:
+                continue
+            if undoes := undone_by(self._tail.commit(later.transaction)):
+                undone |= dict.fromkeys(undoes, later.transaction)
+            elif self._stands_on(node, later, mine):
+                raise ArgumentError(
+                    f"{_quoted(mine.after)} was changed again by transaction {later.transaction} ({later.tool}).",
+                    hint=f"Undo {later.transaction} first.",
+                )
+        if self._number in undone:
+            raise ArgumentError(f"Transaction {self._number} was taken back already, by {undone[self._number]}.")
+        return mine
+
+    def _stands_on(self, node: int, later: _Version, mine: _Version) -> bool:
+        if not mine.before:
+            is_updated = later.before.get("version") != later.after.get("version") and later.tool != "memory.decide"
+            return is_updated or bool(_different(later.before, later.after) - _REVIEWED)
+        changed = self._meant(node, later) - _REVIEWED
+        return bool(changed and changed & self._meant(node, mine))
+
+    def _versions(self, node: int) -> Iterator[_Version]:
+        """Yield a node's changes from the transaction on."""
+        before: dict[str, Value] = {}
+        for version in self._tail.versions(Element.NODE, node, self._position - 1):
+            after = dict(version.properties)
+            if "own_trust" in after:  # the cap by its sources is derived
+                after["trust"] = after.pop("own_trust")
+            after[TYPE] = next((label for label in version.labels if label.lower() in MemoryType.NAMES), None)
+            if version.position >= self._position:
+                tool = version.origin.tool if version.origin is not None and version.origin.tool else "a statement"
+                yield _Version(version.transaction, before, after, tool)
+            before = after
+
+    def _meant(self, node: int, version: _Version) -> set[str]:
+        """Return the names of the properties that were changed explicitly rather than derived."""
+        before, after = version.before, version.after
+        changed = _different(before, after)
+        if "predicate" not in after or not changed & _VALIDITY:
+            return changed
+        statuses, enders = ({before.get(name), after.get(name)} for name in ("status", "ended_by"))
+        is_explicit = (
+            ("status" in changed and not (statuses <= {"active", "conflict", "ended"} or _is_overtaken(before, after)))
+            or _own_end(before) != _own_end(after)
+            or before.get("version") != after.get("version")
+            or ("ended_by" in changed and any(id in enders for (id,) in self._call.rows(_SUPERSEDED, id=node)))
+        )
+        return changed | _VALIDITY if is_explicit else changed - _VALIDITY
+
+    def _check_nothing_rests_on(self, mine: Mapping[int, _Version]) -> None:
+        nodes = [node for node, version in mine.items() if _adds_claim(version)]
+        for node, link, other, memory in self._linked(_RESTING, nodes, RESTS_ON, Direction.IN):
+            made = self._first(Element.RELATIONSHIP, link)
+            if other not in self._new and (made is None or made.position > self._position):
+                raise ArgumentError(
+                    f"Memory `{memory['id']}` rests on {_quoted(mine[node].after)}. It says {_quoted(memory)}.",
+                    hint="Forget that first.",
+                )
+        nodes = [node for node in nodes if node in self._new]
+        for node, episode in self._linked(_REPEATED, nodes, ("FROM",), Direction.OUT):
+            if episode not in self._new and (made := self._first(Element.NODE, episode)):
+                raise ArgumentError(
+                    f"{_quoted(mine[node].after)} was repeated by transaction {made.transaction}.",
+                    hint=f"Undo {made.transaction} first.",
+                )
+
+    # --- writes
+
+    def _old_values(self, node: int, mine: _Version) -> dict[str, Value]:
+        """Restore a memory's type, and return the properties to set."""
+        before, after, view = mine.before, mine.after, self._call.context.view
+        if "subject" in after and "predicate" in after:
+            fact = after["subject"], after["predicate"], after.get("space")
+            self._topics += [(*fact, state.get("project")) for state in (before, after) if state]
+        if not before:
+            return retraction(after)
+        names, slot = self._meant(node, mine), view.slot_of_id(Element.NODE, node)
+        if all(view.item(Element.NODE, slot, name) == after.get(name) for name in _VALIDITY):
+            names |= _different(before, after)  # settling alone would not make a fact a proposal again
+        values = {name: before.get(name) for name in sorted(names - {TYPE})}
+        if "held" in values:
+            if self._call.is_by_model:
+                raise ArgumentError("Only a person can place or release a hold.")
+        elif values.get("status") in FORGOTTEN or (values.get("valid_to") and not values.get("ended_by")):
+            check_hold(after["id"], view.item(Element.NODE, slot, "held"))
+        if "trust" in values:
+            values["own_trust"] = None
+        if TYPE in names:
+            parts = [f"REMOVE m:{after[TYPE]}"] if after[TYPE] else []
+            parts += [f"SET m:{before[TYPE]}"] if before[TYPE] else []
+            self._call.rows(" ".join((_MEMORY, *parts)), id=node)
+        return values | STALE_VECTORS if "content" in values else values
+
+    def _put_back_links(self) -> None:
+        """Find relationships by their ends, since one that an undo restored has a new id."""
+        rows = self._call.rows
+        is_intact = all(rows(_UNLINK.format(type), start=start, end=end) for type, start, end in self._gained)
+        for link in self._lost:
+            ends = {"start": link.source, "end": link.target}
+            is_intact &= link.type == "SUPERSEDES" or not rows(f"{_LINKED.format(link.type)} RETURN true", **ends)
+            rows(_LINK.format(link.type), **ends, values=dict(link.properties))
+        if not is_intact:
+            raise ArgumentError(
+                f"The topics or sources of transaction {self._number} were changed again, or taken back already.",
+                hint="Undo the later change first.",
+            )
+
+    def _put_back_setting(self, node: int, mine: _Version) -> None:
+        names = _different(mine.before, mine.after) - {"name", "key"}
+        values = {name: mine.before.get(name) for name in sorted(names)}
+        self._call.rows(_SET_OTHER, node=node, values=values)
+        if "functional" in values:
+            self._topics += topics_of(self._call, mine.after["name"])
+        if "aliases" in values:
+            self._topics += topics_about(self._call, [mine.after["name"]])
+
+
+def _adds_claim(version: _Version) -> bool:
+    """Return whether a change made a memory current, or changed what it says."""
+    before, after = version.before, version.after
+    is_newly_current = after.get("status") in CURRENT and before.get("status") not in CURRENT
+    return is_newly_current or bool(_different(before, after) & _CLAIM)
+
+
+def _is_overtaken(before: Mapping[str, Value], after: Mapping[str, Value]) -> bool:
+    """Return whether another fact ended or contradicted a proposal."""
+    return before.get("status") == "proposed" and after.get("status") in ("ended", "conflict")
+
+
+def _own_end(fact: Mapping[str, Value]) -> Value:
+    return None if "ended_by" in fact else fact.get("valid_to")
+
+
+def id_of(element: str) -> int:
+    """Extract the numeric id from an element id."""
+    return int(element.rpartition(":")[2])
+
+
+def _different(before: Mapping[str, Value], after: Mapping[str, Value]) -> set[str]:
+    """Return the names of the properties that differ, ignoring bookkeeping."""
+    return {name for name in before.keys() | after.keys() if before.get(name) != after.get(name)} - BOOKKEEPING
+
+
+def _quoted(memory: Mapping[str, Value]) -> str:
+    text = str(memory.get("content", memory.get("name")))
+    return f'"{text}"' if len(text) <= 80 else f'"{text[:79]}…"'

@@ -1,0 +1,136 @@
+"""Rank memories and read the properties of the hits, all within the calling statement."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Mapping
+from typing import TYPE_CHECKING, Annotated, Any, Final
+
+import msgspec
+
+from memoradb.core.pieces import CHECKED_ITEMS, checked, slices
+from memoradb.core.temporal import DateTime
+
+from ..call import Call
+from ..graph.metadata import fields_of
+from ..local_time import local, referred
+from ..schema import CURRENT
+from ..selection import IN_STATUSES, check_period
+
+if TYPE_CHECKING:
+    from ..recall.ranking import Hit
+
+
+class Found(msgspec.Struct):
+    """A recalled memory, represented by its best passage."""
+
+    id: Annotated[str, "The memory's id."]
+    content: Annotated[str, "The memory's text, or the matching passage of a long one."]
+    score: Annotated[float, "Relevance; comparable only among the results of one question."]
+    fit: Annotated[float, "How well the store covers the question, 0 to 1. Below 0.3, probably nothing is known."]
+    why: Annotated[str, "Why the memory matched."]
+    parts: Annotated[dict[str, float], "The components of the score."]
+    type: Annotated[str, "The type of memory."]
+    at: Annotated[DateTime | None, "When it was said."] = None
+    speaker: Annotated[str | None, "Who said it."] = None
+    session: Annotated[str | None, "The conversation it belongs to."] = None
+    status: Annotated[str, "active, proposed or conflict if current; else ended, archived or retracted."] = "active"
+    source: Annotated[str | None, "The source of the information."] = None
+    trust: Annotated[int, "Reliability of the source, from 1 to 5."] = 3
+    passage: Annotated[list[int], "Start and end offsets of `content`, if it is only part of the text."] = []
+    project: Annotated[str | None, "The project it belongs to; none if it holds everywhere."] = None
+    match: Annotated[float, "How well this memory covers the question, from 0 to `fit`."] = 0.0
+    metadata: Annotated[dict[str, Any], "Its own fields."] = {}
+    outdated_by: Annotated[str | None, "Id of a later memory that perhaps makes this one outdated."] = None
+    refers_to: Annotated[list[str], "The days that its text names, as 2026-03-10 or 2026-03-16/2026-03-22."] = []
+
+
+_SHOWN: Final = ("at", "speaker", "status", "source", "trust", "project", "metadata")
+HIT: Final = "id(m), [(m)-[:IN_SESSION]->(s) | id(s)][-1], m.id, m.content"
+"""The columns that ``whole`` expects, for memories bound to ``m``."""
+_PINNED: Final = f"""\
+MATCH (m:Memory) WHERE m.pinned AND {IN_STATUSES} AND coalesce(m.space, '') = coalesce($space, '')
+  AND ($projects IS NULL OR m.project IS NULL OR m.project IN $projects)
+RETURN {HIT}"""
+
+
+def find(
+    call: Call, question: str, count: int, selection: Mapping[str, Any], *, fit_min: float = 0.0, skip: int = 0
+) -> list[Found]:
+    """Return the selected memories most relevant to a question, best first; none if the fit is below ``fit_min``."""
+    # Imported lazily: this loads NumPy, which code that only reads the declarations does not need.
+    from ..recall.ranking import recall
+
+    check_period(selection)
+    lap = call.context.profile and call.context.profile.stopwatch()
+    recalled = recall(call, question, skip + count, selection, lap)
+    found = shown(call, recalled.fit, recalled.hits[skip:]) if recalled.fit >= fit_min else []
+    if lap:
+        lap("ReadMemories", len(found))
+    return found
+
+
+def pinned(call: Call, space: str | None, projects: list[str] | None) -> list[Found]:
+    """Return the current pinned memories of a space: all, or those of some projects and of none."""
+    return whole(call, call.rows(_PINNED, space=space, projects=projects, statuses=list(CURRENT)), "pinned")
+
+
+def whole(call: Call, rows: Iterable[tuple[Any, ...]], why: str) -> list[Found]:
+    """Read the memories that a statement has chosen, except stale summaries."""
+    from memoradb.storage.view import Element
+
+    from ..provenance.staleness import is_stale_summary
+    from ..recall.ranking import Hit
+    from ..recall.space import Passage
+
+    hits: list[Hit] = []
+    for *ids, name, content in rows:
+        slot, session = (-1 if id is None else call.context.view.slot_of_id(Element.NODE, id) for id in ids)
+        if not is_stale_summary(call, slot):
+            hits.append(Hit(slot, session, Passage(name, content, []), 0.0, {}, why))
+    return shown(call, 1.0, hits)
+
+
+def _with_properties(call: Call, hits: list[Hit]) -> Iterator[tuple[Any, ...]]:
+    import numpy as np
+
+    from memoradb.storage.view import Element
+
+    for some in slices(hits, CHECKED_ITEMS):
+        slots = np.array([hit.slot for hit in some])
+        columns = [call.context.view.property(Element.NODE, slots, key).values() for key in _SHOWN]
+        yield from zip(some, *columns, strict=True)
+
+
+def shown(call: Call, fit: float, hits: list[Hit]) -> list[Found]:
+    """Read the properties of the hits."""
+    from memoradb.storage.view import Element
+
+    view, node, found = call.context.view, Element.NODE, list[Found]()
+    fit = round(fit, 3)
+    sessions = {slot: view.item(node, slot, "id") for slot in checked({hit.session for hit in hits}) if slot >= 0}
+    for hit, at, speaker, status, source, trust, project, metadata in _with_properties(call, hits):
+        types = [label for label in view.node_labels(hit.slot) if label != "Memory"]
+        found.append(
+            Found(
+                id=hit.passage.id,
+                content=hit.passage.text,
+                score=round(hit.score, 3),
+                fit=fit,
+                why=hit.why,
+                parts={name: round(part, 3) for name, part in hit.parts.items()},
+                type=types[0].lower() if types else "observation",
+                at=local(at, call.zone),
+                speaker=speaker,
+                session=sessions.get(hit.session),
+                status="ended" if hit.has_lapsed else status or "active",
+                source=source,
+                trust=trust or 3,
+                passage=hit.passage.offsets,
+                project=project,
+                outdated_by=hit.outdated_by,
+                match=round(hit.match, 3),
+                metadata=fields_of(metadata),
+                refers_to=referred(view.item(node, hit.slot, "refers_to"), hit.passage.offsets),
+            )
+        )
+    return found

@@ -1,0 +1,134 @@
+"""Find memories like a text, so that the caller can decide whether the text supersedes them.
+
+Similarity approximates the IDF-weighted Jaccard index of the terms. With an embedding model, closeness in meaning
+counts too, and the higher of the two is the score. This finds candidates for a contradiction, but does not judge
+whether there is one.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from functools import partial
+from itertools import compress
+from typing import TYPE_CHECKING, Annotated, Final
+
+import msgspec
+
+from memoradb.core.pieces import checked, slices
+
+from ..local_time import has_passed
+from ..schema import CURRENT
+
+if TYPE_CHECKING:
+    from ..call import Call
+    from ..recall.space import Space
+
+SIMILAR_MAX: Final = 3
+TEXT_MAX: Final = 1_000
+"""Leading characters of the text that are compared."""
+WRITER_WAIT_SECONDS: Final = 0.2
+"""Longest wait of a write for the vector of its text."""
+_TEXTS_A_STEP: Final = 16
+"""Texts whose terms are looked up together."""
+_CANDIDATES_IN_PROJECTS: Final = 40
+"""Passages ranked for each result if those of other projects are then left out."""
+_WORDS_MAX: Final = 5
+"""Maximum shared words listed in ``why``."""
+
+
+class Similar(msgspec.Struct):
+    """A memory that is similar to a given text."""
+
+    id: Annotated[str, "The memory's id."]
+    content: Annotated[str, "The memory's text, or the similar passage of a long one."]
+    score: Annotated[float, "Similarity, from 0 to 1."]
+    why: Annotated[str, "What the two texts have in common."]
+    source: Annotated[str | None, "The source of the information."] = None
+    trust: Annotated[int | None, "Reliability of the source, from 1 to 5."] = None
+
+
+def similar_to(call: Call, text: str, space: str | None, limit: int, projects: Sequence[str] | None) -> list[Similar]:
+    """Return the current memories most similar to a text, best first."""
+    from ..recall.meaning import say_only_words  # loads NumPy
+
+    return similar_to_each(call, [(text, limit)], space, projects=projects, on_miss=lambda _: say_only_words(call))[0]
+
+
+def similar_to_each(
+    call: Call,
+    asked: Sequence[tuple[str, int]],
+    space: str | None,
+    *,
+    explains: bool = True,
+    projects: Sequence[str] | None = None,
+    on_miss: Callable[[str], object] | None = None,
+    wait_seconds: float | None = None,
+) -> list[list[Similar]]:
+    """Return ``similar_to`` for each pair of a text and a limit. Unless it ``explains``, ``why`` is empty.
+
+    If ``projects`` is given, only their memories count, and those that hold everywhere.
+
+    The model is used only with ``on_miss``. Each text then waits for its vector as long as a question does, or for
+    ``wait_seconds``. After the first miss, ``on_miss`` gets a note for the reply, and only words are compared.
+    """
+    # Imported lazily: code that only reads the declarations does not need NumPy.
+    import numpy as np
+
+    from ..recall.likeness import alike
+    from ..recall.meaning import ONLY_WORDS, Meaning, has_model
+    from ..recall.space import Space
+
+    within, found = Space(call, space, CURRENT, noted=False), list[list[Similar]]()
+    is_narrow = projects is not None and within.has_projects
+    filters = [partial(within.hold_in, projects=projects or ())] if is_narrow else []
+    on_miss, questions = on_miss if within.corpus.size and has_model(call) else None, call.layer.questions()
+    for some in slices(asked, _TEXTS_A_STEP):
+        texts = [list(dict.fromkeys(within.reader.settings.analyze(text[:TEXT_MAX]))) for text, _ in checked(some)]
+        ranked = alike(within, texts, [(_CANDIDATES_IN_PROJECTS if is_narrow else 4) * limit for _, limit in some])
+        for (text, limit), terms, (passages, weights) in zip(some, texts, ranked, strict=True):
+            if is_narrow and passages:
+                are_here = within.hold_in(np.array([row for row, _ in passages]), projects or ())
+                passages = list(compress(passages, are_here))
+            vector = questions.vector(text[:TEXT_MAX], wait_seconds) if on_miss and questions else None
+            if questions and vector is not None:
+                near = Meaning(within, vector, questions.name, questions.scale).alike(2 * limit, [*filters])
+                passages = sorted([*passages, *near], key=lambda hit: (-hit[1], hit[0]))
+            elif on_miss and text[:TEXT_MAX].strip():
+                on_miss(ONLY_WORDS)
+                on_miss = None
+            by_term = zip(terms, weights.tolist(), strict=True) if explains else ()
+            found.append(_shown(call, within, passages, dict(by_term), limit) if passages else [])
+    return found
+
+
+def _shown(
+    call: Call, within: Space, passages: list[tuple[int, float]], weights: dict[str, float], limit: int
+) -> list[Similar]:
+    """Describe the first ``limit`` memories among ranked passages."""
+    from memoradb.storage.view import Element
+
+    from ..provenance.staleness import is_stale_summary
+
+    item = call.context.view.item
+    found: dict[int, Similar] = {}
+    for row, likeness in checked(passages):
+        slot = within.version.slots.item(row)
+        if len(found) < limit and slot not in found and (passage := within.passage(row)) is not None:
+            if has_passed(item(Element.NODE, slot, "valid_to"), call.context.now_ns) or is_stale_summary(call, slot):
+                continue
+            why = _why(within, passage.text, weights) if weights else ""
+            source, trust = (item(Element.NODE, slot, key) for key in ("source", "trust"))
+            found[slot] = Similar(passage.id, passage.text, round(likeness, 3), why, source, trust)
+    return list(found.values())
+
+
+def _why(within: Space, text: str, weights: dict[str, float]) -> str:
+    """Name the words of a text that have the highest weights."""
+    from memoradb.storage.text.tokens import tokens
+
+    from ..recall.why import NEAR_IN_MEANING
+
+    searched = within.reader.settings.analyze.searched(tokens(text), within.version.vocabulary.has_tags)
+    both = {token: max(weights.get(term, 0.0) for term in own + variants) for token, own, variants in searched}
+    most = sorted(filter(both.get, both), key=both.__getitem__, reverse=True)[:_WORDS_MAX]
+    return "both say " + ", ".join(f'"{token}"' for token in most) if most else NEAR_IN_MEANING

@@ -1,0 +1,6 @@
+"""Store new memories. Start with ``items``.
+
+- ``items`` stores a text as a memory, or as evidence for an existing one. ``chats`` stores each message of a chat once.
+- ``rejection`` keeps retracted and corrected claims from being learned again.
+- ``withholding`` says which new memories wait for a person's approval.
+"""

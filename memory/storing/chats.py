@@ -1,0 +1,109 @@
+"""Store the messages of a chat once each, whether a program passes the whole history, a window or only the news.
+
+Messages have no ids, so they are recognised by their order. ``MessageLog`` nodes list a digest of each message that a
+session was given. Memories could not serve for that, since they are corrected, rejected and erased.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from difflib import SequenceMatcher
+from hashlib import blake2b
+from typing import Any, Final
+
+from memoradb.core.errors import ArgumentError
+from memoradb.core.pieces import checked
+from memoradb.core.temporal import DateTime
+
+from ..call import Call
+from ..graph.projects import placed
+from ..local_time import moment_of
+from ..operations.messages import Added
+from ..schema import possible_values
+from ..selection import session_in
+from ..text.chat_messages import Said
+from ..text.redacting import HIDDEN, Redaction, without_private
+from ..text.secrets import for_key
+from .items import store_items
+
+PAGE: Final = 64
+"""Digests per ``MessageLog``. A call rewrites only the last page."""
+RUN_MIN: Final = 3
+"""The fewest messages in a row that nobody repeats by chance."""
+LONG: Final = 24
+"""The fewest characters of a user's message that is more than a stock reply."""
+
+_INDEX: Final = "CREATE INDEX memory_message_log IF NOT EXISTS FOR (l:MessageLog) ON (l.id)"
+_READ: Final = "MATCH (l:MessageLog {id: $id}) RETURN l.digests ORDER BY l.page"
+_KNOWN: Final = "UNWIND $keys AS key MATCH (:Memory {key: key}) RETURN key"
+_WRITE: Final = "UNWIND $pages AS page MERGE (l:MessageLog {id: $id, page: page[0]}) SET l.digests = page[1]"
+
+
+def add_messages(call: Call, messages: Sequence[Said], session: str, shared: Mapping[str, Any]) -> Added:
+    """Store the new messages in the caller's transaction. ``shared`` has the inputs of ``store`` for all of them."""
+    view, space = call.context.view, shared["space"]
+    redaction = Redaction(call.rows(HIDDEN, space=space) if "hidden" in view.property_keys() else ())
+    spoken = [
+        (one, *redaction.masked(text)) for one in checked(messages) if (text := without_private(one.text).strip())
+    ]
+    log = _digest(ascii((session, space)), 12)
+    keyed = (f"{log}\n{one.role}\n{one.speaker}\n{one.at}\n{for_key(text)}" for one, text, _ in checked(spoken))
+    passed = [_digest(text, 6) for text in keyed]
+    pages = call.rows(_READ, id=log) if "MessageLog" in view.labels() else ()
+    stored = " ".join(str(page) for (page,) in pages).split()
+    places = new_places(stored, passed, [one.role == "user" and len(text) >= LONG for one, text, _ in spoken])
+    added = Added([], len(spoken) - len(places), session_in(session, space))
+    if not places:
+        return added
+    keys = [_digest(f"{number} {passed[place]}", 12) for number, place in enumerate(places, len(stored))]
+    # An export has the memories and their keys, but not the log.
+    restored = {key for (key,) in call.rows(_KNOWN, keys=possible_values(call, "key", keys))}
+    items: list[Any] = []
+    for key, (one, text, secrets) in zip(keys, map(spoken.__getitem__, checked(places)), strict=True):
+        if key not in restored:
+            role, source = ("person", "user_input") if one.role == "user" else ("assistant", "llm_inference")
+            item: Any = {"content": redaction.storable(text), "speaker": one.speaker, "role": role, "source": source}
+            items.append(placed(call, item | shared | {"key": key, "at": _time(call, one), "session": added.session}))
+            added.masked = (added.masked or 0) + secrets or None
+    added.ids = [one.id for one in store_items(call, items, with_similar=False) if one.status != "rejected"]
+    added.known = len(spoken) - len(added.ids)
+    first = len(stored) // PAGE * PAGE
+    stored += map(passed.__getitem__, places)
+    call.rows(_INDEX)
+    call.rows(
+        _WRITE, id=log, pages=[[n // PAGE, " ".join(stored[n : n + PAGE])] for n in range(first, len(stored), PAGE)]
+    )
+    return added
+
+
+def new_places(stored: Sequence[str], passed: Sequence[str], is_long: Sequence[bool]) -> Sequence[int]:
+    """Return the positions of the passed messages that are new.
+
+    Usually they begin as the stored ones end. Otherwise they are all new, unless they share so much with the stored
+    ones that they must be the same history: an earlier state of it, or one that was edited or shortened.
+
+    >>> [list(new_places("abcd", passed, [False] * 5)) for passed in ("abcda", "cda", "a", "abcx", "acdx")]
+    [[4], [2], [0], [3], [3]]
+    """
+    sizes = range(min(len(stored), len(passed)), 0, -1)
+    overlap = next((n for n in checked(sizes) if stored[-n] == passed[0] and stored[-n:] == passed[:n]), 0)
+    if overlap < min(RUN_MIN, len(stored), len(passed)):
+        runs = SequenceMatcher(None, stored, passed).get_matching_blocks()
+        starts_alike = stored[0] == passed[0] and is_long[0]
+        ends_alike = not overlap and any(run.size > 1 and run.a + run.size == len(stored) for run in runs)
+        if starts_alike or ends_alike or any(run.size >= RUN_MIN for run in runs):
+            known = {place for run in runs for place in range(run.b, run.b + run.size)}
+            moved = set(stored).difference(map(passed.__getitem__, known))
+            return [n for n, one in enumerate(passed) if n not in known and not (is_long[n] and one in moved)]
+    return range(overlap, len(passed))
+
+
+def _digest(text: str, size_bytes: int) -> str:
+    return blake2b(text.encode(), digest_size=size_bytes).hexdigest()
+
+
+def _time(call: Call, message: Said) -> Any:
+    time = message.at if isinstance(message.at, DateTime) else moment_of(message.at, call.now, call.zone)
+    if time is None and message.at is not None:
+        raise ArgumentError(f"A message's time is such as 2026-03-01T10:30:00Z, not {message.at!r}.")
+    return time

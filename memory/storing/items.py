@@ -1,0 +1,462 @@
+"""Store a text as a new memory, or as further evidence for an existing one.
+
+Duplicates are detected by ``key``. Unless the caller supplies one, it is a hash of the normalised text
+(``text.normalising.key_forms``), the speaker, the space, any explicit times and any metadata. It identifies a memory
+within its project.
+"""
+
+from __future__ import annotations
+
+from base64 import urlsafe_b64encode
+from collections.abc import Collection, Iterable, Iterator, Sequence
+from hashlib import blake2b
+from typing import Annotated, Any, Final, TypeAlias, cast
+
+from msgspec import field
+
+from memoradb.core.errors import ArgumentError
+from memoradb.core.garbage import collection_deferred
+from memoradb.core.limits import ORIGIN_TEXT_MAX
+from memoradb.core.pieces import checked
+from memoradb.core.temporal import DateTime
+from memoradb.core.values import Value
+
+from ..call import Call
+from ..fields import to_value
+from ..graph.facts import Fact, Settled, Told, hold, settle_again
+from ..graph.metadata import members_of
+from ..graph.names import Names
+from ..graph.predicates import predicate_name
+from ..graph.writes import Node, Writes, check_lock, no_memory
+from ..inputs import Item
+from ..local_time import has_passed, refers_to
+from ..operation import Written
+from ..provenance.sources import accept_sources, basis_of, record_origin
+from ..schema import CURRENT, MEDIUM, RESTS_ON, make_schema, possible_values
+from ..search.similar import SIMILAR_MAX, WRITER_WAIT_SECONDS, Similar, similar_to_each
+from ..text import normalising
+from ..text.secrets import Masked
+from .rejection import Rejections
+from .withholding import is_by_person, policy_of
+
+_KNOWN: Final = """\
+UNWIND $keys AS key MATCH (m:Memory {key: key})
+WHERE m.withheld IS NULL OR m.status <> 'archived'
+RETURN key, m.space, m.project, m.id, m.status, m.content, m.ended_by, m.valid_to, m.locked"""
+_TEXT: Final = "MATCH (m:Memory {id: $id}) RETURN CASE WHEN m.withheld THEN '' ELSE m.content END, m.source, m.trust"
+_SPACE: Final = "MATCH (m:Memory {id: $id}) RETURN m.space"
+_TOPICS: Final = """\
+UNWIND $ids AS id MATCH (m:Memory {id: id}) WHERE m.predicate IS NOT NULL
+RETURN m.subject, m.predicate, m.space, m.project"""
+_LINKED: Final = "MATCH (:Memory {id: $id})-[r]->(n) RETURN type(r), labels(n), coalesce(n.id, n.key)"
+_PUT_OFF: Final = """\
+MATCH (m:Memory {id: $id})
+SET m.replaces = [id IN coalesce(m.replaces, []) WHERE NOT id IN $others] + $others,
+  m.version = coalesce(m.version, 1) + 1"""
+_WAY_BACK: Final = "if the user says that it is true, store again with this id in `supersedes`"
+_KEEPS_METADATA: Final = "The memory with this key keeps its `metadata`; `update` changes that."
+WAS_HIDDEN: Final = "the user did not want this kept; only they can restore it, with `memoradb memory revive`"
+TIMES: Final = ("at", "valid_from", "valid_to")
+_DAYS: Final = range(-719_162, 2_932_897)
+"""The years 1 to 9999, which clients can represent, in days since 1970."""
+_HOLDS: Final = ("status", "valid_to", "ended_by", "locked")
+_HELD: Final = "MATCH (m:Memory {id: $id}) RETURN m.status, m.valid_to, m.ended_by, m.locked"
+
+_Scope: TypeAlias = tuple[str | None, str | None]
+"""A space and a project."""
+
+
+class Stored(Written):
+    """The result of storing one text."""
+
+    id: Annotated[str, "The memory's id."]
+    status: Annotated[
+        str, "created, reinforced (known), conflict (of facts), rejected (retracted before) or pending (approval)."
+    ]
+    ended: Annotated[list[str], "Ids of the memories it superseded."] = field(default_factory=list)
+    similar: Annotated[list[Similar], "Similar memories. If one is outdated, store again with `supersedes`."] = field(
+        default_factory=list
+    )
+    masked: Masked = None
+    note: Annotated[str | None, "Present if `metadata` has a problem, or `similar` had to do without the model."] = None
+
+
+@collection_deferred()  # the planned writes would survive young collections, and so bring on full ones
+def store_items(
+    call: Call, items: Sequence[Item], *, with_similar: bool, deliberate: bool = False, withhold: bool = False
+) -> list[Stored]:
+    """Store all items in the caller's transaction, except retracted claims unless they are ``deliberate``.
+
+    With ``withhold``, they wait for approval whatever the policy says.
+    """
+    for item in items:
+        check(item)
+    if reasons := dict.fromkeys(filter(None, (item.get("reason") for item in items))):
+        call.context.origin(reason="; ".join(reasons)[:ORIGIN_TEXT_MAX])
+    make_schema(call)
+    items = list(map(Names(call).resolved, checked(items)))
+    items, notes = _with_members(items)
+    keys = [[key] if (key := item.get("key")) else keys_of(item, item["content"]) for item in checked(items)]
+    storing = _Storing(call, keys, () if deliberate else items, withhold)
+    all_stored = list(map(storing.store, checked(items), (key for key, *_ in keys)))
+    for place, note in notes.items():
+        is_unchanged = all_stored[place].status == "reinforced" and items[place].get("key")
+        all_stored[place].note = _KEEPS_METADATA if is_unchanged else note
+    storing.settle()
+    if with_similar:  # search before writing: it is faster, and excludes the new memories
+        _add_similar(call, items, all_stored)
+    storing.write()
+    return all_stored
+
+
+def _with_members(items: Sequence[Item]) -> tuple[list[Item], dict[int, str | None]]:
+    """Return the items with ``metadata`` in its stored form, and by their places the notes on it."""
+    converted: list[Any] = list(items)
+    notes: dict[int, str | None] = {}
+    for place, item in enumerate(checked(items)):
+        if isinstance(fields := item.get("metadata"), dict):
+            members, notes[place] = members_of(fields)
+            converted[place] = {**item, "metadata": members}
+    return converted, notes
+
+
+def _add_similar(call: Call, items: Sequence[Item], all_stored: Sequence[Stored]) -> None:
+    """Complete the lists of similar memories, searching each space and project for all its items together."""
+    spaces: dict[_Scope, list[tuple[str, Stored, set[str]]]] = {}
+    for item, stored in zip(checked(items), all_stored, strict=True):
+        if stored.status not in ("reinforced", "rejected"):
+            known = {*stored.ended, *(similar.id for similar in stored.similar)}
+            spaces.setdefault(_scope(item), []).append((item["content"], stored, known))
+    for (space, project), new in spaces.items():
+        asked = [(text, SIMILAR_MAX + len(known)) for text, _, known in new]
+        projects, missed = [project] if project else [], list[str]()
+        each = similar_to_each(
+            call, asked, space, projects=projects, on_miss=missed.append, wait_seconds=WRITER_WAIT_SECONDS
+        )
+        for (_, stored, known), found in zip(checked(new), each, strict=True):
+            stored.similar = [*stored.similar, *(one for one in found if one.id not in known)][:SIMILAR_MAX]
+            stored.note = " ".join(filter(None, (stored.note, *missed))) or None
+
+
+class _Storing:
+    """Plans the writes of one call item by item, then applies them together."""
+
+    def __init__(self, call: Call, keys: list[list[str]], rejectable: Sequence[Item], withhold: bool) -> None:
+        self._call, self._withhold, self._policy = call, withhold, policy_of(call.context.view)
+        self._existing: dict[tuple[str, _Scope], list[list[Value]]] = {}
+        """The stored memories that have one of ``keys``, by key, space and project."""
+        self._locked: set[Value] = set()
+        present = {key: same[0] for same in keys for key in same}
+        possible = possible_values(call, "key", present)
+        for key, space, project, *memory, locked in call.rows(_KNOWN, keys=possible) if possible else ():
+            if locked:
+                self._locked.add(memory[0])
+            if isinstance(space, str | None) and isinstance(project, str | None):
+                self._existing.setdefault((present[key], (space, project)), []).append(memory)
+        retracted = [id for same in self._existing.values() for id, status, *_ in same if status == "retracted"]
+        self._rejections = Rejections(call, rejectable, retracted if rejectable else ())
+        self._told: dict[str, Stored] = {}
+        """The result of each new fact, by id."""
+        self._unsettled: list[str] = []
+        """Ids of the memories that may enter or leave a conflict without a new fact."""
+        self._writes = Writes(call)
+        self._facts = Told(call)
+        self._new: dict[str, dict[str, Any]] = {}
+        """Properties of the new memories, by id."""
+        self._keys: dict[tuple[str, _Scope], str] = {}
+        """Id of the latest new memory for each key, space and project."""
+        self._changed: dict[str, dict[str, Value]] = {}
+        """Pending validity changes of existing memories, by id."""
+        self._gained: dict[str, list[str]] = {}
+        """Further sources of the memories that were repeated, by id."""
+
+    def settle(self) -> None:
+        """Plan the ends and conflicts that were put off until all items were known."""
+        for settled in self._facts.finish():
+            self._apply(settled)
+
+    def write(self) -> None:
+        """Apply the planned writes."""
+        hold(self._call, self._changed)
+        self._writes.write()
+        if self._unsettled:
+            settle_again(self._call, cast("list[Any]", self._call.rows(_TOPICS, ids=self._unsettled)))
+        if self._gained:
+            accept_sources(self._call, self._gained)
+
+    def store(self, item: Item, key: str) -> Stored:
+        """Plan the writes for one item, given its key, and return its result."""
+        superseded = dict.fromkeys(item.get("supersedes") or ())
+        for id in superseded:
+            self._check_space(id, item, "supersede")
+        for link in item.get("relates") or ():
+            if link["relation"] == "contradicts":
+                self._check_space(link["id"], item, "contradict")
+        similar: list[Similar] = []
+        waits = self._withhold or self._policy.withholds(self._call, item)
+        # The key of a dated fact has its dates, so repeating one that has ended does not begin it again.
+        is_history = item.get("subject") and item.get("valid_from") and not item.get("key") and not superseded
+        for id, status, text in self._known(key, item):
+            is_same = normalising.is_same(text, item["content"])
+            if not is_same and not item.get("key"):
+                continue
+            is_known = status in CURRENT or status == "archived" or (status == "ended" and is_history)
+            if is_same and status == "pending" and not is_by_person(self._call, item):
+                self._put_off(id, superseded.keys() - {id})
+                return Stored(id, "pending")
+            if is_same and is_known and id not in superseded:
+                if id not in self._locked:  # nothing unapproved gets attached to it
+                    self._reinforce(id, status, Item(content=text, source=item.get("source")) if waits else item)
+                return Stored(id, "reinforced", self._supersede(id, superseded, item))
+            if status in CURRENT or status == "pending":
+                superseded[id] = None
+            elif is_same:
+                similar.append(self._similar(id, f"the same text, {status}"))
+        if self._rejections:
+            are_hidden = dict(self._rejections.of(item))
+            if (hidden := [id for id in are_hidden if are_hidden[id]]) and not is_by_person(self._call, item):
+                return Stored(hidden[0], "rejected", [], [self._similar(hidden[0], WAS_HIDDEN)])
+            retracted = dict.fromkeys(are_hidden, "retracted as wrong")
+            wrong = dict.fromkeys(self._rejections.corrections_of(item), "the user's correction of it") | retracted
+            if wrong and not is_by_person(self._call, item) and superseded.keys().isdisjoint(wrong):
+                id, why = max(wrong.items())
+                return Stored(id, "rejected", [], [self._similar(id, f"{why}; {_WAY_BACK}")])
+            superseded |= dict.fromkeys(retracted)
+        stored = Stored(self._call.new_id(), "pending" if waits else "created", [] if waits else [*superseded], similar)
+        self._create(stored, item, key)
+        self._keys[key, _scope(item)] = stored.id
+        if waits:
+            self._put_off(stored.id, superseded)
+        elif superseded:
+            self._supersede(stored.id, superseded, item)
+        return stored
+
+    def _known(self, key: str, item: Item) -> list[tuple[str, str, str]]:
+        """Return the id, status and text of each memory with this key in the item's space and project."""
+        scope, now_ns = _scope(item), self._call.context.now_ns
+        if (key, scope) in self._keys:
+            new = self._new[self._keys[key, scope]]
+            return [(new["id"], new["status"], new["content"])]
+        found: list[tuple[str, str, str]] = []
+        for id, status, text, ended_by, end in self._existing.get((key, scope), ()):
+            status = str(self._changed.get(id, {}).get("status", status))
+            is_over = status == "archived" or (status in CURRENT and has_passed(end, now_ns))
+            is_outlived = has_passed(end, now_ns) and not has_passed(item.get("valid_to"), now_ns)
+            found.append((id, "ended" if is_over and (ended_by or is_outlived) else status, text))
+        return found
+
+    def _similar(self, id: str, why: str) -> Similar:
+        """Describe a stored or planned memory that an item repeats or contradicts."""
+        if new := self._new.get(id):
+            return Similar(id, new["content"], 1.0, why, new["source"], new["trust"])
+        ((content, source, trust),) = self._call.rows(_TEXT, id=id)
+        return Similar(id, content, 1.0, why, source, trust)
+
+    def _check_exists(self, id: str) -> None:
+        if not self._writes.find(("Memory", id)):
+            raise no_memory(id)
+
+    def _check_space(self, id: str, item: Item, verb: str) -> None:
+        """Raise an error unless a memory exists in the item's space."""
+        self._check_exists(id)
+        space = self._new[id]["space"] if id in self._new else self._call.rows(_SPACE, id=id)[0][0]
+        if (space or None) != (item.get("space") or None):
+            raise ArgumentError(
+                f"Memory `{id}` is in another space, so this one cannot {verb} it.",
+                hint="Store it in the `space` of that memory.",
+            )
+
+    # --- validity of other memories
+
+    def _hold(self, id: str, holds: dict[str, Value]) -> None:
+        if id in self._new:
+            self._new[id] |= holds
+        else:
+            self._changed[id] = holds
+
+    def _put_off(self, id: str, others: Collection[str]) -> None:
+        """Note the memories that a pending one supersedes once it is approved."""
+        if others and (new := self._new.get(id)):
+            new["replaces"] = sorted({*new.get("replaces", ()), *others})
+        elif others:
+            self._call.rows(_PUT_OFF, id=id, others=sorted(others))
+
+    def _supersede(self, by: str, others: Iterable[str], item: Item) -> list[str]:
+        """Mark ``others`` as superseded by a memory, and return those it had not already ended."""
+        ended: list[str] = []
+        for id in others:
+            held = self._new.get(id)
+            if held is None:
+                held = dict(zip(_HOLDS, self._call.rows(_HELD, id=id)[0], strict=True)) | self._changed.get(id, {})
+            if held.get("ended_by") == by and held["status"] == "ended":
+                continue
+            check_lock(id, held.get("locked"))
+            ended.append(id)
+            self._facts.superseded.add(id)
+            if held["status"] == "conflict":
+                self._unsettled.append(id)
+            self._writes.link("SUPERSEDES", ("Memory", by), ("Memory", id))
+            if held["status"] in CURRENT:
+                since = item.get("valid_from") or item.get("at") or self._call.now
+                self._hold(id, {"status": "ended", "valid_to": held["valid_to"] or since, "ended_by": by})
+            elif held["status"] == "pending":  # an ended one could become current again
+                self._hold(id, {"status": "archived", "valid_to": held["valid_to"], "ended_by": by})
+        return ended
+
+    # --- new memories
+
+    def _create(self, stored: Stored, item: Item, key: str) -> None:
+        subject = item.get("subject")
+        properties = self._new[stored.id] = {
+            "id": stored.id,
+            "key": key,
+            "content": item["content"],
+            "speaker": item.get("speaker"),
+            "role": to_value(item.get("role")),
+            "space": item.get("space"),
+            "project": item.get("project"),
+            "at": item.get("at") or self._call.now,
+            "status": "proposed" if item.get("proposed") else "active",
+            "importance": int(item.get("importance") or MEDIUM),
+            "confidence": int(item.get("confidence") or MEDIUM),
+            "source": to_value(item.get("source")),
+            **basis_of(self._call, item),
+            "client": self._call.client,
+            "metadata": item.get("metadata"),
+            "valid_from": item.get("valid_from"),
+            "valid_to": item.get("valid_to"),
+        }
+        if item.get("type") != "summary":  # its quotations are of other days
+            properties["refers_to"] = refers_to(item["content"], properties["at"], self._call.zone)
+        if stored.status == "pending":
+            properties |= {"status": "pending", "withheld": True, "functional": item.get("functional")}
+        kind = item.get("type") or ("observation" if subject is None else "fact")
+        node = self._writes.create("Memory", properties, type=f":{kind.capitalize()}")
+        if subject is not None:
+            self._tell(stored, item, subject)
+        self._place(node, item.get("session"))
+        for type, target in self._links(item):
+            self._writes.link(type, node, target)
+        record_origin(self._call, self._writes, node, item, properties["trust"])
+
+    def _links(self, item: Item) -> Iterator[tuple[str, Node]]:
+        """Yield the type and target of each relationship that an item names."""
+        for name in filter(None, (*(item.get("about") or ()), item.get("subject"))):
+            yield "ABOUT", self._writes.named("Entity", name)
+        for name in item.get("concepts") or ():
+            yield "ABOUT", self._writes.named("Concept", name)
+        for id in item.get("based_on") or ():
+            self._check_exists(id)
+            yield "BASED_ON", ("Memory", id)
+        for link in item.get("relates") or ():
+            self._check_exists(link["id"])
+            yield link["relation"].upper(), ("Memory", link["id"])
+
+    def _tell(self, stored: Stored, item: Item, subject: str) -> None:
+        """Add the triple to a new memory, and end or flag the facts it contradicts."""
+        properties = self._new[stored.id]
+        subject = self._writes.spelled(subject)
+        predicate, value = predicate_name(item.get("predicate") or ""), item.get("object") or ""
+        properties |= {"subject": subject, "predicate": predicate, "object": value}
+        if not properties["valid_from"] and has_passed(properties["valid_to"], properties["at"].utc_ns()):
+            return  # it was over when it was said, so its start is unknown
+        start = properties["valid_from"] = properties["valid_from"] or properties["at"]
+        if stored.status == "pending":
+            return
+        fact = Fact(stored.id, value, start, properties["valid_to"], status=properties["status"])
+        self._told[stored.id] = stored
+        self._facts.superseded.update(stored.ended)
+        topic = subject, predicate, *_scope(item)
+        if settled := self._facts.tell(fact, topic, item.get("functional"), properties["key"]):
+            self._apply(settled)
+
+    def _apply(self, settled: Settled) -> None:
+        for fact in settled.changed:
+            self._hold(fact.id, fact.holds)
+            if fact.ended_by in settled.new:
+                self._told[fact.ended_by].ended.append(fact.id)
+        for id, others in settled.new.items():
+            stored, new = self._told[id], self._new[id]
+            for other in others:
+                stored.status = "conflict"
+                self._writes.link("CONTRADICTS", ("Memory", max(id, other.id)), ("Memory", min(id, other.id)))
+                why = f"{new['subject']} {new['predicate']} {other.object} at the same time"
+                stored.similar.append(self._similar(other.id, why))
+
+    # --- sessions and episodes
+
+    def _place(self, node: Node, name: str | None) -> None:
+        """Append a memory to its session, creating the session if necessary."""
+        if name is None:
+            return
+        session, last = ("Session", name), self._writes.last
+        if session not in last and self._writes.find(session):
+            before = self._writes.details[session]
+            if before is not None and self._writes.find(("Memory", before)):  # it may have been deleted
+                last[session] = before
+        elif session not in last:
+            self._writes.create("Session", {"id": name})
+        if session in last:
+            self._writes.link("NEXT", ("Memory", last[session]), node)
+        self._writes.link("IN_SESSION", node, session)
+        last[session] = node[1]
+
+    def _reinforce(self, id: str, status: str, item: Item) -> None:
+        """Record a repeated text as an ``Episode`` of the existing memory, and add the relationships it lacks."""
+        if status == "archived":  # repeating a memory reactivates it
+            self._unsettled.append(id)
+            ((_, valid_to, *_),) = self._call.rows(_HELD, id=id)
+            self._hold(id, {"status": "active", "valid_to": valid_to, "ended_by": None})
+        trust = basis_of(self._call, item)["trust"]
+        record_origin(self._call, self._writes, ("Memory", id), item, trust)
+        episode = self._writes.create(
+            "Episode",
+            {
+                "id": self._call.new_id(),
+                "text": item["content"],
+                "speaker": item.get("speaker"),
+                "session": item.get("session"),
+                "at": item.get("at") or self._call.now,
+                "source": to_value(item.get("source")),
+                "trust": trust,
+            },
+        )
+        self._writes.link("FROM", ("Memory", id), episode)
+        if links := list(self._links(item)):
+            there = {(type, (label, key)) for type, labels, key in self._call.rows(_LINKED, id=id) for label in labels}
+            for type, target in links:
+                if (type, target) not in there:
+                    self._writes.link(type, ("Memory", id), target)
+                    if type in RESTS_ON:
+                        self._gained.setdefault(id, []).append(target[1])
+
+
+def _scope(item: Item) -> _Scope:
+    return item.get("space"), item.get("project")
+
+
+def check(item: Item) -> None:
+    """Raise ``ArgumentError`` for an empty text, an incomplete triple, a time out of range or an empty interval."""
+    if not item["content"].strip():
+        raise ArgumentError("A memory has a text; this one is empty.")
+    triple = item.get("subject"), item.get("predicate"), item.get("object")
+    if any(triple) and not all(triple):
+        raise ArgumentError("A fact has a `subject`, a `predicate` and an `object`; one alone says nothing.")
+    for name in TIMES:
+        if isinstance(time := item.get(name), DateTime) and time.days not in _DAYS:
+            raise ArgumentError(f"`{name}`, {time}, is outside the years 1 to 9999.")
+    start, end = item.get("valid_from"), item.get("valid_to")
+    if isinstance(start, DateTime) and isinstance(end, DateTime) and end.utc_ns() <= start.utc_ns():
+        raise ArgumentError(f"`valid_to`, {end}, is not after `valid_from`, {start}.")
+
+
+def keys_of(item: Item, text: str) -> list[str]:
+    """Return the deduplication key, then any older one: hashes of the text, speaker, space, times and metadata."""
+    from memoradb.core.serde import encode  # imported lazily: it loads NumPy
+
+    instants = [time.utc_ns() if isinstance(time := item.get(name), DateTime) else None for name in TIMES]
+    said: list[Value] = [(item.get("speaker") or "").lower(), item.get("space")]
+    said += [ns if ns is None or -(2**63) <= ns < 2**63 else str(ns) for ns in instants]  # 64 bits span 1677 to 2262
+    said += members if isinstance(members := item.get("metadata"), list) else ()
+    hashes = [blake2b(encode([form, *said]), digest_size=12) for form in normalising.key_forms(text)]
+    return [urlsafe_b64encode(one.digest()).decode() for one in hashes]

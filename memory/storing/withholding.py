@@ -1,0 +1,105 @@
+"""The policy of which new memories need a person's approval before models are given them.
+
+Such a memory has ``withheld: true`` until it is approved, and keeps it if it is rejected. While it waits, its status is
+``pending``, which is not current: it is not searched, ends no fact, and only lists what it supersedes in ``replaces``.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Annotated, Final
+
+import msgspec
+
+from memoradb.core.errors import ArgumentError
+
+from ..call import Call
+from ..inputs import Item
+from ..provenance.sources import basis_of
+
+if TYPE_CHECKING:
+    from memoradb.storage.view import GraphView
+
+POLICY: Final = "MemoryPolicy"
+"""The label of the one node that holds the policy."""
+
+
+class Policy(msgspec.Struct, frozen=True):
+    """The result of ``policy``. A new memory waits if any rule matches it."""
+
+    models: Annotated[bool, "Whether all that models store through MCP waits."] = False
+    proposed: Annotated[bool, "Whether memories stored as `proposed` wait."] = False
+    trust_below: Annotated[int, "Memories with less trust wait."] = 1
+    sources: Annotated[list[str], "Memories of these sources wait."] = []
+    types: Annotated[list[str], "Memories of these types wait."] = []
+    clients: Annotated[list[str], "Memories from these clients wait."] = []
+    spaces: Annotated[list[str], "Memories in these spaces wait."] = []
+    allow_query: Annotated[bool, "Whether models keep MemQL, which reads waiting and hidden memories too."] = False
+    days: Annotated[int, "Days after which an undecided memory leaves the review."] = 30
+
+    @property
+    def has_rules(self) -> bool:
+        """Whether it withholds anything."""
+        return self != Policy(allow_query=self.allow_query, days=self.days)
+
+    def withholds(self, call: Call, item: Item) -> bool:
+        """Return whether a new memory must wait."""
+        if self is _DEFAULT or call.is_by_window or is_by_person(call, item):
+            return False
+        return (
+            (self.models and call.is_by_model)
+            or (self.proposed and bool(item.get("proposed")))
+            or basis_of(call, item)["trust"] < self.trust_below
+            or item.get("source") in self.sources
+            or (item.get("type") or ("fact" if item.get("subject") else "observation")) in self.types
+            or call.client in self.clients
+            or item.get("space") in self.spaces
+        )
+
+
+_DEFAULT: Final = Policy()
+
+
+def is_by_person(call: Call, item: Item) -> bool:
+    """Return whether a person wrote an item. A model's word for it does not count."""
+    return item.get("source") == "human_curation" and not call.is_by_model
+
+
+def policy_of(view: GraphView) -> Policy:
+    """Read the store's policy, or raise ``ArgumentError`` if plain MemQL has damaged it."""
+    for slot in view.nodes_with_label(POLICY) if POLICY in view.labels() else ():
+        from memoradb.storage.view import Element
+
+        values = {name: view.item(Element.NODE, slot, name) for name in Policy.__struct_fields__}
+        try:
+            return msgspec.convert({name: value for name, value in values.items() if value is not None}, Policy)
+        except msgspec.ValidationError as error:
+            raise ArgumentError(f"The memory policy is invalid: {error}.", hint="Use `memory.setPolicy`.") from None
+    return _DEFAULT
+
+
+def check_graph_is_open(view: GraphView) -> None:
+    """Raise ``ArgumentError`` if models may not read the raw graph, whose history and indexes hold withheld texts."""
+    policy = policy_of(view)
+    if not policy.allow_query and (policy.has_rules or _has_hidden(view)):
+        why = "'s policy withholds memories until they are approved" if policy.has_rules else " has hidden memories"
+        raise ArgumentError(
+            f"The user{why}, so the graph cannot be read directly.",
+            hint="Use recall_memories. The user can set `allow_query` in the policy.",
+        )
+
+
+def _has_hidden(view: GraphView) -> bool:
+    import numpy as np  # imported lazily: code that only reads the declarations does not need it
+
+    from memoradb.storage.view import Element
+
+    if not {"hidden", "withheld"}.issubset(view.property_keys()):
+        return False
+    slots = np.array(view.nodes_with_label("Memory").to_array(), np.int64)
+    return any(view.property(Element.NODE, slots, "hidden").values())
+
+
+def check_not_withheld(call: Call, id: str, withheld: object) -> None:
+    """Raise ``ArgumentError`` if a model asks for a withheld memory."""
+    if withheld and call.is_by_model:
+        raise ArgumentError(f"Memory `{id}` is hidden, or has not been approved by the user.")

@@ -1,0 +1,247 @@
+"""Store imported documents, so that importing them again adds only what is new.
+
+An item is known if any memory of its space has its key, which survives corrections and retractions. A document that
+can change has an ``ImportedDocument`` node with the keys of its last import. The memories of keys that it drops are
+ended, and resume if the keys return. Memories that were updated in the store are left alone.
+
+A document with ``revised`` but no ``id`` has edited texts under their former keys, which they replace.
+
+Items may replace a ``former`` memory, such as a list that an earlier release stored whole. That one is ended. But if it
+was forgotten or updated, it stays as it is and its items stay out. The document's node records these pairs, so that
+they outlast edits of the list.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterable, Sequence
+from typing import Any, Final, TypeAlias
+from zlib import crc32
+
+from memoradb.core.errors import ArgumentError
+
+from ..call import Call
+from ..editing.changes import Known, link_names
+from ..graph.facts import hold
+from ..graph.projects import placed
+from ..inputs import Item
+from ..operations.transfer import Adopted, Imported
+from ..schema import CURRENT, FORGOTTEN, TRUST
+from ..storing.items import store_items
+from ..text.normalising import fold
+
+DOCUMENT_INDEX: Final = "CREATE INDEX memory_document IF NOT EXISTS FOR (d:ImportedDocument) ON (d.id)"
+_DOCUMENTS: Final = "UNWIND $ids AS id MATCH (d:ImportedDocument {id: id}) RETURN id, properties(d)"
+_RECORD: Final = "UNWIND $rows AS row MERGE (d:ImportedDocument {id: row.id}) SET d = row"
+_HELD: Final = """\
+UNWIND $keys AS key MATCH (m:Memory {key: key})
+RETURN key, m.space, m.id, m.status,
+  m.checked_at IS NULL AND m.ended_by IS NULL AND coalesce(m.locked, m.held) IS NULL"""
+_EDITED: Final = """\
+UNWIND $rows AS row MATCH (m:Memory {key: row[0]}) WHERE coalesce(m.space, '') = coalesce(row[1], '')
+WITH row, collect(m.content <> row[2] AND m.status IN $wanted AND m.checked_at IS NULL AND m.locked IS NULL) AS each
+WHERE NOT false IN each RETURN row[0], row[1]"""
+_OWN: Final = """\
+UNWIND $ids AS id MATCH (m:Memory {id: id}) WHERE m.source = 'external_tool' AND m.trust = $low
+SET m.source = 'user_input', m.trust = $high, m.version = coalesce(m.version, 1) + 1 RETURN id"""
+_TEXTS: Final = """\
+UNWIND $keys AS key MATCH (m:Memory {key: key}) WHERE m.status IN $forgotten OR m.checked_at IS NOT NULL
+RETURN key, m.content"""
+_IN_SPACE: Final = "MATCH (d:ImportedDocument) WHERE coalesce(d.space, '') = coalesce($space, '') AND size(d.keys) > 0"
+_ADOPTED: Final = f"""\
+{_IN_SPACE} WITH d, d.keys[0] AS key
+OPTIONAL MATCH (m:Memory {{key: key}})-[:IN_SESSION]->(s:Session) RETURN d.id, d.path, max(s.id)"""
+_EMPTY: Final = "UNWIND $ids AS id MATCH (d:ImportedDocument {id: id}) SET d.keys = []"
+_TITLE: Final = "UNWIND $rows AS row MATCH (s:Session {id: row[0]}) SET s.title = row[1]"
+
+_Key: TypeAlias = tuple[str, str | None]
+"""A memory's key and space."""
+
+
+def adopt_documents(call: Call, documents: Sequence[Any]) -> Imported:
+    """Apply ``Document``s in the caller's transaction."""
+    revisions = _Revisions(call, [document["id"] for document in documents if document["id"]])
+    accepted = [document for document in documents if not document["id"] or revisions.accept(document)]
+    items = {_key(item): item for document in accepted for item in document["items"]}
+    held = _held(call, (*items, *revisions.dropped, *revisions.former))
+    staying, left_out = _staying(revisions.former, held)
+    revisions.keep(staying)
+    forgotten = sum(is_forgotten for key, is_forgotten in left_out.items() if key in items and key not in held)
+    items = {key: item for key, item in items.items() if key not in left_out or _is_settled(held.get(key))}
+    dropped = (revisions.dropped | revisions.former.keys()) - staying.keys() - left_out.keys()
+
+    edits = (item for one in accepted if one["revised"] and not one["id"] for item in one["items"])
+    if rows := [[*_key(item), item["content"]] for item in edits if _key(item) in held]:
+        for key, space in call.rows(_EDITED, rows=rows, wanted=[*CURRENT, "ended"]):
+            held.pop((key, space), None)
+    _credit_user(call, [one[0][0] for key, one in held.items() if items.get(key, {}).get("source") == "user_input"])
+
+    new = [item for key, item in items.items() if key not in held]
+    counts, changed, retagged = Imported(added=len(new), forgotten=forgotten), dict[str, Any](), dict[str, Item]()
+    for key, memories in held.items():
+        id, status, is_untouched = max(memories)
+        counts.forgotten += key in items and status in FORGOTTEN
+        if len(memories) > 1 or not is_untouched:
+            continue
+        if key in items and status == "ended":
+            changed[id] = {"status": "active"}
+            counts.added += 1
+        elif key not in items and key in dropped and status in CURRENT:
+            changed[id] = {"status": "ended", "valid_to": call.now}
+            counts.ended += 1
+        if key in revisions.retagged and key in items:
+            retagged[id] = items[key]
+    counts.known = sum(len(document["items"]) for document in documents) - counts.added - counts.forgotten
+
+    if new:
+        rejected = sum(
+            stored.status == "rejected"
+            for stored in store_items(call, [placed(call, item) for item in new], with_similar=False)
+        )
+        counts.added, counts.forgotten = counts.added - rejected, counts.forgotten + rejected
+        grown = (one for one in accepted if one["title"] and any(_key(item) not in held for item in one["items"]))
+        call.rows(_TITLE, rows=[[one["items"][0].get("session"), one["title"]] for one in grown])
+    hold(call, changed)
+    for id, item in retagged.items():
+        link_names(call, Known(call, id), {"concepts": list(item.get("concepts") or ())})
+    revisions.write()
+    return counts
+
+
+def _credit_user(call: Call, ids: list[str]) -> None:
+    """Give the user's trust to messages that an earlier import took for those of other people."""
+    if ids and (rows := call.rows(_OWN, ids=ids, low=TRUST["external_tool"], high=TRUST["user_input"])):
+        from ..provenance.derivation import settle_trust, slots_of  # loads NumPy
+
+        settle_trust(call, slots_of(call, [str(id) for (id,) in rows]))
+
+
+def adopted_documents(call: Call, space: str | None) -> list[Adopted]:
+    """List the documents of a space that have memories."""
+    return [Adopted(*row) for row in call.rows(_ADOPTED, space=space)]
+
+
+def end_deleted(call: Call, ids: list[str], keys: Iterable[str], missing: Iterable[str], space: str | None) -> Imported:
+    """End the untouched memories of ``keys``, and those that only the documents ``ids`` and ``missing`` have."""
+    recorded = {id: record["keys"] for id, record in call.rows(_DOCUMENTS, ids=ids) if record["keys"]}
+    own, gone = {key for some in recorded.values() for key in some}, {*ids, *missing}
+    for id, others in call.rows(f"{_IN_SPACE} RETURN d.id, d.keys", space=space) if own else ():
+        own.difference_update(() if id in gone else others)
+    wanted = {(key, space) for key in (*own, *keys)}
+    found = (memories for key, memories in _held(call, wanted).items() if key in wanted)
+    ended = [memories[0][0] for memories in found if _is_untouched(memories) and memories[0][1] in CURRENT]
+    hold(call, {id: {"status": "ended", "valid_to": call.now} for id in ended})
+    call.rows(_EMPTY, ids=list(recorded))
+    return Imported(ended=len(ended))
+
+
+def _held(call: Call, keys: Iterable[_Key]) -> dict[_Key, list[list[Any]]]:
+    """Return the id and status of each memory with one of these keys, and whether it was never updated."""
+    held: dict[_Key, list[list[Any]]] = {}
+    for key, space, *memory in call.rows(_HELD, keys=sorted({key for key, _ in keys})):
+        held.setdefault((key, space), []).append(memory)
+    return held
+
+
+def _is_untouched(memories: list[list[Any]]) -> bool:
+    return len(memories) == 1 and memories[0][2] and memories[0][1] in (*CURRENT, "ended")
+
+
+def _is_settled(memories: list[list[Any]] | None) -> bool:
+    """Return whether importing this key neither adds nor resumes a memory."""
+    return memories is not None and max(memories)[1] != "ended"
+
+
+def _staying(
+    former: dict[_Key, set[_Key]], held: dict[_Key, list[list[Any]]]
+) -> tuple[dict[_Key, bool], dict[_Key, bool]]:
+    """Return the former memories that stay, and the items that stay out.
+
+    With each of the first comes whether it was touched, and with each of the second whether it was forgotten. An
+    untouched memory stays if one of its items must stay out, since ending it would lose that text.
+    """
+    current: dict[_Key, list[_Key]] = defaultdict(list)
+    for key in former.keys() & held.keys():
+        for item in former[key] if max(held[key])[1] in CURRENT else ():
+            current[item].append(key)
+    staying = {key: True for key in former if key in held and not _is_untouched(held[key])}
+    waiting, left_out = list(staying), dict[_Key, bool]()
+    for key in waiting:
+        for item in former[key]:
+            left_out[item] = left_out.get(item, False) or max(held[key])[1] in FORGOTTEN
+            others = [other for other in current.pop(item, ()) if other not in staying]
+            staying |= dict.fromkeys(others, False)
+            waiting += others
+    return staying, left_out
+
+
+def _key(item: Item) -> _Key:
+    if not (key := item.get("key")):
+        raise ArgumentError("Each item of `memory.adopt` needs a `key`.")
+    return key, item.get("space")
+
+
+class _Revisions:
+    """Compares documents with their last import."""
+
+    def __init__(self, call: Call, ids: list[str]) -> None:
+        self._call = call
+        self._stored: dict[str, Any] = {row[0]: row[1] for row in call.rows(_DOCUMENTS, ids=ids)}
+        self._latest = dict(self._stored)
+        self.dropped: set[_Key] = set()
+        self.retagged: set[_Key] = set()
+        """The items of documents whose concepts have changed."""
+        self.former: dict[_Key, set[_Key]] = {}
+        """The items that replace each former memory."""
+        self._pairs: dict[str, dict[str, set[str]]] = {}
+        """The same by document, without spaces."""
+
+    def accept(self, document: Any) -> bool:
+        """Record a revision, or return False if a newer one was imported."""
+        last, revised = self._latest.get(document["id"], {}), document["revised"]
+        if revised and "revised" in last and revised.utc_ns() < last["revised"].utc_ns():
+            return False
+        keys = list(map(_key, document["items"]))
+        concepts = crc32(ascii([item.get("concepts") for item in document["items"]]).encode())
+        if not keys or keys[0][1] == last.get("space"):
+            self.dropped |= {(key, last.get("space")) for key in last.get("keys", ())}.difference(keys)
+        if last.get("concepts", concepts) != concepts:
+            self.retagged.update(keys)
+        now = {"id": document["id"], "keys": [key for key, _ in keys], "concepts": concepts, "revised": revised}
+        space = now["space"] = keys[0][1] if keys else None
+        now["path"] = document.get("path")
+        if document.get("former") is not None:
+            self._pairs[document["id"]] = self._replacements(document, last)
+            for old, new in self._pairs[document["id"]].items():
+                self.former.setdefault((old, space), set()).update((key, space) for key in new)
+        self._latest[document["id"]] = {name: value for name, value in now.items() if value is not None}
+        return True
+
+    def _replacements(self, document: Any, last: dict[str, Any]) -> dict[str, set[str]]:
+        pairs = defaultdict[str, set[str]](set, {old: set(new) for old, new in document["former"].items()})
+        for old, new in map(str.split, last.get("left_out", ())):
+            pairs[old].add(new)
+        if last and "path" not in last:  # an earlier release wrote it, and the file may have been edited since
+            by_line = defaultdict[str, set[str]](set)
+            for item in document["items"]:
+                by_line[fold(item["content"].rpartition("\n")[2])].add(item["key"])
+            edited = {*last["keys"]} - pairs.keys() - {item["key"] for item in document["items"]}
+            for old, text in self._call.rows(_TEXTS, keys=sorted(edited), forgotten=list(FORGOTTEN)):
+                for line in filter(None, map(fold, str(text).split("\n")[1:])):
+                    pairs[old] |= by_line[line]
+        return pairs
+
+    def keep(self, staying: dict[_Key, bool]) -> None:
+        """Record the former memories that stay: untouched ones as keys of their documents, others with their items."""
+        for id, pairs in self._pairs.items():
+            record = self._latest[id]
+            kept = {old: staying[key] for old in sorted(pairs) if (key := (old, record.get("space"))) in staying}
+            record["keys"] += [old for old, is_touched in kept.items() if not is_touched]
+            if left_out := [f"{old} {new}" for old in kept if kept[old] for new in sorted(pairs[old])]:
+                record["left_out"] = left_out
+
+    def write(self) -> None:
+        """Store the records that have changed."""
+        if rows := [row for id, row in self._latest.items() if row != self._stored.get(id)]:
+            self._call.rows(DOCUMENT_INDEX)
+            self._call.rows(_RECORD, rows=rows)

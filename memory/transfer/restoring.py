@@ -1,0 +1,153 @@
+"""Add the nodes and relationships of an export to a store that may already have some of them.
+
+The store's memories keep their texts, and none becomes current again. One is ended if the export brings its successor.
+"""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from collections.abc import Iterable, Sequence
+from typing import Any, Final
+
+from memoradb.core.errors import ArgumentError
+
+from ..call import Call
+from ..graph.facts import Topic, hold, settle_again
+from ..graph.predicates import spellings
+from ..operations.transfer import IDENTITY, KEY_PREFIX, Imported, Links, Node
+from ..provenance.derivation import settle_trust, slots_of
+from ..schema import CURRENT, FORGOTTEN, RESTS_ON, make_schema
+from ..storing.rejection import Rejections
+from .importing import DOCUMENT_INDEX
+
+_FIND: Final = """\
+MATCH (n:{0}) WHERE n.{1} IN $values
+RETURN n.{1}, n {{.status, .locked, node: id(n), version: coalesce(n.version, 1)}}"""
+_BY_KEY: Final = (
+    "UNWIND $keys AS key MATCH (m:Memory {key: key}) RETURN key, m {.id, .space, .project, .content, .status}"
+)
+_CREATE: Final = "UNWIND $rows AS row CREATE (n:$($labels)) SET n = row"
+_EXTEND: Final = "UNWIND $rows AS row MATCH (s:Session {id: row.id}) WHERE s.last < row.last SET s.last = row.last"
+_LINKED: Final = "UNWIND $nodes AS node MATCH (a)-[r]->(b) WHERE id(a) = node RETURN node, type(r), id(b)"
+_LINK: Final = """\
+UNWIND $rows AS row
+MATCH (a) WHERE id(a) = row.source
+MATCH (b) WHERE id(b) = row.target
+CREATE (a)-[r:$($type)]->(b) SET r = row.properties"""
+_FACTS: Final = """\
+UNWIND $nodes AS node MATCH (n:Memory) WHERE id(n) = node AND n.subject IS NOT NULL WITH DISTINCT n.subject AS subject
+MATCH (m:Memory {subject: subject}) WHERE m.predicate IS NOT NULL AND m.status <> 'retracted'
+RETURN subject, m.predicate, m.space, m.project, m.ended_by"""
+_WITH_LINKS: Final = "UNWIND $ids AS id MATCH (m:Memory {id: id})-[:ABOUT|SUPERSEDES]->() RETURN DISTINCT id"
+
+
+def restore_nodes(call: Call, nodes: Sequence[Node]) -> Imported:
+    """Create the missing nodes, and count the memories among ``nodes``."""
+    make_schema(call)
+    named = {_name(node): node for node in nodes}
+    found = _find(call, named)
+    successors = {id for node in nodes if isinstance(id := node["properties"].get("ended_by"), str)}
+    arriving = successors - {id for _, id in _find(call, (("Memory", id) for id in sorted(successors)))}
+    by_key: dict[str, list[Any]] = defaultdict(list)
+    for key, memory in call.rows(_BY_KEY, keys=[node["properties"].get("key") for node in nodes]):
+        by_key[key].append(memory)
+    rejections = Rejections(call, [node["properties"] for node in nodes])
+    counts, ended, sessions = Imported(), dict[str, Any](), list[Any]()
+    new: dict[tuple[str, ...], list[Any]] = defaultdict(list)
+    for (label, value), node in named.items():
+        theirs, ours = node["properties"], found.get((label, value))
+        if ours and ours["status"] in CURRENT and not ours["locked"] and str(theirs.get("ended_by")) in arriving:
+            ended[value] = {name: theirs.get(name) for name in ("status", "valid_to", "ended_by")}
+            counts.ended += 1
+        elif label == "Memory" and (same := ours or _duplicate(node, by_key[str(theirs.get("key"))])):
+            counts.forgotten += same["status"] in FORGOTTEN
+            counts.known += same["status"] not in FORGOTTEN
+        elif label == "Memory" and dict(rejections.of(_as_told(theirs))).keys() - {*node["same_key"]}:
+            counts.forgotten += 1
+        elif ours is None:
+            new[tuple(node["labels"])].append(theirs)
+            counts.added += label == "Memory"
+        elif label == "Session":
+            sessions.append(theirs)
+    hold(call, ended)
+    call.rows(_EXTEND, rows=sessions)
+    for labels, rows in new.items():
+        if "ImportedDocument" in labels:
+            call.rows(DOCUMENT_INDEX)
+        call.rows(_CREATE, labels=list(labels), rows=rows)
+    return counts
+
+
+def restore_links(call: Call, all_links: Sequence[Links]) -> None:
+    """Create the missing relationships, except those of memories that were changed after the export."""
+    starts = _find(call, (one["start"] for one in all_links))
+    ends = _find(call, (link[1:3] for one in all_links for link in one["links"]))
+    there = Counter(call.rows(_LINKED, nodes=[start["node"] for start in starts.values()]))
+    new: dict[str, list[Any]] = defaultdict(list)
+    for one in all_links:
+        start = starts.pop(one["start"], None)
+        if start is None or start["version"] > one["version"]:
+            continue
+        for type, label, value, properties in one["links"]:
+            if end := ends.get((label, value)):
+                link = start["node"], type, end["node"]
+                there[link] -= 1
+                if there[link] < 0:
+                    new[type].append({"source": start["node"], "target": end["node"], "properties": properties})
+    for type, rows in new.items():
+        call.rows(_LINK, type=type, rows=rows)
+    if new.keys() & RESTS_ON:  # this store may trust a source less than the exported one did
+        settle_trust(call, slots_of(call, (one["start"][1] for one in all_links)))
+    _settle_facts(call, [*(row["source"] for row in new["ABOUT"]), *(row["target"] for row in new["SUPERSEDES"])])
+
+
+def _settle_facts(call: Call, nodes: list[int]) -> None:
+    """Settle the topics of newly linked facts that have several last values, as when two stores meet.
+
+    A topic waits for the relationships of all that ends its facts, since they tell which ends are explicit.
+    """
+    enders: dict[Topic, list[Any]] = defaultdict(list)
+    for subject, predicate, space, project, ended_by in call.rows(_FACTS, nodes=nodes) if nodes else ():
+        if all(isinstance(value, str | None) for value in (subject, predicate, space, project, ended_by)):
+            enders[subject, spellings(predicate)[0], space, project].append(ended_by)
+    if forked := {topic: {*ids} - {None} for topic, ids in enders.items() if ids.count(None) > 1}:
+        linked = {id for (id,) in call.rows(_WITH_LINKS, ids=sorted(set[Any]().union(*forked.values())))}
+        settle_again(call, [topic for topic, ids in forked.items() if ids <= linked])
+
+
+def _as_told(memory: dict[str, Any]) -> dict[str, Any]:
+    """Return a memory's properties without the dates of validity that were derived."""
+    derived = {"valid_from": memory.get("valid_from") == memory.get("at"), "valid_to": "ended_by" in memory}
+    return {name: value for name, value in memory.items() if not derived.get(name)}
+
+
+def _name(node: Node) -> tuple[str, Any]:
+    for label, key in IDENTITY.items():
+        if label in node["labels"] and isinstance(value := node["properties"].get(key), str | int):
+            return label, value
+    raise ArgumentError("A node lacks the label or property that identifies it.")
+
+
+def _find(call: Call, names: Iterable[tuple[str, Any]]) -> dict[tuple[str, Any], Any]:
+    """Look nodes up by label and identifying value."""
+    wanted: dict[str, list[Any]] = defaultdict(list)
+    for label, value in names:
+        if label not in IDENTITY or not isinstance(value, str | int):
+            raise ArgumentError(f"`{label}` and {value!r} do not identify a node.")
+        wanted[label].append(value)
+    return {
+        (label, value): node
+        for label, values in wanted.items()
+        for value, node in call.rows(_FIND.format(label, IDENTITY[label]), values=values)
+    }
+
+
+def _duplicate(node: Node, with_its_key: list[Any]) -> Any:
+    """Return the memory that the store has for the same text under an id of its own, if any."""
+    theirs = node["properties"]
+    for ours in with_its_key:
+        is_same = all(ours[name] == theirs.get(name) for name in ("content", "project"))
+        is_same = is_same or theirs["key"].startswith(KEY_PREFIX)
+        if is_same and ours["space"] == theirs.get("space") and ours["id"] not in node["same_key"]:
+            return ours
+    return None

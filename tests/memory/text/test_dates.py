@@ -1,0 +1,150 @@
+"""The days that texts refer to, and questions about them."""
+
+import pytest
+
+import memoradb
+from memoradb.core.clock import ManualClock
+from memoradb.core.errors import ArgumentError
+from memoradb.core.temporal_parse import parse_datetime
+from memoradb.memory.reminding import CAPTURED
+from memoradb.memory.text.dates import day_of, referred
+from memoradb.sharing.store import own_store
+
+WEST = "America/Los_Angeles"
+
+
+def opened(now="2026-12-23T12:00Z", **settings):
+    """Open a store, by default on a Wednesday."""
+    return memoradb.open(None, clock=ManualClock(parse_datetime(now, 0).utc_ns()), **settings)
+
+
+def texts(found):
+    return [one.content for one in found]
+
+
+@pytest.mark.parametrize(
+    ("text", "days"),
+    [
+        ("Dentist next Tuesday", "2026-12-29"),
+        ("Dentist on Friday", "2026-12-25"),
+        ("We met on Friday", "2026-12-18"),
+        ("Review on Thursday next week", "2026-12-31"),
+        ("The exam is in two weeks", "2027-01-06"),
+        ("She left a month ago", "2026-11-23"),
+        ("The day after tomorrow, or last week", "2026-12-25 2026-12-14/2026-12-20"),
+        ("Skiing this weekend", "2026-12-26/2026-12-27"),
+        ("The party is on Saturday, 9 January", "2027-01-09"),
+        ("We married on May 3rd", "2026-05-03"),
+        ("The lease ends in February", "2027-02-01/2027-02-28"),
+        ("Released 2024-02-29.", "2024-02-29"),
+        ("Zahnarzt nächsten Dienstag", "2026-12-29"),
+        ("Nous avons dîné hier", "2026-12-22"),
+        ("Llego pasado mañana", "2026-12-25"),
+        ("我明天去东京", "2026-12-24"),
+        ("We decided today to stay", ""),
+        ("Due on 30 February or 2026-13-01", ""),
+        ("Step 5 may fail, and June and April march on", ""),
+        ("Yoga every Tuesday, closed on Saturdays", ""),
+        ("He built it in two weeks, and the next day it fell", ""),
+        ("The last week of the 2010-11 season, see report-2024-01-02.txt", ""),
+        ("Guten Morgen, ich bin hier. Corro por la mañana", ""),
+    ],
+)
+def test_the_days_of_a_text(text, days):
+    assert (referred(text, day_of("2026-12-23")) or []) == days.split()
+
+
+def test_a_day_is_worked_out_when_stored_or_corrected_and_is_shown_and_searched():
+    with opened() as db:
+        db.memory.store("Dentist next Tuesday", at="2026-10-07")
+        id = db.memory.store("Dentist next Tuesday").id
+        db.memory.store_all([{"content": "Room 29 is cold in December 2025"}, {"content": "Flight tomorrow"}])
+        for question in ("What appointments do I have next week?", "What is on 29 December?"):
+            assert [(one.id, one.fit, one.refers_to) for one in db.memory.recall(question)] == [(id, 1, ["2026-12-29"])]
+        assert "refers_to=2026-12-29" in db.memory.context("dentist").text
+        assert texts(db.memory.recall("What is coming up?")) == ["Flight tomorrow", "Dentist next Tuesday"]
+        db.memory.update(id, content="Dentist today", mode="correct")
+        assert texts(db.memory.recall("What is coming up?")) == ["Dentist today", "Flight tomorrow"]
+
+
+def test_a_question_with_only_a_date_has_an_honest_fit_also_in_the_hook():
+    def reminded(prompt):
+        return db.execute("CALL memory.remind($p) YIELD text RETURN text", {"p": prompt}).value()
+
+    with opened() as db:
+        db.memory.store("Painted the fence", at="yesterday")
+        db.memory.store("Bought a kettle")
+        assert [(one.content, one.fit) for one in db.memory.recall("What did we do yesterday?")] == [
+            ("Painted the fence", 1)
+        ]
+        assert texts(db.memory.recall("我们昨天做了什么?")) == ["Painted the fence"]
+        assert db.memory.recall("What did we do three days ago?")[0].fit < 0.3
+        assert db.memory.recall("What is coming up?") == []
+        assert "fence" in reminded("What did we do yesterday?")
+        assert reminded("Can you do it today?") == reminded("What did we do three days ago?") == ""
+
+
+@pytest.mark.parametrize("question", ["When does the bakery close on Saturday?", "Is the bakery closed today?"])
+def test_a_date_neither_admits_strangers_nor_hides_the_topic(question):
+    with opened("2026-12-26T12:00Z") as db:
+        db.memory.store("The bakery closes at noon on Saturdays", at="2026-11-02")
+        for text in ("I am in therapy", "Football on Saturday", "I ran today"):
+            db.memory.store(text)
+        db.memory.store("My salary is 61,000", at="last Saturday")
+        assert [(one.content[:10], one.fit) for one in db.memory.recall(question)] == [("The bakery", 1)]
+
+
+def test_days_and_times_without_a_zone_are_those_of_the_store():
+    with opened("2026-03-11T02:00Z", timezone=WEST) as db:
+        db.memory.store("The gate is open", valid_to="2026-03-10 22:00")
+        assert "- 2026-03-10" in db.memory.context("gate").text
+        assert str(db.memory.recent(since="today")[0].at) == "2026-03-10T19:00-07:00"
+        assert db.memory.recall("What happened on 2026-03-10?")[0].fit == 1
+
+
+@pytest.mark.parametrize(
+    ("given", "meant"),
+    [
+        ("next Friday", "2026-03-13T00:00-07:00"),
+        ("tomorrow at 2:30", "2026-03-08T03:30-07:00"),  # the clocks skip this hour
+        ("in 2 days", "2026-03-09T00:00-07:00"),
+        ("in 2 hours", "2026-03-07T02:10-08:00"),
+    ],
+)
+def test_inputs_take_words_across_a_change_to_summer_time(given, meant):
+    with opened("2026-03-07T08:10Z", timezone=WEST) as db:
+        db.memory.store("Slept badly last night", valid_to=given)
+        (found,) = db.memory.recent()
+        assert (str(found.valid_to), found.refers_to) == (meant, ["2026-03-06"])
+
+
+@pytest.mark.parametrize("given", ["2026-02-30", "30 February 2026", "next Fryday", "friday", "today at 25:00"])
+def test_an_impossible_or_unclear_time_is_refused_in_the_words_given(given):
+    with opened() as db, pytest.raises(ArgumentError, match=given):
+        db.memory.recent(since=given)
+
+
+def test_a_text_with_a_thousand_dates_is_stored_and_found():
+    with opened() as db:
+        id = db.memory.store("Backups: " + ", ".join(f"{1500 + n}-03-04" for n in range(1_000))).id
+        assert len(db.memory.recent()[0].refers_to) == 4
+        assert [db.memory.recall(question)[0].id for question in ("backups", "2400-03-04")] == [id, id]
+
+
+def test_only_the_own_store_takes_the_zone_of_the_machine(tmp_path, monkeypatch):
+    for name, value in {"TZ": WEST, "HOME": tmp_path, "LOCALAPPDATA": tmp_path}.items():
+        monkeypatch.setenv(name, str(value))
+    for path, zones in ((own_store(), [WEST]), (tmp_path / "other", [])):
+        with memoradb.open(path) as db:
+            assert db.execute("MATCH (s:MemorySettings) RETURN collect(s.timezone)").value() == zones
+    with pytest.raises(ArgumentError, match="Unknown time zone"):
+        memoradb.open(None, timezone="Mars/Olympus")
+
+
+def test_the_hook_gives_the_notes_of_the_day_that_is_asked_about():
+    with opened() as db:
+        for text, day in (("Fixed the parser", "yesterday"), ("Wrote the manual", "3 days ago")):
+            db.memory.store(text, at=day, role="assistant", session=f"{CAPTURED}:{day}")
+        db.execute("MATCH (m:Memory) SET m.branch = 'main'")
+        text = db.execute("CALL memory.remind('What did we do yesterday?') YIELD text RETURN text").value()
+        assert "parser" in text and "manual" not in text
