@@ -18,7 +18,6 @@ from memoradb.core.forks import keep_from_children
 
 from .greeting import NONCE_BYTES, Stranger, converse, reply, welcome
 from .holder import note
-from .members import is_member
 from .upgrade import is_upgraded
 
 if TYPE_CHECKING:
@@ -151,6 +150,8 @@ class Door:
         connection.close()
 
     def _is_outdated(self) -> bool:
+        from .members import is_member
+
         # The commands that restart a cluster's members one by one come through this door after the upgrade.
         return is_upgraded() and (self._database is None or not is_member(self._database.storage.path or ""))
 
