@@ -1,4 +1,4 @@
-"""Binary encoding primitives: varints, CRC32C and a 128-bit hash."""
+"""Binary encoding primitives: varints, CRC32C, a 128-bit hash and Zstandard."""
 
 # Narrowing a Value to list or dict leaves its element type unknown, which strict mode would report at every use.
 # pyright: reportUnknownVariableType=false, reportUnknownArgumentType=false, reportUnknownMemberType=false
@@ -6,10 +6,18 @@
 from __future__ import annotations
 
 import hashlib
+import sys
 
 from fastcrc import crc32
 
 from .errors import CorruptionError
+
+if sys.version_info >= (3, 14):
+    from compression import zstd
+else:
+    from backports import zstd
+
+ZSTD_MAGIC = b"\x28\xb5\x2f\xfd"
 
 _PIECE_BYTES = 16_000
 """Bytes checksummed per call. From 16 KiB the library releases the GIL, which a busy process is slow to give back."""
@@ -71,3 +79,27 @@ def zigzag(value: int) -> int:
 def unzigzag(value: int) -> int:
     """Decode a ``zigzag`` value back to a signed integer."""
     return value >> 1 if not value & 1 else -(value >> 1) - 1
+
+
+def compress(data: bytes | memoryview, level: int) -> bytes:
+    """Return one Zstandard frame with a checksum."""
+    parameter = zstd.CompressionParameter
+    return zstd.compress(data, options={parameter.compression_level: level, parameter.checksum_flag: 1})
+
+
+def decompress(frame: bytes | memoryview, bytes_max: int | None = None) -> bytes:
+    """Return the contents of exactly one Zstandard frame. The size in its header is not trusted.
+
+    Raises:
+        ValueError: the frame is damaged, or has more than ``bytes_max`` bytes.
+    """
+    decompressor = zstd.ZstdDecompressor()
+    try:
+        found = decompressor.decompress(frame, -1 if bytes_max is None else bytes_max + 1)
+    except zstd.ZstdError as error:
+        raise ValueError(str(error)) from None
+    if bytes_max is not None and len(found) > bytes_max:
+        raise ValueError("a frame is larger than it was")
+    if not decompressor.eof or decompressor.unused_data:
+        raise ValueError("a frame does not end with its data")
+    return found

@@ -15,9 +15,8 @@ import struct
 from collections.abc import Callable
 from typing import Final, TypeAlias
 
-import zstandard
-
 from memoradb.core.cache import Cache, TinyLfuPolicy
+from memoradb.core.codec import compress, decompress
 from memoradb.core.errors import CorruptionError
 from memoradb.core.limits import COLD_CACHE_BYTES
 
@@ -45,11 +44,10 @@ def cold_cache(bytes_max: int = COLD_CACHE_BYTES) -> ColdCache:
 def pack(data: memoryview, rest: Callable[[], None] = lambda: None) -> bytes:
     """Compress ``data`` into the seekable format. ``rest`` is called after each frame."""
     edges = [0, *range(FIRST_BYTES, len(data), FRAME_BYTES), len(data)] if len(data) > FIRST_BYTES else [0, len(data)]
-    compressor = zstandard.ZstdCompressor(LEVEL, write_checksum=True)
     frames: list[bytes] = []
     table = bytearray()
     for start, stop in itertools.pairwise(edges):
-        frames.append(compressor.compress(bytes(data[start:stop])))
+        frames.append(compress(data[start:stop], LEVEL))
         table += _ENTRY.pack(len(frames[-1]), stop - start)
         rest()
     footer = _FOOTER.pack(len(frames), 0, _SEEKABLE_MAGIC)
@@ -111,8 +109,8 @@ class PackedBytes:
         start, stop = self._packed[number : number + 2]
         size = self._starts[number + 1] - self._starts[number]
         try:
-            found = zstandard.ZstdDecompressor().decompress(self._data[start:stop], max_output_size=size)
-        except zstandard.ZstdError as error:
+            found = decompress(self._data[start:stop], size)
+        except ValueError as error:
             raise self._damaged(str(error), start) from error
         if len(found) != size:
             raise self._damaged(f"a frame has {len(found)} bytes and its table says {size}", start)

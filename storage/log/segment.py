@@ -19,10 +19,10 @@ from collections.abc import Iterable
 from functools import cached_property
 from typing import Final
 
-import zstandard
 from msgspec import Struct
 from msgspec.structs import replace
 
+from memoradb.core import codec
 from memoradb.core.codec import crc32c
 from memoradb.core.errors import CorruptionError, ForeignDirectory
 
@@ -152,8 +152,7 @@ def decode_header(data: memoryview, path: str) -> SegmentHeader:
 
 def compress(data: memoryview, header: SegmentHeader, end: int) -> bytes:
     """Return the compressed form of a sealed segment whose last record ends at ``end``."""
-    packed = zstandard.ZstdCompressor(level=COMPRESSION_LEVEL, write_checksum=True, write_content_size=True)
-    return encode_header(replace(header, compressed=True)) + packed.compress(data[header.size : end])
+    return encode_header(replace(header, compressed=True)) + codec.compress(data[header.size : end], COMPRESSION_LEVEL)
 
 
 def decompress(data: memoryview, header: SegmentHeader, path: str) -> memoryview:
@@ -165,10 +164,7 @@ def decompress(data: memoryview, header: SegmentHeader, path: str) -> memoryview
     if not header.compressed:
         return data
     try:
-        room = max(0, header.bytes - header.size)
-        if zstandard.frame_content_size(data[header.size :]) > room:
-            raise CorruptionError(f"{path} says that it is larger than it was.", file=path, offset_bytes=header.size)
-        records = zstandard.ZstdDecompressor().decompress(data[header.size :], allow_extra_data=False)
-    except zstandard.ZstdError as error:
+        records = codec.decompress(data[header.size :], max(0, header.bytes - header.size))
+    except ValueError as error:
         raise CorruptionError(f"{path} is damaged: {error}.", file=path, offset_bytes=header.size) from error
     return memoryview(bytes(data[: header.size]) + records)

@@ -11,7 +11,6 @@ from itertools import repeat
 from unittest.mock import Mock, patch
 
 import pytest
-import zstandard
 
 import memoradb
 from memoradb.backup import object_store
@@ -22,6 +21,7 @@ from memoradb.backup.object_store import ObjectStore
 from memoradb.backup.work import in_threads
 from memoradb.core.cancellation import CURRENT, Cancellation
 from memoradb.core.clock import ManualClock
+from memoradb.core.codec import compress
 from memoradb.core.errors import BackupError, Cancelled, ConfigurationError, DiskFull, MissingExtra, TargetUnavailable
 from tests.backup.stores import FaultyStore, environment, moto, private_tls, running
 
@@ -221,7 +221,7 @@ def test_altered_and_renamed_objects_are_noticed(tmp_path):
 def test_a_backup_that_goes_on_in_an_emptied_store_can_be_read(store, key):
     target = unlock(bucket(), key, create=True)
     store.objects.clear()
-    target.create("manifests/1", manifest := zstandard.compress(b"data"))
+    target.create("manifests/1", manifest := compress(b"data", 1))
     assert unlock(bucket(), key, create=False).read("manifests/1") == manifest
 
 

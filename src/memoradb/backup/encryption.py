@@ -15,8 +15,8 @@ from collections.abc import Sequence
 from typing import Final
 
 import msgspec
-import zstandard
 
+from memoradb.core.codec import ZSTD_MAGIC
 from memoradb.core.errors import BackupError, ConfigurationError
 
 from .keys import VARIABLE
@@ -128,7 +128,7 @@ def unlock(target: Target, key: bytes | None, create: bool) -> Target:
 
 def _is_plain(target: Target) -> bool:
     """Return whether a manifest shows that the backup is not encrypted."""
-    return any(_read(target, name).startswith(zstandard.FRAME_HEADER) for name in target.list("manifests"))
+    return any(_read(target, name).startswith(ZSTD_MAGIC) for name in target.list("manifests"))
 
 
 def change_key(target: Target, old: bytes | None, new: bytes) -> None:

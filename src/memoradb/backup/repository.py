@@ -15,9 +15,8 @@ from functools import cache
 from typing import Final
 
 import msgspec
-import zstandard
 
-from memoradb.core.codec import crc32c, digest
+from memoradb.core.codec import compress, crc32c, decompress, digest
 from memoradb.core.errors import BackupError
 from memoradb.storage.checkpoint.beginning import PAST
 from memoradb.storage.checkpoint.manifest import decode_manifest
@@ -32,6 +31,7 @@ from .work import in_threads
 
 FORMAT: Final = 1
 PIECE_BYTES: Final = 4 << 20
+COMPRESSION_LEVEL: Final = 1
 SMALL_BYTES: Final = 256 << 10
 """Size below which a piece is compressed, and merged with small neighbours at the end of an epoch."""
 EPOCH_MANIFESTS: Final = 128
@@ -172,7 +172,7 @@ class Repository:
         if crc not in (None, crc32c(raw)):
             raise self._damaged(name, "is not what the next manifest continues")
         try:
-            text = _decompress(raw)
+            text = decompress(raw)
             found = msgspec.json.decode(text, type=_Formats)
             if found.format > FORMAT or found.storage > directory.FORMAT:
                 raise BackupError(
@@ -180,7 +180,7 @@ class Repository:
                     hint="Upgrade MemoraDB to use it.",
                 )
             return msgspec.json.decode(text, type=_Manifest), crc32c(raw)
-        except (zstandard.ZstdError, msgspec.MsgspecError, UnicodeError) as error:
+        except (ValueError, msgspec.MsgspecError) as error:
             raise self._damaged(name, f"cannot be read ({error})") from error
 
     def read_manifest(self, name: str, number: int) -> bytes | None:
@@ -219,7 +219,7 @@ class Repository:
     def _create(self, catalog: Catalog, epoch: int) -> None:
         previous = self.chain.get(self._number, 0)
         manifest = _Manifest(FORMAT, directory.FORMAT, epoch=epoch, previous=previous, catalog=catalog)
-        raw, number = _compress(msgspec.json.encode(manifest)), self._number + 1
+        raw, number = compress(msgspec.json.encode(manifest), COMPRESSION_LEVEL), self._number + 1
         original, copy = manifest_names(number)
         # The number may have been free only because a later epoch has removed its manifest.
         if not self.target.create(original, raw) or self._newest() != number:
@@ -314,8 +314,8 @@ class Repository:
         if data is None:
             raise self._damaged(stored, f"(part of {name}) is missing")
         try:
-            data = data if len(data) == piece.size else _decompress(data)
-        except zstandard.ZstdError:
+            data = data if len(data) == piece.size else decompress(data, piece.size)
+        except ValueError:
             data = b""
         if (len(data), crc32c(data)) != (piece.size, piece.crc):
             raise self._damaged(stored, f"(part of {name}) fails its checksum")
@@ -406,12 +406,4 @@ def manifest_names(number: int) -> tuple[str, str]:
 
 def _contents(data: bytes | memoryview) -> bytes | memoryview:
     """Return what the object of a piece holds."""
-    return min(data, _compress(data), key=len) if len(data) < SMALL_BYTES else data
-
-
-def _compress(data: bytes | memoryview) -> bytes:
-    return zstandard.ZstdCompressor(1, write_checksum=True).compress(data)
-
-
-def _decompress(data: bytes) -> bytes:
-    return zstandard.ZstdDecompressor().decompressobj().decompress(data)  # does not trust the size in the header
+    return min(data, compress(data, COMPRESSION_LEVEL), key=len) if len(data) < SMALL_BYTES else data

@@ -2,10 +2,10 @@
 
 import numpy as np
 import pytest
-import zstandard
 from hypothesis import given
 from hypothesis import strategies as st
 
+from memoradb.core.codec import zstd
 from memoradb.core.columns import lift
 from memoradb.core.errors import CorruptionError
 from memoradb.storage.checkpoint import packed
@@ -42,8 +42,7 @@ def test_every_part_is_what_it_was_whatever_the_cache_keeps(raw: bytes, parts: l
 
 def test_every_tool_for_the_format_unpacks_it() -> None:
     raw = b"some bytes of a file, " * 20
-    reader = zstandard.ZstdDecompressor().stream_reader(pack(memoryview(raw)), read_across_frames=True)
-    assert reader.read() == raw
+    assert zstd.decompress(pack(memoryview(raw))) == raw
 
 
 def test_every_flipped_byte_is_noticed_or_harmless() -> None:
