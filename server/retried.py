@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Final
 
-import orjson
+import msgspec
 
 from memoradb.core.errors import ConnectionLost, MemoraDBError, OutcomeUnknown
 from memoradb.core.limits import ANSWER_BYTES_MAX
@@ -45,7 +45,7 @@ def kept_error(error: MemoraDBError) -> bytes:
 def check_kept_error(found: Answered, query: str | None = None) -> None:
     """Raise the error that was stored as the outcome of a request, if any."""
     if found.answer and found.answer.startswith(_FAILED):
-        raise remote_error(orjson.loads(found.answer[len(_FAILED) :]), query)
+        raise remote_error(msgspec.json.decode(found.answer[len(_FAILED) :]), query)
 
 
 def kept_result(found: Answered, query: str) -> StatementResult:

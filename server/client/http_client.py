@@ -8,7 +8,7 @@ from collections.abc import Hashable, Iterator, Mapping, Sequence
 from functools import partial
 from typing import Any, Final, cast
 
-import orjson
+import msgspec
 
 from memoradb.core.errors import ConnectionLost, MemoraDBError, ProtocolError, RemoteProtocolError
 from memoradb.core.origin import PROGRAM
@@ -80,10 +80,12 @@ class HttpClient(RoutingClient):
     def _json(self, method: str, path: str, body: Any, terms: RequestOptions | None) -> Any:
         """Send a JSON request and return the decoded response."""
         headers = self._headers | {"Content-Type": "application/json", "Accept": "application/json"}
-        status, _, answer = self._request(method, path, b"" if body is None else orjson.dumps(body), headers, terms)
+        status, _, answer = self._request(
+            method, path, b"" if body is None else msgspec.json.encode(body), headers, terms
+        )
         if status >= 400:
             raise _http_error(status, answer, "")
-        return orjson.loads(answer)
+        return msgspec.json.decode(answer)
 
     def _request(
         self, method: str, path: str, body: bytes, headers: dict[str, str], terms: RequestOptions | None = None
@@ -181,8 +183,8 @@ class HttpClient(RoutingClient):
 
 def _http_error(status: int, answer: bytes, query: str) -> MemoraDBError:
     try:
-        fields = orjson.loads(answer)
+        fields = msgspec.json.decode(answer)
         fields = {**fields, "message": fields["detail"], "detail": fields["reason"]}
-    except (orjson.JSONDecodeError, KeyError, TypeError):
+    except (ValueError, KeyError, TypeError):
         return RemoteProtocolError(f"What answers there (status {status}) is no MemoraDB server.")
     return remote_error(fields, query)

@@ -22,7 +22,7 @@ from collections.abc import Iterator
 from itertools import chain
 from typing import Any, Final
 
-import orjson
+import msgspec
 from msgspec import structs
 
 from memoradb.core.packed_vectors import pack
@@ -70,9 +70,18 @@ def _json_column(values: list[Value]) -> list[Any]:
 def json_bytes(value: Any) -> bytes:
     """Serialise plain values as JSON, replacing lone surrogates with U+FFFD."""
     try:
-        return orjson.dumps(value)
-    except TypeError:
-        return orjson.dumps(_legible(value))
+        return _encode(value)
+    except UnicodeEncodeError:
+        return _encode(_legible(value))
+
+
+def _base_value(value: Any) -> Any:
+    if isinstance(value, str | int):  # msgspec takes no subclasses
+        return str.__str__(value) if isinstance(value, str) else int(value)
+    raise TypeError(f"A Python {type(value).__name__} is not JSON.")
+
+
+_encode: Final = msgspec.json.Encoder(enc_hook=_base_value).encode
 
 
 def _legible(value: Any) -> Any:

@@ -10,7 +10,6 @@ from collections.abc import Sequence
 from typing import Any, Final
 
 import msgspec
-import orjson
 
 from memoradb.core.errors import MemoraDBError
 from memoradb.core.limits import MCP_REPLY_BYTES
@@ -48,7 +47,7 @@ def json_text(value: Any) -> str:
 def both_forms(answer: dict[str, Any]) -> tuple[str, dict[str, Any]]:
     """Return a reply as text and as structured content, identical even if invalid Unicode had to be replaced."""
     text = json_text(answer)
-    return text, orjson.loads(text)
+    return text, msgspec.json.decode(text)
 
 
 def error_text(error: MemoraDBError) -> str:

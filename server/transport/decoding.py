@@ -44,7 +44,7 @@ MALFORMED: Final = (msgspec.MsgspecError, UnicodeDecodeError, RecursionError)
 
 
 def decode_json(data: bytes) -> Any:
-    """Decode JSON. Unlike orjson, this does not turn integers beyond 64 bits into floats."""
+    """Decode JSON. Integers beyond 64 bits stay integers."""
     return msgspec.json.decode(data) if len(data) <= WINDOW_BYTES else _Json(data).whole()
 
 

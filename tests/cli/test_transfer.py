@@ -134,7 +134,7 @@ def test_what_cannot_be_meant(files, monkeypatch, arguments, message):
 
 
 def test_help_and_the_program_start_without_what_only_imports_need():
-    heavy = ("numpy", "pyarrow", "rich", "orjson")
+    heavy = ("numpy", "pyarrow", "rich")
     code = f"import sys, memoradb.cli.main; print([m for m in {heavy} if m in sys.modules])"
     root = Path(__file__).parents[2]
     found = subprocess.run(

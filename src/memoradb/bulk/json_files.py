@@ -14,7 +14,7 @@ from . import blocks
 from .blocks import read_blocks
 from .columns import named
 from .json_scanner import TWO_LINES, JsonScanner
-from .typed_json import has_long_number, loads
+from .typed_json import loads
 
 _GRAPH: Final = frozenset(("nodes", "rels", "relationships"))
 _WRAPPERS: Final = frozenset(("data", "items", "records", "results", "rows", "value"))
@@ -29,7 +29,6 @@ class Records:
     file: str
     texts: Sequence[bytes]
     lines: Sequence[int]
-    has_long_number: bool
     bytes: int
 
 
@@ -47,7 +46,7 @@ def read_records(path: str, encoding: str, is_graph: bool, note: Callable[[str],
         for block in read_blocks(path, encoding=encoding):
             texts = block.data.split(b"\n")
             lines = range(block.line, block.line + len(texts))
-            yield Records(path, texts, lines, has_long_number(block.data), block.bytes)
+            yield Records(path, texts, lines, block.bytes)
     else:
         yield from _Document(path, encoding, is_graph, note).parts(unwraps)
 
@@ -91,9 +90,9 @@ class _Document:
             lines.append(line)
             size += len(text)
             if size >= blocks.BLOCK_BYTES:
-                yield Records(self._path, texts, lines, True, self._bytes)
+                yield Records(self._path, texts, lines, self._bytes)
                 texts, lines, size, self._bytes = [], [], 0, 0
-        yield Records(self._path, texts, lines, True, self._bytes)
+        yield Records(self._path, texts, lines, self._bytes)
 
     def _records(self, unwraps: bool) -> Iterator[tuple[int, str]]:
         scanner = self._scanner

@@ -238,12 +238,11 @@ def _mentions_relationship(raw: bytes) -> bool:
 
 def _objects(part: Records, wanted: Callable[[bytes], object] = bytes.strip) -> Iterator[_Record]:
     """Parse the wanted records."""
-    large = part.has_long_number
     for number, raw in zip(part.lines, part.texts, strict=True):
         if not wanted(raw):
             continue
         try:
-            tree = loads(raw, large)
+            tree = loads(raw)
         except UnicodeDecodeError:
             yield number, raw, _Bad("the record is not UTF-8; --encoding names another encoding")
             continue

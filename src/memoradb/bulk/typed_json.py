@@ -17,8 +17,7 @@ import re
 from collections.abc import Callable
 from typing import Any, Final
 
-import numpy as np
-import orjson
+import msgspec
 
 from memoradb.core.duration import parse_duration
 from memoradb.core.errors import ArgumentError, CorruptionError, MemoraDBError
@@ -178,22 +177,20 @@ _PARSERS: Final[dict[str, Callable[[Any], Value]]] = {
 def dumps(tree: Any) -> bytes:
     """Serialise as UTF-8 JSON, escaping any lone surrogates."""
     try:
-        return orjson.dumps(tree)
-    except (TypeError, orjson.JSONEncodeError):
+        return msgspec.json.encode(tree)
+    except (TypeError, UnicodeEncodeError):
         return json.dumps(tree, ensure_ascii=True, separators=(",", ":")).encode()
 
 
-def loads(data: bytes | str, large: bool = True) -> Any:
-    """Parse JSON, keeping large integers exact. Pass ``large=False`` if no number has 18 or more digits.
+def loads(data: bytes | str) -> Any:
+    """Parse JSON, keeping large integers exact.
 
     Raises:
         ValueError: the text is not JSON, a number overflows a float, or a string has a lone surrogate.
     """
     try:
-        tree = orjson.loads(data)
-        if not large or not _has_large_float(tree):
-            return tree
-    except (orjson.JSONDecodeError, RecursionError):
+        return msgspec.json.decode(data)
+    except (ValueError, RecursionError):
         pass  # the standard library gives a better error message
     try:
         tree = json.loads(data, parse_constant=_no_constant, parse_float=_finite)
@@ -203,25 +200,6 @@ def loads(data: bytes | str, large: bool = True) -> Any:
     except UnicodeEncodeError:
         raise ValueError("a string holds half of a surrogate pair") from None
     return tree
-
-
-def has_long_number(data: bytes) -> bool:
-    """Return whether the data contains a run of 18 or more digits."""
-    raw = np.frombuffer(data, np.uint8)
-    others = np.flatnonzero((raw < 48) | (raw > 57))
-    return bool(np.diff(others, prepend=-1, append=len(raw)).max() > 18)
-
-
-def _has_large_float(tree: Any) -> bool:
-    """Return whether any float is outside the int64 range, and so may be an integer that orjson rounded."""
-    for item in tree.values() if type(tree) is dict else tree if type(tree) is list else (tree,):
-        kind = type(item)
-        if kind is float:
-            if not INTEGER_MIN < item <= INTEGER_MAX:
-                return True
-        elif (kind is dict or kind is list) and _has_large_float(item):
-            return True
-    return False
 
 
 def _finite(text: str) -> float:

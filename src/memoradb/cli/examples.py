@@ -8,7 +8,7 @@ import shutil
 import sys
 from pathlib import Path
 
-import orjson
+import msgspec
 
 from memoradb.server.config import ServerConfig
 
@@ -45,7 +45,7 @@ def example_lines(config: ServerConfig, *, sample: bool, needs_token: bool = Fal
     wire = f"memoradb://{config.reachable_host}:{config.wire_port}"
     lines: list[str] = []
     if config.http_port:
-        body = shlex.quote(orjson.dumps({"query": asked}).decode())
+        body = shlex.quote(msgspec.json.encode({"query": asked}).decode())
         token = "" if not needs_token else ' -H "Authorization: Bearer $MEMORADB_TOKEN"'
         lines.append(f"curl -s{token} {http}/query -d {body}")
     url = wire if config.wire_port else http
@@ -55,7 +55,7 @@ def example_lines(config: ServerConfig, *, sample: bool, needs_token: bool = Fal
         program = command("memoradb", script) if Path(script).exists() else f"{_python()} -m memoradb"
         lines.append(f"{program} query --url {url} {shlex.quote(counted)}")
         token = "" if not needs_token else ', token=__import__("os").environ["MEMORADB_TOKEN"]'
-        text = orjson.dumps(ranked).decode()
+        text = msgspec.json.encode(ranked).decode()
         code = f'import memoradb; print(memoradb.connect("{url}"{token}).execute({text}).rows)'
         lines.append(f"{_python()} -c {shlex.quote(code)}")
     return lines

@@ -210,9 +210,9 @@ def check(data: str, as_json: bool, target: str | None) -> None:
         click.echo(str(error), err=True)
         sys.exit(2)
     if as_json:
-        import orjson
+        import msgspec
 
-        click.echo(printable(orjson.dumps(report.to_dict(), option=orjson.OPT_INDENT_2).decode()))
+        click.echo(printable(msgspec.json.format(msgspec.json.encode(report.to_dict())).decode()))
     else:
         click.echo(printable(report.text()))
     sys.exit(0 if report.ok else 1)

@@ -9,7 +9,7 @@ from pathlib import Path
 from typing import Any, Final
 
 import click
-import orjson
+import msgspec
 
 from memoradb.core.printable import printable
 from memoradb.display.notation import cell
@@ -76,7 +76,7 @@ def write_plan(result: Result, path: str) -> None:
 
 
 def _plan_json(result: Result) -> str:
-    return printable(orjson.dumps(result.summary.plan_tree, option=orjson.OPT_INDENT_2).decode()) + "\n"
+    return printable(msgspec.json.format(msgspec.json.encode(result.summary.plan_tree)).decode()) + "\n"
 
 
 def show_notes(result: Result) -> None:
