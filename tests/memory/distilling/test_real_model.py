@@ -3,6 +3,7 @@
 import os
 import socket
 import subprocess
+import sys
 from contextlib import suppress
 from urllib.request import ProxyHandler, build_opener
 
@@ -31,7 +32,7 @@ def url():
     with socket.create_server(("127.0.0.1", 0)) as free:
         port = free.getsockname()[1]
     options = (
-        f"--host 127.0.0.1 --port {port} --ctx-size 2048 --parallel 1 --threads 1 --temp 0 --n-predict 700".split()
+        f"--host 127.0.0.1 --port {port} --ctx-size 2048 --parallel 1 --threads 1 --temp 0 --n-predict 250".split()
     )
     with subprocess.Popen(["llama-server", "--model", GGUF, *options], stderr=subprocess.DEVNULL) as server:
         try:
@@ -41,7 +42,13 @@ def url():
             server.kill()
 
 
-def test_a_real_model_distils_facts_that_cite_their_messages(url, tmp_path):
+def test_a_real_model_distils_facts_that_cite_their_messages(url, tmp_path, monkeypatch):
+    def printed(chat, prompt, ask=models.Chat.__call__):
+        print(answer := ask(chat, prompt), file=sys.__stdout__, flush=True)  # the command captures `sys.stdout`
+        return answer
+
+    monkeypatch.setattr(models.Chat, "__call__", printed)
+    monkeypatch.setattr(prompts, "PROPOSALS_MAX", 1)  # a tiny model goes on until its tokens end, in mid-JSON
     with memoradb.open(tmp_path) as db:
         for number, text in enumerate(SAID):
             db.memory.add([{"role": "user", "content": text}], session=str(number))
