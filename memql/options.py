@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Collection
-from typing import Final, Literal, TypeAlias
+from typing import TYPE_CHECKING, Final, Literal, TypeAlias
 
 from msgspec import Struct
 
@@ -12,8 +12,10 @@ from memoradb.core.cancellation import Cancellation
 from memoradb.core.origin import Origin
 from memoradb.core.values import Value
 
-from .exec.runtime.context import KernelUse
 from .result import StatementResult
+
+if TYPE_CHECKING:  # a client has options, and must not load the engine
+    from .exec.runtime.context import KernelUse
 
 CommitMode: TypeAlias = Literal["wait", "submit", "refuse"]
 
