@@ -8,16 +8,17 @@ from memoradb.core.errors import RemoteProtocolError
 
 from ..request import Request
 from .base import Handler
+from .transactions import origin_in
 from .values import JSON, MSGPACK, json_result, msgpack_result
 
-_FIELDS: Final = frozenset(("query", "parameters", "timeout_ms", "read_only", "transaction"))
+_FIELDS: Final = frozenset(("query", "parameters", "timeout_ms", "read_only", "transaction", "as_of", "origin"))
 
 
 class QueryHandler(Handler):
     """Takes ``{"query": text, "parameters": {...}}`` and returns ``{"columns", "rows", "summary"}``.
 
-    Optional fields are ``timeout_ms``, ``read_only`` (reject writes) and ``transaction`` (the id of an open transaction
-    to run in).
+    Optional fields are ``timeout_ms``, ``read_only`` (reject writes), ``transaction`` (the id of an open transaction
+    to run in), ``as_of`` and ``origin``.
     """
 
     async def post(self) -> None:
@@ -39,5 +40,6 @@ class QueryHandler(Handler):
             raise RemoteProtocolError("`transaction` must be a string.")
         typed = self.accepts(MSGPACK)
         present = msgpack_result if typed else json_result
-        answer = await self.session.run(Request(query, parameters, name, timeout, read_only), present)
+        request = Request(query, parameters, name, timeout, read_only, body.get("as_of"), origin_in(body))
+        answer = await self.session.run(request, present)
         await self.send(answer, MSGPACK if typed else JSON)

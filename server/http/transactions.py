@@ -6,6 +6,7 @@ import secrets
 from typing import Any
 
 from memoradb.core.errors import RemoteProtocolError
+from memoradb.core.origin import Origin
 
 from ..request import Request
 from .base import Handler
@@ -29,7 +30,8 @@ class CommitHandler(Handler):
     """POST /api/v1/transactions/:name/commit."""
 
     async def post(self, name: str) -> None:
-        committed = await self.session.commit(Request(transaction=name))
+        body = await self.body() if self.received_bytes else {}
+        committed = await self.session.commit(Request(transaction=name, origin=origin_in(body)))
         self.answer({"status": "ok", "position": committed.position, "transaction": committed.transaction})
 
 
@@ -39,6 +41,15 @@ class RollbackHandler(Handler):
     async def post(self, name: str) -> None:
         self.session.rollback(name)
         self.answer({"status": "ok"})
+
+
+def origin_in(body: dict[str, Any]) -> Origin | None:
+    """Return what a request's field ``origin`` asks to record with a write."""
+    if (given := body.get("origin")) is None:
+        return None
+    if not isinstance(given, dict) or not given.keys() <= {"principal", "tool", "reason"}:
+        raise RemoteProtocolError("`origin` must be an object with `principal`, `tool` or `reason`.")
+    return Origin(**given)
 
 
 def _milliseconds(body: dict[str, Any], name: str) -> int | None:
