@@ -132,7 +132,7 @@ class RunningMember:
         stack.callback(self._link.close)
         while not (wait([self.replica.ready], 0.1).done or self.vitals.failure):
             pass  # until then, readers would see only the last checkpoint
-        self.database.closing = self._closing(door, stack.pop_all())
+        self.database.backend.local().closing = self._closing(door, stack.pop_all())
         door.open(self.database, self._keep_lock)
 
     def _keep_lock(self) -> bool:

@@ -168,14 +168,15 @@ def committed_changes(past: Past, after: int, upto: int | None = None) -> Iterat
         yield CommittedChanges(commit.position, commit.transaction, time_of(commit.time_us), changes, **who)
 
 
-def followed_changes(past: Past, after: int) -> Iterator[CommittedChanges]:
-    """Yield the transactions after position ``after``, then wait for new commits until the database closes."""
+def followed_changes(past: Past, after: int, seconds: float | None = None) -> Iterator[CommittedChanges]:
+    """Yield the transactions after position ``after``, then new ones until closed or none comes for ``seconds``."""
     try:
         while True:
             newest = past.position
             yield from committed_changes(past, after, newest)
             after = newest
-            past.history.wait_beyond(after)
+            if past.history.wait_beyond(after, seconds) is None:
+                return
     except DatabaseClosed:
         return
 

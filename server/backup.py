@@ -45,8 +45,8 @@ def offering(database: Database, config: ServerConfig) -> Generator[None]:
     """Let the ``backup`` procedures use the configured target during the block."""
     assert config.backup is not None
     offer = Offer(Backup(config.backup, key=config.backup_key), config.restore_directory)
-    database.backup_offers.append(offer)
+    database.backend.local().backup_offers.append(offer)
     try:
         yield
     finally:
-        database.backup_offers.remove(offer)
+        database.backend.local().backup_offers.remove(offer)

@@ -16,9 +16,6 @@ from .attempts import COMMITTED
 from .client.answers import decode_result, remote_error
 from .http.values import json_bytes, msgpack_pieces
 
-CLOCK_STEP_US: Final = 5_000_000
-"""Microseconds by which the clock may have stepped back while a request was in flight."""
-
 KEPT_ROWS_MAX: Final = 1_000
 """Maximum rows of a result that is stored with its transaction."""
 

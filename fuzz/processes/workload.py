@@ -8,12 +8,13 @@ from collections.abc import Callable, Generator, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager, suppress
 from itertools import count, product
-from typing import Final, TypeAlias
+from typing import Final
 
 from msgspec.structs import replace
 
 from memoradb.core.errors import MemoraDBError, OutcomeUnknown
-from memoradb.server.client import HttpClient, WireClient, connect
+from memoradb.database import Database
+from memoradb.server.client import connect
 
 from ..histories import Operation
 
@@ -24,7 +25,6 @@ PAUSE_SECONDS: Final = 0.03
 PATIENCE_SECONDS: Final = 2.0
 """How long a client waits for an answer, and how long it retries."""
 
-_Client: TypeAlias = HttpClient | WireClient
 
 _APPEND: Final = "MERGE (l:List {key: $key}) SET l.values = coalesce(l.values, []) + $value"
 _READ: Final = "MATCH (l:List {key: $key}) RETURN l.values"
@@ -60,7 +60,7 @@ class Workload:
         """Return whether every client has completed a request that began after a time on the monotonic clock."""
         return min(self._served.values()) > since_ns
 
-    def _run(self, process: int, request: Callable[[int, _Client], Operation], urls: list[str]) -> None:
+    def _run(self, process: int, request: Callable[[int, Database], Operation], urls: list[str]) -> None:
         while not self._ending.wait(PAUSE_SECONDS):
             with (
                 suppress(MemoraDBError),  # a failed connection or read has no effect
@@ -73,7 +73,7 @@ class Workload:
                     if operation.outcome == "ok":
                         self._served[process] = invoked
 
-    def _append(self, process: int, client: _Client) -> Operation:
+    def _append(self, process: int, client: Database) -> Operation:
         value = next(self._values)
         key = self._key = value // LIST_LENGTH
         operation = Operation(process, "append", key, value)
@@ -83,7 +83,7 @@ class Workload:
             return replace(operation, outcome="unknown" if isinstance(error, OutcomeUnknown) else "failed")
         return operation
 
-    def _read(self, process: int, client: _Client) -> Operation:
+    def _read(self, process: int, client: Database) -> Operation:
         key = self._key
         rows = client.execute(_READ, {"key": key})
         return Operation(process, "read", key, result=tuple(value for row in rows for value in row[0]))

@@ -7,6 +7,7 @@ from functools import partial
 from urllib.parse import urlsplit
 
 from memoradb.core.errors import ConfigurationError
+from memoradb.database import Database
 
 from .connections import dial
 from .http_client import HttpClient
@@ -25,8 +26,8 @@ def connect(
     timeout: float = TIMEOUT_SECONDS,
     read: str = "bookmark",
     retry_seconds: float = 10.0,
-) -> HttpClient | WireClient:
-    """Return a client for the server at ``url``: ``http://host:8080`` or ``memoradb://host:7688``.
+) -> Database:
+    """Return the database of the server at ``url``: ``http://host:8080`` or ``memoradb://host:7688``.
 
     Args:
         url: the address. For a cluster, give several in a list or with commas: ``memoradb://a,b,c``.
@@ -44,8 +45,8 @@ def connect(
     scheme = urls[0].partition("://")[0].lower() if "://" in urls[0] else ""
     dials = [partial(dial, *_place(text, scheme), timeout=timeout) for text in urls]
     if scheme == "http":
-        return HttpClient(dials, token, timeout, read, retry_seconds)
-    return WireClient(dials, token, timeout=timeout, read=read, retry_seconds=retry_seconds)
+        return HttpClient(dials, token, timeout, read, retry_seconds, path=",".join(urls))
+    return WireClient(dials, token, timeout, read, retry_seconds, path=",".join(urls))
 
 
 def _place(url: str, scheme: str) -> tuple[str, int]:

@@ -4,78 +4,100 @@ from __future__ import annotations
 
 import contextlib
 import http.client
-from collections.abc import Hashable, Iterator, Mapping, Sequence
+from collections.abc import Mapping, Sequence
+from datetime import datetime
 from functools import partial
 from typing import Any, Final, cast
 
 import msgspec
 
-from memoradb.core.errors import ConnectionLost, MemoraDBError, ProtocolError, RemoteProtocolError
-from memoradb.core.origin import PROGRAM
-from memoradb.result import Result, reported
-from memoradb.storage.transactions.transaction import Isolation
+from memoradb.core.errors import ConfigurationError, ConnectionLost, MemoraDBError, ProtocolError, RemoteProtocolError
+from memoradb.core.origin import PROGRAM, Origin
+from memoradb.database import Database
+from memoradb.memql.options import Options
+from memoradb.memql.parameters import normalise
+from memoradb.memql.result import StatementResult
 
 from ..http.values import MSGPACK
 from ..options import RequestOptions, ServerStatus, from_headers, to_headers
-from ..wire.messages import encode_value
+from ..wire.messages import encode_value, to_wire
 from .answers import check_text, decode_result, remote_error, sendable
 from .connections import is_dropped
-from .routing import Dial, RoutingClient
-from .transaction import ClientTransaction
+from .remote import FeedPage
+from .routing import Dial, RoutingBackend
 
 _TRANSACTIONS: Final = "/api/v1/transactions"
 
 
-class HttpClient(RoutingClient):
-    """Runs statements through ``POST /query`` on one persistent connection. Thread-safe; requests are serialised."""
+class HttpClient(Database):
+    """What ``memoradb.connect`` returns for ``http://``. The other arguments are those of ``HttpBackend``."""
+
+    def __init__(self, *arguments: Any, path: str | None = None, **more: Any) -> None:
+        super().__init__(HttpBackend(*arguments, **more), path)
+
+
+class JsonCommit(dict[str, Any]):
+    """A transaction as in ``GET /api/v1/changes``. It also has the attributes of ``CommittedChanges``."""
+
+    def __getattr__(self, name: str) -> Any:
+        from memoradb.core.temporal import from_python
+        from memoradb.memql.changes import Change
+
+        if name not in self:
+            raise AttributeError(name)
+        if name == "time":
+            return from_python(datetime.fromisoformat(self[name]))
+        return tuple(Change(**change) for change in self[name]) if name == "changes" else self[name]
+
+
+class HttpBackend(RoutingBackend):
+    """Runs statements through ``POST /query`` on one persistent connection."""
 
     def __init__(
         self, dials: Sequence[Dial], token: str | None, timeout: float, read: str = "bookmark", retry_seconds: float = 0
     ) -> None:
         """Each of the ``dials`` is ``connections.dial`` with a host and port. See ``connect`` for the rest."""
-        super().__init__(dials, timeout, read, retry_seconds)
+        super().__init__(dials, token, timeout, read, retry_seconds)
         self._connection = http.client.HTTPConnection("")
         self._headers = {"Content-Type": MSGPACK, "Accept": MSGPACK, "User-Agent": PROGRAM.get() or "memoradb-python"}
         if token is not None:
             self._headers["Authorization"] = f"Bearer {token}".encode().decode("latin-1")  # sent as UTF-8
 
-    @reported
-    def execute(
-        self,
-        query: str,
-        parameters: Mapping[str, Any] | None = None,
-        *,
-        timeout_ms: int | None = None,
-        read_only: bool = False,
-        read: str | None = None,
-    ) -> Result:
-        return self._execute(query, parameters, timeout_ms, read_only, None, read)
-
-    def _execute(
+    def send_statement(
         self,
         query: str,
         parameters: Mapping[str, Any] | None,
-        timeout_ms: int | None,
-        read_only: bool,
-        transaction: str | None,
-        read: str | None = None,
-    ) -> Result:
+        options: Options,
+        terms: RequestOptions | None = None,
+        transaction: str | None = None,
+    ) -> StatementResult:
         check_text(query)
-        body = {"query": query, "parameters": sendable(parameters), "read_only": read_only}
-        if timeout_ms is not None:
-            body["timeout_ms"] = timeout_ms
+        as_of = to_wire(normalise(options.as_of, "as_of"))
+        more = {"timeout_ms": options.timeout_ms, "transaction": transaction, "as_of": as_of, **_shown(options.origin)}
+        body = {"query": query, "parameters": sendable(parameters), "read_only": options.read_only or as_of is not None}
+        body |= {name: value for name, value in more.items() if value is not None}
         if transaction is not None:
-            body["transaction"] = transaction
+            self._connect()
+        status, media_type, answer = self._request("POST", "/query", encode_value(body), self._headers, terms)
+        if status >= 400 or media_type != MSGPACK:
+            raise _http_error(status, answer, query)
+        result = decode_result(answer, query)
+        if as_of is not None and result.summary.as_of is None and result.summary.plan is None:
+            raise ConfigurationError("This server ignores `as_of`.", hint="Write AS OF in the text, or upgrade it.")
+        return result
 
-        def send(terms: RequestOptions | None = None) -> Result:
-            if transaction is not None:
-                self._connect()
-            status, media_type, answer = self._request("POST", "/query", encode_value(body), self._headers, terms)
-            if status >= 400 or media_type != MSGPACK:
-                raise _http_error(status, answer, query)
-            return Result(decode_result(answer, query))
+    def send_begin(self, isolation: str, timeout_ms: int | None, terms: RequestOptions | None) -> str:
+        body = {"isolation": isolation} | ({} if timeout_ms is None else {"timeout_ms": timeout_ms})
+        return self._json("POST", _TRANSACTIONS, body, terms)["id"]
 
-        return self._routed(send, read, not read_only) if transaction is None else self._within(transaction, send)
+    def send_end(self, transaction: str, commit: bool, origin: Origin | None, terms: RequestOptions | None) -> None:
+        self._connect()
+        path = f"{_TRANSACTIONS}/{transaction}/{'commit' if commit else 'rollback'}"
+        self._json("POST", path, _shown(origin) or None, terms)
+
+    def send_changes(self, after: int, wait_ms: int, limit: int, terms: RequestOptions | None) -> FeedPage:
+        page = self._json("GET", f"/api/v1/changes?after={after}&wait_ms={wait_ms}&limit={limit or 1}", None, terms)
+        return FeedPage(cast("list[Any]", list(map(JsonCommit, page["commits"]))), page["next"], page["newest"])
 
     def _json(self, method: str, path: str, body: Any, terms: RequestOptions | None) -> Any:
         """Send a JSON request and return the decoded response."""
@@ -105,7 +127,7 @@ class HttpClient(RoutingClient):
     # --- the connection
 
     def _greet(self, dial: Dial, seconds: float) -> ServerStatus | None:
-        with HttpClient([partial(dial, timeout=seconds)], None, seconds) as probe:
+        with contextlib.closing(HttpBackend([partial(dial, timeout=seconds)], None, seconds)) as probe:
             probe._routed(partial(probe._request, "GET", "/api/v1/health", b"", {}))
             return probe._standing
 
@@ -118,8 +140,8 @@ class HttpClient(RoutingClient):
             except ProtocolError as error:
                 raise self._unreachable(error.__cause__) from error
 
-    def _after_fork(self) -> None:
-        super()._after_fork()
+    def after_fork(self, database: object) -> None:
+        super().after_fork(database)
         self._connection = http.client.HTTPConnection("")  # closing would wait for a thread that was reading
 
     def _disconnect(self) -> None:
@@ -129,56 +151,16 @@ class HttpClient(RoutingClient):
         where = f"{self._connection.host}:{self._connection.port}"
         return ConnectionLost(f"The server at {where} cannot be reached: {error}.")
 
-    # --- transactions
-
-    def begin(self, *, isolation: Isolation = "serializable", timeout_ms: int | None = None) -> ClientTransaction:
-        """Begin an explicit transaction, like ``Database.begin``. Use it as a context manager.
-
-        The server rolls it back after a minute of inactivity.
-        """
-        body = {"isolation": isolation} | ({} if timeout_ms is None else {"timeout_ms": timeout_ms})
-        with self._lock:
-            self._open.add(name := self._routed(partial(self._json, "POST", _TRANSACTIONS, body))["id"])
-
-        def execute(query: str, parameters: Mapping[str, Any] | None, timeout_ms: int | None) -> Result:
-            return self._execute(query, parameters, timeout_ms, False, name)
-
-        return ClientTransaction(execute, partial(self._finish, name))
-
-    def _finish(self, name: Hashable, commit: bool) -> None:
-        def send(terms: RequestOptions | None) -> None:
-            self._connect()
-            self._json("POST", f"{_TRANSACTIONS}/{name}/{'commit' if commit else 'rollback'}", None, terms)
-
-        self._end(name, commit, send)
-
-    # --- the change feed
-
-    def changes(self, after: int = 0, *, wait_ms: int = 0) -> Iterator[dict[str, Any]]:
-        """Yield the transactions after a log position as JSON; see ``GET /api/v1/changes``.
-
-        Iteration stops at the newest transaction or, with ``wait_ms``, once none arrives within that time.
-        """
-        while True:
-            page = self._routed(partial(self._json, "GET", f"/api/v1/changes?after={after}&wait_ms={wait_ms}", None))
-            yield from page["commits"]
-            if page["next"] == after or (not wait_ms and page["next"] == page["newest"]):
-                return
-            after = page["next"]
-
     def close(self) -> None:
         """Roll back this client's open transactions and close the connection."""
         with contextlib.suppress(MemoraDBError):  # on failure, the server's idle timeout rolls them back
             for name in list(self._open):
-                self._finish(name, commit=False)
-        self._is_closed = True
-        self._connection.close()
+                self._end(name, commit=False)
+        super().close()
 
-    def __enter__(self) -> HttpClient:
-        return self
 
-    def __exit__(self, *_: object) -> None:
-        self.close()
+def _shown(origin: Origin | None) -> dict[str, Any]:
+    return {"origin": {"principal": origin.principal, "tool": origin.tool, "reason": origin.reason}} if origin else {}
 
 
 def _http_error(status: int, answer: bytes, query: str) -> MemoraDBError:

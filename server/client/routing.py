@@ -7,16 +7,30 @@ import os
 import socket
 import threading
 import time
-from collections.abc import Callable, Hashable, Sequence
-from typing import Final, TypeVar
+from collections.abc import Callable, Hashable, Iterator, Mapping, Sequence
+from contextlib import closing
+from functools import partial
+from typing import TYPE_CHECKING, Any, Final, NoReturn, TypeVar
 
-from memoradb.core.errors import ConnectionLost, MemoraDBError, ProtocolError, TransactionClosed, TransactionLost
-from memoradb.core.forks import reset_in_children
+from memoradb.core.errors import (
+    ConnectionLost,
+    DatabaseLocked,
+    MemoraDBError,
+    ProtocolError,
+    TransactionClosed,
+    TransactionLost,
+)
+from memoradb.core.origin import Origin
+from memoradb.memql.options import Options
+from memoradb.memql.result import StatementResult
 
 from ..attempts import Attempts, lost_transaction
 from ..options import DEFAULT_OPTIONS, RequestOptions, ServerStatus, max_age_ms
 from .connections import WatchedSocket
-from .transaction import Transactions
+from .remote import FeedPage, RemoteBackend, RemoteTransaction
+
+if TYPE_CHECKING:
+    from memoradb.memql.changes import CommittedChanges
 
 T = TypeVar("T")
 
@@ -39,17 +53,23 @@ PAUSE_SECONDS: Final = 0.05
 """Pause between attempts, from the second on."""
 
 
-class RoutingClient(Transactions):
-    """The base class of the clients. With one server outside a cluster, it sends each request once."""
+class RoutingBackend(RemoteBackend):
+    """The back end of a client. With one server outside a cluster, it sends each request once.
 
-    def __init__(self, dials: Sequence[Dial], timeout: float, read: str, retry_seconds: float) -> None:
+    It has one connection, so the requests of several threads take turns.
+    """
+
+    role = "connected"
+
+    def __init__(
+        self, dials: Sequence[Dial], token: str | None, timeout: float, read: str, retry_seconds: float
+    ) -> None:
         max_age_ms(read)
         self.bookmark = 0
-        """The newest log position that this client has seen. Assign another client's to read that one's writes."""
+        self._token = token
         self._dials, self._timeout, self._read, self._retry_seconds = list(dials), timeout, read, retry_seconds
         """The first of the dials is in use."""
         self._lock = threading.RLock()
-        self._is_closed = False
         self._open: set[Hashable] = set()
         """The transactions that are open on the server in use."""
         self._standing: ServerStatus | None = None
@@ -57,9 +77,8 @@ class RoutingClient(Transactions):
         self._shunned: dict[Dial, float] = {}
         self._surveyed = -math.inf, 0
         """The time of the latest survey, and the leader that it found."""
-        reset_in_children(self)
 
-    def _after_fork(self) -> None:
+    def after_fork(self, database: object) -> None:
         """Leave the transactions to the parent. The socket counts as dropped, so the next request connects again."""
         self._lock, self._open = threading.RLock(), set()
 
@@ -74,6 +93,29 @@ class RoutingClient(Transactions):
     def _disconnect(self) -> None:
         raise NotImplementedError
 
+    def send_statement(
+        self,
+        query: str,
+        parameters: Mapping[str, Any] | None,
+        options: Options,
+        terms: RequestOptions | None = None,
+        transaction: Any = None,
+    ) -> StatementResult:
+        """Send one attempt at a statement. Like the next three, it takes the connection as it is."""
+        raise NotImplementedError
+
+    def send_begin(self, isolation: str, timeout_ms: int | None, terms: RequestOptions | None) -> Hashable:
+        """Begin a transaction and return its name."""
+        raise NotImplementedError
+
+    def send_end(self, transaction: Any, commit: bool, origin: Origin | None, terms: RequestOptions | None) -> None:
+        """Commit or roll back."""
+        raise NotImplementedError
+
+    def send_changes(self, after: int, wait_ms: int, limit: int, terms: RequestOptions | None) -> FeedPage:
+        """Fetch a page of the change feed."""
+        raise NotImplementedError
+
     def _heard(self, standing: ServerStatus | None) -> None:
         if standing is not None:
             self._standing, self.bookmark = standing, max(self.bookmark, standing.bookmark)
@@ -82,14 +124,57 @@ class RoutingClient(Transactions):
     def _is_clustered(self) -> bool:
         return self._standing is not None and self._standing.member > 0
 
-    # --- requests
+    # --- the back end
+
+    def _run(
+        self, query: str, parameters: Mapping[str, Any] | None, options: Options, read: str | None
+    ) -> StatementResult:
+        return self._routed(partial(self.send_statement, query, parameters, options), read, not options.read_only)
+
+    def begin(self, isolation: str, timeout_ms: int | None, origin: Origin | None) -> tuple[Any, RemoteTransaction]:
+        with self._lock:
+            self._open.add(name := self._routed(partial(self.send_begin, isolation, timeout_ms)))
+
+        def run(query: str, parameters: Mapping[str, Any] | None, options: Options) -> StatementResult:
+            return self._within(name, partial(self.send_statement, query, parameters, options, None, name))
+
+        return self, RemoteTransaction(run, partial(self._end, name), origin)
+
+    def page(self, after: int, wait_ms: int, limit: int = 100) -> FeedPage:
+        return self._routed(partial(self.send_changes, after, wait_ms, limit))
+
+    def _pages(
+        self, fetch: Callable[[int, int], FeedPage], after: int, follow: bool, wait_ms: int
+    ) -> Iterator[CommittedChanges]:
+        if not follow or self.is_closed:
+            yield from super()._pages(fetch, after, follow, wait_ms)
+            return
+        # On the only connection, the follower's waiting would hold up the other threads.
+        with closing(type(self)(self._dials, self._token, self._timeout, self._read, self._retry_seconds)) as own:
+            yield from super()._pages(own.page, after, follow, wait_ms)
+
+    def local(self) -> NoReturn:
+        self.check_open()
+        raise DatabaseLocked(
+            "This operation works only in the process that holds the database, which is the server.",
+            hint="Use statements from here. Otherwise call memoradb.open(directory) on the server's machine.",
+        )
+
+    def prepare_backup(self) -> NoReturn:
+        self.local()
+
+    def close(self) -> None:
+        self.is_closed = True
+        self._disconnect()
+
+    # --- attempts
 
     def _routed(self, send: Callable[[RequestOptions | None], T], read: str | None = None, writes: bool = False) -> T:
         """Send a request, and again while that is safe and ``retry_seconds`` have not passed since it first failed."""
         read = self._read if read is None else read
         max_age_ms(read)
         with self._lock:
-            self._check_open()
+            self.check_open()
             if len(self._dials) == 1 and not (self._is_clustered and self._retry_seconds):
                 self._connect()
                 is_single = self._standing is not None and not self._is_clustered
@@ -102,7 +187,7 @@ class RoutingClient(Transactions):
                 self._surveyed = -math.inf, 0
                 time.sleep(end and PAUSE_SECONDS)
                 end = end or time.monotonic() + self._retry_seconds
-                return error if time.monotonic() >= end or self._is_closed or not self._is_clustered else None
+                return error if time.monotonic() >= end or self.is_closed or not self._is_clustered else None
 
             key = os.urandom(12).hex() if writes else ""
             attempts = Attempts(RequestOptions(read, self.bookmark, key, hold_ms=hold_ms), give_up, writes)
@@ -115,7 +200,7 @@ class RoutingClient(Transactions):
     def _within(self, transaction: Hashable, send: Callable[[], T]) -> T:
         """Send a request of an open transaction, which cannot move to another member."""
         with self._lock:
-            self._check_open()
+            self.check_open()
             if not self._is_clustered:
                 return send()
             if transaction not in self._open:
@@ -127,26 +212,23 @@ class RoutingClient(Transactions):
                 self._surveyed = -math.inf, 0
                 raise lost_transaction() from error
 
-    def _end(self, transaction: Hashable, commit: bool, send: Callable[[RequestOptions | None], object]) -> None:
+    def _end(self, transaction: Hashable, commit: bool, origin: Origin | None = None) -> None:
         """Commit or roll back. Any member can tell what became of a commit, so that is sent again like a write."""
+        send = partial(self.send_end, transaction, commit, origin)
         with self._lock:
             try:
                 if commit and self._is_clustered and self._retry_seconds and transaction in self._open:
                     self._routed(send, writes=True)
                 elif commit and transaction in self._open:
-                    self._check_open()
+                    self.check_open()
                     send(None)
-                else:
+                elif not self.is_closed:  # closing has rolled it back
                     self._within(transaction, lambda: send(None))
             except TransactionLost:
                 if commit or not self._is_clustered:
                     raise
             finally:
                 self._open.discard(transaction)
-
-    def _check_open(self) -> None:
-        if self._is_closed:
-            raise ProtocolError("The client is closed.")
 
     # --- members
 

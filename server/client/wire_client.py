@@ -4,16 +4,18 @@ from __future__ import annotations
 
 import math
 import socket
-from collections.abc import Callable, Iterator, Mapping, Sequence
-from contextlib import suppress
+from collections.abc import Callable, Mapping, Sequence
+from contextlib import closing, suppress
 from functools import partial
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from memoradb.core.errors import ConnectionLost, MemoraDBError, ProtocolError, RemoteProtocolError, TransactionLost
 from memoradb.core.origin import PROGRAM, Origin
+from memoradb.database import Database
+from memoradb.memql.options import Options
 from memoradb.memql.parameters import normalise
-from memoradb.result import Result, reported
-from memoradb.storage.transactions.transaction import Isolation
+from memoradb.memql.result import StatementResult
+from memoradb.result import Result
 
 from ..options import RequestOptions, ServerStatus
 from ..wire.frames import FrameDecoder, encode_frame
@@ -25,7 +27,6 @@ from ..wire.messages import (
     Failure,
     Hello,
     Message,
-    Outcome,
     RequestMessage,
     Rollback,
     Run,
@@ -37,43 +38,40 @@ from ..wire.messages import (
 )
 from .answers import Answer, check_text, collect, remote_error, sendable
 from .connections import is_dropped, send_patiently
-from .routing import Dial, RoutingClient
-from .transaction import ClientTransaction
-
-if TYPE_CHECKING:
-    from memoradb.memql.changes import CommittedChanges
-    from memoradb.storage.history import Answered
+from .remote import FeedPage
+from .routing import Dial, RoutingBackend
 
 
-class WireTransaction(ClientTransaction):
-    """A transaction whose ``origin`` is sent with the commit, and may be set at any time before it."""
+class WireClient(Database):
+    """What ``memoradb.connect`` returns for ``memoradb://``. The other arguments are those of ``WireBackend``."""
 
-    origin: Origin | None = None
+    def __init__(self, dial: Dial | Sequence[Dial], *arguments: Any, path: str | None = None, **more: Any) -> None:
+        super().__init__(WireBackend([dial] if callable(dial) else dial, *arguments, **more), path)
+
+    def run(self, query: str, parameters: Mapping[str, Any] | None, *, read: str | None = None, **more: Any) -> Result:
+        """Call ``execute`` with the fields of ``Options`` as keywords."""
+        return self.execute(query, parameters, options=Options(**more), read=read)
 
 
-class WireClient(RoutingClient):
-    """Runs statements over one wire connection, reconnecting if the server closed it between calls.
-
-    Thread-safe; requests are serialised.
-    """
+class WireBackend(RoutingBackend):
+    """Runs statements over one wire connection, reconnecting if the server closed it between calls."""
 
     def __init__(
         self,
-        dial: Dial | Sequence[Dial],
+        dials: Sequence[Dial],
         token: str | None = None,
-        watch: Callable[[], None] | None = None,
-        import_directory: str = "",
-        *,
         timeout: float = math.inf,
         read: str = "bookmark",
         retry_seconds: float = 0.0,
+        *,
+        watch: Callable[[], None] | None = None,
+        import_directory: str = "",
     ) -> None:
-        """Connect using ``dial``, or one of several. The keyword arguments are those of ``connect``.
+        """Connect using one of the ``dials``. See ``connect`` for the next arguments.
 
         ``watch`` is called each time the socket times out. Without it, a timeout closes the connection.
         """
-        super().__init__([dial] if callable(dial) else dial, timeout, read, retry_seconds)
-        self._token = token
+        super().__init__(dials, token, timeout, read, retry_seconds)
         self._watch = watch
         self._import_directory = import_directory
         self._number = 0
@@ -82,7 +80,7 @@ class WireClient(RoutingClient):
         self._routed(lambda _: None)
 
     def _greet(self, dial: Dial, seconds: float) -> ServerStatus | None:
-        with WireClient(partial(dial, timeout=seconds), self._token) as probe:
+        with closing(WireBackend([partial(dial, timeout=seconds)], self._token)) as probe:
             return probe._standing
 
     def _disconnect(self) -> None:
@@ -101,101 +99,52 @@ class WireClient(RoutingClient):
                 Hello(self._token, PROGRAM.get() or "memoradb-python", self._import_directory, packed_lists=True)
             )
             match self._receive():
-                case Welcome(packed_lists=packed_lists):
-                    self._packed_lists = packed_lists
+                case Welcome() as welcome:
+                    self._packed_lists = welcome.packed_lists
+                    self.has_request_table = welcome.request_table or self._is_clustered
                 case Failure(error=error):
                     raise remote_error(error)
                 case _:
-                    raise RemoteProtocolError("The server did not welcome us.")
+                    raise RemoteProtocolError("The server sent an unexpected reply to HELLO.")
         except BaseException:
             self._socket.close()
             raise
 
-    # --- statements
+    # --- requests and answers
 
-    @reported
-    def execute(
-        self,
-        query: str,
-        parameters: Mapping[str, Any] | None = None,
-        *,
-        timeout_ms: int | None = None,
-        read_only: bool = False,
-        read: str | None = None,
-    ) -> Result:
-        return self.run(query, parameters, timeout_ms=timeout_ms, read_only=read_only, read=read)
-
-    def run(
+    def send_statement(
         self,
         query: str,
         parameters: Mapping[str, Any] | None,
-        *,
-        timeout_ms: int | None = None,
-        read_only: bool = False,
+        options: Options,
+        terms: RequestOptions | None = None,
         transaction: int | None = None,
-        origin: Origin | None = None,
-        as_of: Any = None,
-        read: str | None = None,
-    ) -> Result:
-        """Run a statement like ``execute``, with additional options; see ``memql.options.Options``."""
+    ) -> StatementResult:
         check_text(query)
-        then = to_wire(normalise(as_of, "as_of"))
+        given, as_of = for_peer(self._packed_lists, sendable, parameters), to_wire(normalise(options.as_of, "as_of"))
+        fields = query, given, options.timeout_ms, options.read_only, transaction, options.origin, as_of, terms
+        return self._ask(lambda number: Run(number, *fields), query, transaction).result(query)
 
-        def send(terms: RequestOptions | None = None) -> Answer:
-            given = for_peer(self._packed_lists, sendable, parameters)  # a new connection may reach another version
-            fields = query, given, timeout_ms, read_only, transaction, origin, then, terms
-            return self._ask(lambda number: Run(number, *fields), query, transaction)
+    def send_begin(self, isolation: str, timeout_ms: int | None, terms: RequestOptions | None) -> int:
+        self._open.add(number := self._ask(lambda number: Begin(number, isolation, timeout_ms, terms)).number)
+        return number
 
-        answer = self._routed(send, read, not read_only) if transaction is None else self._within(transaction, send)
-        return Result(answer.result(query))
+    def send_end(self, transaction: int, commit: bool, origin: Origin | None, terms: RequestOptions | None) -> None:
+        kind = partial(Commit, origin=origin) if commit else Rollback
+        try:
+            self._ask(partial(kind, transaction=transaction, terms=terms), transaction=None if terms else transaction)
+        finally:
+            self._open.discard(transaction)
 
-    def changes(self, after: int = 0, *, wait_ms: int = 0) -> Iterator[CommittedChanges]:
-        """Yield the transactions after a log position, like ``Database.changes``.
-
-        Iteration stops at the newest transaction or, with ``wait_ms``, once none arrives within that time.
-        """
+    def send_changes(self, after: int, wait_ms: int, limit: int, terms: RequestOptions | None) -> FeedPage:
         from memoradb.memql.changes import Change, CommittedChanges
 
-        while (answer := self._query(Changes, after=after, wait_ms=wait_ms)).row_count:
-            for row in zip(*answer.values, strict=True):
-                fields = dict(zip(answer.columns, row, strict=True))
-                fields["changes"] = tuple(Change(**change) for change in fields["changes"])
-                yield CommittedChanges(**fields)
-            after = answer.summary["position"]
-
-    def check_position(self, after: int) -> None:
-        """Raise ``ArgumentError`` if ``after`` is not a valid starting position for ``changes``."""
-        self._query(Changes, after=after, limit=0)
-
-    def outcome(self, request: str, since_us: int) -> Answered | None:
-        """Look up whether a write committed after its response was lost; see ``Engine.outcome``."""
-        from memoradb.storage.history import Answered
-
-        found = self._query(Outcome, request=request, since_us=since_us).summary
-        return Answered(**found) if found else None
-
-    # --- transactions
-
-    def begin(self, *, isolation: Isolation = "serializable", timeout_ms: int | None = None) -> WireTransaction:
-        """Begin an explicit transaction, like ``Database.begin``. Use it as a context manager."""
-        with self._lock:
-            self._open.add(number := self._query(Begin, isolation=isolation, timeout_ms=timeout_ms).number)
-
-        def execute(query: str, parameters: Mapping[str, Any] | None, timeout_ms: int | None) -> Result:
-            return self.run(query, parameters, timeout_ms=timeout_ms, transaction=number)
-
-        def end(commit: bool, terms: RequestOptions | None) -> None:
-            kind = partial(Commit, origin=transaction.origin) if commit else Rollback
-            self._ask(partial(kind, transaction=number, terms=terms), transaction=None if terms else number)
-
-        transaction = WireTransaction(execute, lambda commit: self._end(number, commit, partial(end, commit)))
-        return transaction
-
-    # --- requests and answers
-
-    def _query(self, kind: Callable[..., RequestMessage], **fields: Any) -> Answer:
-        """Send a request that is harmless to repeat."""
-        return self._routed(lambda terms: self._ask(partial(kind, terms=terms, **fields)))
+        answer, commits = self._ask(lambda number: Changes(number, after, wait_ms, limit, terms)), []
+        for row in zip(*answer.values, strict=True):
+            fields = dict(zip(answer.columns, row, strict=True))
+            fields["changes"] = tuple(Change(**change) for change in fields["changes"])
+            commits.append(CommittedChanges(**fields))
+        return FeedPage(commits, answer.summary["position"], self._standing.bookmark if self._standing else math.inf)
 
     def _ask(self, request: Callable[[int], RequestMessage], query: str = "", transaction: int | None = None) -> Answer:
         """Build a request with the next request number, send it and collect the response. Call this under the lock.
@@ -285,14 +234,3 @@ class WireClient(RoutingClient):
         if type(message) is Failure and message.id == -1:
             self._socket.close()
         return message
-
-    def close(self) -> None:
-        """Close the connection. The server rolls back its open transactions."""
-        self._is_closed = True
-        self._socket.close()
-
-    def __enter__(self) -> WireClient:
-        return self
-
-    def __exit__(self, *_: object) -> None:
-        self.close()

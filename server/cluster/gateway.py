@@ -83,7 +83,7 @@ class Gateway:
         self._wake()
         if (notes := self.core.database.storage.store.notes) is not self._notes:
             self._notes = notes
-            self.core.database._resume_models()
+            self.core.database.backend.local().resume_models()
 
     # --- waiting
 

@@ -1,37 +1,28 @@
-"""The embedded API: a database that is open in this process. ``memoradb.open`` is in ``memoradb.sharing.open``."""
+"""``Database`` and ``Transaction``: one API, whether this process holds the store, has joined it or is a client.
+
+The back ends are ``local``, ``sharing.joined`` and those of ``server.client``. This module does not import the engine,
+which a client never needs. ``memoradb.open`` is in ``sharing.open``.
+"""
 
 from __future__ import annotations
 
 import os
-import threading
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
-from contextlib import AbstractContextManager, nullcontext, suppress
-from functools import cache, partial
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import suppress
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, TypeVar, overload
+from typing import TYPE_CHECKING, Any, Protocol, Self, TypeVar, overload
 
-from memoradb.core import signals
 from memoradb.core.clock import Clock, SystemClock
-from memoradb.core.errors import (
-    ConfigurationError,
-    DatabaseClosed,
-    TransactionClosed,
-    TypeMismatch,
-)
+from memoradb.core.errors import ArgumentError, ConfigurationError, TransactionClosed, TypeMismatch
+from memoradb.core.forks import reset_in_children
 from memoradb.core.heap import keep_freed_memory
 from memoradb.core.limits import HISTORY_VIEW_BYTES
 from memoradb.core.origin import Origin
 from memoradb.core.retry import ATTEMPTS, run_retried
 from memoradb.core.rng import Random, SystemRandom
-from memoradb.memory.activity.question_log import QuestionLog
 from memoradb.memory.attribute import HasMemory
-from memoradb.memory.functions import register_functions
-from memoradb.memql.cost.constants import DEFAULT_COSTS, Costs
-from memoradb.memql.nested import check_import
-from memoradb.memql.session import PLAIN_OPTIONS, Options, QueryEngine
-from memoradb.storage.engine import Engine
+from memoradb.memql.options import PLAIN_OPTIONS, Options
 from memoradb.storage.memory_limit import DEFAULT_LIMIT, parse_limit
-from memoradb.storage.view import GraphView
 
 from .bulk.exports import Exports
 from .bulk.imports import Imports
@@ -39,21 +30,73 @@ from .result import Result, reported
 
 if TYPE_CHECKING:
     from memoradb.backup.api import Backup, PathLike
-    from memoradb.backup.procedures import Offer
     from memoradb.backup.sender import BackedUp
     from memoradb.backup.work import Progress as BackupProgress
-    from memoradb.memory.embed.choice import Chosen
+    from memoradb.memory.activity.question_log import QuestionLog
     from memoradb.memory.embed.embedder import Embedder, EmbeddingFunction
-    from memoradb.memory.layer import MemoryLayer
     from memoradb.memql.changes import CommittedChanges
-    from memoradb.memql.nested import NestedTransaction
-    from memoradb.memql.procedures.registry import Procedure, ProcedureMode
+    from memoradb.memql.procedures.registry import ProcedureMode
+    from memoradb.memql.result import StatementResult
+    from memoradb.memql.session import QueryEngine
     from memoradb.storage.disk.vfs import Lock
+    from memoradb.storage.engine import Engine
     from memoradb.storage.opening.recovery import Progress
     from memoradb.storage.transactions.transaction import Isolation
-    from memoradb.storage.transactions.transaction import Transaction as StorageTransaction
+    from memoradb.storage.view import GraphView
+
+    from .local import LocalBackend
 
 T = TypeVar("T")
+
+
+class Backend(Protocol):
+    """Does the work of a ``Database``, whose methods of the same names say what that is."""
+
+    role: str
+    """What ``repr`` shows: ``joined``, ``connected``, or nothing if the engine is in this process."""
+    is_inherited: bool
+    """Whether a forked child has left this back end to its parent."""
+    clock: Clock
+    random: Random
+
+    @property
+    def bookmark(self) -> int: ...
+
+    @bookmark.setter
+    def bookmark(self, position: int) -> None: ...
+
+    def execute(
+        self,
+        query: str,
+        parameters: Mapping[str, Any] | None,
+        options: Options,
+        read: str | None = None,
+        transaction: Any = None,
+    ) -> StatementResult: ...
+
+    def begin(self, isolation: Isolation, timeout_ms: int | None, origin: Origin | None) -> tuple[Backend, Any]:
+        """Return the back end that has the transaction, and its ``transaction``, which is used like the storage's."""
+        ...
+
+    def changes(self, after: int, follow: bool, wait_ms: int) -> Iterator[CommittedChanges]: ...
+
+    def checkpoint(self) -> None: ...
+
+    def prepare_backup(self) -> str | None:
+        """Return the absolute data directory."""
+        ...
+
+    def local(self) -> LocalBackend:
+        """Return the back end that has the engine in this process, or raise ``DatabaseLocked``."""
+        ...
+
+    def after_fork(self, database: Database) -> None:
+        """Drop what belongs to the parent process, or give the database another back end."""
+        ...
+
+    def check_open(self) -> None: ...
+
+    def close(self) -> None: ...
 
 
 class Transaction(HasMemory):
@@ -70,9 +113,8 @@ class Transaction(HasMemory):
     'Malmö'
     """
 
-    def __init__(self, database: Database, storage: StorageTransaction | NestedTransaction) -> None:
-        self._database = database
-        self._storage = storage
+    def __init__(self, backend: Backend, begun: Any) -> None:
+        self._backend, self._begun = backend, begun
 
     @reported
     def execute(
@@ -86,23 +128,22 @@ class Transaction(HasMemory):
             MemoraDBError: see ``Database.execute``.
         """
         self._check_usable()
-        engine = self._database.query_engine
         options = options_of(query, parameters, timeout_ms)
-        return Result(engine.execute(query, parameters, transaction=self._storage, options=options))
+        return Result(self._backend.execute(query, parameters, options, None, self._begun))
 
     @property
     def is_open(self) -> bool:
         """Whether the transaction still accepts statements."""
-        return self._storage.is_open
+        return self._begun.is_open
 
     @property
     def origin(self) -> Origin | None:
         """The author and reason to record with the commit; can be set until then."""
-        return self._storage.origin
+        return self._begun.origin
 
     @origin.setter
     def origin(self, origin: Origin | None) -> None:
-        self._storage.origin = origin
+        self._begun.origin = origin
 
     def commit(self) -> None:
         """Make the changes durable and visible.
@@ -113,32 +154,32 @@ class Transaction(HasMemory):
             TransactionClosed: the transaction was already committed or rolled back.
         """
         self._check_usable()
-        self._storage.commit()
+        self._begun.commit()
 
     def rollback(self) -> None:
         """Discard the changes. Does nothing if the transaction has already ended."""
-        if self._database._joined is None:
-            self._storage.rollback()
+        if not self._backend.is_inherited:
+            self._begun.rollback()
 
     def _check_usable(self) -> None:
-        self._database._check_open()
-        if self._database._joined is not None:
+        self._backend.check_open()
+        if self._backend.is_inherited:
             raise TransactionClosed.by_fork()
 
     def __enter__(self) -> Transaction:
         self._check_usable()
-        self._storage.check_open()
+        self._begun.check_open()
         return self
 
     def __exit__(self, kind: type[BaseException] | None, *_: object) -> None:
         if kind is not None:
             self.rollback()
-        elif not self._storage.is_ended:
+        elif not self._begun.is_ended:
             self.commit()
 
 
 class Database(Imports, Exports, HasMemory):
-    """An open database. It is thread-safe: readers never block, and writers are serialised.
+    """A database from ``memoradb.open`` or ``memoradb.connect``. It is thread-safe.
 
     >>> import memoradb
     >>> db = memoradb.open(None)
@@ -149,68 +190,14 @@ class Database(Imports, Exports, HasMemory):
     >>> db.close()
     """
 
-    chosen_models: Chosen | None = None
-    _join: Callable[[], Database] | None = None
-    """Creates ``_joined``. It is set if other processes can join this database."""
-    _joined: Database | None = None
-    """In a forked child, the database that forwards all work to the parent."""
-
-    def __init__(
-        self,
-        engine: Engine,
-        clock: Clock,
-        random: Random,
-        embedder: Embedder | None = None,
-        costs: Costs = DEFAULT_COSTS,
-    ) -> None:
-        self._storage = engine
-        self._query_engine = QueryEngine(engine, clock, random, costs=costs)
-        self._registered: list[Callable[[Database], None]] = []
-        """Repeats each ``register_procedure``, for a forked child that takes over."""
-        self._clock, self._random = clock, random
-        self._path = engine.path
-        self.query_engine.procedures.checkpoint = engine.checkpoint
-        self.query_engine.procedures.await_indexes = engine.await_indexes
-        self.closing: AbstractContextManager[object] = nullcontext()
-        """A context entered around ``close``, to stop other users of the engine and notify them afterwards."""
-        self._closed = False
-        self._close_lock = threading.Lock()
-        register_functions(self.query_engine.functions)
-        self._chosen = cache(partial(_chosen_models, engine)) if embedder is None else None
-        self.question_log = QuestionLog(engine)
-        self._memory_layer = cache(
-            partial(_memory_layer, self._query_engine, self.question_log, self._chosen or (lambda: embedder))
-        )
-        self.query_engine.procedures.further["memory"] = lambda layer=self._memory_layer: layer().procedures()
-        self._resume_models()
-        self.backup_offers: list[Offer] = []
-        """The backups that this database's running servers offer to their clients."""
-        self.query_engine.procedures.further["backup"] = partial(
-            _backup_procedures, engine, self.question_log, self.backup_offers
-        )
-
-    @property
-    def storage(self) -> Engine:
-        """The storage engine."""
-        return self._storage if self._joined is None else self._joined.storage
-
-    @property
-    def query_engine(self) -> QueryEngine:
-        """The query engine."""
-        return self._query_engine if self._joined is None else self._joined.query_engine
+    def __init__(self, backend: Backend, path: str | None = None) -> None:
+        self.backend = backend
+        """What does the work. A takeover or a fork replaces it."""
+        self._path = path
+        reset_in_children(self)
 
     def _after_fork(self) -> None:
-        self._close_lock = threading.Lock()
-        if self._join is not None and self._joined is None and not self._closed:
-            self._joined = self._join()
-
-    def _resume_models(self) -> None:
-        """Start the models that the graph's notes name. A member calls this when the notes change."""
-        if self._chosen is not None and self.storage.store.notes:
-            self.chosen_models = self._chosen()
-            self.chosen_models.resume()
-        if "memory.model" in self.storage.store.notes:  # importing the name would load the memory layer
-            self._memory_layer().distiller.start()
+        self.backend.after_fork(self)
 
     # --- statements
 
@@ -223,6 +210,7 @@ class Database(Imports, Exports, HasMemory):
         timeout_ms: int | None = None,
         read_only: bool = False,
         options: Options | None = None,
+        read: str | None = None,
     ) -> Result:
         """Run one MemQL statement to completion and commit its changes.
 
@@ -232,6 +220,7 @@ class Database(Imports, Exports, HasMemory):
             timeout_ms: the time limit in milliseconds.
             read_only: reject a statement that writes.
             options: the full set of execution options; overrides ``timeout_ms`` and ``read_only``.
+            read: the level of a read in a cluster; see ``memoradb.connect``.
 
         Raises:
             MemoraDBError: the statement failed and had no effect. The error has a code, position and hint.
@@ -247,11 +236,8 @@ class Database(Imports, Exports, HasMemory):
         ...     print(error.detail, error.position.line, error.position.column)
         UndefinedVariable 1 23
         """
-        self._check_open()
         options = options or options_of(query, parameters, timeout_ms, read_only)
-        if self._joined is not None:
-            return self._joined.execute(query, parameters, options=options)
-        return Result(self._query_engine.execute(query, parameters, options=options))
+        return Result(self.backend.execute(query, parameters, options, read))
 
     def begin(
         self, *, isolation: Isolation = "serializable", timeout_ms: int | None = None, origin: Origin | None = None
@@ -267,10 +253,7 @@ class Database(Imports, Exports, HasMemory):
         Raises:
             ConfigurationError: the isolation level or timeout is invalid.
         """
-        self._check_open()
-        if self._joined is not None:
-            return self._joined.begin(isolation=isolation, timeout_ms=timeout_ms, origin=origin)
-        return Transaction(self, self.query_engine.begin(isolation, timeout_ms, origin))
+        return Transaction(*self.backend.begin(isolation, timeout_ms, origin))
 
     @overload
     def transaction(
@@ -326,11 +309,11 @@ class Database(Imports, Exports, HasMemory):
 
         if work is None:
             return begin()
-        return run_retried(begin, work, attempts, self._clock, self._random)
+        return run_retried(begin, work, attempts, self.backend.clock, self.backend.random)
 
     # --- change feed
 
-    def changes(self, after: int = 0, *, follow: bool = False) -> Iterator[CommittedChanges]:
+    def changes(self, after: int = 0, *, follow: bool = False, wait_ms: int = 0) -> Iterator[CommittedChanges]:
         """Iterate over the changes of each transaction after a log position, in commit order.
 
         To resume without gaps or duplicates, even in another process, pass the ``position`` of the last item handled.
@@ -338,6 +321,7 @@ class Database(Imports, Exports, HasMemory):
         Args:
             after: a log position, such as ``summary.position`` of a write; 0 starts at the first transaction.
             follow: keep waiting for new commits until the database is closed.
+            wait_ms: without ``follow``, stop only once no commit has arrived for this many milliseconds.
 
         Raises:
             ArgumentError: ``after`` is beyond the end of the log.
@@ -351,16 +335,20 @@ class Database(Imports, Exports, HasMemory):
         ...     print(committed.transaction, [(c.kind, c.change, c.properties) for c in committed.changes])
         2 [('node', 'changed', {'text': 'second'})]
         """
-        # Imported lazily: most programs do not read the change feed.
-        from memoradb.memql.changes import check_after, committed_changes, followed_changes
+        if type(after) is not int or after < 0:
+            raise ArgumentError(f"A position of the log is a whole number, 0 or more, not {after!r}.")
+        return self.backend.changes(after, follow, wait_ms)
 
-        self._check_open()
-        if self._joined is not None:
-            return self._joined.changes(after, follow=follow)
-        check_after(after, self.storage)
-        return followed_changes(self.storage, after) if follow else committed_changes(self.storage, after)
+    @property
+    def bookmark(self) -> int:
+        """A log position that includes all that this database has seen. Assign another's to read that one's writes."""
+        return self.backend.bookmark
 
-    # --- extending
+    @bookmark.setter
+    def bookmark(self, position: int) -> None:
+        self.backend.bookmark = position
+
+    # --- only with the engine in this process; elsewhere these raise ``DatabaseLocked``
 
     def register_procedure(
         self,
@@ -398,27 +386,37 @@ class Database(Imports, Exports, HasMemory):
         """
         self._check_open()
 
-        def register(database: Database) -> None:
-            engine = database.query_engine
+        def register(engine: QueryEngine) -> None:
             engine.procedures.register(name, inputs, outputs, function, mode=mode, description=description)
             engine.forget_plans()
 
-        register(self)
-        self._holding()._registered.append(register)
-
-    def _holding(self) -> Database:
-        """Return the database that has the engine, which may be another object after a fork or a takeover."""
-        return self if self._joined is None else self._joined._holding()
-
-    # --- state
+        register(self.query_engine)
+        self.backend.local().registered.append(register)
 
     def snapshot(self) -> GraphView:
         """Return a read-only storage view of the latest committed state."""
         return self.storage.snapshot()
 
+    @property
+    def storage(self) -> Engine:
+        """The storage engine."""
+        return self.backend.local().storage
+
+    @property
+    def query_engine(self) -> QueryEngine:
+        """The query engine."""
+        return self.backend.local().query_engine
+
+    @property
+    def question_log(self) -> QuestionLog:
+        """The record of what assistants have asked."""
+        return self.backend.local().question_log
+
+    # --- state
+
     def checkpoint(self) -> None:
         """Write a snapshot of the graph to disk, so that the next start need not replay the log."""
-        (self._joined or self.storage).checkpoint()
+        self.backend.checkpoint()
 
     def backup(
         self,
@@ -442,73 +440,33 @@ class Database(Imports, Exports, HasMemory):
         """
         from memoradb.backup.api import Backup
 
-        path, position = self._prepare_backup()
+        path = self.backend.prepare_backup()
         backup = target if isinstance(target, Backup) else Backup(target)
-        return backup.update(path, keep=keep, progress=progress, committed=position, gentle=gentle)
-
-    def _prepare_backup(self) -> tuple[str | None, Callable[[], int]]:
-        """Return the absolute data directory, and the source of the committed position."""
-        self._check_open()
-        if self._joined is not None:
-            return self._joined._prepare_backup()
-        self.question_log.flush()
-        return self.storage.path, lambda: self.storage.position
+        return backup.update(path, keep=keep, progress=progress, committed=lambda: self.bookmark, gentle=gentle)
 
     @property
     def path(self) -> str | None:
-        """The data directory as passed to ``open``, or None for an in-memory database."""
+        """The directory as passed to ``open``, the address as passed to ``connect``, or None if in memory."""
         return self._path
 
     def _check_import(self) -> None:
-        self._check_open()
-        if (caller := self.query_engine.running.context) is not None:
-            check_import(self.query_engine, caller)
+        self.backend.local().check_import()
 
     def _check_open(self) -> None:
-        if self._closed:
-            raise DatabaseClosed("The database is closed.", hint="Open it again with memoradb.open().")
+        self.backend.check_open()
 
     def close(self) -> None:
-        """Flush pending writes and release the data directory. Closing again does nothing."""
-        with signals.held(), self._close_lock:
-            if self._joined is not None:
-                self._closed = True
-                self._joined.close()
-            elif not self._closed:
-                with self.closing:
-                    self._closed = True
-                    self.question_log.close()
-                    self.storage.close()
+        """Flush pending writes and release the directory or the connection. Closing again does nothing."""
+        self.backend.close()
 
-    def __enter__(self) -> Database:
+    def __enter__(self) -> Self:
         return self
 
     def __exit__(self, *_: object) -> None:
         self.close()
 
     def __repr__(self) -> str:
-        return f"<Database {self.path or 'in memory'}>"
-
-
-def _chosen_models(engine: Engine) -> Chosen:
-    from memoradb.memory.embed.choice import Chosen
-
-    return Chosen(engine)
-
-
-def _memory_layer(
-    engine: QueryEngine, log: QuestionLog, embedder: Callable[[], Embedder | Chosen | None]
-) -> MemoryLayer:
-    # Imported lazily, so that opening a database does not load the memory layer.
-    from memoradb.memory.layer import MemoryLayer
-
-    return MemoryLayer(embedder(), log, engine)
-
-
-def _backup_procedures(engine: Engine, log: QuestionLog, offers: Sequence[Offer]) -> Iterable[Procedure]:
-    from memoradb.backup.procedures import procedures
-
-    return procedures(engine, log, offers)
+        return f"<Database {', '.join(filter(None, (self.path or 'in memory', self.backend.role)))}>"
 
 
 def options_of(
@@ -527,25 +485,6 @@ def options_of(
     if timeout_ms is None and not read_only:
         return PLAIN_OPTIONS
     return Options(timeout_ms=timeout_ms, read_only=read_only)
-
-
-def _machine_memory() -> int | None:
-    """Return the smaller of the container's memory limit and physical memory, in bytes; None if both are unknown."""
-    found: list[int] = []
-    with suppress(OSError, ValueError):  # the file exists only on systems with control groups
-        found.append(int(Path("/sys/fs/cgroup/memory.max").read_text("utf-8")))
-    with suppress(OSError, ValueError, AttributeError):
-        found.append(os.sysconf("SC_PAGE_SIZE") * os.sysconf("SC_PHYS_PAGES"))
-    return min(found, default=None)
-
-
-def _load_costs(path: str | None) -> Costs:
-    """Return the calibrated costs of a data directory, or the defaults if it has none."""
-    if path is None or not os.path.exists(file := os.path.join(path, "costs.json")):
-        return DEFAULT_COSTS
-    from .memql.cost.table import from_json
-
-    return Costs.from_names(from_json(Path(file).read_bytes(), file))
 
 
 def absolute_directory(path: str | os.PathLike[str] | None) -> str:
@@ -582,9 +521,13 @@ def open_here(
         DatabaseLocked: another process has the database open.
         MemoraDBError: see ``memoradb.open``.
     """
+    from memoradb.storage.engine import Engine
+
+    from .local import LocalBackend, load_costs, machine_memory
+
     clock = clock or SystemClock()
-    limit = parse_limit(memory_limit, _machine_memory())
-    costs = _load_costs(path)
+    limit = parse_limit(memory_limit, machine_memory())
+    costs = load_costs(path)
     imports = absolute_directory(import_directory)
     given = None
     if embedder is not None:
@@ -604,8 +547,7 @@ def open_here(
         lock=lock,
         progress=progress,
     )
-    database = Database(engine, clock, random or SystemRandom(), given, costs)
-    database._path = path
+    database = Database(LocalBackend(engine, clock, random or SystemRandom(), given, costs), path)
     database.query_engine.import_directory = imports
     if given is not None:
         from memoradb.memory.embed.upkeep import VectorUpkeep

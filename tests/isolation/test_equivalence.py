@@ -92,7 +92,7 @@ def test_a_schedule_is_equivalent_to_its_commits_in_order(
         match choice.randrange(8):
             case 0 | 1:
                 del running[key]
-                changed = not tx._storage.overlay.changeset().is_empty
+                changed = not tx._begun.overlay.changeset().is_empty
                 try:
                     tx.commit()
                 except (WriteConflict, ConstraintError):

@@ -11,6 +11,7 @@ from memoradb.core.clock import SystemClock
 from memoradb.core.errors import DiskFull, TypeMismatch, WriteConflict
 from memoradb.core.rng import SystemRandom
 from memoradb.database import Database
+from memoradb.local import LocalBackend
 from memoradb.storage.disk.vfs_memory import MemoryVfs
 from memoradb.storage.engine import Engine
 
@@ -77,7 +78,7 @@ def test_a_full_disk_takes_no_more_and_keeps_what_it_has():
     disk = MemoryVfs()
     engine = Engine.open("m", vfs=disk, background=False)
     assert engine.space is not None
-    with Database(engine, SystemClock(), SystemRandom()) as db:
+    with Database(LocalBackend(engine, SystemClock(), SystemRandom())) as db:
         id = db.memory.store("Ada likes tea").id
         disk.faults.capacity_bytes = disk.used_bytes() + 80 * MIB
         disk.overwrite("/other", bytes(80 * MIB - engine.space.reserve + 100))

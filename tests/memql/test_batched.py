@@ -205,16 +205,16 @@ def test_the_first_snapshot_and_its_undo_are_released(db):
 
 
 def test_a_joined_process_does_not_repeat_batches_after_a_lost_answer(tmp_path, monkeypatch):
-    from memoradb.server.client.wire_client import WireClient
+    from memoradb.server.client.wire_client import WireBackend
 
-    run = WireClient.run
+    run = WireBackend.send_statement
 
     def lost(*arguments, **more):
         run(*arguments, **more)
         raise errors.ConnectionLost("Gone.")
 
     with memoradb.open(tmp_path / "d") as holder, memoradb.open(tmp_path / "d") as joined:
-        monkeypatch.setattr(WireClient, "run", lost)
+        monkeypatch.setattr(WireBackend, "send_statement", lost)
         with pytest.raises(errors.OutcomeUnknown, match="batches"):
             joined.execute(DIVIDE + "ON ERROR BREAK RETURN 1")
         assert stored(holder) == [5, 10]

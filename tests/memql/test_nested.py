@@ -195,7 +195,7 @@ def test_one_without_a_mode_reads_where_the_statement_may_only_read(db):
     with db.transaction() as tx:
         engine = db.query_engine
         with pytest.raises(MemQLError, match="may only read"):
-            engine.execute("CALL x.add(1)", transaction=tx._storage, options=Options(read_only=True))
+            engine.execute("CALL x.add(1)", transaction=tx._begun, options=Options(read_only=True))
     assert count(db) == 1
 
 

@@ -95,7 +95,7 @@ def by_http(method: str, path: str, body: object, served: Served, terms: Request
 def by_wire(served: Served, terms: RequestOptions) -> str:
     with WireClient(served.socket) as client:
         try:
-            client._ask(partial(Run, query="RETURN 1", terms=terms))
+            client.backend._ask(partial(Run, query="RETURN 1", terms=terms))
         except errors.MemoraDBError as error:
             return error.message
         assert client.bookmark == served.database.storage.position

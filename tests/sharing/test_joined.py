@@ -25,10 +25,10 @@ from memoradb.core.errors import (
     WriteConflict,
 )
 from memoradb.memql.session import Options
-from memoradb.server.client.wire_client import WireClient
+from memoradb.server.client import remote
+from memoradb.server.client.wire_client import WireBackend
 from memoradb.server.retried import KEPT_ROWS_MAX
-from memoradb.sharing import joined as module
-from memoradb.sharing.joined import JoinedDatabase
+from memoradb.sharing.joined import JoinedBackend
 
 
 @pytest.fixture
@@ -42,7 +42,7 @@ def holder(tmp_path: Path) -> Iterator[memoradb.Database]:
 def joined(holder: memoradb.Database) -> Iterator[memoradb.Database]:
     assert holder.path is not None
     with memoradb.open(holder.path) as database:
-        assert isinstance(database, JoinedDatabase)
+        assert isinstance(database.backend, JoinedBackend)
         yield database
 
 
@@ -54,9 +54,9 @@ def notes(database: memoradb.Database) -> list[Any]:
 def lose(monkeypatch: pytest.MonkeyPatch) -> Callable[[int], None]:
     """Return a function that drops the next n responses by disconnecting after each request has run."""
     left = 0
-    collect = WireClient._collect
+    collect = WireBackend._collect
 
-    def collected(client: WireClient, number: int, query: str) -> Any:
+    def collected(client: WireBackend, number: int, query: str) -> Any:
         nonlocal left
         answer = collect(client, number, query)
         if left > 0:
@@ -65,7 +65,7 @@ def lose(monkeypatch: pytest.MonkeyPatch) -> Callable[[int], None]:
             raise ConnectionLost("The connection is gone.")
         return answer
 
-    monkeypatch.setattr(WireClient, "_collect", collected)
+    monkeypatch.setattr(WireBackend, "_collect", collected)
 
     def lose(count: int) -> None:
         nonlocal left
@@ -120,14 +120,14 @@ def test_what_needs_the_engine_says_who_has_it(joined: memoradb.Database) -> Non
         lambda: joined.import_nodes("City", {"name": ["Lima"]}),
         lambda: joined.register_procedure("own.one", [], [("one", "INTEGER")], lambda: [{"one": 1}]),
     ):
-        with pytest.raises(DatabaseLocked, match="in this very process, and process"):
+        with pytest.raises(DatabaseLocked, match="holds the database, which is process"):
             use()
 
 
 def test_changes_are_followed_from_one_holder_to_the_next(
     joined: memoradb.Database, holder: memoradb.Database, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(module, "FOLLOW_MS", 20)
+    monkeypatch.setattr(remote, "FOLLOW_MS", 20)
     joined.execute("CREATE (:Note {text: 'by me'})", options=Options(origin=Origin("me", reason="a test")))
     first, second = joined.changes()
     assert [change.properties for change in second.changes] == [{"text": "by me"}]
@@ -202,7 +202,7 @@ def test_many_rows_of_a_write_are_not_kept_and_that_is_said(
 
 def test_what_ends_holders_does_not_end_them_all(joined: memoradb.Database, lose: Callable[[int], None]) -> None:
     lose(1_000)
-    with pytest.raises(OutcomeUnknown, match="have ended while they were asked the same"):
+    with pytest.raises(OutcomeUnknown, match="5 successive holders exited"):
         joined.execute("RETURN 1")
 
 
@@ -269,19 +269,55 @@ def test_threads_do_not_wait_for_each_other(joined: memoradb.Database) -> None:
 def test_a_holder_that_ends_during_the_greeting_is_replaced(
     holder: memoradb.Database, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    connect, left = WireClient._connect, 3
+    connect, left = WireBackend._connect, 3
 
-    def hung_up(client: WireClient) -> None:
+    def hung_up(client: WireBackend) -> None:
         nonlocal left
         if (left := left - 1) >= 0:
             client._dial().shutdown(socket.SHUT_RDWR)
         connect(client)
 
-    monkeypatch.setattr(WireClient, "_connect", hung_up)
+    monkeypatch.setattr(WireBackend, "_connect", hung_up)
     with memoradb.open(holder.path) as joined:
         joined.execute("CREATE (:Note {text: 'second'})")
         left = 2
-        joined._idle.pop().close()
+        joined.backend._idle.pop().close()
         with joined.begin() as transaction:
             transaction.execute("CREATE (:Note {text: 'third'})")
     assert left < 0 and notes(holder) == ["first", "second", "third"]
+
+
+def test_a_write_in_doubt_is_not_sent_to_a_holder_without_a_request_table(
+    joined: memoradb.Database, holder: memoradb.Database, lose: Callable[[int], None], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(WireBackend, "has_request_table", property(lambda _: False, lambda *_: None), raising=False)
+    transaction = joined.begin()
+    transaction.execute("CREATE (:Note {text: 'third'})")
+    for write in (lambda: joined.execute("CREATE (:Note {text: 'second'})"), transaction.commit):
+        lose(1)
+        with pytest.raises(OutcomeUnknown, match="earlier release"):
+            write()
+    lose(1)
+    assert notes(joined) == notes(holder) == ["first", "second", "third"]
+
+
+@pytest.mark.parametrize("has_run", [True, False])
+@pytest.mark.parametrize("explicit", [True, False])
+def test_after_its_own_takeover_a_write_in_doubt_happens_once(
+    joined: memoradb.Database, holder: memoradb.Database, monkeypatch: pytest.MonkeyPatch, has_run: bool, explicit: bool
+) -> None:
+    method = "send_end" if explicit else "send_statement"
+    send = getattr(WireBackend, method)
+
+    def lost(*arguments: Any) -> None:
+        if has_run:
+            send(*arguments)
+        holder.close()
+        raise ConnectionLost("The connection is gone.")
+
+    def write(runner: Any) -> Any:
+        return runner.execute("CREATE (n:Note {text: 'once'}) RETURN n.text").value()
+
+    monkeypatch.setattr(WireBackend, method, lost)
+    assert (joined.transaction(write) if explicit else write(joined)) == "once"
+    assert notes(joined) == ["first", "once"] and joined.snapshot().position == 2

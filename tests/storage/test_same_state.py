@@ -17,6 +17,7 @@ from memoradb.core.clock import ManualClock
 from memoradb.core.rng import SeededRandom
 from memoradb.memql.rewrite.driver import RULES
 from memoradb.memql.session import Options
+from memoradb.local import LocalBackend
 from memoradb.storage.engine import Engine
 from memoradb.storage.disk.vfs_memory import MemoryVfs
 from memoradb.database import Database
@@ -29,7 +30,7 @@ def open_engine():
     return Engine.open("/db", vfs=vfs, new_uuid=lambda: uuid, clock=ManualClock(), background=False)
 
 engine = open_engine()
-database = Database(engine, ManualClock(), SeededRandom(7))
+database = Database(LocalBackend(engine, ManualClock(), SeededRandom(7)))
 disabled = [rule.__name__ for rule in RULES] if without_rules else []
 options = Options(disabled_rules=disabled, batch_rows=batch_rows, kernels=kernels)
 for statement in (

@@ -78,7 +78,7 @@ def command_of(operation: Operation[..., Any]) -> click.Command:
         with opened(data, url, token) as database:
             inputs = _from_here(operation, words.assign(given, database.execute))
             searches = operation.stages or operation.name == "similar"
-            if searches and (chosen := getattr(database, "chosen_models", None)):
+            if searches and (chosen := getattr(database.backend, "chosen_models", None)):
                 chosen.catch_up(seconds=10)  # this process has only just opened the store, and searches once
             result = database.execute(operation.statement, operation.statement_parameters(inputs))
             if form == "table" and operation.name in LISTS:

@@ -18,9 +18,7 @@ from memoradb.core.printable import printable
 from memoradb.sharing.store import directory
 
 if TYPE_CHECKING:
-    from memoradb.server.client import HttpClient, WireClient
-
-    Target: TypeAlias = memoradb.Database | HttpClient | WireClient
+    Target: TypeAlias = memoradb.Database
 
 
 @contextmanager

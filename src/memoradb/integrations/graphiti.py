@@ -13,7 +13,7 @@ from asyncio import to_thread
 from collections.abc import AsyncIterator, Awaitable, Callable
 from contextlib import asynccontextmanager
 from copy import copy
-from typing import TYPE_CHECKING, Any, Final, NamedTuple
+from typing import Any, Final, NamedTuple
 
 import memoradb
 from memoradb.core.temporal_python import PythonLike
@@ -30,9 +30,6 @@ try:
 except ModuleNotFoundError as error:
     error.add_note("Install MemoraDB with the extra `graphiti`.")
     raise
-
-if TYPE_CHECKING:
-    from memoradb.server.client import HttpClient, WireClient
 
 # Neo4j's default. Graphiti searches for names and group ids, which may be stop words.
 _ANALYZER: Final = " OPTIONS {indexConfig: {`fulltext.analyzer`: 'standard-no-stop-words'}}"
@@ -81,7 +78,7 @@ class MemoraDBDriver(GraphDriver):
 
     def __init__(
         self,
-        database: str | os.PathLike[str] | memoradb.Database | HttpClient | WireClient | None = None,
+        database: str | os.PathLike[str] | memoradb.Database | None = None,
         *,
         dimensions: int | None = None,
     ) -> None:

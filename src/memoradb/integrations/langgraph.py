@@ -15,7 +15,7 @@ import os
 from collections.abc import Iterable, Mapping, Sequence
 from contextlib import suppress
 from datetime import UTC, datetime, timedelta
-from typing import TYPE_CHECKING, Any, Final, Self
+from typing import Any, Final, Self
 
 import msgspec
 
@@ -27,9 +27,6 @@ try:
 except ModuleNotFoundError as error:
     error.add_note("Install MemoraDB with the extra `langgraph`.")
     raise
-
-if TYPE_CHECKING:
-    from memoradb.server.client import HttpClient, WireClient
 
 _MINUTE_US: Final = 60_000_000
 _SCHEMA: Final = {
@@ -106,7 +103,7 @@ class MemoraDBStore(base.BaseStore):
 
     def __init__(
         self,
-        database: str | os.PathLike[str] | memoradb.Database | HttpClient | WireClient | None = None,
+        database: str | os.PathLike[str] | memoradb.Database | None = None,
         *,
         index: base.IndexConfig | None = None,
         ttl: base.TTLConfig | None = None,

@@ -14,11 +14,11 @@ from memoradb import database
 from memoradb.core import signals
 from memoradb.core.clock import Clock, SystemClock
 from memoradb.core.errors import ConfigurationError
-from memoradb.core.forks import reset_in_children
 from memoradb.core.limits import HISTORY_VIEW_BYTES
 from memoradb.core.origin import PROGRAM
 from memoradb.core.rng import Random, SystemRandom
 from memoradb.database import Database
+from memoradb.local import LocalBackend
 from memoradb.storage.engine import Engine
 from memoradb.storage.memory_limit import DEFAULT_LIMIT
 
@@ -129,14 +129,15 @@ def _open(path: str | os.PathLike[str] | None, settings: dict[str, Any]) -> Data
             return held
         case found:
             pass
-    from .joined import JoinedDatabase
+    from .joined import JoinedBackend
 
     with ExitStack() as stack:
         stack.enter_context(found)
         # Prepare for a takeover: validate the settings now, and fix the path in case the working directory changes.
         database.open_here(None, **settings).close()
         open_later = partial(hold, str(Path(where).absolute()), **settings)
-        joined = JoinedDatabase(where, open_later, found, clock or SystemClock(), random or SystemRandom(), imports)
+        backend = JoinedBackend(where, open_later, found, clock or SystemClock(), random or SystemRandom(), imports)
+        joined = backend.database = Database(backend, where)
         stack.pop_all()
     return joined
 
@@ -157,9 +158,8 @@ def hold(directory: str, claim: Claim | None = None, **settings: Any) -> Databas
             door, lock = (claim.door, claim.lock) if claim else (Door(), None)
             opener = Engine.open_read_only if lock is None and is_read_only(directory) else Engine.open
             held = database.open_here(directory, note=door.note, lock=lock, opener=opener, **settings)
-            held.closing = door
-            held._join = partial(_join_parent, held, str(Path(directory).absolute()), settings)
-            reset_in_children(held)
+            local = held.backend.local()
+            local.closing, local.join = door, partial(_join_parent, local, str(Path(directory).absolute()), settings)
             _holders.add(held)
             if is_new:
                 _take_machine_zone(held, directory)
@@ -187,19 +187,20 @@ def _take_machine_zone(held: Database, directory: str) -> None:
                 set_zone(held.execute, zone)
 
 
-def _join_parent(held: Database, directory: str, settings: Mapping[str, Any]) -> Database:
-    """Return what stands in for ``held`` in a forked child. It connects on first use."""
-    from .joined import JoinedDatabase
+def _join_parent(parent: LocalBackend, directory: str, settings: Mapping[str, Any], inherited: Database) -> None:
+    """Make a database forward to the process from which this one was forked. It connects on first use."""
+    from .joined import JoinedBackend
 
     def take_over() -> Database:
         own = hold(directory, **settings)
-        own._registered = held._registered
-        for register in own._registered:
-            register(own)
+        own.backend.local().registered = parent.registered
+        for register in parent.registered:
+            register(own.query_engine)
         return own
 
-    imports = held._query_engine.import_directory
-    return JoinedDatabase(held.path or directory, take_over, None, held._clock, held._random, imports)
+    imports = parent.query_engine.import_directory
+    inherited.backend = joined = JoinedBackend(directory, take_over, None, parent.clock, parent.random, imports)
+    joined.database = inherited
 
 
 def _import_for_children() -> None:

@@ -29,16 +29,16 @@ def db(model, monkeypatch):
 
 
 def said(db, *texts, session="s", **options):
-    db._clock.advance(MINUTE)
+    db.backend.clock.advance(MINUTE)
     options = {"role": "user", "source": "user_input", "session": session} | options
     return [db.memory.store(text, **options).id for text in texts]
 
 
 def work(db, minutes=11):
     """Let time pass, and run the worker until it would pause. Return that pause."""
-    db._clock.advance(minutes * MINUTE)
+    db.backend.clock.advance(minutes * MINUTE)
     for _ in range(500):
-        if pause := db._memory_layer().distiller.step():
+        if pause := db.backend.memory_layer().distiller.step():
             return pause
     raise AssertionError("the worker never rests")
 
@@ -376,7 +376,7 @@ def test_a_key_goes_only_to_the_address_that_the_environment_names(db, model, mo
         monkeypatch.setenv("MEMORADB_MODEL_URL", url)
         db.memory.model("small", endpoint=model.url, tasks="facts")
         said(db, f"Message number {session}", session=str(session))
-        db._clock.advance(MINUTE), db.memory.distil()
+        db.backend.clock.advance(MINUTE), db.memory.distil()
         work(db)
     assert [request["key"] for request in model.requests] == [None, "Bearer ours"]
 

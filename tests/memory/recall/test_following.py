@@ -54,7 +54,7 @@ def parameters(chance: random.Random, number: int) -> dict:
 
 def view_of(transaction: Any) -> GraphView:
     """Return a transaction's graph view."""
-    return transaction._storage.view
+    return transaction._begun.view
 
 
 def answers(layer: MemoryLayer, view) -> list:

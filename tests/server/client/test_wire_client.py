@@ -16,16 +16,16 @@ from tests.server.served import LONG, Served, eventually
 def test_ctrl_c_cancels_the_statement_and_keeps_the_connection(served: Served, monkeypatch: pytest.MonkeyPatch) -> None:
     with memoradb.connect(served.wire_url) as client:
         assert isinstance(client, WireClient)
-        receive = client._receive
+        receive = client.backend._receive
 
         def ctrl_c() -> Any:
             eventually(lambda: served.running == 1)
             raise KeyboardInterrupt
 
-        monkeypatch.setattr(client, "_receive", ctrl_c)
+        monkeypatch.setattr(client.backend, "_receive", ctrl_c)
         with pytest.raises(KeyboardInterrupt):
             client.execute(LONG)
-        monkeypatch.setattr(client, "_receive", receive)
+        monkeypatch.setattr(client.backend, "_receive", receive)
         assert client.execute("RETURN 5").value() == 5
     eventually(lambda: served.running == 0)
 
@@ -47,7 +47,7 @@ def test_ctrl_c_leaves_no_transaction_open_that_was_beginning(served: Served, mo
             raise KeyboardInterrupt
 
         with monkeypatch.context() as patch:
-            patch.setattr(client, "_receive", ctrl_c)
+            patch.setattr(client.backend, "_receive", ctrl_c)
             with pytest.raises(KeyboardInterrupt):
                 client.begin()
         assert client.execute("RETURN 5").value() == 5

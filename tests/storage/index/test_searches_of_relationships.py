@@ -5,6 +5,7 @@ from __future__ import annotations
 import memoradb
 from memoradb.core.clock import SystemClock
 from memoradb.core.rng import SystemRandom
+from memoradb.local import LocalBackend
 from memoradb.storage.disk.vfs_memory import MemoryVfs
 from memoradb.storage.engine import Engine
 
@@ -15,7 +16,7 @@ NEAR = "CALL db.index.vector.queryRelationships('near', 1, $v) YIELD relationshi
 
 
 def opened(vfs: MemoryVfs) -> memoradb.Database:
-    return memoradb.Database(Engine.open("/db", vfs=vfs, background=False), SystemClock(), SystemRandom())
+    return memoradb.Database(LocalBackend(Engine.open("/db", vfs=vfs, background=False), SystemClock(), SystemRandom()))
 
 
 def found(run: memoradb.Database | memoradb.Transaction, text: str, **parameters: object) -> list[object]:

@@ -14,7 +14,7 @@ from memoradb.core.errors import DatabaseLocked, ReadOnlyDatabase
 from memoradb.core.lock_file import LockFile, read_holder
 from memoradb.database import Database, open_here
 from memoradb.sharing import attach, door
-from memoradb.sharing.joined import JoinedDatabase
+from memoradb.sharing.joined import JoinedBackend
 from memoradb.storage.disk.vfs import RealVfs
 from memoradb.storage.opening.check import check
 
@@ -71,7 +71,7 @@ def test_a_second_process_still_joins_the_first(store: Path, accident: str, monk
         write(first, "first")
         ACCIDENTS[accident](store / "lock")
         with memoradb.open(store) as second:
-            assert isinstance(second, JoinedDatabase)
+            assert isinstance(second.backend, JoinedBackend)
             write(second, "second")
         write(first, "first again")
         assert (store / "lock").lstat().st_mode & 0o777 == 0o600

@@ -10,6 +10,7 @@ import memoradb
 from memoradb.core.clock import SystemClock
 from memoradb.core.errors import ConstraintError, ExistenceViolation, SchemaError, TypeViolation, UniqueViolation
 from memoradb.core.rng import SystemRandom
+from memoradb.local import LocalBackend
 from memoradb.storage.disk.vfs_memory import MemoryVfs
 from memoradb.storage.engine import Engine
 from memoradb.storage.store import constraints
@@ -21,7 +22,7 @@ def database() -> memoradb.Database:
 
 
 def opened(vfs: MemoryVfs) -> memoradb.Database:
-    return memoradb.Database(Engine.open("/db", vfs=vfs, background=False), SystemClock(), SystemRandom())
+    return memoradb.Database(LocalBackend(Engine.open("/db", vfs=vfs, background=False), SystemClock(), SystemRandom()))
 
 
 def count(database: memoradb.Database) -> int:

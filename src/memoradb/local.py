@@ -1,0 +1,200 @@
+"""The back end of a ``Database`` whose engine is in this process."""
+
+from __future__ import annotations
+
+import os
+import threading
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from contextlib import AbstractContextManager, nullcontext, suppress
+from functools import cache, partial
+from pathlib import Path
+from typing import TYPE_CHECKING, Any
+
+from memoradb.core import signals
+from memoradb.core.clock import Clock
+from memoradb.core.errors import DatabaseClosed
+from memoradb.core.origin import Origin
+from memoradb.core.rng import Random
+from memoradb.memory.activity.question_log import QuestionLog
+from memoradb.memory.functions import register_functions
+from memoradb.memql.cost.constants import DEFAULT_COSTS, Costs
+from memoradb.memql.nested import NestedTransaction, check_import
+from memoradb.memql.result import StatementResult
+from memoradb.memql.session import Options, QueryEngine
+from memoradb.storage.engine import Engine
+from memoradb.storage.transactions.transaction import Isolation, Transaction
+
+if TYPE_CHECKING:
+    from memoradb.backup.procedures import Offer
+    from memoradb.memory.embed.choice import Chosen
+    from memoradb.memory.embed.embedder import Embedder
+    from memoradb.memory.layer import MemoryLayer
+    from memoradb.memql.changes import CommittedChanges
+    from memoradb.memql.procedures.registry import Procedure
+
+
+class LocalBackend:
+    """Runs statements in the calling thread. It implements ``database.Backend``."""
+
+    role = ""
+    is_inherited = False
+    chosen_models: Chosen | None = None
+    join: Callable[[Any], None] | None = None
+    """In a forked child, gives a ``Database`` the back end that forwards to the parent. Set if others can join."""
+
+    def __init__(
+        self,
+        engine: Engine,
+        clock: Clock,
+        random: Random,
+        embedder: Embedder | None = None,
+        costs: Costs = DEFAULT_COSTS,
+    ) -> None:
+        self.storage = engine
+        self.query_engine = QueryEngine(engine, clock, random, costs=costs)
+        self.registered: list[Callable[[QueryEngine], None]] = []
+        """Repeats each ``register_procedure``, for a forked child that takes over."""
+        self.clock, self.random = clock, random
+        self.query_engine.procedures.checkpoint = engine.checkpoint
+        self.query_engine.procedures.await_indexes = engine.await_indexes
+        self.closing: AbstractContextManager[object] = nullcontext()
+        """A context entered around ``close``, to stop other users of the engine and notify them afterwards."""
+        self._closed = False
+        self._close_lock = threading.Lock()
+        register_functions(self.query_engine.functions)
+        self._chosen = cache(partial(_chosen_models, engine)) if embedder is None else None
+        self.question_log = QuestionLog(engine)
+        self.memory_layer = cache(
+            partial(_memory_layer, self.query_engine, self.question_log, self._chosen or (lambda: embedder))
+        )
+        self.query_engine.procedures.further["memory"] = lambda layer=self.memory_layer: layer().procedures()
+        self.resume_models()
+        self.backup_offers: list[Offer] = []
+        """The backups that this database's running servers offer to their clients."""
+        self.query_engine.procedures.further["backup"] = partial(
+            _backup_procedures, engine, self.question_log, self.backup_offers
+        )
+
+    def resume_models(self) -> None:
+        """Start the models that the graph's notes name. A member calls this when the notes change."""
+        if self._chosen is not None and self.storage.store.notes:
+            self.chosen_models = self._chosen()
+            self.chosen_models.resume()
+        if "memory.model" in self.storage.store.notes:  # importing the name would load the memory layer
+            self.memory_layer().distiller.start()
+
+    def execute(
+        self,
+        query: str,
+        parameters: Mapping[str, Any] | None,
+        options: Options,
+        read: str | None = None,
+        transaction: Any = None,
+    ) -> StatementResult:
+        if self._closed:
+            raise _closed()
+        return self.query_engine.execute(query, parameters, transaction=transaction, options=options)
+
+    def begin(
+        self, isolation: Isolation, timeout_ms: int | None, origin: Origin | None
+    ) -> tuple[LocalBackend, Transaction | NestedTransaction]:
+        self.check_open()
+        return self, self.query_engine.begin(isolation, timeout_ms, origin)
+
+    def changes(self, after: int, follow: bool, wait_ms: int) -> Iterator[CommittedChanges]:
+        # Imported lazily: most programs do not read the change feed.
+        from memoradb.memql.changes import check_after, committed_changes, followed_changes
+
+        self.check_open()
+        check_after(after, self.storage)
+        if follow or wait_ms:
+            return followed_changes(self.storage, after, None if follow else wait_ms / 1e3)
+        return committed_changes(self.storage, after)
+
+    @property
+    def bookmark(self) -> int:
+        return self.storage.position
+
+    @bookmark.setter
+    def bookmark(self, position: int) -> None:
+        pass  # every read here sees the latest commit
+
+    def checkpoint(self) -> None:
+        self.check_open()
+        self.storage.checkpoint()
+
+    def prepare_backup(self) -> str | None:
+        self.check_open()
+        self.question_log.flush()
+        return self.storage.path
+
+    def check_import(self) -> None:
+        """Raise an error if an import cannot run now."""
+        self.check_open()
+        if (caller := self.query_engine.running.context) is not None:
+            check_import(self.query_engine, caller)
+
+    def local(self) -> LocalBackend:
+        return self
+
+    def after_fork(self, database: Any) -> None:
+        self._close_lock = threading.Lock()
+        if self.join is not None and not self._closed:
+            self.is_inherited = True
+            self.join(database)
+
+    def check_open(self) -> None:
+        if self._closed:
+            raise _closed()
+
+    def close(self) -> None:
+        with signals.held(), self._close_lock:
+            if not self._closed:
+                with self.closing:
+                    self._closed = True
+                    self.question_log.close()
+                    self.storage.close()
+
+
+def _closed() -> DatabaseClosed:
+    return DatabaseClosed("The database is closed.", hint="Open it again with memoradb.open().")
+
+
+def _chosen_models(engine: Engine) -> Chosen:
+    from memoradb.memory.embed.choice import Chosen
+
+    return Chosen(engine)
+
+
+def _memory_layer(
+    engine: QueryEngine, log: QuestionLog, embedder: Callable[[], Embedder | Chosen | None]
+) -> MemoryLayer:
+    # Imported lazily, so that opening a database does not load the memory layer.
+    from memoradb.memory.layer import MemoryLayer
+
+    return MemoryLayer(embedder(), log, engine)
+
+
+def _backup_procedures(engine: Engine, log: QuestionLog, offers: Sequence[Offer]) -> Iterable[Procedure]:
+    from memoradb.backup.procedures import procedures
+
+    return procedures(engine, log, offers)
+
+
+def machine_memory() -> int | None:
+    """Return the smaller of the container's memory limit and physical memory, in bytes; None if both are unknown."""
+    found: list[int] = []
+    with suppress(OSError, ValueError):  # the file exists only on systems with control groups
+        found.append(int(Path("/sys/fs/cgroup/memory.max").read_text("utf-8")))
+    with suppress(OSError, ValueError, AttributeError):
+        found.append(os.sysconf("SC_PAGE_SIZE") * os.sysconf("SC_PHYS_PAGES"))
+    return min(found, default=None)
+
+
+def load_costs(path: str | None) -> Costs:
+    """Return the calibrated costs of a data directory, or the defaults if it has none."""
+    if path is None or not os.path.exists(file := os.path.join(path, "costs.json")):
+        return DEFAULT_COSTS
+    from .memql.cost.table import from_json
+
+    return Costs.from_names(from_json(Path(file).read_bytes(), file))

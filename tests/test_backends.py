@@ -1,0 +1,137 @@
+"""One program gives the same answers whether it holds the store, has joined it or has connected to it."""
+
+from __future__ import annotations
+
+import sys
+from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+import pytest
+
+import memoradb
+from memoradb import Database, Origin
+from memoradb.core import errors
+from memoradb.database import Transaction
+from memoradb.memql.options import Options
+from memoradb.server.client import ClientTransaction, remote
+from tests.end_to_end.checkout import run
+from tests.end_to_end.processes import environment
+from tests.server.served import serve
+
+TEXTS = "MATCH (n:Note) RETURN n.text ORDER BY n.text"
+
+
+@pytest.fixture(params=["held", "joined", "wire", "http"])
+def mode(request: pytest.FixtureRequest) -> str:
+    return request.param
+
+
+@pytest.fixture
+def db(mode: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Database]:
+    monkeypatch.setattr(remote, "FOLLOW_MS", 20)
+    store = str(tmp_path / "store")
+    with serve(path=store) if mode != "held" else memoradb.open(store) as other:
+        if mode == "held":
+            place, found = store, other
+        elif mode == "joined":
+            place, found = store, memoradb.open(store)
+        else:
+            found = memoradb.connect(place := getattr(other, f"{mode}_url"))
+        assert isinstance(found, Database) and found.path == place
+        with found:
+            yield found
+
+
+def test_the_same_program_runs_everywhere(db: Database) -> None:
+    first = db.execute("CREATE (:Note {text: 'a'})", options=Options(origin=Origin("ada", reason="one"))).summary
+    with db.transaction(origin=Origin("bo")) as tx:
+        assert type(tx) is Transaction is ClientTransaction and tx.origin.principal == "bo"
+        tx.execute(b"CREATE (:Note {text: $text})", {"text": "b"})
+        tx.origin = Origin("bo", reason="two")
+        assert tx.is_open and db.execute(TEXTS).rows == [("a",)]
+    assert not tx.is_open
+    db.transaction(lambda tx: tx.execute("CREATE (:Note {text: 'c'})"), origin=Origin("cy"))
+    with db.begin() as tx:
+        tx.execute("CREATE (:Note {text: 'never'})")
+        tx.rollback()
+    assert db.execute(TEXTS, read="linearizable").rows == [("a",), ("b",), ("c",)]
+    assert db.execute(TEXTS, options=Options(as_of=first.transaction)).rows == [("a",)]
+
+    feed = list(db.changes())
+    assert [(c.principal, c.reason, c.changes[0].properties["text"]) for c in feed] == [
+        ("ada", "one", "a"),
+        ("bo", "two", "b"),
+        ("cy", None, "c"),
+    ]
+    assert db.execute(TEXTS, options=Options(as_of=feed[1].time)).rows[:2] == [("a",), ("b",)]
+    assert list(db.changes(first.position, wait_ms=1)) == feed[1:] and db.bookmark == feed[-1].position
+    assert len([db.execute("CREATE (:Copy)") for _ in db.changes()]) == 3
+    db.checkpoint()
+
+    stored = db.memory.store("Ada prefers tea")
+    assert [found.id for found in db.memory.recall("tea")] == [stored.id]
+    with db.begin(origin=Origin("di")) as tx:
+        tx.memory.store("Bo prefers coffee")
+    last = list(db.changes())[-1]
+    assert (last.principal, last.tool) == ("di", "memory.store")
+
+
+def test_errors_have_the_same_classes(db: Database) -> None:
+    db.execute("CREATE (:Note {text: 'a'})")
+    first, second = db.begin(), db.begin()
+    for tx in (first, second):
+        tx.execute("MATCH (n:Note) SET n.text = n.text + '!'")
+    first.commit()
+    for kind, use in (
+        (errors.WriteConflict, second.commit),
+        (errors.TransactionClosed, first.commit),
+        (errors.TransactionClosed, lambda: first.execute("RETURN 1")),
+        (errors.UndefinedVariable, lambda: db.execute("RETURN nobody")),
+        (errors.MemQLError, lambda: db.execute("CREATE ()", read_only=True)),
+        (errors.MemQLError, lambda: db.execute("CREATE ()", options=Options(as_of=1))),
+        (errors.TypeMismatch, lambda: db.execute(7)),
+        (errors.TypeMismatch, lambda: db.execute("RETURN 1", [1])),
+        (errors.ConfigurationError, lambda: db.execute("RETURN 1", timeout_ms=-1)),
+        (errors.ConfigurationError, lambda: db.begin(isolation="chaos")),
+        (errors.ArgumentError, lambda: db.changes(100)),
+        (errors.ArgumentError, lambda: db.changes(-1)),
+    ):
+        with pytest.raises(kind):
+            use()
+
+
+def test_a_follower_sees_new_commits_until_the_database_is_closed(db: Database) -> None:
+    followed = db.changes(follow=True)
+    with ThreadPoolExecutor(1) as thread:
+        seen = thread.submit(next, followed)
+        written = db.execute("CREATE (:Note)").summary
+        assert seen.result().position == written.position
+        rest = thread.submit(list, followed)
+        db.close()
+        assert rest.result() == []
+
+
+def test_closing_ends_everything(db: Database) -> None:
+    tx = db.begin()
+    db.close()
+    for use in (lambda: db.execute("RETURN 1"), db.begin, db.changes, db.checkpoint, tx.commit):
+        with pytest.raises(errors.DatabaseClosed):
+            use()
+    tx.rollback()
+    db.close()
+
+
+def test_only_the_holder_has_the_engine(db: Database, mode: str) -> None:
+    for use in (db.snapshot, lambda: db.register_procedure("my.nothing", [], [], lambda: None)):
+        if mode == "held":
+            use()
+        else:
+            with pytest.raises(errors.DatabaseLocked, match=r"(?s)only in the process that holds.*Use statements"):
+                use()
+
+
+def test_a_client_does_not_load_the_engine(tmp_path: Path) -> None:
+    program = "import sys, memoradb; memoradb.connect; print(*sys.modules)"
+    loaded = run(sys.executable, "-c", program, cwd=tmp_path, env=environment()).stdout.split()
+    assert not {"memoradb.local", "memoradb.memql.session", "memoradb.storage.engine"} & set(loaded)
