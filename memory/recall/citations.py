@@ -2,7 +2,8 @@
 
 A fact often has words of the question that its messages lack, so it lends them its ``text`` score. It then competes
 with them for the same places, and they say more. So only the best fact gains as much as its messages, and the others
-lose as much. A fact that was corrected, or whose messages are not searched, is an ordinary memory.
+lose as much. A fact that was corrected or is over, or whose messages are not searched, is an ordinary
+memory.
 """
 
 from __future__ import annotations
@@ -13,14 +14,15 @@ from memoradb.core.arrays import distinct
 from memoradb.core.columns import BoolArray, FloatArray, IntArray
 from memoradb.storage.view import Direction
 
+from .filters import Filter
 from .space import Space
 
 
 class Citations:
     """The messages that the ``leading`` passages cite. Filters do not change those, and so no score."""
 
-    def __init__(self, space: Space, leading: IntArray) -> None:
-        self._space = space
+    def __init__(self, space: Space, leading: IntArray, have_lapsed: Filter) -> None:
+        self._space, self._have_lapsed = space, have_lapsed
         self._facts, self._messages = self._pairs(leading)
         self.rows = distinct(self._messages)
         """The passages of the cited messages, in ascending order."""
@@ -40,7 +42,7 @@ class Citations:
         space = self._space
         rows = rows.compress(_has(space, rows, "distilled"))
         is_summary = space.view.has_label(space.version.slots.take(rows), "Summary")  # it cites a whole session
-        rows = rows.compress(~_has(space, rows, "revision") & ~is_summary)
+        rows = rows.compress(~_has(space, rows, "revision") & ~is_summary & ~self._have_lapsed(rows))
         found = space.view.expand(space.version.slots.take(rows), ("BASED_ON",), Direction.OUT)
         places, cited = space.rows_of(found.node)
         return rows.take(found.source_position.take(places)), cited

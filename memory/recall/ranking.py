@@ -263,7 +263,7 @@ class Ranking:
         bonus, parts = self._bonus if self._of_groups or asked.dates or self._projects else None, dict[str, Any]()
         leading, allowed = candidates(scorer, k, _measured(filters, "SearchPassages", lap), named, bonus)
         if self._cites:
-            self._citations = Citations(space, leading)
+            self._citations = Citations(space, leading, self._have_lapsed)
             allowed = distinct(np.concatenate((allowed, passing(self._citations.rows, filters))))
         if len(self._exact_or_about):
             allowed = distinct(np.concatenate((allowed, passing(self._exact_or_about, filters))))
