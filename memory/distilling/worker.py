@@ -36,6 +36,8 @@ T = TypeVar("T")
 LOOK_SECONDS: Final = 60.0
 """Time between looks for work, and before the first: a command that opens the store briefly must not ask."""
 PAUSE_SECONDS_MAX: Final = 1_800.0
+USELESS_MAX: Final = 2 * jobs.ATTEMPTS
+"""Useless answers in a row, and so of several jobs, from which the model counts as failing."""
 RESERVED_TOKENS: Final = 600
 """The instructions of a prompt. Half of the remaining context is kept for the answer."""
 BYTES_PER_TOKEN: Final = 3
@@ -60,7 +62,8 @@ class Distiller:
         """How often the model has found a prompt too long."""
         self._unanswered: Counter[str] = Counter()
         """Requests without an answer, by job. Such a job goes last and in smaller parts, since it may be the cause."""
-        self._outages = 0
+        self._outages = self._useless = 0
+        """Requests without an answer, and useless answers, since the last useful one."""
         self._idle_at: int | None = None
         """The log position at which there was nothing to do, nor would be later."""
 
@@ -97,7 +100,8 @@ class Distiller:
         """Make at most one request. Return the seconds to wait afterwards."""
         storage = self._engine.storage
         if (orders := self._orders()) != self._seen:
-            self._seen, self._model, self._idle_at, self._halvings, self._outages = orders, None, None, 0, 0
+            self._seen, self._model, self._idle_at, self._halvings = orders, None, None, 0
+            self._outages = self._useless = 0
             self._queue.clear()
         if not storage.leads:
             self._queue.clear()
@@ -126,9 +130,13 @@ class Distiller:
             if isinstance(error, Unavailable):
                 self._write(_count, -1)
             return self._outage(error)
-        self._outages = 0
         del self._unanswered[job.key]
-        self._finish(settings, job, request, answer)
+        if (problem := self._finish(settings, job, request, answer)) is None:
+            self._outages = self._useless = 0
+        elif (useless := self._useless + 1) >= USELESS_MAX:
+            return self._outage(Unavailable(f"The last {USELESS_MAX} answers were useless. {problem}"))
+        else:
+            self._useless = useless
         return 0.0
 
     def _next(self, call: Call, settings: Settings) -> tuple[Job, Request, int] | None:
@@ -148,8 +156,8 @@ class Distiller:
                 self._queue.popleft()
         return None
 
-    def _finish(self, settings: Settings, job: Job, request: Request, answer: Answer) -> None:
-        """Store an answer with its run, or else a run that says why the answer is useless."""
+    def _finish(self, settings: Settings, job: Job, request: Request, answer: Answer) -> str | None:
+        """Store an answer with its run. If it is useless, store and return the reason instead."""
 
         def store(call: Call, error: str | None) -> None:
             run, usage = call.new_id(), Usage.read(call)
@@ -165,6 +173,8 @@ class Distiller:
             self._write(store, None)
         except (ArgumentError, ConstraintError) as error:
             self._write(store, error.message)
+            return error.message
+        return None
 
     def _outage(self, error: Exception) -> float:
         """Let ``distilling`` show an error, and return the seconds to wait."""

@@ -154,6 +154,14 @@ def test_a_failing_server_is_reported_and_asked_again_after_longer_pauses(db, mo
     assert (distilled(db), db.memory.distilling().error) == ([LISBON["text"]], None)
 
 
+def test_a_model_that_is_useless_for_every_session_does_not_use_up_the_budget(db, model):
+    for number in range(30):
+        said(db, f"Hello {number}", session=str(number))
+    model.otherwise = "Hello"
+    assert [work(db) for _ in range(3)] == [30, 60, 120]
+    assert (len(model.requests), "were useless" in db.memory.distilling().error) == (8, True)
+
+
 def test_a_session_on_which_the_server_fails_does_not_hold_up_the_others(db, model):
     said(db, "poison pill")
     said(db, MOVED, session="other")
