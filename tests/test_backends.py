@@ -5,12 +5,16 @@ from __future__ import annotations
 import sys
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
+from datetime import date
 from pathlib import Path
 
+import numpy as np
 import pytest
 
 import memoradb
 from memoradb import Database, Origin
+from memoradb.bulk.graph_export import Exported
+from memoradb.bulk.graph_import import Imported
 from memoradb.core import errors
 from memoradb.database import Transaction
 from memoradb.memql.options import Options
@@ -129,6 +133,43 @@ def test_only_the_holder_has_the_engine(db: Database, mode: str) -> None:
         else:
             with pytest.raises(errors.DatabaseLocked, match=r"(?s)only in the process that holds.*Use statements"):
                 use()
+
+
+def test_columns_load_alike(db: Database, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("memoradb.bulk.statement_loader.STATEMENT_ROWS", 2)
+    columns = {"the `name`": ["Lima", "Oslo", "Rome"], "since": [date(1535, 1, 18), None, None]}
+    ids = db.import_nodes(["Big city", "Place"], columns, key="the `name`")
+    assert db.import_relationships("NEAR", ids, ids[1:] + ids[:1], {"km": np.array([1.5, 2.5, 3.5])}) == 3
+    found = db.execute("MATCH (a:`Big city`:Place)-[r:NEAR]->(b) RETURN id(a), a.since, r.km, id(b) ORDER BY r.km")
+    assert found.rows == list(zip(ids, columns["since"], [1.5, 2.5, 3.5], ids[1:] + ids[:1], strict=True))
+    with pytest.raises(errors.UniqueViolation):
+        db.import_nodes("Big city", {"the `name`": ["Bern", "Kyiv", "Rome"]}, key="the `name`")
+    with pytest.raises(errors.ArgumentError, match="Row 1"):
+        db.import_nodes("Big city", {"the `name`": ["Bern", None]}, key="the `name`")
+    with pytest.raises(errors.EntityNotFound, match="Row 2"):
+        db.import_relationships("FAR", ids, [*ids[:2], 99])
+    assert db.execute("RETURN COUNT { () }, COUNT { ()-->() }").rows == [(3, 3)]
+
+
+def test_files_are_imported_and_exported_on_the_holders_machine(db: Database, mode: str, tmp_path: Path) -> None:
+    if mode in ("wire", "http"):
+        for use in (db.export_csv, db.import_jsonl, db.backup):
+            with pytest.raises(errors.DatabaseLocked, match="machine"):
+                use(tmp_path / "out")
+        return
+    arrow, reports = pytest.importorskip("pyarrow"), []
+    cities = arrow.table({"name": ["Lima", "Oslo"], "since": [date(1535, 1, 18), None]})
+    assert db.import_parquet(cities, label="City", key="name", progress=lambda *told: reports.append(told)) == 2
+    assert reports[-1][0] == 2 and type(reports[-1][1]) is int
+    roads = arrow.table({"a": ["Lima"], "b": ["Oslo"]})
+    assert db.import_arrow(roads, type="ROAD", source=("City", "name", "a"), target=("City", "name", "b")) == 1
+    assert db.import_csv(nodes={"Town": cities}, key="name").nodes == 2
+    query = "MATCH (t:Town {since: $day}) RETURN t"
+    written = db.export_csv(str(tmp_path / "out"), query=query, parameters={"day": date(1535, 1, 18)})
+    assert written == Exported(1, 0, ("nodes-Town.csv",))
+    assert db.import_csv(tmp_path / "out") == Imported(1, 0)
+    with pytest.raises(errors.ArgumentError):
+        db.import_jsonl([tmp_path / "missing.jsonl"])
 
 
 def test_a_client_does_not_load_the_engine(tmp_path: Path) -> None:

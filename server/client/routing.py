@@ -157,10 +157,13 @@ class RoutingBackend(RemoteBackend):
         self.check_open()
         raise DatabaseLocked(
             "This operation works only in the process that holds the database, which is the server.",
-            hint="Use statements from here. Otherwise call memoradb.open(directory) on the server's machine.",
+            hint="Use statements or import_nodes from here, or memoradb.open(directory) on the server's machine.",
         )
 
     def prepare_backup(self) -> NoReturn:
+        self.local()
+
+    def forward(self, operation: str, arguments: Mapping[str, Any]) -> NoReturn:
         self.local()
 
     def close(self) -> None:

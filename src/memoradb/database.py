@@ -44,6 +44,7 @@ if TYPE_CHECKING:
     from memoradb.storage.transactions.transaction import Isolation
     from memoradb.storage.view import GraphView
 
+    from .bulk.loader import BulkLoader
     from .local import LocalBackend
 
 T = TypeVar("T")
@@ -451,6 +452,16 @@ class Database(Imports, Exports, HasMemory):
 
     def _check_import(self) -> None:
         self.backend.local().check_import()
+
+    def _loader(self) -> BulkLoader:
+        from .bulk.loader import BulkLoader
+
+        if self.backend.role:
+            from .bulk.statement_loader import StatementLoader
+
+            return StatementLoader(self.execute, lambda: self.begin(isolation="snapshot"))
+        self._check_import()
+        return BulkLoader(self.storage)
 
     def _check_open(self) -> None:
         self.backend.check_open()

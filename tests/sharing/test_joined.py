@@ -117,7 +117,6 @@ def test_errors_are_those_of_an_open_database(joined: memoradb.Database) -> None
 def test_what_needs_the_engine_says_who_has_it(joined: memoradb.Database) -> None:
     for use in (
         joined.snapshot,
-        lambda: joined.import_nodes("City", {"name": ["Lima"]}),
         lambda: joined.register_procedure("own.one", [], [("one", "INTEGER")], lambda: [{"one": 1}]),
     ):
         with pytest.raises(DatabaseLocked, match="holds the database, which is process"):
@@ -285,6 +284,15 @@ def test_a_holder_that_ends_during_the_greeting_is_replaced(
         with joined.begin() as transaction:
             transaction.execute("CREATE (:Note {text: 'third'})")
     assert left < 0 and notes(holder) == ["first", "second", "third"]
+
+
+def test_an_export_names_files_as_its_caller_does_and_can_take_over(
+    joined: memoradb.Database, holder: memoradb.Database, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.chdir(tmp_path)
+    assert joined.export_jsonl("notes.jsonl").files == (str(tmp_path / "notes.jsonl"),)
+    holder.close()
+    assert joined.import_jsonl("notes.jsonl").nodes == 1 and notes(joined) == ["first", "first"]
 
 
 def test_a_write_in_doubt_is_not_sent_to_a_holder_without_a_request_table(

@@ -9,6 +9,8 @@ from typing import TYPE_CHECKING, Any, TypeAlias
 from memoradb.core.errors import ArgumentError, ConfigurationError
 from memoradb.core.values import Value
 
+from .imports import forwarded
+
 if TYPE_CHECKING:
     from memoradb.storage.engine import Engine
 
@@ -40,6 +42,7 @@ class Exports:
         """Run a statement; see ``Database.execute``."""
         raise NotImplementedError
 
+    @forwarded
     def export_csv(
         self,
         directory: PathLike,
@@ -78,6 +81,7 @@ class Exports:
 
         return CsvExport(self._selection(query, parameters, transaction), progress).write(self._outside(directory))
 
+    @forwarded
     def export_parquet(
         self,
         directory: PathLike,
@@ -94,6 +98,7 @@ class Exports:
         selection = self._selection(query, parameters, transaction)
         return TableExport(selection, progress, "parquet").write(self._outside(directory))
 
+    @forwarded
     def export_arrow(
         self,
         directory: PathLike,
@@ -110,6 +115,7 @@ class Exports:
         selection = self._selection(query, parameters, transaction)
         return TableExport(selection, progress, "arrow").write(self._outside(directory))
 
+    @forwarded
     def export_jsonl(
         self,
         path: PathLike,
@@ -129,6 +135,7 @@ class Exports:
 
         return export_jsonl(self._selection(query, parameters, transaction), self._outside(path, replace), progress)
 
+    @forwarded
     def export_graphml(
         self,
         path: PathLike,

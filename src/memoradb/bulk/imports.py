@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import os
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from typing import TYPE_CHECKING, Any, TypeAlias
+from functools import wraps
+from typing import TYPE_CHECKING, Any, TypeAlias, TypeVar, cast
 
 from memoradb.core.errors import ConfigurationError
 from memoradb.core.values import Value
@@ -14,6 +15,7 @@ if TYPE_CHECKING:
 
     from .file_groups import FileGroups
     from .graph_import import Imported
+    from .loader import BulkLoader
     from .rows import Source
     from .tables import TableParts
 
@@ -23,6 +25,23 @@ Frame: TypeAlias = Any
 Match: TypeAlias = "Mapping[str, tuple[str, str] | str] | None"
 Texts: TypeAlias = "str | Sequence[str]"
 Report: TypeAlias = "Callable[[str, float], None] | None"
+Method = TypeVar("Method", bound=Callable[..., Any])
+
+
+def forwarded(method: Method) -> Method:
+    """Decorate a method that reads or writes files, so that the process with the engine runs it."""
+
+    @wraps(method)
+    def run(self: Any, *arguments: Any, **named: Any) -> Any:
+        if self.backend.role:
+            from inspect import signature
+
+            _, *given = signature(method).bind(self, *arguments, **named).arguments.items()
+            if (done := self.backend.forward(method.__name__, dict(given))) is not None:
+                return done
+        return method(self, *arguments, **named)
+
+    return cast("Method", run)
 
 
 class Imports:
@@ -42,8 +61,13 @@ class Imports:
         """Raise an error if the database cannot run an import now."""
         raise NotImplementedError
 
+    def _loader(self) -> BulkLoader:
+        """Return what loads columns, after the same check."""
+        raise NotImplementedError
+
     # --- one table
 
+    @forwarded
     def import_parquet(
         self,
         path: PathLike | Frame,
@@ -84,6 +108,7 @@ class Imports:
 
         return self._import_table(one_table(path), label, key, type, source, target, progress)
 
+    @forwarded
     def import_arrow(
         self,
         table: Any,
@@ -116,9 +141,7 @@ class Imports:
         target: tuple[str, str, str] | None,
         progress: Callable[[int, int], None] | None,
     ) -> int:
-        from .loader import BulkLoader
-
-        loader = BulkLoader(self.storage)
+        loader = self._loader()
         if label is not None:
             if type is not None or source is not None or target is not None:
                 raise ConfigurationError("Give `label` for nodes or `type` for relationships, not both.")
@@ -141,10 +164,7 @@ class Imports:
         >>> db.import_relationships("KNOWS", [ids[0]], [ids[1]], {"since": [2020]})
         1
         """
-        self._check_import()
-        from .loader import BulkLoader
-
-        return BulkLoader(self.storage).node_columns(label, columns, key)
+        return self._loader().node_columns(label, columns, key)
 
     def import_relationships(
         self,
@@ -154,15 +174,11 @@ class Imports:
         columns: Mapping[str, Sequence[Value]] | Frame | None = None,
     ) -> int:
         """Bulk-load relationships between nodes given by id, and return their number."""
-        self._check_import()
-        from .loader import BulkLoader
-
-        return BulkLoader(self.storage).relationship_columns(
-            type, start_ids, end_ids, {} if columns is None else columns
-        )
+        return self._loader().relationship_columns(type, start_ids, end_ids, {} if columns is None else columns)
 
     # --- whole graphs
 
+    @forwarded
     def import_csv(
         self,
         directory: PathLike | None = None,
@@ -282,6 +298,7 @@ class Imports:
         )
         return self._import(tables, bad_rows, bad_tolerance, resume, progress, match)
 
+    @forwarded
     def import_tables(
         self,
         directory: PathLike | None = None,
@@ -328,6 +345,7 @@ class Imports:
         )
         return self._import(tables, bad_rows, bad_tolerance, resume, progress, match)
 
+    @forwarded
     def import_jsonl(
         self,
         path: PathLike | Sequence[PathLike],
@@ -356,6 +374,7 @@ class Imports:
         source = JsonLines(paths_of(path), labels, id_property, encoding)
         return self._import(source, bad_rows, bad_tolerance, resume, progress)
 
+    @forwarded
     def import_graphml(
         self,
         path: PathLike | Sequence[PathLike],

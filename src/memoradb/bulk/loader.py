@@ -37,6 +37,9 @@ class BulkLoader:
     def __init__(self, engine: Engine) -> None:
         self._engine = engine
 
+    def _settle(self) -> None:
+        self._engine.settle()
+
     # --- nodes
 
     def nodes(self, tables: TableParts, label: str, key: str | None, progress: Progress) -> int:
@@ -47,11 +50,11 @@ class BulkLoader:
         self._ensure_unique(label, key)
         done = 0
         for columns, rows in tables.parts(parts.PART_ROWS):
-            self._create_nodes((label,), columns, rows, key, done)
+            self._create_nodes((label,), _keyed(columns, key, done), rows, done)
             done += rows
             if progress is not None:
                 progress(done, tables.rows)
-        self._engine.settle()
+        self._settle()
         return done
 
     def node_columns(
@@ -72,18 +75,12 @@ class BulkLoader:
         for start in range(0, rows, parts.PART_ROWS):
             stop = min(rows, start + parts.PART_ROWS)
             part = {name: column.slice(start, stop) for name, column in ready.items()}
-            ids.extend(self._create_nodes(labels, part, stop - start, key, start).tolist())
-        self._engine.settle()
+            ids.extend(self._create_nodes(labels, _keyed(part, key, start), stop - start, start).tolist())
+        self._settle()
         return ids
 
-    def _create_nodes(
-        self, labels: Sequence[str], columns: Columns, rows: int, key: str | None, first_row: int
-    ) -> IntArray:
+    def _create_nodes(self, labels: Sequence[str], columns: Columns, rows: int, first_row: int) -> IntArray:
         """Commit one part of nodes and return their ids."""
-        if key is not None:
-            nulls = columns[key].nulls()
-            if nulls is not None:
-                raise ArgumentError(f"Row {first_row + int(np.argmax(nulls))}: the key `{key}` is null.")
         try:
             with signals.held(), self._engine.begin(exclusive=True) as transaction:
                 with _rows_in_errors(columns, first_row):
@@ -161,7 +158,7 @@ class BulkLoader:
             done += rows
             if progress is not None:
                 progress(done, tables.rows)
-        self._engine.settle()
+        self._settle()
         return done
 
     def relationship_columns(
@@ -183,7 +180,7 @@ class BulkLoader:
             stop = min(len(from_ids), start + parts.RELATIONSHIP_PART_ROWS)
             part = {name: column.slice(start, stop) for name, column in ready.items()}
             self._create_relationships(type, from_ids[start:stop], to_ids[start:stop], part, start)
-        self._engine.settle()
+        self._settle()
         return len(from_ids)
 
     def _create_relationships(
@@ -196,6 +193,13 @@ class BulkLoader:
             with _rows_in_errors(properties, first_row):
                 transaction.view.create_relationships(type, sources, targets, properties)
             transaction.commit()
+
+
+def _keyed(columns: Columns, key: str | None, first_row: int) -> Columns:
+    """Return the columns after checking that every row has the key."""
+    if key is not None and (nulls := columns[key].nulls()) is not None:
+        raise ArgumentError(f"Row {first_row + int(np.argmax(nulls))}: the key `{key}` is null.")
+    return columns
 
 
 def _slots(transaction: Transaction, ids: IntArray, first_row: int) -> IntArray:

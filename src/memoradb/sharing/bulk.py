@@ -8,12 +8,14 @@ from __future__ import annotations
 import json
 import os
 import time
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from contextlib import suppress
 from dataclasses import asdict
 from functools import partial
+from importlib import import_module
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, TypeAlias
+from tempfile import TemporaryDirectory, mkdtemp
+from typing import TYPE_CHECKING, Any, Final, TypeAlias
 
 from memoradb.core.cancellation import check_cancelled
 from memoradb.core.errors import ArgumentError, OutcomeUnknown
@@ -30,6 +32,9 @@ if TYPE_CHECKING:
 
 Report: TypeAlias = Callable[[str, float], None]
 
+_FILES: Final = frozenset(("path", "table", "directory", "nodes", "relationships", "bad_rows"))
+"""The arguments of imports and exports that name files."""
+
 
 def run(place: str | Database, operation: str, arguments: Mapping[str, Any], report: Report) -> dict[str, Any]:
     """Run an operation and return the fields of its result.
@@ -45,7 +50,8 @@ def run(place: str | Database, operation: str, arguments: Mapping[str, Any], rep
         MemoraDBError: the operation failed.
     """
     if isinstance(place, Database):
-        return asdict(_function(place, operation)(**arguments, progress=report))
+        done = _function(place, operation)(**arguments, progress=report)
+        return {"rows": done} if isinstance(done, int) else asdict(done)
     with attach(place, "wire", partial(hold, place, create=not operation.startswith("export_"))) as found:
         if isinstance(found, Database):
             return run(found, operation, arguments, report)
@@ -62,6 +68,39 @@ def _function(database: Database, operation: str) -> Callable[..., Any]:
     raise ArgumentError(f"The process that has the database open does not know `{operation}`.", hint="Upgrade it.")
 
 
+def forward_method(holder: Connection, operation: str, arguments: Mapping[str, Any]) -> Any:
+    """Have the holder run a method of a joined ``Database``. Data frames travel as temporary files."""
+    from memoradb.bulk.frames import is_frame, table_of
+    from memoradb.bulk.graph_export import Exported
+    from memoradb.bulk.graph_import import Imported
+
+    def files(value: Any) -> Any:
+        nonlocal operation
+        if is_frame(value):
+            form = "parquet" if operation == "import_parquet" else "feather"
+            table, file = table_of(value), Path(mkdtemp(dir=folder), f"frame.{form}")
+            writer = import_module(f"pyarrow.{form}")
+            (writer.write_table if form == "parquet" else writer.write_feather)(table, file)
+            operation = "import_tables" if operation == "import_csv" else operation
+            return file
+        if isinstance(value, (str, os.PathLike)):
+            return Path(value)
+        if isinstance(value, Mapping):
+            return {name: files(group) for name, group in value.items()}
+        return list(map(files, value)) if isinstance(value, Iterable) else value
+
+    def report(first: Any, second: float) -> None:
+        if progress is not None:  # of a single table, it counts rows
+            progress(first, second if isinstance(first, str) else int(second))
+
+    with TemporaryDirectory() as folder:
+        given = {name: files(value) if name in _FILES else value for name, value in arguments.items()}
+        progress = given.pop("progress", None)
+        done = _forward(holder, operation, given, report)
+    fields: dict[str, Any] = {name: tuple(value) if type(value) is list else value for name, value in done.items()}
+    return done["rows"] if "rows" in done else (Exported if "files" in done else Imported)(**fields)
+
+
 def _forward(holder: Connection, operation: str, arguments: Mapping[str, Any], report: Report) -> dict[str, Any]:
     from memoradb.server.client.connections import send_patiently
     from memoradb.server.wire.calls import Calling
@@ -70,7 +109,10 @@ def _forward(holder: Connection, operation: str, arguments: Mapping[str, Any], r
         if error := holder.silence(since):
             raise error
 
-    plain = json.loads(json.dumps(arguments, default=_for_holder))
+    plain = {
+        name: value if name == "parameters" else json.loads(json.dumps(value, default=_for_holder))
+        for name, value in arguments.items()
+    }
     call, since = (
         Calling("bulk", plain | {"operation": operation}, lambda phase, share: report(phase, share)),
         time.monotonic(),

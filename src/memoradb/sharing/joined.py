@@ -301,6 +301,17 @@ class JoinedBackend(RemoteBackend):
         self.check_open()
         return self._directory
 
+    def forward(self, operation: str, arguments: Mapping[str, Any]) -> Any:
+        """Have the holder run an import or export and return its result, or return None after a takeover."""
+        from .bulk import forward_method
+
+        while isinstance(place := self._place(), HolderClient):
+            self._return(place)
+            if connection := attach(self._directory, "wire", lambda: None):
+                with connection:
+                    return forward_method(connection, operation, arguments)
+        return None
+
     def local(self) -> LocalBackend:
         self.check_open()
         holder = None
