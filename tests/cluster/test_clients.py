@@ -169,7 +169,7 @@ def test_no_plain_request_fails_in_a_transfer(cluster: LocalCluster) -> None:
 def test_clients_leave_a_frozen_leader_and_their_writes_count_once(cluster: LocalCluster) -> None:
     clients = [connect(*cluster.members, protocol=protocol) for protocol in ("wire", "http")]
     for client in clients:
-        wait_for(lambda c=client: (c.execute("RETURN 1"), c._standing.member)[1] == cluster.leader().number)
+        wait_for(lambda c=client: (c.execute("RETURN 1"), c.backend._standing.member)[1] == cluster.leader().number)
     clients.append(connect(cluster.followers()[0]))
     with frozen(leader := cluster.leader()), ThreadPoolExecutor() as pool:
         list(pool.map(lambda client: (client.execute("CREATE (:Thawed)"), client.close()), clients))

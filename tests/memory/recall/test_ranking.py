@@ -157,7 +157,7 @@ def test_what_came_later_does_not_change_an_older_state_nor_a_branch_of_it(seed)
     after = answers(stored(second, db), random.Random(seed))
     stored(third, branch, [first[0].id])
     alone = stored(third, stored(first), [first[0].id])
-    assert answers(cast(Any, branch)._storage.view, random.Random(seed)) == answers(alone, random.Random(seed))
+    assert answers(cast(Any, branch)._begun.view, random.Random(seed)) == answers(alone, random.Random(seed))
     assert answers(old, random.Random(seed)) == before
     assert answers(db, random.Random(seed)) == after
 

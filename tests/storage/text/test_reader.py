@@ -92,7 +92,7 @@ def test_every_state_scores_by_the_formula(seed, tmp_path, monkeypatch):
                         a, b, p = *chance.choices(range(20), k=2), chance.choice((None, "x"))
                         tx.execute(chance.choice(WRITES), {"a": a, "b": b, "p": p, "t": " ".join(words)})
                         if write % 3 == 2:
-                            compare(cast(Any, tx)._storage.view, chance)
+                            compare(cast(Any, tx)._begun.view, chance)
                     if step % 5 == 4:
                         tx.rollback()
                 if step == 6:
