@@ -1,19 +1,19 @@
-"""Network access to a database over HTTP, the wire protocol and MCP.
+"""Network access to a database over HTTP, the wire protocol, MCP and the hook.
 
-Start with ``app``, which starts and stops the listeners according to ``config``. The protocols live in ``http/``,
-``wire/`` and ``mcp/``, and run statements through ``session``. ``client/`` implements ``memoradb.connect``.
+Start with ``session``. The protocols in ``http/``, ``wire/``, ``mcp/`` and ``hook/`` each decode to a ``request``.
+The session admits it and hands it to a route: ``local_route``, or the one in ``cluster/``. ``app`` starts and stops the
+listeners according to ``config``. ``client/`` implements ``memoradb.connect``, and shares ``formats/`` with them.
 
-- A ``session`` is one client. It enters through an ``endpoint``: a server's ports, or the door of a shared directory.
+- A session is one client. It enters through an ``endpoint``: a server's ports, or the door of a shared directory.
   All endpoints of a database share one ``core``, with its counters and ``transactions``.
+- ``writes`` commits a request with an id only once, ``retried`` keeps its answer, and ``attempts`` sends it again.
 - ``workers`` gives each client its share of threads, and ``scheduler`` makes long statements take turns.
 - ``readers/`` moves long reads to other processes.
 - ``transport/`` bounds connections and bytes in flight, and decodes and encodes large messages in pieces.
-- ``items`` implements the simple node, edge and vector API.
-- ``changes``, ``summary`` and ``retried`` provide the change feed, statement summaries and results of retried writes.
-- ``options`` has read levels and bookmarks, ``attempts`` the rules for retries, and ``cluster/`` a member's sessions.
+- ``items`` is the simple node, edge and vector API, and ``changes`` the change feed.
+- ``options`` has read levels and bookmarks.
 - ``window_key`` is the secret in the link to the window; ``webui/`` is the window, built from ``ui/``.
 - ``proxy`` serves the ports when another process has the database open.
-- ``replica`` connects storage and consensus into one member of a Raft group.
 - ``settings``, ``tokens``, ``backup``, ``statement_log`` and ``metrics`` are what an operator configures and watches.
 """
 

@@ -26,10 +26,10 @@ from memoradb.database import Database
 
 from .app import Server, listening_socket
 from .config import ServerConfig
+from .formats.messages import Cancel, Failure, Progress
 from .http.errors import refusal
 from .statement_log import append
 from .wire.calls import Calling, Running, encoded
-from .wire.messages import Cancel, Failure, Progress
 
 LOOPBACK: Final = "127.0.0.1"
 PIECE_BYTES: Final = 64 << 10

@@ -13,8 +13,8 @@ from memoradb.memql.result import StatementResult
 from memoradb.storage.history import Answered
 
 from .attempts import COMMITTED
-from .client.answers import decode_result, remote_error
-from .http.values import json_bytes, msgpack_pieces
+from .formats.answers import decode_result, remote_error
+from .formats.http_values import json_bytes, msgpack_pieces
 
 KEPT_ROWS_MAX: Final = 1_000
 """Maximum rows of a result that is stored with its transaction."""

@@ -22,12 +22,12 @@ from memoradb.storage.view import Counters
 
 from .attempts import OUTDATED, REFUSALS, VERDICTS, in_doubt, lost_transaction
 from .core import SessionCore
+from .formats.messages import encode_value, to_wire
 from .options import RequestOptions
 from .request import Request
 from .retried import check_kept_error, kept_answer, kept_error, kept_result
 from .scheduler import Task
 from .transport.runs import is_light
-from .wire.messages import encode_value, to_wire
 from .workers import Workers
 
 

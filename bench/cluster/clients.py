@@ -15,8 +15,8 @@ from urllib.parse import urlsplit
 
 import memoradb
 from memoradb.cluster.local import LocalMember, wait_for
-from memoradb.server.wire.frames import FrameDecoder, FrameType, encode_frame
-from memoradb.server.wire.messages import Hello, Run, from_frame, to_frame
+from memoradb.server.formats.frames import FrameDecoder, FrameType, encode_frame
+from memoradb.server.formats.messages import Hello, Run, from_frame, to_frame
 
 WRITE: Final = "CREATE (:Item {n: $n})"
 

@@ -17,7 +17,7 @@ import msgspec
 
 from memoradb.core.errors import ConsensusError, MemoraDBError
 from memoradb.core.forks import keep_from_children
-from memoradb.server.client.answers import remote_error
+from memoradb.server.formats.answers import remote_error
 
 from ..peers.addresses import PREAMBLE_BYTES, Purpose
 from ..peers.frames import CONTROL, MESSAGE, Outbox

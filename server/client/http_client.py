@@ -18,10 +18,10 @@ from memoradb.memql.options import Options
 from memoradb.memql.parameters import normalise
 from memoradb.memql.result import StatementResult
 
-from ..http.values import MSGPACK
+from ..formats.answers import check_text, decode_result, remote_error, sendable
+from ..formats.http_values import MSGPACK
+from ..formats.messages import encode_value, to_wire
 from ..options import RequestOptions, ServerStatus, from_headers, to_headers
-from ..wire.messages import encode_value, to_wire
-from .answers import check_text, decode_result, remote_error, sendable
 from .connections import is_dropped
 from .remote import FeedPage
 from .routing import Dial, RoutingBackend

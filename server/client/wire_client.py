@@ -17,9 +17,9 @@ from memoradb.memql.parameters import normalise
 from memoradb.memql.result import StatementResult
 from memoradb.result import Result
 
-from ..options import RequestOptions, ServerStatus
-from ..wire.frames import FrameDecoder, encode_frame
-from ..wire.messages import (
+from ..formats.answers import Answer, check_text, collect, remote_error, sendable
+from ..formats.frames import FrameDecoder, encode_frame
+from ..formats.messages import (
     Begin,
     Cancel,
     Changes,
@@ -36,7 +36,7 @@ from ..wire.messages import (
     to_frame,
     to_wire,
 )
-from .answers import Answer, check_text, collect, remote_error, sendable
+from ..options import RequestOptions, ServerStatus
 from .connections import is_dropped, send_patiently
 from .remote import FeedPage
 from .routing import Dial, RoutingBackend

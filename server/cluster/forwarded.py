@@ -11,10 +11,10 @@ from memoradb.core.errors import MemoraDBError, RemoteProtocolError
 from memoradb.core.origin import MODEL_TOOL, WINDOW_TOOL, Origin
 
 from ..endpoint import Endpoint
+from ..formats.messages import Begin, Cancel, Client, Commit, Message, Rollback, Run
 from ..session import Session
 from ..transport.traffic import SMALL_BYTES, Payload
 from ..wire.listener import WireConnection
-from ..wire.messages import Begin, Cancel, Client, Commit, Message, Rollback, Run
 from .link import SILENCE_SECONDS, Outbox, tune
 from .member import Member
 from .route import ClusterRoute

@@ -12,8 +12,8 @@ import msgspec
 
 from memoradb.core.errors import MemoraDBError
 
-from ..wire.frames import Frame, FrameDecoder, FrameType, encode_frame
-from ..wire.messages import Cancel, to_frame
+from ..formats.frames import Frame, FrameDecoder, FrameType, encode_frame
+from ..formats.messages import Cancel, to_frame
 from .member import Member
 
 SILENCE_SECONDS: Final = 5

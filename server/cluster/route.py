@@ -32,16 +32,16 @@ from memoradb.storage.transactions.transaction import Committed, Transaction
 from memoradb.storage.view import Counters
 
 from ..attempts import REFUSALS, Attempts, is_in_doubt, lost_transaction
-from ..client.answers import Answer, check_text, collect, sendable
 from ..core import SessionCore
+from ..formats.answers import Answer, check_text, collect, sendable
+from ..formats.frames import encode_frame
+from ..formats.messages import Begin, Client, Commit, Done, Rollback, Run, for_peer, from_frame, to_frame, to_wire
 from ..local_route import LocalRoute
 from ..options import RequestOptions, ServerStatus, max_age_ms, unknown_bookmark
 from ..request import Request, signed
 from ..scheduler import Task
 from ..transport.decoding import ON_LOOP_BYTES
 from ..transport.runs import is_light
-from ..wire.frames import encode_frame
-from ..wire.messages import Begin, Client, Commit, Done, Rollback, Run, for_peer, from_frame, to_frame, to_wire
 from ..workers import Workers
 from ..writes import identified
 from .gateway import REVIEW_SECONDS, Gateway, LeaderWait

@@ -6,9 +6,9 @@ from typing import Any
 
 from memoradb.result import Result
 
+from ..formats.http_values import json_value
 from ..request import Request
 from .base import Handler
-from .values import json_value
 
 
 class _BackupHandler(Handler):

@@ -11,13 +11,13 @@ from tornado.web import RequestHandler, stream_request_body
 
 from memoradb.core.errors import Cancelled, LimitError, MemoraDBError, RemoteProtocolError
 
+from ..formats.http_values import JSON, json_bytes, json_pieces
+from ..formats.messages import decode_value
 from ..scheduler import limit_current
 from ..transport.decoding import MALFORMED, ON_LOOP_BYTES, SKIMMED_BYTES_MIN, decode_json, short_fields
 from ..transport.envelope import json_timeout
 from ..transport.runs import checked, is_light
 from ..transport.traffic import SMALL_BYTES, Payload, Watchdog, no_room, stalled
-from ..wire.messages import decode_value
-from .values import JSON, json_bytes, json_pieces
 
 T = TypeVar("T")
 

@@ -7,8 +7,8 @@ from typing import Any, Final
 from memoradb.core.errors import ArgumentError
 
 from ..changes import COMMITS, Page
+from ..formats.http_values import json_value
 from .base import Handler
-from .values import json_value
 
 COMMITS_MAX: Final = 1_000
 

@@ -17,13 +17,13 @@ from memoradb.memql.syntax.print_expressions import print_map_key
 from memoradb.memql.syntax.script import split_statements
 from memoradb.memql.syntax.tokens import RESERVED
 
+from ..formats.http_values import JSON
 from ..request import Request
 from ..session import Access
 from ..transport.decoding import decode_json
 from ..transport.runs import encoded
 from .console_results import csv_file, json_file, shown
 from .home import contents
-from .values import JSON
 from .window import WindowHandler
 
 STATEMENTS_MAX: Final = 100

@@ -20,8 +20,8 @@ from memoradb.display.picture import caption, drawable
 from memoradb.display.tables import PREVIEW_CHARACTERS
 from memoradb.memql.result import StatementResult
 
-from ..summary import summary_value
-from .values import json_pieces, json_value
+from ..formats.http_values import json_pieces, json_value
+from ..formats.summary import summary_value
 
 ROWS_MAX: Final = 1_000
 CELL_CHARACTERS: Final = 4_000

@@ -7,7 +7,7 @@ from typing import Any, Final
 
 from memoradb.core import errors
 
-from .values import json_bytes
+from ..formats.http_values import json_bytes
 
 CLIENT_CLOSED_REQUEST: Final = 499
 """The non-standard status that proxies use when the client disconnects or cancels."""

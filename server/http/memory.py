@@ -11,9 +11,9 @@ from memoradb.memory.operation import Operation, procedure_name
 from memoradb.memql.result import StatementResult
 from memoradb.memql.syntax.suggest import did_you_mean
 
+from ..formats.http_values import json_rows
 from ..request import Request
 from .base import Handler
-from .values import json_rows
 
 
 class MemoryHandler(Handler):

@@ -6,10 +6,10 @@ from typing import Final
 
 from memoradb.core.errors import RemoteProtocolError
 
+from ..formats.http_values import JSON, MSGPACK, json_result, msgpack_result
 from ..request import Request
 from .base import Handler
 from .transactions import origin_in
-from .values import JSON, MSGPACK, json_result, msgpack_result
 
 _FIELDS: Final = frozenset(("query", "parameters", "timeout_ms", "read_only", "transaction", "as_of", "origin"))
 

@@ -91,7 +91,7 @@ def _decoded(text: bytes, token: Cancellation, arrived_ns: int, limit_ms: int | 
 def _detach(
     source: Payload, token: Cancellation, arrived_ns: int, limit_ms: int | None
 ) -> tuple[bytes, Detached | None]:
-    from ..http.values import json_bytes, json_pieces
+    from ..formats.http_values import json_bytes, json_pieces
     from ..transport.decoding import MALFORMED
 
     if _is_quick(text := source.take()):

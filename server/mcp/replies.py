@@ -16,7 +16,7 @@ from memoradb.core.limits import MCP_REPLY_BYTES
 from memoradb.core.values import Node, Path, Relationship, Value
 from memoradb.result import plain
 
-from ..http.values import json_bytes, json_value
+from ..formats.http_values import json_bytes, json_value
 
 ROOM: Final = MCP_REPLY_BYTES // 2 - 500
 """Bytes available for results. A reply contains them twice, plus some metadata."""

@@ -12,11 +12,11 @@ from typing import Any, TypeAlias
 from memoradb.core.errors import DatabaseLocked
 from memoradb.core.origin import PROGRAM
 
-from ..client.answers import remote_error, sendable
 from ..endpoint import Endpoint
+from ..formats.answers import remote_error, sendable
+from ..formats.frames import FrameDecoder, encode_frame
+from ..formats.messages import Call, Done, Failure, Hello, Message, Progress, from_frame, to_frame
 from ..session import Session
-from .frames import FrameDecoder, encode_frame
-from .messages import Call, Done, Failure, Hello, Message, Progress, from_frame, to_frame
 
 
 class Running:

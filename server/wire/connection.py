@@ -10,11 +10,11 @@ from typing import TypeVar, cast
 from memoradb.core.errors import DeadlineExceeded, LimitError, MemoraDBError, RemoteProtocolError
 from memoradb.core.limits import FRAME_BYTES_MAX
 
+from ..formats.frames import Arrival, Frame, FrameDecoder, FrameType, encode_frame
+from ..formats.messages import Failure, Message, RequestMessage, Run, from_frame, from_large_frame, to_frame
 from ..scheduler import limit_current
 from ..transport.decoding import ON_LOOP_BYTES, short_fields
 from ..transport.traffic import SMALL_BYTES, Payload, Watchdog, admit, connections, no_room, stalled
-from .frames import Arrival, Frame, FrameDecoder, FrameType, encode_frame
-from .messages import Failure, Message, RequestMessage, Run, from_frame, from_large_frame, to_frame
 
 T = TypeVar("T")
 

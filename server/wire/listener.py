@@ -1,4 +1,4 @@
-"""Serve wire connections on the event loop. The encoding is in ``frames`` and ``messages``."""
+"""Serve wire connections on the event loop. The encoding is in ``server.formats``."""
 
 from __future__ import annotations
 
@@ -23,18 +23,10 @@ from memoradb.core.version import __version__
 from memoradb.memql.result import StatementResult
 
 from ..changes import Page
-from ..client.answers import sendable
 from ..endpoint import Endpoint
-from ..options import DEFAULT_OPTIONS
-from ..request import Request
-from ..scheduler import Task
-from ..session import Session
-from ..transport.runs import checked
-from ..transport.traffic import Payload
-from .calls import Handler, Running
-from .connection import FrameConnection
-from .frames import encode_frame
-from .messages import (
+from ..formats.answers import sendable
+from ..formats.frames import encode_frame
+from ..formats.messages import (
     Begin,
     Call,
     Cancel,
@@ -53,7 +45,15 @@ from .messages import (
     for_peer,
     to_frame,
 )
-from .results import answer_frames, row_frames
+from ..formats.wire_results import answer_frames, row_frames
+from ..options import DEFAULT_OPTIONS
+from ..request import Request
+from ..scheduler import Task
+from ..session import Session
+from ..transport.runs import checked
+from ..transport.traffic import Payload
+from .calls import Handler, Running
+from .connection import FrameConnection
 
 T = TypeVar("T")
 

@@ -19,8 +19,8 @@ from memoradb.server.cluster.group_commit import GroupCommit
 from memoradb.server.cluster.route import ClusterRoute
 from memoradb.server.config import ServerConfig
 from memoradb.server.core import core_of
+from memoradb.server.formats.messages import Run
 from memoradb.server.options import RequestOptions, to_headers
-from memoradb.server.wire.messages import Run
 from tests.ports import free_port
 from tests.server.served import Served, serve
 

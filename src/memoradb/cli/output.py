@@ -15,7 +15,7 @@ from memoradb.core.printable import printable
 from memoradb.display.notation import cell
 from memoradb.display.tables import text_table
 from memoradb.result import Result, changes, counted
-from memoradb.server.http.values import json_bytes, json_value
+from memoradb.server.formats.http_values import json_bytes, json_value
 
 TABLE_ROWS_MAX: Final = 1_000
 """Maximum rows in a table, which must measure all rows before printing. JSON and CSV are not limited."""

@@ -47,7 +47,7 @@ from .holder import holder_of
 from .members import await_member
 
 if TYPE_CHECKING:
-    from memoradb.server.client.answers import Answer
+    from memoradb.server.formats.answers import Answer
 
 T = TypeVar("T")
 

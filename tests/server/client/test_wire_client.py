@@ -8,7 +8,8 @@ import pytest
 
 import memoradb
 from memoradb.server.client import WireClient, wire_client
-from memoradb.server.wire import listener, messages
+from memoradb.server.formats import messages
+from memoradb.server.wire import listener
 from tests.interrupts import interrupted
 from tests.server.served import LONG, Served, eventually
 

@@ -12,10 +12,10 @@ from memoradb.core.clock import ManualClock
 from memoradb.core.errors import QueryMemoryExceeded, RemoteProtocolError
 from memoradb.core.origin import Origin
 from memoradb.core.temporal import Date
+from memoradb.server.formats.messages import Run, decode_value, from_frame, from_large_frame, to_frame, to_wire
 from memoradb.server.mcp import large
 from memoradb.server.transport import decoding
 from memoradb.server.transport.traffic import Payload
-from memoradb.server.wire.messages import Run, decode_value, from_frame, from_large_frame, to_frame, to_wire
 from tests.server.served import eventually
 
 

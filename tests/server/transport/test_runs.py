@@ -9,11 +9,11 @@ from hypothesis import strategies as st
 import memoradb
 from memoradb.core.errors import Cancelled
 from memoradb.core.values import Node
-from memoradb.server.http.values import json_bytes, json_pieces, json_result, json_value
+from memoradb.server.formats.frames import FrameDecoder
+from memoradb.server.formats.http_values import json_bytes, json_pieces, json_result, json_value
+from memoradb.server.formats.messages import decode_column, decode_value, from_frame
+from memoradb.server.formats.wire_results import column_pieces, row_frames
 from memoradb.server.transport import runs
-from memoradb.server.wire.frames import FrameDecoder
-from memoradb.server.wire.messages import decode_column, decode_value, from_frame
-from memoradb.server.wire.results import column_pieces, row_frames
 from tests.server.values import same, values
 
 

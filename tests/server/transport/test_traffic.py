@@ -10,12 +10,12 @@ import pytest
 
 import memoradb
 from memoradb.core.errors import QueryMemoryExceeded
+from memoradb.server.formats.frames import encode_frame
+from memoradb.server.formats.messages import Hello, Run, to_frame
 from memoradb.server.mcp.large import attached
 from memoradb.server.mcp.lines import Lines
 from memoradb.server.transport import traffic
 from memoradb.server.transport.traffic import Payload, bytes_in_flight
-from memoradb.server.wire.frames import encode_frame
-from memoradb.server.wire.messages import Hello, Run, to_frame
 from tests.server.mcp.test_stream import request
 from tests.server.served import eventually, serve
 

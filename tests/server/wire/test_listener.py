@@ -9,12 +9,10 @@ import pytest
 import memoradb
 from memoradb.core.errors import RemoteProtocolError
 from memoradb.core.origin import Origin
-from memoradb.server.client.answers import decode_result
-from memoradb.server.transactions import TRANSACTIONS_MAX
-from memoradb.server.transport import traffic
-from memoradb.server.wire import listener, results
-from memoradb.server.wire.frames import FrameDecoder, encode_frame
-from memoradb.server.wire.messages import (
+from memoradb.server.formats import wire_results
+from memoradb.server.formats.answers import decode_result
+from memoradb.server.formats.frames import FrameDecoder, encode_frame
+from memoradb.server.formats.messages import (
     Begin,
     Cancel,
     Changes,
@@ -31,6 +29,9 @@ from memoradb.server.wire.messages import (
     from_frame,
     to_frame,
 )
+from memoradb.server.transactions import TRANSACTIONS_MAX
+from memoradb.server.transport import traffic
+from memoradb.server.wire import listener
 from tests.server.served import LONG, Served, eventually, serve
 
 
@@ -72,7 +73,7 @@ class Talk:
 
 
 def test_rows_come_in_column_batches(served: Served, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(results, "ROWS_A_FRAME", 10)
+    monkeypatch.setattr(wire_results, "ROWS_A_FRAME", 10)
     with Talk(served) as talk:
         talk.send(Run(1, "UNWIND range(1, 25) AS x RETURN x, toString(x) AS t"))
         sizes, numbers, texts = [], [], []
@@ -111,7 +112,7 @@ def test_what_became_of_a_write_is_told_to_who_asks_later(served: Served) -> Non
 
 
 def test_a_batch_that_is_too_large_for_a_frame_is_halved(served: Served, monkeypatch: pytest.MonkeyPatch) -> None:
-    from memoradb.server.wire import frames
+    from memoradb.server.formats import frames
 
     monkeypatch.setattr(frames, "FRAME_BYTES_MAX", 3_000)
     with memoradb.connect(served.wire_url) as client:

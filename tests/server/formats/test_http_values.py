@@ -10,7 +10,7 @@ from memoradb.core.spatial import Point
 from memoradb.core.temporal import Date, Duration
 from memoradb.core.values import Node, Path, Relationship, Value
 from memoradb.core.vectors import Vector
-from memoradb.server.http.values import MSGPACK, json_bytes, json_value
+from memoradb.server.formats.http_values import MSGPACK, json_bytes, json_value
 from tests.server.served import Served
 from tests.server.values import storable
 

@@ -8,8 +8,8 @@ from hypothesis import strategies as st
 
 from memoradb.core.errors import RemoteProtocolError, TypeMismatch
 from memoradb.core.values import Value
-from memoradb.server.wire.frames import Frame, FrameType
-from memoradb.server.wire.messages import (
+from memoradb.server.formats.frames import Frame, FrameType
+from memoradb.server.formats.messages import (
     Begin,
     Commit,
     Done,

@@ -14,11 +14,11 @@ from memoradb.core.values import Node, Path, Relationship, Value
 from memoradb.memql.result import StatementResult
 
 from ..options import ServerStatus
-from ..summary import summary_value
 from ..transport.runs import encoded, is_short, map_runs, runs, slices
 from ..transport.traffic import Payload
 from .frames import FrameType, check_length, encode_frame, frame_header
 from .messages import Done, Rows, encode_column, encode_columns, encode_value, to_frame, to_wire
+from .summary import summary_value
 
 ROWS_A_FRAME: Final = 8_192
 """Maximum rows per frame. Large rows are split over more frames."""

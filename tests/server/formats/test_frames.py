@@ -8,7 +8,7 @@ from hypothesis import strategies as st
 
 from memoradb.core.errors import LimitError, RemoteProtocolError
 from memoradb.core.limits import FRAME_BYTES_MAX
-from memoradb.server.wire.frames import HEADER_BYTES, VERSION, Frame, FrameDecoder, FrameType, encode_frame
+from memoradb.server.formats.frames import HEADER_BYTES, VERSION, Frame, FrameDecoder, FrameType, encode_frame
 
 frames = st.builds(Frame, st.sampled_from(FrameType), st.binary(max_size=100))
 

@@ -31,11 +31,11 @@ from memoradb.core.vectors import Vector
 from memoradb.memql.result import StatementResult
 from memoradb.result import plain, plain_scalar
 
-from ..summary import summary_value
 from ..transport.runs import encoded, is_light, is_short, map_runs, runs, slices
 from ..transport.traffic import Payload
-from ..wire.messages import encode_columns, encode_value
-from ..wire.results import column_pieces
+from .messages import encode_columns, encode_value
+from .summary import summary_value
+from .wire_results import column_pieces
 
 JSON: Final = "application/json"
 MSGPACK: Final = "application/vnd.memoradb+msgpack"

@@ -13,7 +13,7 @@ from memoradb.memql.parameters import normalise_parameters
 from memoradb.memql.result import StatementResult, Summary
 from memoradb.storage.view import Counters
 
-from ..wire.messages import Done, Failure, Message, Rows, decode_column, decode_value, encode_value, to_wire
+from .messages import Done, Failure, Message, Rows, decode_column, decode_value, encode_value, to_wire
 
 
 class Answer(NamedTuple):
