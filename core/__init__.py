@@ -21,7 +21,7 @@ Start with ``values`` (the Python types of MemQL values) and ``semantics`` (how 
 - Long work: ``cancellation`` stops it; ``pieces`` iterates and sorts in steps that can be stopped. ``signals``
   makes Ctrl-C wait for a step that must not be stopped.
 - Transactions: ``retry`` reruns one after a conflict; ``origin`` is its audit metadata.
-  ``caller`` says who runs it, and decides what they may do.
+  ``caller`` says who runs it, and decides what they may do; ``spaces`` is what they may see.
 """
 
 if __name__ != "memoradb.core":

@@ -12,6 +12,7 @@ from msgspec import Struct
 
 from .errors import ConfigurationError, MemoraDBError, MemQLError
 from .origin import Origin
+from .spaces import Spaces
 
 
 class Caller(Struct, frozen=True):
@@ -32,6 +33,8 @@ class Caller(Struct, frozen=True):
     """Whether another member of the cluster has authenticated it."""
     import_directory: str = ""
     """The directory that its LOAD CSV may read."""
+    spaces: Spaces | None = None
+    """The spaces that it is restricted to, or None if it sees the whole database."""
 
     @property
     def name(self) -> str:
