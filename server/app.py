@@ -42,6 +42,7 @@ from .http.items import (
 )
 from .http.listener import HttpListener
 from .http.memory import MemoryHandler
+from .http.openapi import OpenApiHandler
 from .http.query import QueryHandler
 from .http.transactions import BeginHandler, CommitHandler, RollbackHandler
 from .http.window import FeedHandler, FileHandler, OperationHandler, SharedReads
@@ -69,6 +70,7 @@ def make_application(endpoint: Endpoint) -> Application:
         [
             (r"/", HomeHandler, base),
             (r"/api/v1/schema", SchemaHandler, base),
+            (r"/api/v1/openapi\.json", OpenApiHandler, base),
             (r"/query", QueryHandler, base),
             (r"/api/v1/health", HealthHandler, base),
             (r"/api/v1/metrics", MetricsHandler, base),

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import ipaddress
+import re
 from dataclasses import dataclass, field
 
 from memoradb.core import limits
@@ -35,6 +36,7 @@ class ServerConfig:
     mcp_memory_file: str = ""
     """The file that the ``server-memory`` tools import first, from MEMORY_FILE_PATH."""
     workers: int = 0
+    cors_origins: str | None = None
     backup: str | None = None
     backup_keep: str | None = None
     backup_key: bytes | None = field(default=None, repr=False)
@@ -47,10 +49,19 @@ class ServerConfig:
                 f"Refusing to listen on {self.host} without authentication.",
                 hint="Set a token (`memoradb token add`, --token-file or MEMORADB_TOKEN), or listen on 127.0.0.1.",
             )
+        for origin in self.origins:
+            if not re.fullmatch(r"[a-z][a-z0-9+.-]*://[a-z0-9.:\[\]_-]+", origin):
+                hint = "Name each one, without a path: https://app.example.com,http://localhost:5173."
+                raise ConfigurationError(f"`{origin}` in cors_origins is no origin.", hint=hint)
         for name in ("http_port", "wire_port", "mcp_port"):
             port = getattr(self, name)
             if not 0 <= port <= 65_535:
                 raise ConfigurationError(f"{name} must be between 0 and 65535, not {port}.")
+
+    @property
+    def origins(self) -> list[str]:
+        """The origins of the web pages that may call the server, as browsers write them."""
+        return [origin.rstrip("/") for origin in (self.cors_origins or "").lower().replace(",", " ").split()]
 
     @property
     def reachable_host(self) -> str:

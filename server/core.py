@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import threading
+from bisect import bisect_left
 from collections import Counter
 from collections.abc import Callable
 from dataclasses import dataclass, field
@@ -32,6 +33,9 @@ SHORT_MAX: Final = 10_000
 PRINCIPALS_MAX: Final = 1_000
 """Maximum principals with their own counters. Further ones count as ``(other)``."""
 
+BUCKETS_MS: Final = (0.5, 1, 2.5, 5, 10, 25, 50, 100, 250, 500, 1_000, 2_500, 10_000, 60_000)
+"""Upper bounds of the latency histogram's buckets. One more takes the rest."""
+
 
 @dataclass(slots=True)
 class Served:
@@ -43,6 +47,7 @@ class Served:
     time_ns: int = 0
     by_protocol: Counter[str] = field(default_factory=Counter)
     by_principal: Counter[str] = field(default_factory=Counter)
+    _latencies: dict[str, list[int]] = field(default_factory=dict)
     _lock: threading.Lock = field(default_factory=threading.Lock)
 
     def count(self, protocol: str, principal: str, time_ns: int, failed: bool, on_loop: bool) -> None:
@@ -55,6 +60,14 @@ class Served:
             self.by_protocol[protocol] += 1
             has_room = principal in self.by_principal or len(self.by_principal) < PRINCIPALS_MAX
             self.by_principal[principal if has_room else "(other)"] += 1
+            counts = self._latencies.get(protocol) or self._latencies.setdefault(protocol, [0] * (len(BUCKETS_MS) + 2))
+            counts[bisect_left(BUCKETS_MS, time_ns / 1e6)] += 1
+            counts[-1] += time_ns
+
+    def latencies(self) -> dict[str, list[int]]:
+        """Return for each protocol the statements in each bucket, followed by their total nanoseconds."""
+        with self._lock:
+            return {protocol: counts.copy() for protocol, counts in self._latencies.items()}
 
 
 class SessionCore:

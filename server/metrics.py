@@ -5,12 +5,15 @@ from __future__ import annotations
 import re
 from collections import Counter
 from collections.abc import Mapping
+from itertools import accumulate
 from typing import TYPE_CHECKING, Final, TypeAlias
 
 from memoradb.core.printable import printable
 from memoradb.core.version import __version__
 
+from .core import BUCKETS_MS
 from .endpoint import Endpoint
+from .metrics_help import HELP
 
 if TYPE_CHECKING:
     from memoradb.backup.follower import Status
@@ -84,13 +87,16 @@ def prometheus_text(metrics: Metrics) -> bytes:
     r"""Format metrics in the Prometheus exposition format, version 0.0.4.
 
     >>> print(prometheus_text({"nodes": 3, "statements_by_principal": {'a"\n': 2}}).decode(), end="")
+    # HELP memoradb_nodes Nodes in the graph.
     # TYPE memoradb_nodes gauge
     memoradb_nodes 3
+    # HELP memoradb_statements_by_principal Statements finished, by principal.
     # TYPE memoradb_statements_by_principal counter
     memoradb_statements_by_principal{principal="a\"\\u000a"} 2
     """
     lines: list[str] = []
     for name, value in metrics.items():
+        lines.append(f"# HELP memoradb_{name} {HELP.get(name) or name.replace('_', ' ').capitalize()}.")
         lines.append(f"# TYPE memoradb_{name} {'counter' if _COUNTER.fullmatch(name) else 'gauge'}")
         if isinstance(value, dict):
             counts: Counter[str] = Counter()  # two names may look alike once escaped, and a series must be unique
@@ -100,4 +106,15 @@ def prometheus_text(metrics: Metrics) -> bytes:
             lines += [f'memoradb_{name}{{{label}="{key}"}} {count}' for key, count in sorted(counts.items())]
         else:
             lines.append(f"memoradb_{name} {value}")
+    return "".join(f"{line}\n" for line in lines).encode()
+
+
+def latency_text(latencies: Mapping[str, list[int]]) -> bytes:
+    """Format ``Served.latencies`` as a Prometheus histogram."""
+    name, bounds = "memoradb_statement_seconds", [*(f"{ms / 1e3:g}" for ms in BUCKETS_MS), "+Inf"]
+    lines = [f"# HELP {name} Elapsed time of statements, including waiting.", f"# TYPE {name} histogram"]
+    for protocol, (*counts, total_ns) in sorted(latencies.items()):
+        label = f'protocol="{protocol}"'
+        lines += [f'{name}_bucket{{{label},le="{le}"}} {n}' for le, n in zip(bounds, accumulate(counts), strict=True)]
+        lines += [f"{name}_sum{{{label}}} {total_ns / 1e9}", f"{name}_count{{{label}}} {sum(counts)}"]
     return "".join(f"{line}\n" for line in lines).encode()

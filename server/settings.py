@@ -120,6 +120,7 @@ _DECLARED: Final = (
     Setting("workers", _SERVER.workers, "Number of reader processes that run long reads.", bounds=(0, 256)),
     Setting("grace_seconds", _SERVER.grace_seconds, "How long running statements may continue at shutdown."),
     Setting("body_bytes_max", _SERVER.body_bytes_max, "Maximum size of an HTTP request body.", bounds=(1, 1 << 30)),
+    Setting("cors_origins", None, "Let web pages from these origins call the server.", "ORIGIN,..."),
     Setting(
         "durability",
         "strict",

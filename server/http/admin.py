@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from ..metrics import health, prometheus_text
+from ..metrics import health, latency_text, prometheus_text
 from .base import Handler
 
 PROMETHEUS: Final = "text/plain; version=0.0.4; charset=utf-8"
@@ -27,13 +27,15 @@ class MetricsHandler(Handler):
     async def get(self) -> None:
         metrics = await self.session.metrics()
         if self.accepts("text/plain") or self.accepts("openmetrics"):
-            self.send_bytes(prometheus_text(metrics), PROMETHEUS)
+            self.send_bytes(prometheus_text(metrics) + latency_text(self.endpoint.core.served.latencies()), PROMETHEUS)
         else:
             self.answer(metrics)
 
 
 class SnapshotHandler(Handler):
     """POST /api/v1/snapshot: write a checkpoint now."""
+
+    success = 201
 
     async def post(self) -> None:
         position, durable = await self.session.checkpoint()

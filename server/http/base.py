@@ -3,15 +3,16 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from http import HTTPStatus
-from typing import Any, Final, TypeVar
+from typing import Any, ClassVar, Final, TypeVar
 
 from tornado.web import HTTPError
 
 from memoradb.core.errors import ArgumentError, MemoraDBError, RemoteProtocolError
 
 from ..endpoint import Endpoint
+from ..formats.http_values import JSON
 from ..options import HEADERS, RequestOptions, from_headers, to_headers
 from ..session import Session, bearer
 from ..transport.browsers import check_local
@@ -37,6 +38,20 @@ class Handler(BodyHandler):
     is_background = False
     """Whether long statements go on while this connection is read and written."""
 
+    # What ``openapi`` says of the route, beside the docstring. None stands for any object.
+    takes: Any = None
+    gives: Any = None
+    success = 200
+    media_type = JSON
+    counts: ClassVar[Mapping[str, int]] = {}
+    """The whole numbers in the query string, with their defaults."""
+
+    @classmethod
+    def methods(cls) -> list[str]:
+        """Return the HTTP methods that the handler implements, in lower case."""
+        own = {name for base in cls.__mro__ if issubclass(base, Handler) for name in vars(base)}
+        return [name for name in ("get", "post") if name in own]
+
     def initialize(self, endpoint: Endpoint) -> None:
         self.endpoint = endpoint
 
@@ -52,6 +67,9 @@ class Handler(BodyHandler):
         self._stream.is_background = self.is_background
         try:
             self.check_origin()
+            if self.request.method == "OPTIONS" and self._welcome_origin():
+                self.options = self._preflight  # a browser sends no token with it
+                return self.expect_body(0)
             self.authenticate()
         except MemoraDBError as error:
             self.refuse(error, 403 if isinstance(error, RemoteProtocolError) else None)
@@ -98,16 +116,27 @@ class Handler(BodyHandler):
     def check_origin(self) -> None:
         """If no token is configured, reject foreign ``Host`` and ``Origin`` headers to keep web pages out."""
         if not self.endpoint.tokens.required:
-            check_local(self.request.host, self.request.headers.get("Origin"))
+            check_local(self.request.host, None if self._welcome_origin() else self.request.headers.get("Origin"))
+
+    def _welcome_origin(self) -> str | None:
+        """Return the request's origin if the operator has named it."""
+        origin = self.request.headers.get("Origin")
+        return origin if origin in self.endpoint.config.origins else None
+
+    def _preflight(self, *_: str, **__: str) -> None:
+        self.set_status(204)
+        self.set_header("Access-Control-Allow-Methods", "GET, POST, DELETE")
+        self.set_header("Access-Control-Allow-Headers", self.request.headers.get("Access-Control-Request-Headers", ""))
+        self.set_header("Access-Control-Max-Age", 600)
 
     def accepts(self, media_type: str) -> bool:
         """Return whether the ``Accept`` header names a media type without ruling it out."""
         offers = self.request.headers.get("Accept", "").lower().split(",")
         return any(media_type in offer and not _RULED_OUT.search(offer) for offer in offers)
 
-    def count(self, name: str, default: int) -> int:
-        """Return a non-negative integer from the query string, or raise ``ArgumentError``."""
-        text = self.get_query_argument(name, str(default))
+    def count(self, name: str) -> int:
+        """Return one of the ``counts`` from the query string, or raise ``ArgumentError``."""
+        text = self.get_query_argument(name, str(self.counts[name]))
         if not (text.isascii() and text.isdigit() and len(text) <= DIGITS_MAX):
             raise ArgumentError(f"`{name}` must be a whole number.")
         return int(text)
@@ -116,6 +145,11 @@ class Handler(BodyHandler):
 
     def flush(self, include_footers: bool = False) -> Any:
         self._headers.update(to_headers(self.endpoint.route.status()))
+        if self.endpoint.config.cors_origins and not self._headers_written:
+            self.add_header("Vary", "Origin")
+            if origin := self._welcome_origin():
+                self.set_header("Access-Control-Allow-Origin", origin)
+                self.set_header("Access-Control-Expose-Headers", "*")
         return super().flush(include_footers)
 
     def fail(self, error: MemoraDBError, status: int | None = None) -> None:
@@ -134,7 +168,7 @@ class Handler(BodyHandler):
         if isinstance(found, MemoraDBError):
             self.fail(found)
         elif status_code == 405:
-            allowed = [m for m in ("GET", "POST") if m.lower() in _own_methods(type(self))]
+            allowed = [name.upper() for name in self.methods()]
             self.set_header("Allow", ", ".join(allowed).replace("GET", "GET, HEAD"))
             self.fail(
                 RemoteProtocolError(
@@ -151,7 +185,3 @@ class Handler(BodyHandler):
         # Database errors are reported to the client only. Anything else is logged with its traceback.
         if not isinstance(value, MemoraDBError):
             super().log_exception(typ, value, tb)
-
-
-def _own_methods(kind: type[Handler]) -> set[str]:
-    return {name for base in kind.__mro__ if issubclass(base, Handler) for name in vars(base)}

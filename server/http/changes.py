@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from typing import Any, Final
+from collections.abc import Mapping
+from typing import Any, ClassVar, Final
 
 from memoradb.core.errors import ArgumentError
 
@@ -16,9 +17,10 @@ COMMITS_MAX: Final = 1_000
 class ChangesHandler(Handler):
     """``?after=N&limit=100&wait_ms=0``: transactions after a position; ``next`` is where the next page begins."""
 
+    counts: ClassVar[Mapping[str, int]] = {"after": 0, "limit": COMMITS, "wait_ms": 0}
+
     async def get(self) -> None:
-        after, limit = self.count("after", 0), self.count("limit", COMMITS)
-        wait_ms = self.count("wait_ms", 0)
+        after, limit, wait_ms = map(self.count, self.counts)
         if not 1 <= limit <= COMMITS_MAX:
             raise ArgumentError(f"`limit` must be between 1 and {COMMITS_MAX}.")
         await self.send_json(await self.session.changes(after, limit, wait_ms, _shown))

@@ -23,6 +23,8 @@ NAMES_MAX: Final = 12
 class HomeHandler(Handler):
     """GET /: says what this server is, or leads to the window. Only a client that may query sees what it holds."""
 
+    media_type = "text/html"
+
     def authenticate(self) -> None:
         with suppress(AuthenticationError):
             super().authenticate()
@@ -39,6 +41,8 @@ class HomeHandler(Handler):
 
 class SchemaHandler(Handler):
     """GET /api/v1/schema: the text of ``db.schema.outline``."""
+
+    media_type = "text/plain"
 
     async def get(self) -> None:
         lines = await self.session.perform(lambda access: access.execute("CALL db.schema.outline()").column("line"))

@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
-from typing import Any
+from collections.abc import Callable, Mapping
+from typing import Any, ClassVar
 
 from memoradb.core.errors import ArgumentError, EntityNotFound
 from memoradb.core.values import INTEGER_MAX
 
 from ..items import Items
+from . import shapes
 from .base import DIGITS_MAX, Handler
 
 
@@ -35,6 +36,8 @@ def identity_of(text: str) -> int:
 class NodesHandler(ItemHandler):
     """POST /api/v1/nodes."""
 
+    takes, success = shapes.Node, 201
+
     async def post(self) -> None:
         await self.create(Items.insert_node)
 
@@ -49,13 +52,17 @@ class NodeHandler(ItemHandler):
 class RelatedHandler(ItemHandler):
     """GET /api/v1/nodes/:id/related?depth=2."""
 
+    counts: ClassVar[Mapping[str, int]] = {"depth": 1}
+
     async def get(self, identity: str) -> None:
-        depth = self.count("depth", 1)
+        depth = self.count("depth")
         await self.perform(lambda items: items.query_related(identity_of(identity), depth))
 
 
 class EdgesHandler(ItemHandler):
     """POST /api/v1/edges."""
+
+    takes, success = shapes.Edge, 201
 
     async def post(self) -> None:
         await self.create(Items.insert_edge)
@@ -64,6 +71,8 @@ class EdgesHandler(ItemHandler):
 class VectorsHandler(ItemHandler):
     """POST /api/v1/vectors."""
 
+    takes, success = shapes.Vector, 201
+
     async def post(self) -> None:
         await self.create(Items.insert_vector)
 
@@ -71,13 +80,17 @@ class VectorsHandler(ItemHandler):
 class SimilarHandler(ItemHandler):
     """GET /api/v1/vectors/:id/similar?top_k=10."""
 
+    counts: ClassVar[Mapping[str, int]] = {"top_k": 10}
+
     async def get(self, identity: str) -> None:
-        top_k = self.count("top_k", 10)
+        top_k = self.count("top_k")
         await self.perform(lambda items: items.query_similar(identity_of(identity), top_k))
 
 
 class BatchHandler(ItemHandler):
     """POST /api/v1/batch."""
+
+    takes, success = shapes.Batch, 201
 
     async def post(self) -> None:
         await self.create(Items.batch)
@@ -85,6 +98,8 @@ class BatchHandler(ItemHandler):
 
 class HybridHandler(ItemHandler):
     """POST /api/v1/query/hybrid."""
+
+    takes = shapes.Hybrid
 
     async def post(self) -> None:
         body = await self.body()

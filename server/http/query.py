@@ -8,10 +8,11 @@ from memoradb.core.errors import RemoteProtocolError
 
 from ..formats.http_values import JSON, MSGPACK, json_result, msgpack_result
 from ..request import Request
+from . import shapes
 from .base import Handler
 from .transactions import origin_in
 
-_FIELDS: Final = frozenset(("query", "parameters", "timeout_ms", "read_only", "transaction", "as_of", "origin"))
+_FIELDS: Final = frozenset(shapes.Query.__annotations__)
 
 
 class QueryHandler(Handler):
@@ -20,6 +21,8 @@ class QueryHandler(Handler):
     Optional fields are ``timeout_ms``, ``read_only`` (reject writes), ``transaction`` (the id of an open transaction
     to run in), ``as_of`` and ``origin``.
     """
+
+    takes, gives = shapes.Query, shapes.Rows
 
     async def post(self) -> None:
         body = await self.body(msgpack=self.request.headers.get("Content-Type", "").startswith(MSGPACK), timed=True)

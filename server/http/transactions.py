@@ -9,11 +9,14 @@ from memoradb.core.errors import RemoteProtocolError
 from memoradb.core.origin import Origin
 
 from ..request import Request
+from . import shapes
 from .base import Handler
 
 
 class BeginHandler(Handler):
     """POST /api/v1/transactions."""
+
+    takes, gives, success = shapes.Begin, shapes.Begun, 201
 
     async def post(self) -> None:
         body = await self.body() if self.received_bytes else {}
@@ -28,6 +31,8 @@ class BeginHandler(Handler):
 
 class CommitHandler(Handler):
     """POST /api/v1/transactions/:name/commit."""
+
+    takes = shapes.Commit
 
     async def post(self, name: str) -> None:
         body = await self.body() if self.received_bytes else {}

@@ -257,4 +257,5 @@ def security(config: ServerConfig, has_tokens: bool = False) -> TransportSecurit
         return TransportSecuritySettings(enable_dns_rebinding_protection=False)
     hosts = {"127.0.0.1", "localhost", "[::1]", config.reachable_host}
     allowed = [f"{host}{port}" for host in sorted(hosts) for port in ("", ":*")]
-    return TransportSecuritySettings(allowed_hosts=allowed, allowed_origins=[f"http://{host}" for host in allowed])
+    origins = [*config.origins, *(f"http://{host}" for host in allowed)]
+    return TransportSecuritySettings(allowed_hosts=allowed, allowed_origins=origins)
