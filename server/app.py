@@ -46,6 +46,7 @@ from .http.openapi import OpenApiHandler
 from .http.query import QueryHandler
 from .http.transactions import BeginHandler, CommitHandler, RollbackHandler
 from .http.window import FeedHandler, FileHandler, OperationHandler, SharedReads
+from .mcp.assistant import AssistantHandler
 from .mcp.http import McpHandler
 from .scheduler import QUICK_SWITCHES
 from .wire.listener import WireConnection
@@ -84,6 +85,7 @@ def make_application(endpoint: Endpoint) -> Application:
             (r"/api/v1/transactions/([\w-]+)/commit", CommitHandler, base),
             (r"/api/v1/transactions/([\w-]+)/rollback", RollbackHandler, base),
             (r"/api/v1/memory/([\w-]+)", MemoryHandler, base),
+            (r"/api/v1/assistant/(tool|prompt|resource)", AssistantHandler, base),
             (r"/api/v1/nodes", NodesHandler, base),
             (r"/api/v1/nodes/([0-9]+)", NodeHandler, base),
             (r"/api/v1/nodes/([0-9]+)/related", RelatedHandler, base),

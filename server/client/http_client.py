@@ -99,6 +99,10 @@ class HttpBackend(RoutingBackend):
         page = self._json("GET", f"/api/v1/changes?after={after}&wait_ms={wait_ms}&limit={limit or 1}", None, terms)
         return FeedPage(cast("list[Any]", list(map(JsonCommit, page["commits"]))), page["next"], page["newest"])
 
+    def post(self, path: str, body: Mapping[str, Any]) -> Any:
+        """Send JSON to any route, and return the decoded response."""
+        return self._routed(lambda terms: self._json("POST", path, body, terms), writes=True)
+
     def _json(self, method: str, path: str, body: Any, terms: RequestOptions | None) -> Any:
         """Send a JSON request and return the decoded response."""
         headers = self._headers | {"Content-Type": "application/json", "Accept": "application/json"}

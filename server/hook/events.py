@@ -11,7 +11,7 @@ from urllib.parse import unquote
 from memoradb.core.model_marks import is_marked
 from memoradb.exchange.transcripts import json_object, text_at, value_at
 
-from . import OPTIONS
+from . import OPTIONS, REMOTE
 
 _CLIENTS: Final = {
     "cursor_version": "cursor",  # first, because Cursor also runs the hooks of Claude Code
@@ -80,6 +80,10 @@ class Event(NamedTuple):
     scope: Scope
     deadline: float
     """The ``time.monotonic`` after which the hook no longer waits; 0 if unknown."""
+    remote: tuple[str, ...] = ()
+    """The hook's ``--url``, ``--token-file`` and ``--ca-file``, if it uses a server."""
+    token: str = ""
+    """The hook's MEMORADB_TOKEN, if it uses a server."""
 
     @property
     def is_start(self) -> bool:
@@ -164,6 +168,8 @@ def parse(raw: bytes) -> Event:
         folder=_folder(fields) or options.get("cwd", [""])[0],
         scope=Scope(tuple(options.get("--only", ())), tuple(options.get("--except", ()))),
         deadline=float(options.get("deadline", [0])[0]),
+        remote=tuple(options.get(name, [""])[-1] for name in REMOTE) if REMOTE[0] in options else (),
+        token=options.get("token", [""])[0],
     )
 
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from contextlib import closing, suppress
+from functools import partial
 from socket import socket
 from time import monotonic
 from typing import Any, Final
@@ -12,6 +13,7 @@ from memoradb.core.errors import MemoraDBError
 from memoradb.core.repository import place_of
 from memoradb.exchange.transcripts import read_turns
 from memoradb.exchange.typed_text import own_words
+from memoradb.memory.operation import Operation
 from memoradb.memory.operations.remind import briefing, remind
 
 from ..endpoint import Endpoint
@@ -44,13 +46,25 @@ async def _text(session: Session, event: Event, setting: dict[str, Any]) -> str:
     """Return what the model is told."""
     left_ms = round((event.deadline - monotonic()) * 1_000) - DELIVERY_MS if event.deadline else REMINDER_MS
     is_awaited = event.reaches_model and left_ms > 0
+    ask = partial(asyncio.to_thread, _from_server, event) if event.remote else partial(reminder, session)
     if event.is_start and is_awaited:
-        return await reminder(session, briefing, setting | {"compacted": event.loses_context}, left_ms)
+        return await ask(briefing, setting | {"compacted": event.loses_context}, left_ms)
     if event.loses_context:
-        await reminder(session, briefing, setting | {"compacted": True, "budget": 0}, REMINDER_MS)
+        await ask(briefing, setting | {"compacted": True, "budget": 0}, REMINDER_MS)
     if event.is_prompt and is_awaited:
         asked = {"prompt": event.prompt, "turn": event.turn, "brief": True}
-        return await reminder(session, remind, setting | asked, left_ms)
+        return await ask(remind, setting | asked, left_ms)
+    return ""
+
+
+def _from_server(event: Event, operation: Operation[..., Any], inputs: dict[str, Any], limit_ms: int) -> str:
+    """Like ``reminder``, but ask the hook's server."""
+    from ..client.assistant import Remote
+
+    agent = f"{event.client} hook".strip()
+    with suppress(MemoraDBError), Remote(*event.remote).connect(event.token, agent, limit_ms / 1e3) as database:
+        parameters = operation.statement_parameters(inputs)
+        return database.execute(operation.statement, parameters, timeout_ms=limit_ms).rows[0][0]
     return ""
 
 

@@ -32,6 +32,7 @@ class Handler(BodyHandler):
     """A handler of JSON requests."""
 
     protocol = "http"
+    is_model = False
     endpoint: Endpoint
     session: Session
     """Set by ``authenticate``."""
@@ -100,6 +101,7 @@ class Handler(BodyHandler):
             secret=bearer(headers.get("Authorization", "")),
             name=headers.get("User-Agent", ""),
             address=self.request.remote_ip or "",
+            is_model=self.is_model,
             options=self.request_options(),
         )
 

@@ -162,9 +162,13 @@ class Handlers:
             code = types.INVALID_PARAMS if isinstance(error, EntityNotFound) else types.INTERNAL_ERROR
             raise MCPError(code, error_text(error), {"uri": params.uri}) from error
         session.record_question("resource", {"uri": params.uri}, text)
-        mime_type = "text/plain" if params.uri.startswith("memoradb://schema") else "application/json"
-        contents = types.TextResourceContents(uri=params.uri, mime_type=mime_type, text=text)
-        return types.ReadResourceResult(contents=[contents])
+        return resource_result(params.uri, text)
+
+
+def resource_result(uri: str, text: str) -> types.ReadResourceResult:
+    """Wrap the text of a resource."""
+    mime_type = "text/plain" if uri.startswith("memoradb://schema") else "application/json"
+    return types.ReadResourceResult(contents=[types.TextResourceContents(uri=uri, mime_type=mime_type, text=text)])
 
 
 def _tool(tool: Tool) -> types.Tool:
@@ -194,7 +198,11 @@ def make_server(endpoint: Callable[[], Awaitable[Endpoint]], client: Client, add
         from .server_memory import GraphHandlers
 
         return GraphHandlers(endpoint, client, address).server()
-    handlers = Handlers(endpoint, client, address)
+    return server_of(Handlers(endpoint, client, address), client)
+
+
+def server_of(handlers: Handlers, client: Client) -> Server[Any]:
+    """Register the handlers with a new server."""
     server = Server(
         "memoradb",
         title="MemoraDB",

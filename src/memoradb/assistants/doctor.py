@@ -19,7 +19,8 @@ import memoradb
 from memoradb.core.errors import MemoraDBError
 from memoradb.core.version import __version__
 from memoradb.exchange.transcripts import json_object, text_at, value_at
-from memoradb.server.hook import PROBE
+from memoradb.server.client.assistant import Remote
+from memoradb.server.hook import PROBE, REMOTE
 from memoradb.sharing.call import Unreachable, ask
 from memoradb.sharing.holder import holder_of
 from memoradb.sharing.store import VARIABLE, own_store
@@ -80,7 +81,8 @@ class Doctor(ExitStack):
         hooks = sorted({tuple(one) for file in files for one in _parsed(file, file.hook_commands)})
         data = _option(server, "--data")
         capture = next((list(hook[hook.index("--capture") :]) for hook in hooks if "--capture" in hook), [])
-        launch = Launch(server[: server.index("mcp")], ["--data", data] if data else [], capture)
+        remote = Remote(*(_option(server, name) for name in REMOTE))
+        launch = Launch(server[: server.index("mcp")], ["--data", data] if data else remote.options, capture)
         again = f"Run `{shell_line([NAME, 'install', name, *launch.options, *capture], 'powershell')}`."
 
         for command in (server, *hooks):
@@ -98,18 +100,20 @@ class Doctor(ExitStack):
         environment = {key: value for key, value in os.environ.items() if not key.startswith((VARIABLE, "GOOSE_"))}
         added = next((one for key in ("env", "envs", "environment") if isinstance(one := entry.get(key), dict)), {})
         store = os.path.abspath(os.path.expanduser(data or str(added.get(VARIABLE, "")) or own_store()))
-        if hooks and not data and store != own_store():
+        if hooks and not (data or remote.url) and store != own_store():
             raise Problem(
                 f"The server has another store than the hook. Install again with --data {shlex.quote(store)}."
             )
-        _check_holder(store)
+        if not remote.url:
+            _check_holder(store)
         if (key := repr((server, added))) not in self._tools:
             self._tools[key] = self._serve(server, environment | {key: str(value) for key, value in added.items()})
         for hook in hooks:
             _check_answer(list(hook), environment)
         hook_name = f"{_option(list(hooks[0]), '--client')} hook" if hooks else ""
-        tool_called, hook_called = _last_calls(store, _MCP_NAMES.get(name, name.replace("-", "")), hook_name)
-        return Health(store, self._tools[key], tool_called, bool(hooks), bool(capture), hook_called)
+        opener = remote.connect if remote.url else lambda: memoradb.open(store)
+        tool_called, hook_called = _last_calls(opener, _MCP_NAMES.get(name, name.replace("-", "")), hook_name)
+        return Health(remote.url or store, self._tools[key], tool_called, bool(hooks), bool(capture), hook_called)
 
     def _serve(self, command: list[str], environment: dict[str, str]) -> int:
         """Start a server, recall something, and return the number of its tools."""
@@ -203,10 +207,12 @@ def _check_answer(hook: list[str], environment: dict[str, str]) -> None:
     raise Problem(f"The hook gets no answer from the store. {why[0]}")
 
 
-def _last_calls(store: str, mcp_name: str, hook_name: str) -> tuple[datetime | None, datetime | None]:
+def _last_calls(
+    opener: Callable[[], memoradb.Database], mcp_name: str, hook_name: str
+) -> tuple[datetime | None, datetime | None]:
     """Return when a client last called a tool, and when its hook last gave it something."""
     try:
-        with memoradb.open(store) as database:
+        with opener() as database:
             activity = database.memory.activity
 
             def last(names: list[str]) -> datetime | None:

@@ -20,7 +20,8 @@ def run() -> bool:
             try:
                 if health := doctor.check(name):
                     works.append(True)
-                    click.echo(printable(f"{name}: works, with {shown(Path(health.store))}\n{_details(health)}"))
+                    where = health.store if "://" in health.store else shown(Path(health.store))
+                    click.echo(printable(f"{name}: works, with {where}\n{_details(health)}"))
                     if client.note and not (health.tool_called and (health.hook_called or not health.has_hook)):
                         click.echo(printable(f"  If you have not yet: {client.note}"))
                 elif client.is_present:

@@ -18,9 +18,10 @@ import memoradb
 from memoradb.assistants.install import NAME, files
 from memoradb.assistants.install.clients import Client, clients
 from memoradb.assistants.install.launch import Launch, this_program
-from memoradb.core.errors import MemoraDBError
+from memoradb.core.errors import AuthenticationError, MemoraDBError
 from memoradb.core.printable import printable
 from memoradb.exchange import history
+from memoradb.server.client.assistant import Remote
 from memoradb.server.hook.events import Scope
 from memoradb.sharing.store import VARIABLE, own_store
 
@@ -42,22 +43,39 @@ def run(
     remove: bool,
     yes: bool,
     dry_run: bool,
+    remote: Remote | None = None,
 ) -> bool:
     """Install into the named clients, or all that are present. Return whether every step succeeded."""
-    data = data or os.environ.get(VARIABLE)  # clients do not pass the variable on
+    if remote and not remove:
+        _check_server(remote, model)
+    data = None if remote else data or os.environ.get(VARIABLE)  # clients do not pass the variable on
     capturing = ["--capture", *_paths("--only", *scope.only), *_paths("--except", *scope.excepted)]
-    launch = Launch(this_program(), _paths("--data", data) if data else [], capturing if capture else [])
+    where = remote.options if remote else _paths("--data", data) if data else []
+    launch = Launch(this_program(), where, capturing if capture else [])
     chosen = _choose(names, launch, remove)
     done, is_complete = _edit(chosen, launch, remove, yes, dry_run)
     if not (remove or dry_run):
-        _set_zone(data and launch.options[1])
+        if not remote:
+            _set_zone(data and launch.options[1])
         if imports or (done and imports is None):
-            is_complete &= _offer_import(data and launch.options[1], scope, imports, yes)
-        if model or done:
+            is_complete &= _offer_import(data and launch.options[1], scope, imports, yes, remote)
+        if (model or done) and not remote:
             is_complete &= _offer_model(data and launch.options[1], model, yes)
         if done:
             click.echo("\n".join([*(f"{name}: {chosen[name].note}" for name in done if chosen[name].note), TRY]))
     return is_complete
+
+
+def _check_server(remote: Remote, model: str | None) -> None:
+    """Connect as the assistants will: without this shell's MEMORADB_TOKEN, which they do not pass on."""
+    if model not in (None, "none"):
+        raise click.UsageError("A server's model is chosen on its machine, with `memoradb memory reembed`.")
+    try:
+        with remote.connect() as database:
+            database.execute("RETURN 1")
+    except AuthenticationError as error:
+        error.hint = "Put your token in a file that only you can read, and give --token-file FILE."
+        raise
 
 
 def _edit(chosen: dict[str, Client], launch: Launch, remove: bool, yes: bool, dry_run: bool) -> tuple[list[str], bool]:
@@ -109,7 +127,7 @@ def _set_zone(data: str | None) -> None:
             click.echo(printable(f"The store's time zone was not set to {zone}: {error}"), err=True)
 
 
-def _offer_import(data: str | None, scope: Scope, imports: bool | None, yes: bool) -> bool:
+def _offer_import(data: str | None, scope: Scope, imports: bool | None, yes: bool, remote: Remote | None) -> bool:
     """Import the assistants' history if the user wants that. Return False if nothing could be read."""
     if not (found := history.found()):
         return True
@@ -120,8 +138,9 @@ def _offer_import(data: str | None, scope: Scope, imports: bool | None, yes: boo
             return True
     from . import memory_import  # loads the engine
 
+    where = {"url": remote.url, "token": remote.token()} if remote else {"data": data}
     try:
-        click.get_current_context().invoke(memory_import.command, paths=found, data=data, has_folder=scope.has)
+        click.get_current_context().invoke(memory_import.command, paths=found, has_folder=scope.has, **where)
     except SystemExit as end:  # the report has said what was skipped
         return end.code != 1
     return True

@@ -16,7 +16,16 @@ from .cluster import cluster
 from .config import config, with_settings
 from .fuzz import fuzz
 from .memory import memory
-from .options import data_option, format_option, import_option, read_option, scope_options, store_option, target_options
+from .options import (
+    data_option,
+    format_option,
+    import_option,
+    read_option,
+    scope_options,
+    server_options,
+    store_option,
+    target_options,
+)
 from .tokens import token as token_command
 from .transfer import export_command, import_command
 
@@ -59,18 +68,22 @@ def serve(settings: Settings) -> None:
 
 @commands.command()
 @store_option()
+@server_options
 @click.option("--port", type=click.IntRange(0, 65_535), help="Port on 127.0.0.1. Defaults to the first free from 7690.")
 @click.option("--no-browser", is_flag=True, help="Only print the link.")
-def window(data: str | None, port: int | None, no_browser: bool) -> None:
+def window(data: str | None, port: int | None, no_browser: bool, remote: Any) -> None:
     """See and correct memories in your browser.
 
     Assistants go on using the store meanwhile. The window stays open until Ctrl-C.
     """
     from memoradb.sharing.store import directory
 
-    from .window import run_window
+    from .window import open_remote_window, run_window
 
-    run_window(directory(data), port, not no_browser)
+    if remote:
+        open_remote_window(remote, not no_browser)
+    else:
+        run_window(directory(data), port, not no_browser)
 
 
 @commands.command()
@@ -260,6 +273,7 @@ def status(data: str | None, as_json: bool) -> None:
 
 @commands.command()
 @store_option()
+@server_options
 @click.option(
     "--tools",
     type=click.Choice(["standard", "core", "all", "server-memory"]),
@@ -271,7 +285,7 @@ def status(data: str | None, as_json: bool) -> None:
 )
 @click.option("--read-only", is_flag=True, help="Offer only read-only tools.")
 @import_option("Without it, LOAD CSV is off.")
-def mcp(data: str | None, tools: str, read_only: bool, import_directory: str | None) -> None:
+def mcp(data: str | None, tools: str, read_only: bool, import_directory: str | None, remote: Any) -> None:
     """Serve MCP over standard input and output.
 
     Configure an MCP client to start this command to give its model long-term memory. Any number of clients and other
@@ -282,14 +296,19 @@ def mcp(data: str | None, tools: str, read_only: bool, import_directory: str | N
     from memoradb.server.mcp.relay import Client
     from memoradb.sharing.store import directory
 
-    from .mcp import run
+    from .mcp import run, run_remote
 
-    run(directory(data), Client(tools, read_only, secrets.token_hex(8), import_directory=import_directory or ""))
+    client = Client(tools, read_only, secrets.token_hex(8), import_directory=import_directory or "")
+    if remote:
+        run_remote(remote, client)
+    else:
+        run(directory(data), client)
 
 
 @commands.command()
 @click.argument("clients", nargs=-1, metavar="[CLIENT]...")
 @store_option()
+@server_options
 @click.option("--capture", is_flag=True, help="Also store what is said in each session.")
 @scope_options
 @click.option(

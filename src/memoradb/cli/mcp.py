@@ -15,7 +15,7 @@ import threading
 import time
 from contextlib import suppress
 from socket import SHUT_RDWR, socket
-from typing import BinaryIO, Final
+from typing import TYPE_CHECKING, BinaryIO, Final
 
 from memoradb.core import model_marks
 from memoradb.core.errors import ConfigurationError, DatabaseLocked, MemoraDBError
@@ -30,6 +30,9 @@ from .ending import ended_from_outside
 from .mcp_holder import McpHolder, fail
 from .mcp_standby import Standby
 
+if TYPE_CHECKING:
+    from memoradb.server.client.assistant import Remote
+
 ANSWERING_SECONDS: Final = 30.0
 """How long to wait for pending responses after the end of input."""
 
@@ -40,12 +43,27 @@ def run(directory: str, client: Client) -> None:
     Raises:
         MemoraDBError: the store can be neither opened nor joined.
     """
+    conversation = Conversation(directory, _located(client))
+    with ended_from_outside(conversation.close):
+        conversation.run()
+
+
+def run_remote(remote: Remote, client: Client) -> None:
+    """Like ``run``, with the memory of a server."""
+    import asyncio
+
+    from memoradb.server.mcp.remote import serve_stdio
+
+    if client.tools == "server-memory" or client.import_directory:
+        raise ConfigurationError("--tools server-memory and --import-directory need a directory, not --url.")
+    asyncio.run(serve_stdio(remote, os.environ.get("MEMORADB_TOKEN"), _located(client)))
+
+
+def _located(client: Client) -> Client:
     client = client._replace(memory_file=os.environ.get("MEMORY_FILE_PATH", ""), folder=_folder())
     if model_marks.VARIABLE in os.environ or model_marks.is_marked(client.folder):
         raise ConfigurationError("An assistant gets no memory tools while it works as MemoraDB's language model.")
-    conversation = Conversation(directory, client)
-    with ended_from_outside(conversation.close):
-        conversation.run()
+    return client
 
 
 def _folder() -> str:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from functools import wraps
 from typing import Any
 
 import click
@@ -39,6 +40,26 @@ def target_options(command: Any) -> Any:
     for option in options:
         command = option(command)
     return command
+
+
+def server_options(command: Any) -> Any:
+    """Add ``--url``, ``--token-file`` and ``--ca-file``, and pass them on as ``remote``, which is None without them."""
+
+    @click.option("--url", help="A server's HTTP address instead of a directory: https://HOST:PORT[/db/NAME].")
+    @click.option("--token-file", metavar="FILE", help="A file with the server's token, instead of MEMORADB_TOKEN.")
+    @wraps(command)
+    def with_remote(url: str | None, token_file: str | None, ca_file: str | None = None, **options: Any) -> Any:
+        if url is None:
+            if token_file or ca_file:
+                raise click.UsageError("--token-file and --ca-file need --url.")
+            return command(remote=None, **options)
+        if options["data"] is not None:
+            raise click.UsageError("Give either --data DIRECTORY or --url ADDRESS.")
+        from memoradb.server.client.assistant import Remote
+
+        return command(remote=Remote(url, token_file, ca_file).checked(), **options)
+
+    return with_remote
 
 
 def read_option(command: Any) -> Any:

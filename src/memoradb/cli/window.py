@@ -3,15 +3,18 @@
 from __future__ import annotations
 
 import asyncio
+import os
 import secrets
 import tempfile
 import threading
+import time
 import webbrowser
 from contextlib import suppress
 from functools import cache
 from pathlib import Path
 from socket import socket
 from typing import Final
+from urllib.parse import quote
 
 import click
 
@@ -19,6 +22,7 @@ from memoradb.core.clock import SystemClock
 from memoradb.core.errors import ConfigurationError, StorageError
 from memoradb.core.garbage import short_collections
 from memoradb.server.app import listening_socket
+from memoradb.server.client.assistant import Remote
 from memoradb.server.config import ServerConfig
 from memoradb.server.proxy import LOOPBACK, Contents
 from memoradb.server.window_key import ensure_key
@@ -27,6 +31,9 @@ from .serve import serve_until_stopped
 
 PORTS: Final = range(7690, 7700)
 """The default ports. A restart takes the same one, so open windows reconnect."""
+
+BROWSER_SECONDS: Final = 15
+"""Time that a browser has to read the file with a server's link."""
 
 
 def run_window(data: str, port: int | None, opens_browser: bool) -> None:
@@ -48,13 +55,34 @@ def run_window(data: str, port: int | None, opens_browser: bool) -> None:
             link = f"http://{LOOPBACK}:{number}/?token={key()}"
             click.echo(f"The window on {data}:\n  {link}\nKeep this link to yourself. Ctrl-C closes the window.")
             if opens_browser:
-                # Other users can read a browser's arguments, so it gets a private file that leads to the link.
-                page = Path(private, "window.html")
-                page.write_text(f'<!doctype html><meta http-equiv="refresh" content="0; url={link}">')
-                threading.Thread(target=webbrowser.open, args=(page.as_uri(),), daemon=True).start()
+                _browse(link, private)
 
         with short_collections(SystemClock()):
             asyncio.run(serve_until_stopped(data, configure, [listener], announce, {}))
+
+
+def open_remote_window(remote: Remote, opens_browser: bool) -> None:
+    """Lead to the window that a server has itself."""
+    if not (token := remote.token(os.environ.get("MEMORADB_TOKEN"))):
+        hint = "Give --token-file or MEMORADB_TOKEN. A server without tokens prints its link when it starts."
+        raise ConfigurationError("A server's window needs a token.", hint=hint)
+    with remote.connect(token) as database:
+        database.execute("RETURN 1")  # report a wrong address or token here
+    link = f"{remote.url}/?token={quote(token, safe='')}"
+    if not opens_browser:
+        click.echo(f"The window on {remote.url}:\n  {link}\nKeep this link to yourself: it has your token.")
+        return
+    click.echo(f"Opening the window on {remote.url} in your browser.")
+    with tempfile.TemporaryDirectory(prefix="memoradb-") as private:
+        _browse(link, private)
+        time.sleep(BROWSER_SECONDS)
+
+
+def _browse(link: str, private: str) -> None:
+    """Other users can read a browser's arguments, so it gets a file in a private folder that leads to the link."""
+    page = Path(private, "window.html")
+    page.write_text(f'<!doctype html><meta http-equiv="refresh" content="0; url={link}">')
+    threading.Thread(target=webbrowser.open, args=(page.as_uri(),), daemon=True).start()
 
 
 def _listen(port: int | None) -> socket:

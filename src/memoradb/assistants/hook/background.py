@@ -27,10 +27,12 @@ def main(store: str) -> None:
     """Capture the event on standard input, if any, and hold the store."""
     PROGRAM.set("memoradb memory hook")
     if (event := parse(sys.stdin.buffer.read())).has_said:
+        from memoradb.server.client.assistant import Remote
+
         from .capture import capture
 
         # The holder is often the client's MCP server, which is ending too. A joined database survives that.
-        with memoradb.open(store) as database:
+        with Remote(*event.remote).connect(event.token) if event.remote else memoradb.open(store) as database:
             capture(database, event)
     os.chdir(os.path.abspath(os.sep))  # the client's directory may be deleted or unmounted
     signal.signal(signal.SIGTERM, signal.default_int_handler)

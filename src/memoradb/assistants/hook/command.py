@@ -6,9 +6,9 @@ import sys
 import time
 
 from memoradb.core.model_marks import VARIABLE
-from memoradb.server.hook import OPTIONS, PRINT, SAID, WRITE
+from memoradb.server.hook import OPTIONS, PRINT, REMOTE, SAID, WRITE
 from memoradb.sharing.knock import knock
-from memoradb.sharing.store import directory
+from memoradb.sharing.store import directory, own_store
 
 ANSWER_SECONDS = 1.2
 """How long to wait for the holder. Claude Code allows 1.5 seconds at the end of a session."""
@@ -27,7 +27,7 @@ def main() -> None:
         name, _, value = argument.partition("=")
         if argument == "--capture":
             capture = True
-        elif name in ("--data", "--client", "--only", "--except") and (value := value or next(arguments, "")):
+        elif name in ("--data", "--client", "--only", "--except", *REMOTE) and (value := value or next(arguments, "")):
             options.append((name, value))
         else:
             break
@@ -42,11 +42,21 @@ def run(data: str | None, capture: bool, options: list[tuple[str, str]]) -> None
         if (event := _read_event()) and VARIABLE not in os.environ:
             deadline = time.monotonic() + ANSWER_SECONDS
             options = [*options, ("deadline", str(deadline)), ("cwd", _working_folder())]
+            if "--url" in dict(options):
+                data, options = _for_server(options)
             event = b"".join(OPTIONS + os.fsencode("=".join(option)) for option in options) + OPTIONS * 2 + event
             _answer(os.path.abspath(os.path.expanduser(directory(data))), event, capture, deadline)
     except Exception:
         if os.environ.get("MEMORADB_HOOK_DEBUG"):
             raise
+
+
+def _for_server(options: list[tuple[str, str]]) -> tuple[str, list[tuple[str, str]]]:
+    """Return an empty store whose holder asks the server, and its options. Loading TLS here would delay each prompt."""
+    store = f"{own_store()}-remote"
+    os.makedirs(os.path.dirname(store), mode=0o700, exist_ok=True)
+    files = [(name, os.path.abspath(os.path.expanduser(value))) for name, value in options if name in REMOTE[1:]]
+    return store, [*options, *files, ("token", os.environ.get("MEMORADB_TOKEN", ""))]
 
 
 def _working_folder() -> str:

@@ -15,7 +15,8 @@ Shell = Literal["sh", "powershell", "cmd"]
 
 _WORD: Final = r"""(?:'[^']*'|"[^"]*"|[^\s'";&|])+"""
 _HOOK_LINE: Final = re.compile(
-    rf"(?:& )?({_WORD}(?: -P)?(?: -m {NAME})?) memory hook(?: --capture| --(?:data|client|only|except)[ =]{_WORD})*"
+    rf"(?:& )?({_WORD}(?: -P)?(?: -m {NAME})?) memory hook"
+    rf"(?: --capture| --(?:data|client|only|except|url|token-file|ca-file)[ =]{_WORD})*"
 )
 
 

@@ -1,0 +1,56 @@
+"""The server that an assistant's MCP server, hook and installer use in place of a directory."""
+
+from __future__ import annotations
+
+import os
+from pathlib import Path
+from typing import Any, NamedTuple, cast
+
+from memoradb.core.errors import ConfigurationError
+from memoradb.core.origin import PROGRAM
+from memoradb.database import Database
+
+from .address import TIMEOUT_SECONDS, connect
+from .http_client import HttpBackend
+
+
+class Remote(NamedTuple):
+    """The options ``--url``, ``--token-file`` and ``--ca-file``. None is a secret, so they may be in process lists."""
+
+    url: str
+    token_file: str | None = None
+    ca_file: str | None = None
+
+    def checked(self) -> Remote:
+        """Return it with absolute paths. Raise ``ConfigurationError`` unless the address is a server's HTTP port."""
+        if not self.url.lower().startswith(("http://", "https://")):
+            raise ConfigurationError("--url needs the server's HTTP port here, such as https://HOST:8080.")
+        if any(mark in self.url for mark in "@?"):
+            raise ConfigurationError("--url takes no user or token.", hint="Give the token with --token-file.")
+        return Remote(self.url.rstrip("/"), *(path and os.path.abspath(os.path.expanduser(path)) for path in self[1:]))
+
+    @property
+    def options(self) -> list[str]:
+        """The words for a command line."""
+        named = zip(("--url", "--token-file", "--ca-file"), self, strict=True)
+        return [word for name, value in named if value for word in (name, value)]
+
+    def token(self, default: str | None = None) -> str | None:
+        """Read the token anew, so that it can be replaced. Without a file, return ``default``."""
+        try:
+            return Path(self.token_file).read_text("utf-8-sig").strip() if self.token_file else default or None
+        except (OSError, ValueError) as error:
+            raise ConfigurationError(f"The token file {self.token_file} cannot be read: {error}.") from error
+
+    def connect(self, token: str | None = None, agent: str = "", seconds: float = TIMEOUT_SECONDS) -> Database:
+        """Connect under the name ``agent``. ``token`` counts if there is no file."""
+        previous = PROGRAM.set(ascii(agent[:256])[1:-1] or PROGRAM.get())
+        try:
+            return connect(self.url, token=self.token(token), timeout=seconds)
+        finally:
+            PROGRAM.reset(previous)
+
+    def post(self, path: str, body: dict[str, Any], token: str | None = None, agent: str = "") -> Any:
+        """Send JSON on a new connection, and return the answer."""
+        with self.connect(token, agent) as database:
+            return cast(HttpBackend, database.backend).post(path, body)

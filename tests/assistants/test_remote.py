@@ -1,0 +1,125 @@
+"""The MCP server, the hook, the installer and the window with ``--url``."""
+
+import asyncio
+import json
+import os
+import subprocess
+import sys
+
+import pytest
+
+import memoradb
+from memoradb.assistants.hook import command
+from memoradb.core.errors import AuthenticationError, ConfigurationError
+from memoradb.sharing.leaving import dismiss
+from memoradb.sharing.store import own_store
+from tests.cli.command import memoradb as cli
+from tests.ports import free_port
+from tests.server.served import eventually, serve
+
+from .test_hook import ASKED, CLAUDE, FACT, captured, transcript
+
+SECRET = "the-secret"
+PROJECT = "example.org/team/apollo"
+
+
+@pytest.fixture
+def served(home):
+    with serve(token=SECRET) as served:
+        served.database.memory.store(FACT)
+        yield served
+    dismiss(f"{own_store()}-remote")
+
+
+@pytest.fixture
+def options(served, tmp_path):
+    (tmp_path / "token").write_text(f"{SECRET}\n")
+    return ["--url", served.http_url, "--token-file", str(tmp_path / "token")]
+
+
+@pytest.fixture
+def repository(tmp_path):
+    (git := tmp_path / "work" / ".git").mkdir(parents=True)
+    (git / "HEAD").write_text("ref: refs/heads/main\n")
+    (git / "config").write_text(f'[remote "origin"]\n\turl = https://{PROJECT}.git\n')
+    return str(git.parent)
+
+
+def test_the_hook_reminds_from_the_server_and_is_silent_if_it_cannot(options, home, monkeypatch):
+    monkeypatch.setenv("MEMORADB_HOOK_DEBUG", "1")
+    monkeypatch.setattr(command, "ANSWER_SECONDS", 60)
+
+    def hook(session, *flags):
+        ran = cli("memory", "hook", *flags, stdin=json.dumps(CLAUDE | {"session_id": session, "prompt": ASKED}))
+        assert ran.exit_code == 0
+        return ran.output
+
+    with memoradb.open(f"{own_store()}-remote"):
+        assert FACT in hook("1", *options)
+        assert hook("1", *options) == ""
+        assert hook("2", *options[:2]) == ""
+        assert hook("3", *options[:3], "missing") == ""
+        assert hook("4", "--url", f"http://127.0.0.1:{free_port()}") == ""
+    assert not os.path.exists(own_store())
+
+
+@pytest.mark.slow
+def test_the_hook_reads_the_transcript_and_the_project_on_its_own_machine(served, repository, tmp_path):
+    path = transcript(tmp_path, {"type": "user", "message": {"content": "We deploy on Fridays."}})
+    event = {"hook_event_name": "Stop", "session_id": "s", "transcript_path": path, "cwd": repository}
+    line = [sys.executable, "-m", "memoradb", "memory", "hook", "--capture", "--url", served.http_url]
+    done = subprocess.run(line, input=json.dumps(event).encode(), env=os.environ | {"MEMORADB_TOKEN": SECRET})
+    assert done.returncode == 0
+    eventually(lambda: captured(served.database) == ["We deploy on Fridays."], 60)
+    assert served.database.memory.concepts("captured")[0].project == PROJECT
+    eventually(lambda: os.path.exists(f"{own_store()}-remote/memoradb.json"), 60)  # so that it can be dismissed
+
+
+@pytest.mark.slow
+def test_a_model_stores_on_the_server_in_the_project_of_its_folder(served, options, repository):
+    from mcp import ClientSession, StdioServerParameters, stdio_client
+
+    async def converse():
+        started = StdioServerParameters(
+            command=sys.executable, args=["-m", "memoradb", "mcp", *options], cwd=repository, env=dict(os.environ)
+        )
+        async with stdio_client(started) as streams, ClientSession(*streams) as session:
+            await session.initialize()
+            assert not (await session.call_tool("store_memory", {"content": "We deploy on Fridays."})).is_error
+            assert FACT in (await session.call_tool("recall_memories", {"question": ASKED})).content[0].text
+            assert "Memory" in (await session.read_resource("memoradb://schema")).contents[0].text
+            assert FACT in (await session.get_prompt("memory_context", {"topic": ASKED})).messages[0].content.text
+            refused = await session.call_tool("query", {"query": "CREATE ()"})
+            assert refused.is_error
+
+    asyncio.run(converse())
+    found = served.database.memory.recall("deploy on Fridays")[0]
+    assert found.project == PROJECT
+    assert served.server.core.served.by_protocol.keys() == {"mcp"}
+
+
+@pytest.mark.slow
+def test_an_installation_for_a_server_works_and_holds_no_token(options, home):
+    assert cli("install", "claude-code", "--yes", "--capture", *options).exit_code == 0
+    written = (home / ".claude.json").read_text() + (home / ".claude/settings.json").read_text()
+    assert options[1] in written and SECRET not in written
+    assert "Up to date" in cli("install", "claude-code", "--yes", "--capture", *options).output
+    assert f"works, with {options[1]}" in cli("doctor").output
+    assert "Removed" in cli("install", "claude-code", "--yes", "--remove").output
+    assert not (home / ".claude/settings.json").exists() and not os.path.exists(own_store())
+
+
+def test_the_installer_changes_nothing_without_a_valid_token(options, home):
+    error = cli("install", "cursor", "--yes", *options[:2]).exception
+    assert isinstance(error, AuthenticationError) and "--token-file" in error.hint
+    assert not home.exists()
+
+
+def test_the_window_command_leads_to_the_servers_window(served, options):
+    link = cli("window", "--no-browser", *options).output.splitlines()[1].strip()
+    assert served.request("GET", link.removeprefix(served.http_url)).status == 303
+
+
+@pytest.mark.parametrize("url", ["memoradb://127.0.0.1:1", "http://127.0.0.1:1/?token=a", "http://a:b@127.0.0.1:1"])
+def test_an_address_is_http_and_has_no_secret(url):
+    assert isinstance(cli("window", "--url", url).exception, ConfigurationError)
