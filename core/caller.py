@@ -41,6 +41,11 @@ class Caller(Struct, frozen=True):
         """The name of its token, or else what it calls itself."""
         return self.origin.principal or ""
 
+    @property
+    def is_restricted(self) -> bool:
+        """Whether some space is out of its reach."""
+        return self.spaces is not None and self.spaces.is_partial
+
 
 OWNER: Final = Caller()
 
@@ -52,6 +57,8 @@ class Need(Flag):
     WRITER = auto()
     NO_MODEL = auto()
     LOCAL = auto()
+    ALL_SPACES = auto()
+    OWNER = WRITER | NO_MODEL | LOCAL | ALL_SPACES
 
 
 class Action(Enum):
@@ -59,14 +66,17 @@ class Action(Enum):
 
     READ = "read", Need.NOTHING
     WRITE = "write", Need.WRITER
-    CHECKPOINT = "write a checkpoint", Need.WRITER
-    SEE_OTHERS = "see the transactions of others", Need.WRITER
-    WATCH_CLUSTER = "look at the cluster", Need.NO_MODEL
-    OPERATE_CLUSTER = "operate the cluster", Need.WRITER | Need.NO_MODEL
-    BACK_UP = "work with backups", Need.WRITER | Need.NO_MODEL
-    CHOOSE_BACKUP = "choose the target, key or retention of backups", Need.WRITER | Need.NO_MODEL | Need.LOCAL
-    CHOOSE_MODEL = "choose the store's models", Need.WRITER | Need.NO_MODEL | Need.LOCAL
-    CALL = "use the files and ports of the server's process", Need.WRITER | Need.NO_MODEL | Need.LOCAL
+    CHANGE_SCHEMA = "create or drop indexes and constraints", Need.WRITER | Need.ALL_SPACES
+    READ_FILES = "read files", Need.ALL_SPACES
+    WATCH_SERVER = "see the server's metrics", Need.ALL_SPACES
+    CHECKPOINT = "write a checkpoint", Need.WRITER | Need.ALL_SPACES
+    SEE_OTHERS = "see the transactions of others", Need.WRITER | Need.ALL_SPACES
+    WATCH_CLUSTER = "look at the cluster", Need.NO_MODEL | Need.ALL_SPACES
+    OPERATE_CLUSTER = "operate the cluster", Need.WRITER | Need.NO_MODEL | Need.ALL_SPACES
+    BACK_UP = "work with backups", Need.WRITER | Need.NO_MODEL | Need.ALL_SPACES
+    CHOOSE_BACKUP = "choose the target, key or retention of backups", Need.OWNER
+    CHOOSE_MODEL = "choose the store's models", Need.OWNER
+    CALL = "use the files and ports of the server's process", Need.OWNER
 
     def __init__(self, words: str, needs: Need) -> None:
         self.words, self.needs = words, needs
@@ -84,6 +94,9 @@ def refusal(caller: Caller, action: Action, is_read_only: bool = False) -> Memor
         who = f"The token `{caller.token}`" if caller.is_read_only and caller.token else "This connection"
         problem = "the statement writes" if action is Action.WRITE else f"needs write access to {action.words}"
         message = f"{who} may only read, and {problem}."
+    elif caller.is_restricted and Need.ALL_SPACES in action.needs:
+        message = f"This caller is restricted to some spaces, and may not {action.words}."
+        return MemQLError(message, code="Neo.ClientError.Security.Forbidden", gqlstatus="42NFF")
     elif not caller.is_local and Need.LOCAL in action.needs:
         return ConfigurationError(
             f"A client of a server may not {action.words}.",

@@ -17,6 +17,9 @@ SPACE: Final = "space"
 
 DEFAULT_SPACE: Final = ""
 
+WITHHELD: Final = "withheld"
+"""The property that is true of a memory that no model may see."""
+
 GLOBAL_LABELS: Final = frozenset(("MemoryPolicy",))
 """Nodes with these labels and no space hold settings. Every caller reads them, and only unrestricted ones write."""
 
@@ -70,6 +73,11 @@ class Spaces(Struct, frozen=True):
     """The space of new nodes that name none."""
     hides_withheld: bool = False
     """Whether memories that wait for review, or that a person has hidden, are invisible too."""
+
+    @property
+    def is_partial(self) -> bool:
+        """Whether some space is out of reach, unlike for a model that only lacks the withheld memories."""
+        return self.read != ALL or self.write not in (ALL, NONE)
 
     @classmethod
     def of(cls, spaces: str | Iterable[str] = (), read_spaces: str | Iterable[str] = ()) -> Spaces:

@@ -9,7 +9,7 @@ plans. ``functions`` and ``procedures`` declare what queries can call, in terms 
 - ``activity`` registers the running statements, so that they can be listed and terminated.
 - ``nested`` runs the statements that procedures issue.
 - ``batched`` runs CALL { } IN TRANSACTIONS; ``carried`` keeps its rows valid between transactions.
-- ``as_of`` and ``past`` implement time travel, and ``changes`` the change feed.
+- ``as_of`` and ``past`` implement time travel, and ``changes`` the change feed; ``visible_changes`` filters both.
 """
 
 if __name__ != "memoradb.memql":

@@ -16,6 +16,7 @@ from .plan import nodes
 
 if TYPE_CHECKING:
     from memoradb.core.origin import Origin
+from memoradb.core.spaces import Spaces
     from memoradb.storage.engine import Engine
     from memoradb.storage.transactions.preemptible import PreemptibleTransaction
     from memoradb.storage.transactions.transaction import Transaction
@@ -85,9 +86,10 @@ class Statement(Cancellation):
         Recording reads costs time and is rarely needed, so a first attempt that is harmless to repeat goes without.
         An import has nothing to lose to other writers, so it runs without the lock until it commits.
         """
+        spaces = self.options.caller.spaces
         if not self.is_repeatable:
-            return storage.begin(exclusive=True, origin=origin)
-        own = self.own = storage.begin_preemptible(origin, is_favoured=self.attempt % FAVOURED_EVERY == 0)
+            return storage.begin(exclusive=True, origin=origin, spaces=spaces)
+        own = self.own = storage.begin_preemptible(origin, self.attempt % FAVOURED_EVERY == 0, spaces)
         if has_side_effects or self.attempt > 1:
             own.record_reads()
         elif imports:
@@ -140,8 +142,18 @@ class Activity:
 
     def visible(self) -> dict[str, Active]:
         """Return the transactions by id, oldest first. A read-only statement gets only those of its principal."""
-        found = {t.number: Active(t.principal, t.began_ns, [t.terminate]) for t in self._storage.open_transactions()}
+        if (me := self.current()) is None:
+            return {}
+        caller = me.options.caller
+
+        def is_near(spaces: Spaces | None) -> bool:
+            return not caller.is_restricted or spaces == caller.spaces  # callers without a token choose their names
+
+        begun = [transaction for transaction in self._storage.open_transactions() if is_near(transaction.spaces)]
+        found = {t.number: Active(t.principal, t.began_ns, [t.terminate]) for t in begun}
         for statement in self.statements.copy():
+            if not is_near(statement.options.caller.spaces):
+                continue
             active = found.setdefault(statement.number, Active(statement.principal, statement.began_ns, []))
             active.query, active.query_began_ns = statement.text, statement.began_ns
             active.stops.append(statement.cancel)
@@ -149,10 +161,7 @@ class Activity:
                 active.status = "Terminated"
             elif statement.thread in self._storage.writer_lock.waiting:
                 active.status = "Blocked"
-        me = self.current()
-        if me is None:
-            return {}
-        sees_others = not refusal(me.options.caller, Action.SEE_OTHERS, me.options.read_only)
+        sees_others = not refusal(caller, Action.SEE_OTHERS, me.options.read_only)
         return {
             f"memoradb-transaction-{number}": found[number]
             for number in sorted(found)

@@ -95,7 +95,7 @@ class BatchedRun:
         try:
             with ExitStack() as stack:
                 for number in sorted(self._stages):
-                    self._reader = stack.enter_context(self._context(self._engine.storage.snapshot()))
+                    self._reader = stack.enter_context(self._context(self._snapshot()))
                     self._replay = _buffered(self._stage(number, self._reader), self._reader)
                 result, _ = self._commit(self._rest, self._replay())
         except RecursionError:
@@ -105,6 +105,9 @@ class BatchedRun:
         summary = result.summary
         summary.counters, summary.position, summary.transaction = self._counters, self._position, self._transaction
         return result
+
+    def _snapshot(self) -> GraphView:
+        return self._engine.storage.snapshot(self._options.caller.spaces)
 
     def _rest(self, context: Context) -> StatementResult:
         """Run the clauses after the last stage."""
@@ -190,7 +193,7 @@ class BatchedRun:
         started, reads_graph = True, isinstance(stage.input, Eager)
         for pieces in _groups((_only(batch, stage.carried) for batch in rows), size, context):
             context.check()
-            context.view = self._engine.storage.snapshot()  # the input has read what it needs from the old one
+            context.view = self._snapshot()  # the input has read what it needs from the old one
             status: dict[str, Value] = {
                 "started": started,
                 "committed": False,
@@ -210,7 +213,7 @@ class BatchedRun:
                     status["errorMessage"], started = error.message, batching.on_error == "CONTINUE"
                 else:
                     status["committed"] = True
-                    out = settled(found, stage.variables, overlay, self._engine.storage.snapshot())
+                    out = settled(found, stage.variables, overlay, self._snapshot())
             for batch in out:
                 yield batch if batching.status is None else _with(batch, (batching.status,), status)
 

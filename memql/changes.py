@@ -12,12 +12,13 @@ from memoradb.core.cancellation import check_cancelled
 from memoradb.core.columns import Column, IntArray
 from memoradb.core.errors import ArgumentError, DatabaseClosed
 from memoradb.core.origin import Origin
+from memoradb.core.spaces import Spaces
 from memoradb.core.temporal import DateTime
 from memoradb.core.values import Value
 from memoradb.storage.changeset import Changeset
 from memoradb.storage.view import Element, GraphView
 
-from .past import Past, time_of
+from .past import Commit, Past, time_of
 
 ElementKind: TypeAlias = Literal["node", "relationship", "index"]
 ChangeKind: TypeAlias = Literal["created", "changed", "deleted"]
@@ -156,24 +157,40 @@ def check_after(after: int, past: Past) -> None:
         )
 
 
-def committed_changes(past: Past, after: int, upto: int | None = None) -> Iterator[CommittedChanges]:
+def committed_changes(
+    past: Past, after: int, upto: int | None = None, spaces: Spaces | None = None
+) -> Iterator[CommittedChanges]:
     """Yield the transactions after position ``after`` and up to ``upto``, in commit order.
 
     Raises:
         HistoryUnavailable: the history following ``after`` is no longer retained.
     """
-    for commit in past.history.changes(after, upto):
-        changes = tuple(changes_of(commit.changeset, past.uuid))
+    for commit, changes in seen_changes(past, after, upto, spaces):
         who = who_and_why(commit.changeset.origin)
-        yield CommittedChanges(commit.position, commit.transaction, time_of(commit.time_us), changes, **who)
+        yield CommittedChanges(commit.position, commit.transaction, time_of(commit.time_us), tuple(changes), **who)
 
 
-def followed_changes(past: Past, after: int, seconds: float | None = None) -> Iterator[CommittedChanges]:
+def seen_changes(
+    past: Past, after: int, upto: int | None, spaces: Spaces | None
+) -> Iterator[tuple[Commit, list[Change]]]:
+    """Yield commits with their changes. A caller with ``spaces`` gets only the commits of which it sees something."""
+    if spaces is None:
+        return ((commit, changes_of(commit.changeset, past.uuid)) for commit in past.history.changes(after, upto))
+    from .visible_changes import VisibleChanges
+
+    upto = past.position if upto is None else upto  # before the filter looks at the present
+    visible = VisibleChanges(past, spaces, after)
+    return ((commit, changes) for commit in past.history.changes(after, upto) if (changes := visible.of(commit)))
+
+
+def followed_changes(
+    past: Past, after: int, seconds: float | None = None, spaces: Spaces | None = None
+) -> Iterator[CommittedChanges]:
     """Yield the transactions after position ``after``, then new ones until closed or none comes for ``seconds``."""
     try:
         while True:
             newest = past.position
-            yield from committed_changes(past, after, newest)
+            yield from committed_changes(past, after, newest, spaces)
             after = newest
             if past.history.wait_beyond(after, seconds) is None:
                 return

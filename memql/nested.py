@@ -23,9 +23,11 @@ from typing import TYPE_CHECKING
 from msgspec import structs
 
 from memoradb.core import signals
+from memoradb.core.caller import Action, authorize
 from memoradb.core.cancellation import Cancellation
-from memoradb.core.errors import MemQLError, TransactionClosed, WriteConflict
+from memoradb.core.errors import ArgumentError, MemQLError, TransactionClosed, WriteConflict
 from memoradb.core.origin import Origin
+from memoradb.core.spaces import Spaces
 from memoradb.core.values import Value
 
 from .exec.runtime.context import Context
@@ -42,6 +44,8 @@ def limited(options: Options, caller: Context) -> Options:
     """Return the options for a nested statement, restricted by the caller's access mode and deadline."""
     outer, procedure = caller.options, caller.procedure
     assert outer is not None and procedure is not None
+    if options.caller.spaces is not None:
+        check_spaces(options.caller.spaces, caller)
     read_only = outer.read_only or options.read_only or outer.as_of is not None or procedure.mode == "READ"
     cancellation, own = caller.cancellation, options.cancellation
     if options.timeout_ms is not None and own is None:
@@ -62,9 +66,16 @@ def limited(options: Options, caller: Context) -> Options:
     )
 
 
+def check_spaces(spaces: Spaces | None, caller: Context) -> None:
+    """Reject a restricted database inside a procedure, whose statements share the view of the calling one."""
+    if spaces is not None and spaces != caller.view.spaces:
+        raise ArgumentError("A procedure cannot choose other spaces than the statement that called it.")
+
+
 def check_import(engine: QueryEngine, caller: Context) -> None:
-    """Reject a bulk import started by a procedure in a read-only context."""
-    assert caller.procedure is not None
+    """Reject a bulk import started by a procedure in a read-only or restricted context."""
+    assert caller.procedure is not None and caller.options is not None
+    authorize(caller.options.caller, Action.READ_FILES)
     if limited(PLAIN_OPTIONS, caller).read_only:
         raise _refused(caller.procedure, "import")
     # An import commits by itself, so the statement must not run again after it.
@@ -94,7 +105,7 @@ def run(
     if caller.own is not None:
         view, overlay = caller.own.view, caller.own.overlay
     elif overlay is None and procedure.mode == UNDECLARED:
-        view = engine.storage.snapshot()
+        view = engine.storage.snapshot(view.spaces)
     past = view is caller.view and caller.is_past
     turn = None if overlay is None else engine.storage.position
     prepared = engine.preparation.prepare(text, overlay or view, options.disabled_rules, past, given, turn)
@@ -108,7 +119,7 @@ def run(
         assert caller.options is not None
         with signals.held():  # until the caller knows of the lock that it must release
             if (statement := engine.activity.current()) is None:
-                caller.own = engine.storage.begin(exclusive=True, origin=caller.options.origin)
+                caller.own = engine.storage.begin(exclusive=True, origin=caller.options.origin, spaces=view.spaces)
             else:
                 caller.own = statement.begin(engine.storage, caller.options.origin, has_side_effects=True)
         view, overlay = caller.own.view, caller.own.overlay

@@ -3,17 +3,21 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator
-from typing import Final, Protocol
+from typing import TYPE_CHECKING, Final, Protocol
 
 from memoradb.core.clock import Clock
 from memoradb.core.errors import HistoryUnavailable, TypeMismatch
 from memoradb.core.origin import Origin
 from memoradb.core.semantics import type_name
+from memoradb.core.spaces import Spaces
 from memoradb.core.temporal import Date, DateTime, LocalDateTime, at_instant
 from memoradb.core.temporal_parse import parse_datetime
 from memoradb.core.values import Value
 from memoradb.storage.changeset import Changeset
 from memoradb.storage.view import Element, GraphView
+
+if TYPE_CHECKING:
+    from memoradb.storage.store.snapshot import Snapshot
 
 SETTLED_MAX: Final = 10_000
 """Maximum number of cached AS OF lookups; the cache is cleared when it is full."""
@@ -48,6 +52,10 @@ class Version(Protocol):
     @property
     def type(self) -> str | None: ...
     @property
+    def source(self) -> int | None: ...
+    @property
+    def target(self) -> int | None: ...
+    @property
     def properties(self) -> tuple[tuple[str, Value], ...]: ...
     @property
     def origin(self) -> Origin | None: ...
@@ -58,7 +66,7 @@ class History(Protocol):
 
     @property
     def horizon(self) -> int: ...
-    def at(self, position: int) -> GraphView: ...
+    def at(self, position: int, spaces: Spaces | None = None) -> GraphView: ...
     def position_of_transaction(self, transaction: int) -> int: ...
     def position_at(self, time_us: int) -> int: ...
     def commit_at(self, position: int) -> Commit | None: ...
@@ -81,6 +89,7 @@ class Past(Protocol):
     @property
     def history(self) -> History: ...
     def pass_time(self, time_us: int) -> None: ...
+    def snapshot(self) -> Snapshot: ...
 
 
 def time_of(time_us: int) -> DateTime:

@@ -47,6 +47,9 @@ VARIANTS_MAX: Final = 32
 Dynamic labels are exempt, because their general plan cannot use an index.
 """
 
+GUARDED_MAX: Final = 64
+"""The sets of spaces whose plans are kept, least recently used first out."""
+
 
 class Prepared(Struct, frozen=True):
     """A shared plan, together with the data that is specific to one statement text.
@@ -90,6 +93,8 @@ class Preparation(Struct):
     """The plans of AS OF statements, keyed without that clause, so that different points in time share them."""
     feedback: Feedback = field(default_factory=Feedback)
     """The run-time feedback for plans on the current graph."""
+    _guarded: dict[object, Plans] = field(default_factory=dict)
+    """The plans of guarded views. Names and estimates in a plan tell of the data that it was made for."""
     _timed: PlanCache[Timed] = field(default_factory=PlanCache)
     _renewed_at: int = -1
     """The ``turn`` in which a plan was last renewed."""
@@ -117,7 +122,7 @@ class Preparation(Struct):
             return _prepared(
                 text, self._compile(statement_text(text), view, {}, given, None, disabled_rules), {}, False
             )
-        plans = self.past if past else self.present
+        plans = self.present if view.spaces is None and not past else self._plans(view, past)
         version = (view.schema_version, _size(view) if past else view.generation)
         prepared = plans.by_text.get(text, version)
         if prepared is None and turn is not None and (previous := plans.by_text.previous(text, version)):
@@ -144,6 +149,16 @@ class Preparation(Struct):
                 prepared = self._by_fingerprint(text, view, past, version, given, variant, unpinned)
         return prepared
 
+    def _plans(self, view: GraphView, past: bool) -> Plans:
+        if view.spaces is None:
+            return self.past if past else self.present
+        key = view.spaces.read, view.spaces.hides_withheld, past
+        plans = self._guarded.pop(key, None) or Plans()
+        self._guarded[key] = plans
+        if len(self._guarded) > GUARDED_MAX:
+            self._guarded.pop(next(iter(self._guarded.copy())), None)
+        return plans
+
     def _by_fingerprint(
         self,
         text: str,
@@ -155,12 +170,12 @@ class Preparation(Struct):
         unpinned: Collection[str] = (),
     ) -> Prepared:
         """Handle a miss in the first level. ``variant`` extends both keys; a new plan does not see ``unpinned``."""
-        plans, key = self.past if past else self.present, text + variant
+        plans, key = self._plans(view, past), text + variant
         lifted = fingerprint(statement_text(text))
         compiled = plans.by_fingerprint.get(lifted.key + variant, version)
         if compiled is None or compiled.runs.stale:
             types = {name: type_of(value) for name, value in lifted.parameters.items()}
-            corrections = None if past else self.feedback.corrections.for_plan(version[1])
+            corrections = None if past or view.spaces else self.feedback.corrections.for_plan(version[1])
             revision = 0 if compiled is None else compiled.revision + 1
             values = {**given, **lifted.parameters}
             for name in unpinned:
@@ -248,6 +263,7 @@ class Preparation(Struct):
         for plans in (self.present, self.past):
             plans.by_text.clear()
             plans.by_fingerprint.clear()
+        self._guarded.clear()
         self._timed.clear()
 
     def metrics(self) -> dict[str, int | float]:

@@ -34,11 +34,13 @@ from memoradb.core.errors import (
     ParameterMissing,
     SemanticError,
     SnapshotTooOld,
+    TransactionLost,
     WriteConflict,
 )
 from memoradb.core.garbage import GradualList
 from memoradb.core.origin import Origin
 from memoradb.core.rng import Random, SystemRandom
+from memoradb.core.spaces import Spaces
 from memoradb.core.spans import Span
 from memoradb.core.values import Value
 from memoradb.storage.overlay import Overlay
@@ -138,13 +140,18 @@ class QueryEngine:
         return self.activity.visible()
 
     def begin(
-        self, isolation: Isolation = "serializable", timeout_ms: int | None = None, origin: Origin | None = None
+        self,
+        isolation: Isolation = "serializable",
+        timeout_ms: int | None = None,
+        origin: Origin | None = None,
+        spaces: Spaces | None = None,
     ) -> Transaction | NestedTransaction:
         """Begin an explicit transaction. Inside a procedure, it is nested in the calling statement."""
         caller = self.running.context
         if caller is None:
-            return self.storage.begin(isolation=isolation, timeout_ms=timeout_ms, origin=origin)
+            return self.storage.begin(isolation=isolation, timeout_ms=timeout_ms, origin=origin, spaces=spaces)
         check_begin(isolation, timeout_ms)
+        nested.check_spaces(spaces, caller)
         return NestedTransaction(caller, timeout_ms, origin)
 
     @contextmanager
@@ -152,7 +159,7 @@ class QueryEngine:
         self, procedure: Procedure, options: Options, transaction: Transaction | None = None
     ) -> Iterator[Context]:
         """Give background work the context that ``procedure`` would have, in a transaction or on a snapshot."""
-        view = transaction.view if transaction else self.storage.snapshot()
+        view = transaction.view if transaction else self.storage.snapshot(options.caller.spaces)
         overlay = transaction.overlay if transaction else None
         with closing(self._context(view, {}, options, None, _position(overlay or view))) as context:
             context.procedure, context.overlay, context.unchanging = procedure, overlay, overlay is None
@@ -201,6 +208,8 @@ class QueryEngine:
             elif caller is not None:
                 result, compiled = nested.run(self, caller, text, given, options)
             elif transaction is not None:
+                if options.caller.spaces is not None and options.caller.spaces != transaction.spaces:
+                    raise TransactionLost("The caller's spaces have changed since its transaction began.")
                 transaction.begin_statement()
                 try:
                     # Plan on the overlay, so that the planner's reads stay out of the transaction's read set.
@@ -210,7 +219,7 @@ class QueryEngine:
                 finally:
                     transaction.end_statement()
             else:
-                snapshot = self.storage.snapshot()
+                snapshot = self.storage.snapshot(options.caller.spaces)
                 prepared = self.preparation.prepare(text, snapshot, options.disabled_rules, given=given)
                 compiled = self.clock.monotonic_ns()
                 if statement is None and prepared.plan.line is None:  # point statements are too short to register
@@ -234,7 +243,7 @@ class QueryEngine:
         summary.time_ns = self.clock.monotonic_ns() - started
         if prepared is not None:
             result.plan = prepared.plan.logical
-            if summary.time_ns > SLOW_NS:
+            if summary.time_ns > SLOW_NS and options.caller.spaces is None:
                 self.preparation.feedback.took(prepared.plan, summary.time_ns - summary.compile_ns)
         return result
 
@@ -291,7 +300,7 @@ class QueryEngine:
             except (Cancelled, WriteConflict, SnapshotTooOld):
                 if statement is None or not statement.retry():
                     raise
-            snapshot = self.storage.snapshot()
+            snapshot = self.storage.snapshot(options.caller.spaces)
             prepared = self.preparation.prepare(text, snapshot, options.disabled_rules, given=given)
 
     def _begin_own(
@@ -299,7 +308,7 @@ class QueryEngine:
     ) -> Transaction:
         """Begin the transaction of an auto-commit write. Only a point statement is sure to keep the writer lock."""
         if statement is None or (prepared.plan.line is not None and self.storage.store.is_settled):
-            return self.storage.begin(exclusive=True, origin=options.origin)
+            return self.storage.begin(exclusive=True, origin=options.origin, spaces=options.caller.spaces)
         may_call_out = self.procedures.has_user_defined and bool(prepared.plan.logical.calls)
         return statement.begin(self.storage, options.origin, may_call_out, is_import(prepared.plan.logical.root, given))
 
@@ -308,6 +317,8 @@ class QueryEngine:
     ) -> StatementResult:
         from .batched import BatchedRun
 
+        if prepared.plan.logical.reads_files:
+            authorize(options.caller, Action.READ_FILES)
         parameters = {**given, **prepared.literals}
         if missing := prepared.plan.logical.parameters - parameters.keys():
             raise _missing(statement.text, min(missing), given)
@@ -353,7 +364,7 @@ class QueryEngine:
     def _as_of(self, text: str, given: Mapping[str, Value], options: Options) -> tuple[StatementResult, int]:
         rest, position = self._past_position(text, given, options)
         try:
-            view = self.storage.history.at(position)
+            view = self.storage.history.at(position, options.caller.spaces)
             prepared = self.preparation.prepare(rest, view, options.disabled_rules, past=True, given=given)
             compiled = self.clock.monotonic_ns()
             if not prepared.plan.logical.read_only:
@@ -378,7 +389,7 @@ class QueryEngine:
             return text, self._moments.position_of(moment, isinstance(moment, int))
         if options.as_of is not None:
             raise ArgumentError("The statement has an AS OF of its own.", hint="Give `as_of` or write it, not both.")
-        present = self.storage.snapshot()
+        present = self.storage.snapshot(options.caller.spaces)
         timed = self.preparation.timed(text, present)
         if not timed.parameters <= given.keys():
             raise _missing(text, min(timed.parameters - given.keys()), given)
@@ -412,6 +423,10 @@ class QueryEngine:
             return self._explained(text, prepared, physical, overlay or view)
         if not logical.read_only:
             authorize(options.caller, Action.WRITE, options.read_only)
+            if logical.statement_type == "s" and caller is None:  # a procedure may create the indexes that it needs
+                authorize(options.caller, Action.CHANGE_SCHEMA)
+        if logical.reads_files:
+            authorize(options.caller, Action.READ_FILES)
         parameters = {**given, **prepared.literals} if prepared.literals else given
         if not logical.parameters <= parameters.keys():
             raise _missing(text, min(logical.parameters - parameters.keys()), given)
@@ -470,7 +485,7 @@ class QueryEngine:
         except RecursionError:
             raise too_complex() from None
         finally:
-            if profile is not None and physical.runs.watched:
+            if profile is not None and physical.runs.watched and view.spaces is None:
                 with uninterrupted():  # a cancelled run is worth learning from too
                     self.preparation.feedback.ran(physical, profile)
         counters = before if writer is None else writer.statement_counters(before)

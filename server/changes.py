@@ -6,6 +6,7 @@ import asyncio
 from collections.abc import Callable
 from typing import Final, NamedTuple
 
+from memoradb.core.spaces import Spaces
 from memoradb.memql.changes import CommittedChanges, check_after, committed_changes
 from memoradb.storage.engine import Engine
 
@@ -42,12 +43,12 @@ async def wait_for_changes(storage: Engine, after: int, wait_ms: int, is_gone: C
         await asyncio.sleep(POLL_SECONDS)
 
 
-def page(storage: Engine, after: int, limit: int = COMMITS) -> Page:
+def page(storage: Engine, after: int, limit: int = COMMITS, spaces: Spaces | None = None) -> Page:
     """Return the page after a log position. This reads the log, so call it from a worker."""
     newest = following = storage.position
     commits: list[CommittedChanges] = []
     size = 0
-    for committed in committed_changes(storage, after, newest):
+    for committed in committed_changes(storage, after, newest, spaces):
         if len(commits) >= limit or size >= CHANGES_MAX:
             following = commits[-1].position if commits else after
             break

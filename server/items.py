@@ -98,7 +98,7 @@ class Items:
 
     def _prepare(self) -> None:
         names = {index.name for index in self._access.snapshot().indexes()}
-        if not {"item_id", VECTORS} <= names and self._access.session.may(Action.WRITE):
+        if not {"item_id", VECTORS} <= names and self._access.session.may(Action.CHANGE_SCHEMA):
             for statement in SCHEMA:
                 self._access.execute(statement)
 

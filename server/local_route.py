@@ -95,7 +95,7 @@ class LocalRoute:
     async def begin(self, caller: Caller, request: Request, task: Task) -> None:
         def begin() -> Transaction:
             isolation = cast(Isolation, request.isolation)
-            return cast(Transaction, self._engine.begin(isolation, request.timeout_ms, caller.origin))
+            return cast(Transaction, self._engine.begin(isolation, request.timeout_ms, caller.origin, caller.spaces))
 
         self._core.transactions.begin(request.owner, request.transaction, begin, request.idle_ms)
 

@@ -297,11 +297,11 @@ class Session:
         await self._awaited(task, self._route.freshen(check_options(options or self.options), task, after))
         await wait_for_changes(storage, after, wait_ms, lambda: self.is_closed or self._endpoint.is_draining)
         self._admit(continues=True)
-        return await self.call(lambda: present(page(storage, after, limit)))
+        return await self.call(lambda: present(page(storage, after, limit, self.caller.spaces)))
 
     def snapshot(self) -> GraphView:
         """Return a read-only view of the latest committed state."""
-        return self._engine.storage.snapshot()
+        return self._engine.storage.snapshot(self.caller.spaces)
 
     def latest(self) -> tuple[int, int]:
         """Return the log position and the time of the latest question, which change when there is more to read."""
@@ -313,6 +313,7 @@ class Session:
     async def metrics(self) -> Metrics:
         """Return the server's metrics."""
         self._admit(continues=True)
+        authorize(self.caller, Action.WATCH_SERVER)
         return collect(self._endpoint, await self.call(lambda: self._engine.storage.history.horizon))
 
     async def checkpoint(self) -> tuple[int, bool]:

@@ -39,6 +39,7 @@ from memoradb.core.forks import reset_in_children
 from memoradb.core.limits import HISTORY_MEMORY_BYTES, HISTORY_VIEW_BYTES
 from memoradb.core.lock_file import DirectoryLock
 from memoradb.core.origin import PROGRAM, Origin
+from memoradb.core.spaces import Spaces
 
 from .changeset import Changeset, encode
 from .checkpoint.checkpointer import Checkpointer, CheckpointLog
@@ -332,11 +333,11 @@ class Engine:
 
     # --- reading
 
-    def snapshot(self) -> Snapshot:
-        """Return a snapshot of the latest committed state."""
+    def snapshot(self, spaces: Spaces | None = None) -> Snapshot:
+        """Return a snapshot of the latest committed state, or of what a caller with ``spaces`` sees of it."""
         if self._closed:
             raise self._closed_error()
-        return self.store.snapshot()
+        return self.store.snapshot() if spaces is None else self.store.snapshot().guarded(spaces)
 
     @property
     def position(self) -> int:
@@ -406,6 +407,7 @@ class Engine:
         isolation: Isolation = "serializable",
         timeout_ms: int | None = None,
         origin: Origin | None = None,
+        spaces: Spaces | None = None,
     ) -> Transaction:
         """Begin a transaction on the latest state.
 
@@ -416,27 +418,30 @@ class Engine:
                 writes.
             timeout_ms: roll back after this many milliseconds; None disables the timeout.
             origin: provenance to record with the commit.
+            spaces: what a restricted caller may read and write.
 
         Raises:
             ConfigurationError: the isolation level or timeout is invalid.
             DuplicateRequest, OutcomeUnknown: see ``outcome``.
         """
         if exclusive:
-            return _with_origin(self._begin_locked(Transaction, origin), origin)
-        return _with_origin(self._begin_explicit(isolation, timeout_ms), origin)
+            return _with_origin(self._begin_locked(Transaction, origin, spaces), origin)
+        return _with_origin(self._begin_explicit(isolation, timeout_ms, spaces), origin)
 
     def begin_maintenance(self, origin: Origin | None = None) -> Transaction:
         """Begin an exclusive transaction without taking the writer lock from a long statement, which would rerun."""
         with self.writer_lock:
             return self.begin(exclusive=True, origin=origin)
 
-    def begin_preemptible(self, origin: Origin | None = None, is_favoured: bool = False) -> PreemptibleTransaction:
+    def begin_preemptible(
+        self, origin: Origin | None = None, is_favoured: bool = False, spaces: Spaces | None = None
+    ) -> PreemptibleTransaction:
         """Begin a transaction that is exclusive until it keeps other writers waiting; a favoured one for longer."""
-        transaction = self._begin_locked(PreemptibleTransaction, origin)
+        transaction = self._begin_locked(PreemptibleTransaction, origin, spaces)
         self.writer_lock.offer(is_favoured)
         return _with_origin(transaction, origin)
 
-    def _begin_locked(self, kind: type[_T], origin: Origin | None) -> _T:
+    def _begin_locked(self, kind: type[_T], origin: Origin | None, spaces: Spaces | None) -> _T:
         if self._closed:
             raise self._closed_error()
         check_cancelled()
@@ -444,13 +449,13 @@ class Engine:
         try:
             if origin is not None:
                 self._check_new(origin)  # before a retry can fail on the effects of its first attempt
-            return kind(self, self.store.head())
+            return kind(self, self.store.head() if spaces is None else self.store.head().guarded(spaces))
         except BaseException:
             self.writer_lock.release()
             raise
 
-    def _begin_explicit(self, isolation: Isolation, timeout_ms: int | None) -> Transaction:
-        snapshot = self.snapshot()
+    def _begin_explicit(self, isolation: Isolation, timeout_ms: int | None, spaces: Spaces | None) -> Transaction:
+        snapshot = self.snapshot(spaces)
         check_begin(isolation, timeout_ms)
         if timeout_ms is None:
             transaction = ExplicitTransaction(self, snapshot, isolation, None, None)
@@ -542,7 +547,7 @@ class Engine:
                 began = self._clock.monotonic_ns()
                 indexes = None
                 if changeset.create_indexes and not changeset.size:
-                    indexes = NewIndexes(overlay.base, changeset)
+                    indexes = NewIndexes(overlay.base.plain, changeset)
                 payload = b"" if isinstance(self._sequencer, MemorySequencer) else encode(changeset)
                 ready = changeset
                 if len(payload) >= PACED_BYTES_MIN or not payload:

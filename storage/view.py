@@ -25,6 +25,7 @@ from memoradb.core.columns import BoolArray, Column, FloatArray, IntArray
 from memoradb.core.name_sets import NameSets
 from memoradb.core.origin import Origin
 from memoradb.core.serde import encode
+from memoradb.core.spaces import Spaces
 from memoradb.core.values import Value
 
 from .distributions import DegreeSummary, ValueSummary
@@ -357,6 +358,11 @@ class GraphView(Protocol):
 
     is_writable: bool
     """Whether this view is a ``GraphWriter``. If not, it is immutable, and readers may cache what they read."""
+
+    @property
+    def spaces(self) -> Spaces | None:
+        """The spaces that a guarded view shows, or None if it shows all. What is cached must be keyed by it."""
+        ...
 
     @property
     def schema_version(self) -> int:

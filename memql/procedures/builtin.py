@@ -6,6 +6,8 @@ from typing import TYPE_CHECKING
 
 from memoradb.core.caller import Action
 from memoradb.core.semantics import type_name
+from memoradb.core.spaces import Spaces
+from memoradb.core.values import Value
 from memoradb.storage.view import Element
 
 from . import history, indexes, paths, statistics, transactions, vectors  # noqa: F401 - they declare procedures
@@ -82,6 +84,22 @@ def _checkpoint(context: Context) -> Rows:
     if context.procedures.checkpoint is not None:
         context.procedures.checkpoint()
     yield {"success": True, "message": "Checkpoint completed."}
+
+
+@procedure(
+    "db.spaces",
+    outputs=[("access", "STRING"), ("spaces", "LIST?"), ("excluded", "LIST"), ("home", "STRING?")],
+)
+def _spaces(context: Context) -> Rows:
+    """List the `spaces` that the caller may `read` and `write`; null stands for all but the `excluded` ones.
+
+    New nodes that name no space go to the `home`. The default space is the empty string.
+    """
+    spaces = context.view.spaces or Spaces()
+    for access, allowed, home in (("read", spaces.read, None), ("write", spaces.write, spaces.home)):
+        names: Value = [*sorted(allowed.names)]
+        listed, excluded = (None, names) if allowed.is_all_but else (names, [])
+        yield {"access": access, "spaces": listed, "excluded": excluded, "home": home if home in allowed else None}
 
 
 @procedure("db.schema.outline", outputs=[("line", "STRING")])

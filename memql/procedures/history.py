@@ -17,7 +17,7 @@ from memoradb.core.serde import encode
 from memoradb.core.values import INTEGER_MAX, NodeRef, RelationshipRef, Value
 from memoradb.storage.view import Element
 
-from ..changes import Change, States, changes_of, who_and_why
+from ..changes import Change, States, seen_changes, who_and_why
 from ..past import Past, time_of, utc_ns
 from .registry import Rows, procedure
 
@@ -66,7 +66,12 @@ def history(context: Context, element: Value) -> Rows:
     past = _past(context)
     kind, identity = _named(element, context, past)
     held: dict[str, Value] = {}
-    for version in past.history.element_history(kind, identity, context.position, context.check):
+    versions = past.history.element_history(kind, identity, context.position, context.check)
+    if (spaces := context.view.spaces) is not None:
+        from ..visible_changes import visible_versions
+
+        versions = visible_versions(past, spaces, versions, identity)
+    for version in versions:
         now = dict(version.properties)
         changed = sorted(key for key in held.keys() | now.keys() if _differ(held, now, key))
         kept = version.kind == "kept"
@@ -138,11 +143,11 @@ def changes(context: Context, start: Value, end: Value = None) -> Rows:
     upto = context.position if end is None else min(_upto(end, past, context.position), context.position)
     if after >= upto:
         return
-    states = States(past.history.at(after))
-    for commit in past.history.changes(after, upto):
+    states = States(past.history.at(after, context.view.spaces))
+    for commit, seen in seen_changes(past, after, upto, context.view.spaces):
         context.check()
         who = who_and_why(commit.changeset.origin)
-        for change in changes_of(commit.changeset, past.uuid):
+        for change in seen:
             yield {
                 "transaction": commit.transaction,
                 "time": time_of(commit.time_us),

@@ -7,7 +7,7 @@ which a client never needs. ``memoradb.open`` is in ``sharing.open``.
 from __future__ import annotations
 
 import os
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Protocol, Self, TypeVar, overload
@@ -20,6 +20,7 @@ from memoradb.core.limits import HISTORY_VIEW_BYTES
 from memoradb.core.origin import Origin
 from memoradb.core.retry import ATTEMPTS, run_retried
 from memoradb.core.rng import Random, SystemRandom
+from memoradb.core.spaces import Spaces
 from memoradb.memory.attribute import HasMemory
 from memoradb.memql.options import PLAIN_OPTIONS, Options
 from memoradb.storage.memory_limit import DEFAULT_LIMIT, parse_limit
@@ -54,7 +55,7 @@ class Backend(Protocol):
     """Does the work of a ``Database``, whose methods of the same names say what that is."""
 
     role: str
-    """What ``repr`` shows: ``joined``, ``connected``, or nothing if the engine is in this process."""
+    """What ``repr`` shows: ``joined``, ``connected``, ``restricted``, or nothing if it has the engine itself."""
     is_inherited: bool
     """Whether a forked child has left this back end to its parent."""
     clock: Clock
@@ -75,11 +76,15 @@ class Backend(Protocol):
         transaction: Any = None,
     ) -> StatementResult: ...
 
-    def begin(self, isolation: Isolation, timeout_ms: int | None, origin: Origin | None) -> tuple[Backend, Any]:
+    def begin(
+        self, isolation: Isolation, timeout_ms: int | None, origin: Origin | None, spaces: Spaces | None = None
+    ) -> tuple[Backend, Any]:
         """Return the back end that has the transaction, and its ``transaction``, which is used like the storage's."""
         ...
 
-    def changes(self, after: int, follow: bool, wait_ms: int) -> Iterator[CommittedChanges]: ...
+    def changes(
+        self, after: int, follow: bool, wait_ms: int, spaces: Spaces | None = None
+    ) -> Iterator[CommittedChanges]: ...
 
     def checkpoint(self) -> None: ...
 
@@ -311,6 +316,23 @@ class Database(Imports, Exports, HasMemory):
         if work is None:
             return begin()
         return run_retried(begin, work, attempts, self.backend.clock, self.backend.random)
+
+    def restricted(self, spaces: str | Iterable[str] = (), read_spaces: str | Iterable[str] = ()) -> Database:
+        """Return this database as a caller sees it who has only some spaces. It is cheap, and needs no closing.
+
+        Args:
+            spaces: the spaces to read and write. New nodes go to the first. ``""`` is the default space.
+            read_spaces: further spaces to read.
+
+        >>> import memoradb
+        >>> db = memoradb.open(None)
+        >>> _ = db.restricted("ada").execute("CREATE (:Note {text: 'hers'})")
+        >>> [db.restricted(name).execute("MATCH (n) RETURN count(n)").value() for name in ("ada", "bo")]
+        [1, 0]
+        """
+        from .restricted import RestrictedBackend
+
+        return Database(RestrictedBackend(self, Spaces.of(spaces, read_spaces)), self._path)
 
     # --- change feed
 

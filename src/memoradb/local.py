@@ -15,6 +15,7 @@ from memoradb.core.clock import Clock
 from memoradb.core.errors import DatabaseClosed
 from memoradb.core.origin import Origin
 from memoradb.core.rng import Random
+from memoradb.core.spaces import Spaces
 from memoradb.memory.activity.question_log import QuestionLog
 from memoradb.memory.functions import register_functions
 from memoradb.memql.cost.constants import DEFAULT_COSTS, Costs
@@ -96,20 +97,22 @@ class LocalBackend:
         return self.query_engine.execute(query, parameters, transaction=transaction, options=options)
 
     def begin(
-        self, isolation: Isolation, timeout_ms: int | None, origin: Origin | None
+        self, isolation: Isolation, timeout_ms: int | None, origin: Origin | None, spaces: Spaces | None = None
     ) -> tuple[LocalBackend, Transaction | NestedTransaction]:
         self.check_open()
-        return self, self.query_engine.begin(isolation, timeout_ms, origin)
+        return self, self.query_engine.begin(isolation, timeout_ms, origin, spaces)
 
-    def changes(self, after: int, follow: bool, wait_ms: int) -> Iterator[CommittedChanges]:
+    def changes(
+        self, after: int, follow: bool, wait_ms: int, spaces: Spaces | None = None
+    ) -> Iterator[CommittedChanges]:
         # Imported lazily: most programs do not read the change feed.
         from memoradb.memql.changes import check_after, committed_changes, followed_changes
 
         self.check_open()
         check_after(after, self.storage)
         if follow or wait_ms:
-            return followed_changes(self.storage, after, None if follow else wait_ms / 1e3)
-        return committed_changes(self.storage, after)
+            return followed_changes(self.storage, after, None if follow else wait_ms / 1e3, spaces)
+        return committed_changes(self.storage, after, None, spaces)
 
     @property
     def bookmark(self) -> int:

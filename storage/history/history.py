@@ -12,6 +12,7 @@ from memoradb.core.cache import Cache, LruPolicy
 from memoradb.core.cancellation import check_cancelled, uninterrupted
 from memoradb.core.errors import ArgumentError, CorruptionError, HistoryUnavailable
 from memoradb.core.limits import HISTORY_VIEW_BYTES
+from memoradb.core.spaces import Spaces
 
 from ..changeset import Changeset
 from ..disk.vfs import Vfs
@@ -82,13 +83,17 @@ class History:
 
     # --- states
 
-    def at(self, position: int) -> Snapshot:
-        """Return a snapshot of the graph as of a log position.
+    def at(self, position: int, spaces: Spaces | None = None) -> Snapshot:
+        """Return a snapshot of the graph as of a log position, guarded if there are ``spaces``.
 
         Raises:
             HistoryUnavailable: the position is no longer retained or not committed yet.
         """
         present = self._present()
+        if spaces is not None:
+            from ..guard import guarded_past
+
+            return guarded_past(self.at(position), present, spaces)
         if position == present.position:
             return present
         found = self._held(position)

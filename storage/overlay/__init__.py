@@ -5,7 +5,7 @@ labels and types that the transaction changed.
 
 Start with ``overlay`` (writes) and ``view`` (reads). ``changes`` holds the buffered writes, which ``adjacency`` and
 ``indexes`` make searchable. At commit, ``resolve`` turns them into a changeset and a ``write_set``. In serializable
-transactions, ``recorder`` also fills a ``read_set``.
+transactions, ``recorder`` also fills a ``read_set``. ``guarded`` checks the writes of a restricted caller.
 """
 
 from .overlay import Overlay

@@ -194,7 +194,7 @@ class OwnIndexes:
         index = self._own(view, name).index
         if not is_fulltext(index):
             raise EntityNotFound(f"`{name}` is no full-text index.", detail="IndexNotFound")
-        return index.reader(0, view.text_graph())
+        return view.base.guard_text(name, index.reader(0, view.text_graph()))
 
 
 def _built(view: OverlayView, definition: IndexDefinition) -> _Private:

@@ -18,6 +18,7 @@ from pyroaring import BitMap
 from memoradb.core.columns import BoolArray, Column, IntArray
 from memoradb.core.errors import ConstraintError
 from memoradb.core.name_sets import NameSets
+from memoradb.core.spaces import Spaces
 from memoradb.core.values import Value
 
 from ..index.condition import Condition, between
@@ -92,6 +93,10 @@ class Recorder(TextSearches):
     @property
     def schema_version(self) -> int:
         return self._overlay.schema_version
+
+    @property
+    def spaces(self) -> Spaces | None:
+        return self._overlay.spaces
 
     @property
     def generation(self) -> int:

@@ -24,6 +24,7 @@ from memoradb.core.errors import EntityNotFound
 from memoradb.core.name_sets import NameSets
 from memoradb.core.packed_vectors import unpacked
 from memoradb.core.pieces import checked, paced
+from memoradb.core.spaces import Spaces
 from memoradb.core.values import Value
 
 from ..graph.bitmaps import bitmap_of, contained
@@ -98,6 +99,10 @@ class OverlayView(TextSearches):
         if not changes.created_indexes and not changes.dropped_indexes:
             return self.base.schema_version
         return schema_number(self.indexes())
+
+    @property
+    def spaces(self) -> Spaces | None:
+        return self.base.spaces
 
     @property
     def generation(self) -> int:

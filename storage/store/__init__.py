@@ -4,5 +4,5 @@ Start with ``graph_store``. ``apply`` writes one changeset to it after ``constra
 writes many at once. Readers use a ``snapshot``, whose nodes and relationships come from ``elements``. ``statistics``
 and ``facts`` serve the optimizer, ``index_builder`` builds indexes in the background, and ``state_hash`` compares
 stores. ``prepared`` shortens the time for which a large ``apply`` holds the writer lock. ``requests`` detects retries.
-``search_indexes`` defers the import of full-text and vector indexes.
+``search_indexes`` defers the import of full-text and vector indexes. ``hidden`` finds what a guard hides.
 """

@@ -399,6 +399,11 @@ class Elements:
                 return None
         return stamp
 
+    def last_change(self, keys: Sequence[str]) -> int:
+        """Return the latest log position at which one of these properties of an existing node may have changed."""
+        columns = map(self.store.columns[Element.NODE].get, keys)
+        return max((column.last_change for column in columns if column is not None), default=0)
+
     def check_undo(self) -> None:
         """Raise SnapshotTooOld if needed undo was dropped. Call it after a read, as pruning is concurrent."""
         if self.position < self.store.undo.horizon:

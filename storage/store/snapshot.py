@@ -12,6 +12,7 @@ from pyroaring import BitMap
 from memoradb.core.columns import BoolArray, IntArray
 from memoradb.core.errors import EntityNotFound
 from memoradb.core.semantics import equals
+from memoradb.core.spaces import Spaces
 from memoradb.core.values import Value
 
 from ..index.composite_index import CompositeIndex
@@ -41,9 +42,23 @@ class Snapshot(Elements, TextSearches):
     """An immutable ``GraphView``, created by ``GraphStore``. Readers may share it."""
 
     is_writable = False
+    spaces: Spaces | None = None
 
     _statistics: weakref.ref[SnapshotStatistics] | None = None
     """Weak, because statistics refer back to the snapshot and a cycle would delay releasing its undo."""
+
+    @property
+    def plain(self) -> Snapshot:
+        """The same state without a guard."""
+        return self
+
+    def guarded(self, spaces: Spaces | None) -> Snapshot:
+        """Return this state as a caller with these spaces sees it; see ``storage.guard``."""
+        if spaces is None:
+            return self
+        from ..guard import guarded
+
+        return guarded(self.plain, spaces)
 
     @property
     def statistics(self) -> Statistics:
@@ -182,6 +197,10 @@ class Snapshot(Elements, TextSearches):
     def text_reader(self, name: str) -> TextReader:
         reader = self._fulltext_index(name).reader(self.position, self.text_graph())
         self.check_undo()
+        return reader
+
+    def guard_text(self, name: str, reader: TextReader) -> TextReader:
+        """Return a reader of a ``text_fork`` without what this snapshot hides."""
         return reader
 
     def text_fork(self, name: str) -> fulltext.FulltextIndex:

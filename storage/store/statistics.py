@@ -214,6 +214,8 @@ class Measured:
         """Maps a measurement's key to (generation, result)."""
         self.loops: tuple[int, IntArray] = (0, np.zeros(0, np.int64))
         """(number of slots scanned, self-loops found); see ``facts.loops_of``."""
+        self.guards: dict[object, tuple[int, dict[str, Any]]] = {}
+        """The newest position and state of each ``guard``."""
 
 
 class SnapshotStatistics(ViewStatistics):

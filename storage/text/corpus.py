@@ -76,8 +76,14 @@ class Corpus:
     """The live rows in some ``groups`` of one partition, or else in all partitions, each with its own statistics."""
 
     def __init__(
-        self, version: Version, groups: Sequence[int] | None, weights: Sequence[float], passages: bool
+        self,
+        version: Version,
+        groups: Sequence[int] | None,
+        weights: Sequence[float],
+        passages: bool,
+        shown: BoolArray | None = None,
     ) -> None:
+        """``shown`` masks the rows that a guarded view has."""
         self.version, self._weights, self._has_passages = version, weights, passages
         self.visible: BoolArray | None = None
         """A mask of the corpus's rows, followed by False for the row -1. None if it has all rows."""
@@ -90,6 +96,8 @@ class Corpus:
             self.visible[version.dead] = False
         elif len(version.dead):
             self.visible = np.append(version.alive(), False)
+        if shown is not None:
+            self.visible = np.append(shown, False) & (True if self.visible is None else self.visible)
         self.size = version.count if self.visible is None else int(np.count_nonzero(self.visible))
         is_mixed = groups is None and len(version.groups.partitions) > 1
         self._partitions = version.columns["partition"] if is_mixed else None

@@ -42,7 +42,7 @@ class Cached(Struct):
 
     table: Table
     version: Version | None = None
-    corpora: dict[tuple[Version, tuple[int, ...] | None], Corpus] = field(default_factory=dict)
+    corpora: dict[tuple[Version, tuple[int, ...] | None, object], Corpus] = field(default_factory=dict)
     links: tuple[Links, ...] = ()
     """The links of the newest state that was read, and possibly of an older one."""
     ceilings: Ceilings | None = None
@@ -62,6 +62,9 @@ class Cached(Struct):
 class TextReader:
     """A full-text index as one view sees it. Without a ``graph``, rows have no neighbours."""
 
+    _hidden: BitMap | None = None
+    _lineage: object = None
+
     def __init__(self, settings: Settings, cached: Cached, position: int, graph: Graph | None) -> None:
         self.settings, self._cached, self._graph = settings, cached, graph
         version, extent = cached.version, cached.table.extent(position)
@@ -69,6 +72,17 @@ class TextReader:
             version = cached.version = Version(cached.table, *extent)
         self.version = version
         self._postings_bytes = 0
+
+    def without(self, hidden: BitMap, lineage: object, graph: Graph | None = None) -> TextReader:
+        """Leave some elements out of this new reader's hits and statistics, and return it.
+
+        Readers with the same ``lineage`` share their corpora. ``graph`` lacks the hidden relationships.
+        """
+        if hidden:
+            self._hidden, self._lineage = hidden, lineage
+            if graph is not None and self.settings.relationship is not None and not self.settings.is_by_space:
+                self._cached, self._graph = Cached(self._cached.table), graph  # links may lead through hidden rows
+        return self
 
     def forked(self) -> Cached:
         """Return a private table with this state, and what is cached about it."""
@@ -78,12 +92,14 @@ class TextReader:
 
     def corpus(self, groups: tuple[int, ...] | None = None) -> Corpus:
         """Return the corpus of some groups of one partition, or of all rows."""
-        corpora, key = self._cached.corpora, (self.version, groups)
+        corpora, key = self._cached.corpora, (self.version, groups, self._lineage)
         found = corpora.get(key)
         if found is None:
             if len(corpora) >= CORPORA_MAX:
                 corpora.clear()
-            found = corpora[key] = Corpus(self.version, groups, self.settings.weights, self.settings.has_passages)
+            shown = None if self._hidden is None else ~contained(self.version.slots, self._hidden)
+            settings = self.settings
+            found = corpora[key] = Corpus(self.version, groups, settings.weights, settings.has_passages, shown)
         return found
 
     def links(self) -> Links | None:
@@ -212,7 +228,8 @@ class TextReader:
 
     def _all_terms(self) -> list[TextTerm]:
         version, names = self.version, self.version.vocabulary.terms
-        alive = np.append(version.alive(), False)
+        visible = self.corpus().visible
+        alive = np.append(version.alive(), False) if visible is None else visible
         documents, occurrences = np.zeros((2, len(names)), np.int64)
         for segment in version.segments:
             check_cancelled()

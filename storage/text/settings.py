@@ -6,6 +6,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import Final, TypeAlias
 
 from memoradb.core.cancellation import check_cancelled
+from memoradb.core.spaces import SPACE
 from memoradb.core.values import Value
 
 from ..view import IndexDefinition
@@ -38,6 +39,7 @@ class Settings:
         self.before: Sequence[float] = neighbours.get("before", ())
         self.after: Sequence[float] = neighbours.get("after", ())
         grouping = options.get("partition"), *options.get("stored", ())
+        self.is_by_space = grouping[0] == SPACE
         self._group = [None if key is None else keys.index(key) for key in grouping]
 
     @property

@@ -57,6 +57,13 @@ def store_replaced() -> WriteConflict:
     return WriteConflict("The state that the transaction read was replaced by the cluster's.", hint="Run it again.")
 
 
+def _guarded(snapshot: Snapshot) -> Overlay:
+    from ..overlay.guarded import GuardedOverlay
+
+    assert snapshot.spaces is not None
+    return GuardedOverlay(snapshot, snapshot.spaces)
+
+
 class Committed(msgspec.Struct, frozen=True):
     """The result of a commit. ``transaction`` is None if nothing was written."""
 
@@ -77,7 +84,8 @@ class Transaction:
 
     def __init__(self, engine: Engine, snapshot: Snapshot) -> None:
         self._engine = engine
-        self._overlay: Overlay | None = Overlay(snapshot)
+        self._overlay: Overlay | None = Overlay(snapshot) if snapshot.spaces is None else _guarded(snapshot)
+        self.spaces = snapshot.spaces
         self._overlay.memory = engine.memory.share()
         self.is_open = True
 

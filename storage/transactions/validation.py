@@ -321,7 +321,9 @@ def check_commit(store: GraphStore, transaction: Transaction, changeset: Changes
         return
     if base.position < store.undo.horizon:
         raise WriteConflict("The transaction is too old to be checked.", hint="Run it again.")
-    since = Since(base, store.head(), store.undo)
+    since = Since(base, store.head().guarded(base.spaces), store.undo)
+    if base.spaces is not None and transaction.reads is not None and base.deleted_nodes - since.head.deleted_nodes:
+        raise WriteConflict("Another transaction moved a node into this one's spaces.", hint="Run it again.")
     if (changeset.create_indexes or changeset.drop_indexes) and since.head.indexes() != base.indexes():
         raise WriteConflict("Another transaction changed the schema first.", hint="Run the transaction again.")
     validate(transaction.overlay.write_set(), transaction.reads, since)

@@ -44,6 +44,7 @@ class SimpleGraph:
     """
 
     is_writable = False
+    spaces = None
 
     def __init__(
         self,

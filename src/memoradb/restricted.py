@@ -1,0 +1,101 @@
+"""The back end of ``Database.restricted``: another back end, with spaces added to every request."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from typing import TYPE_CHECKING, Any, NoReturn
+
+from msgspec import structs
+
+from memoradb.core.caller import Action, Caller, authorize
+from memoradb.core.errors import DatabaseClosed, DatabaseLocked
+from memoradb.core.origin import Origin
+from memoradb.core.spaces import Spaces, narrowed
+from memoradb.memql.options import Options
+
+if TYPE_CHECKING:
+    from memoradb.memql.changes import CommittedChanges
+    from memoradb.memql.result import StatementResult
+
+
+class RestrictedBackend:
+    """It implements ``database.Backend``. Closing it leaves the whole database open."""
+
+    role = "restricted"
+
+    def __init__(self, whole: Any, spaces: Spaces) -> None:
+        """``whole`` has the attribute ``backend``, which a takeover replaces."""
+        self._whole, self.spaces, self._is_closed = whole, spaces, False
+        self.clock, self.random = whole.backend.clock, whole.backend.random
+
+    @property
+    def is_inherited(self) -> bool:
+        return self._whole.backend.is_inherited
+
+    @property
+    def bookmark(self) -> int:
+        return self._whole.backend.bookmark
+
+    @bookmark.setter
+    def bookmark(self, position: int) -> None:
+        self._whole.backend.bookmark = position
+
+    def execute(
+        self,
+        query: str,
+        parameters: Mapping[str, Any] | None,
+        options: Options,
+        read: str | None = None,
+        transaction: Any = None,
+    ) -> StatementResult:
+        self.check_open()
+        caller = structs.replace(options.caller, spaces=narrowed(self.spaces, options.caller.spaces))
+        options = structs.replace(options, caller=caller)
+        return self._whole.backend.execute(query, parameters, options, read, transaction)
+
+    def begin(
+        self, isolation: str, timeout_ms: int | None, origin: Origin | None, spaces: Spaces | None = None
+    ) -> tuple[Any, Any]:
+        self.check_open()
+        backend, begun = self._whole.backend.begin(isolation, timeout_ms, origin, narrowed(self.spaces, spaces))
+        return RestrictedBackend(_Fixed(backend), self.spaces), begun
+
+    def changes(
+        self, after: int, follow: bool, wait_ms: int, spaces: Spaces | None = None
+    ) -> Iterator[CommittedChanges]:
+        self.check_open()
+        return self._whole.backend.changes(after, follow, wait_ms, narrowed(self.spaces, spaces))
+
+    def checkpoint(self) -> None:
+        authorize(Caller(spaces=self.spaces), Action.CHECKPOINT)
+        self._whole.backend.checkpoint()
+
+    def local(self) -> NoReturn:
+        raise DatabaseLocked(
+            "This operation works on the whole database, and this one is restricted to some spaces.",
+            hint="Use statements or import_nodes from here, or the database on which `restricted` was called.",
+        )
+
+    def prepare_backup(self) -> NoReturn:
+        self.local()
+
+    def forward(self, operation: str, arguments: Mapping[str, Any]) -> NoReturn:
+        self.local()
+
+    def after_fork(self, database: object) -> None:
+        pass  # the whole database does it
+
+    def check_open(self) -> None:
+        if self._is_closed:
+            raise DatabaseClosed("The database is closed.", hint="Call `restricted` again.")
+        self._whole.backend.check_open()
+
+    def close(self) -> None:
+        self._is_closed = True
+
+
+class _Fixed:
+    """Holds the back end of a transaction, which no takeover replaces."""
+
+    def __init__(self, backend: Any) -> None:
+        self.backend = backend

@@ -1,0 +1,219 @@
+"""The guard: a snapshot in which all that a caller may not see counts as deleted.
+
+Operators already skip deleted elements, so only indexes, names and statistics need more. A node is visible if its space
+is, and a relationship if both of its ends are. Plans must not depend on hidden data either, since they decide the order
+of rows, and EXPLAIN shows them. ``overlay.guarded`` checks the writes.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Sequence
+from typing import TYPE_CHECKING, Any, Final
+
+from pyroaring import BitMap
+
+from memoradb.core.arrays import slots_of
+from memoradb.core.cancellation import check_cancelled
+from memoradb.core.columns import BoolArray, Column, IntArray
+from memoradb.core.limits import BATCH_ROWS
+from memoradb.core.spaces import Spaces
+from memoradb.core.values import Value
+
+from .graph.bitmaps import bitmap_of, contained
+from .index.condition import Condition
+from .store.hidden import Hidden, add_counts, hidden_in, withheld_memories
+from .store.snapshot import Snapshot
+from .store.statistics import ViewStatistics
+from .view import Direction, Element, Fact, RangeBound, Scored, Statistics
+
+if TYPE_CHECKING:
+    from .text.reader import TextReader
+
+GUARDS_MAX: Final = 256
+"""The sets of spaces whose hidden elements a store remembers. A full cache is cleared."""
+
+
+def guarded(plain: Snapshot, spaces: Spaces) -> Snapshot:
+    """Run ``Snapshot.guarded``."""
+    known, key = plain.store.measured.guards, (spaces.read, spaces.hides_withheld)
+    position, state = known.get(key, (-1, None))
+    if state is None or position != plain.position:
+        state = _state(plain, hidden_in(plain, spaces, state and state["hidden"]))
+        if plain.position > position:
+            if len(known) >= GUARDS_MAX:
+                known.clear()
+            known[key] = plain.position, state
+    return Guarded(plain, spaces, state)
+
+
+def guarded_past(past: Snapshot, present: Snapshot, spaces: Spaces) -> Snapshot:
+    """Guard an earlier state. A memory that is withheld now is hidden there too."""
+    if not spaces.hides_withheld or past is present:
+        return guarded(past, spaces)
+    slots = past.slots_of_ids(Element.NODE, present.ids(Element.NODE, withheld_memories(present)))
+    return Guarded(past, spaces, _state(past, hidden_in(past, spaces, None, bitmap_of(slots.compress(slots >= 0)))))
+
+
+def _state(plain: Snapshot, hidden: Hidden) -> dict[str, Any]:
+    """Return the attributes that differ from the plain snapshot's. They do not refer to it, which would keep undo."""
+    nodes, counts = plain.nodes() - hidden.nodes, hidden.counts.copy()
+    add_counts(counts, plain.type_codes(slots_of(plain.deleted_relationships - hidden.relationships)), -1)
+    by_type = dict(sorted((plain.store.types[code], count) for code, count in counts.items() if count))
+    labels = ((name, members - hidden.nodes) for name, members in sorted(plain.label_sets.items()))
+    return {
+        "hidden": hidden,
+        "_nodes": nodes,
+        # Sorted, because the order of first use would tell of hidden elements.
+        "_labels": {name: members for name, members in labels if members},
+        "counts_by_type": by_type,
+        "_dead_nodes": plain.deleted_nodes | hidden.nodes,
+        "_dead_relationships": plain.deleted_relationships | hidden.relationships,
+        "generation": len(nodes).bit_length() << 8 | sum(by_type.values()).bit_length(),
+        "_masks": {},
+        "_all_labels": None,
+        "_labels_read": 0,
+        "_made": {},
+    }
+
+
+class Guarded(Snapshot):
+    """A snapshot without its ``hidden`` elements. Get one from ``guarded``."""
+
+    hidden: Hidden
+    _made: dict[object, Any]
+    """The names and statistics that were computed for this state."""
+
+    def __init__(self, plain: Snapshot, spaces: Spaces, state: dict[str, Any]) -> None:
+        self.__dict__ |= plain.__dict__ | state
+        self._plain, self.spaces = plain, spaces
+        self._adjacency = {name: self._adjacency[name] for name in self.counts_by_type}
+
+    @property
+    def plain(self) -> Snapshot:
+        return self._plain
+
+    def remembered(self, key: object, make: Callable[[], Any]) -> Any:
+        """Return what ``make`` gives, which is computed once for this state."""
+        if key not in self._made:
+            self._made[key] = make()
+        return self._made[key]
+
+    # --- what the planner knows
+
+    @property
+    def statistics(self) -> Statistics:
+        return _Statistics(self)
+
+    def measured(self) -> Statistics:
+        return _Statistics(self)
+
+    def fact(self, fact: Fact) -> bool:
+        return False  # facts are proven on all relationships, including hidden ones
+
+    def degree_max(self, types: Sequence[str] | None, direction: Direction) -> int | None:
+        return None
+
+    def index_size(self, name: str) -> tuple[int, int]:
+        return 0, 0
+
+    # --- names
+
+    def keys_of(self, element: Element) -> Sequence[str]:
+        def used() -> list[str]:
+            slots = slots_of(self.nodes()) if element is Element.NODE else self.relationships()
+            return [key for key in self._plain.keys_of(element) if self._is_used(element, key, slots)]
+
+        return self.remembered(element, used)
+
+    def _is_used(self, element: Element, key: str, slots: IntArray) -> bool:
+        """Return whether any of ``slots`` has a property. The search goes on where that of an earlier state stopped."""
+        changed = self.store.columns[element][key].last_change
+        start, stamp = self.hidden.users.get((element, key), (0, changed))
+        slots = slots[slots.searchsorted(start) :] if stamp == changed else slots
+        first, size, found = 0, 1, False
+        while first < len(slots) and not found:
+            check_cancelled()
+            some, first, size = slots[first : first + size], first + size, min(16 * size, BATCH_ROWS)
+            nulls = self.property(element, some, key).nulls()
+            found = nulls is None or not nulls.all()
+            start = some.item(-1) + 1 if not found else some.item(0 if nulls is None else int(nulls.argmin()))
+        if len(slots) and changed <= self.position:
+            self.hidden.users[element, key] = start, changed
+        return found
+
+    def _gathered(self, element: Element, slots: IntArray) -> Iterator[tuple[str, Column, BoolArray | None]]:
+        return iter(sorted(super()._gathered(element, slots), key=lambda found: found[0]))
+
+    def properties(self, element: Element, slot: int) -> dict[str, Value]:
+        return dict(sorted(super().properties(element, slot).items()))
+
+    # --- indexes
+
+    def _hidden_in(self, name: str) -> BitMap:
+        is_node = self._index(name).definition.element is Element.NODE
+        return self.hidden.nodes if is_node else self.hidden.relationships
+
+    def _visible(self, name: str, slots: IntArray) -> IntArray:
+        return slots.compress(~contained(slots, self._hidden_in(name)))
+
+    def index_seek(self, name: str, values: Sequence[Value]) -> tuple[IntArray, IntArray]:
+        owners, slots = self._plain.index_seek(name, values)
+        kept = ~contained(slots, self._hidden_in(name))
+        return owners.compress(kept), slots.compress(kept)
+
+    def index_find(self, name: str, value: Value) -> Sequence[int]:
+        found, hidden = self._plain.index_find(name, value), self._hidden_in(name)
+        return [slot for slot in found if slot not in hidden]
+
+    def index_range(self, name: str, low: RangeBound | None, high: RangeBound | None) -> IntArray:
+        return self._visible(name, self._plain.index_range(name, low, high))
+
+    def index_prefix(self, name: str, prefix: str) -> IntArray:
+        return self._visible(name, self._plain.index_prefix(name, prefix))
+
+    def index_search(self, name: str, condition: Condition) -> IntArray:
+        return self._visible(name, self._plain.index_search(name, condition))
+
+    def vector_search(self, name: str, query: Sequence[float], k: int, candidates: BitMap | None = None) -> Scored:
+        if hidden := self._hidden_in(name):
+            top = self.nodes_top if hidden is self.hidden.nodes else self.relationships_top
+            candidates = hidden.flip(0, top) if candidates is None else candidates - hidden
+        return self._plain.vector_search(name, query, k, candidates)
+
+    def text_reader(self, name: str) -> TextReader:
+        return self._plain.text_reader(name).without(self._hidden_in(name), self.hidden.lineage, self.text_graph())
+
+    def text_fork(self, name: str) -> Any:
+        return self._plain.text_fork(name)
+
+    def guard_text(self, name: str, reader: TextReader) -> TextReader:
+        return reader.without(self._hidden_in(name), self.hidden.lineage) if name in self._indexes else reader
+
+
+class _Statistics(ViewStatistics):
+    """Statistics of the visible elements. Those of the store, which snapshots share, count hidden ones too."""
+
+    def __init__(self, view: Guarded) -> None:
+        self._view = self._guarded = view
+
+    def generation(self) -> int:
+        return self._guarded.generation
+
+    def relationships(self, type: str | None = None) -> int:
+        counts = self._guarded.counts_by_type
+        return sum(counts.values()) if type is None else counts.get(type, 0)
+
+    def _once(self, method: Callable[..., Any], *arguments: object) -> Any:
+        return self._guarded.remembered((method.__name__, repr(arguments)), lambda: method(self, *arguments))
+
+    def relationships_between(self, source: str | None, type: str | None, target: str | None) -> int:
+        return self._once(ViewStatistics.relationships_between, source, type, target)
+
+    def degrees(self, label: str | None, type: str | None, direction: Direction) -> Any:
+        return self._once(ViewStatistics.degrees, label, type, direction)
+
+    def degree_after(self, labels: Sequence[str], before: Any, then: Any) -> float:
+        return self._once(ViewStatistics.degree_after, labels, before, then)
+
+    def values(self, label: str | None, key: str, element: Element = Element.NODE, met_by: Any = None) -> Any:
+        return self._once(ViewStatistics.values, label, key, element, met_by)

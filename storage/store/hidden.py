@@ -1,0 +1,119 @@
+"""Which elements of a snapshot are hidden from a caller who is restricted to spaces.
+
+The result for one snapshot is extended to the next, so a commit costs a reader about as much as it added.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import TYPE_CHECKING, Any, Final
+
+import numpy as np
+from msgspec import Struct, field
+from pyroaring import BitMap
+
+from memoradb.core.arrays import slots_of
+from memoradb.core.cancellation import check_cancelled
+from memoradb.core.columns import BoolArray, Column, ConstantColumn, IntArray, StringColumn
+from memoradb.core.limits import BATCH_ROWS
+from memoradb.core.spaces import ALL, DEFAULT_SPACE, GLOBAL_LABELS, SPACE, WITHHELD, Spaces, SpaceSet
+
+from ..graph.bitmaps import below, bitmap_of, contained
+from ..view import Element, GraphView
+
+if TYPE_CHECKING:
+    from .snapshot import Snapshot
+
+_DEFAULT: Final = SpaceSet.of(DEFAULT_SPACE)
+_NONE: Final = BitMap()
+
+
+class Hidden(Struct):
+    """The hidden slots, live or not. Do not modify its bitmaps."""
+
+    stamp: object = None
+    """The ``property_stamp`` of the properties that decide."""
+    nodes_top: int = 0
+    relationships_top: int = 0
+    foreign: BitMap = field(default_factory=BitMap)
+    """The nodes of other spaces."""
+    flagged: BitMap = field(default_factory=BitMap)
+    """The nodes with ``withheld: true``, if these are hidden."""
+    nodes: BitMap = field(default_factory=BitMap)
+    relationships: BitMap = field(default_factory=BitMap)
+    counts: dict[int, int] = field(default_factory=dict)
+    """The number of visible relationships by type code, live or not."""
+    lineage: object = field(default_factory=object)
+    """Shared by all results that agree on the elements that they have in common."""
+    users: dict[tuple[Element, str], tuple[int, Any]] = field(default_factory=dict)
+    """For each property key, the slot at which the latest search for a visible user stopped, and the key's stamp."""
+
+
+def inside(column: Column, spaces: SpaceSet) -> BoolArray:
+    """Return a mask of the values of the property ``space`` that are in a set."""
+    if isinstance(column, ConstantColumn):
+        return np.full(len(column), column.value in spaces)
+    if isinstance(column, StringColumn):
+        codes, places = np.unique(column.codes, return_inverse=True)
+        names = StringColumn(codes, column.dictionary).values()
+        return np.array([name in spaces for name in names], np.bool_).take(places)
+    return np.fromiter(map(spaces.__contains__, column.values()), np.bool_, len(column))
+
+
+def global_nodes(view: GraphView) -> BitMap:
+    """Return the nodes that have the label of a setting."""
+    return BitMap.union(_NONE, *map(view.nodes_with_label, GLOBAL_LABELS))
+
+
+def hidden_in(plain: Snapshot, spaces: Spaces, known: Hidden | None, also: BitMap = _NONE) -> Hidden:
+    """Return what is hidden, including the nodes in ``also``. ``known`` is the result for another snapshot."""
+    stamp = plain.property_stamp((SPACE, WITHHELD) if spaces.hides_withheld else (SPACE,))
+    if known is None or stamp is None or stamp != known.stamp or not _precedes(known, plain):
+        known = Hidden()
+    foreign, flagged = known.foreign.copy(), known.flagged.copy()
+    for slots in _batches(known.nodes_top, plain.nodes_top):
+        if spaces.read != ALL:
+            foreign |= bitmap_of(slots.compress(~inside(plain.property(Element.NODE, slots, SPACE), spaces.read)))
+        if spaces.hides_withheld:
+            flagged |= bitmap_of(_withheld(plain, slots))
+    settings = slots_of(global_nodes(plain) & foreign)
+    settings = settings.compress(inside(plain.property(Element.NODE, settings, SPACE), _DEFAULT))
+    nodes = (foreign - bitmap_of(settings)) | (flagged & plain.nodes_with_label("Memory")) | also
+    if below(nodes, known.nodes_top) != known.nodes:
+        known = Hidden()
+    relationships, counts = known.relationships.copy(), known.counts.copy()
+    for slots in _batches(known.relationships_top, plain.relationships_top):
+        starts, ends = plain.endpoints(slots)
+        is_hidden = contained(starts, nodes) | contained(ends, nodes)
+        relationships |= bitmap_of(slots.compress(is_hidden))
+        add_counts(counts, plain.type_codes(slots.compress(~is_hidden)), 1)
+    tops = plain.nodes_top, plain.relationships_top
+    return Hidden(stamp, *tops, foreign, flagged, nodes, relationships, counts, known.lineage, known.users.copy())
+
+
+def add_counts(counts: dict[int, int], codes: IntArray, sign: int) -> None:
+    """Add or subtract the number of times that each type code occurs."""
+    for code, count in enumerate(np.bincount(codes).tolist()):
+        if count:
+            counts[code] = counts.get(code, 0) + sign * count
+
+
+def withheld_memories(plain: Snapshot) -> IntArray:
+    """Return the slots of the memories that no model may see."""
+    return _withheld(plain, slots_of(plain.nodes_with_label("Memory")))
+
+
+def _withheld(plain: Snapshot, slots: IntArray) -> IntArray:
+    if (nulls := plain.property(Element.NODE, slots, WITHHELD).nulls()) is not None:
+        slots = slots.compress(~nulls)
+    flags = plain.property(Element.NODE, slots, WITHHELD).values()
+    return slots.compress(np.array([flag is True for flag in flags], np.bool_))
+
+
+def _precedes(known: Hidden, plain: Snapshot) -> bool:
+    return known.nodes_top <= plain.nodes_top and known.relationships_top <= plain.relationships_top
+
+
+def _batches(start: int, stop: int) -> Sequence[IntArray]:
+    check_cancelled()
+    return [np.arange(first, min(first + 16 * BATCH_ROWS, stop)) for first in range(start, stop, 16 * BATCH_ROWS)]
