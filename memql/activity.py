@@ -16,7 +16,7 @@ from .plan import nodes
 
 if TYPE_CHECKING:
     from memoradb.core.origin import Origin
-from memoradb.core.spaces import Spaces
+    from memoradb.core.spaces import Spaces
     from memoradb.storage.engine import Engine
     from memoradb.storage.transactions.preemptible import PreemptibleTransaction
     from memoradb.storage.transactions.transaction import Transaction
