@@ -24,7 +24,7 @@ GLOBAL_LABELS: Final = frozenset(("MemoryPolicy",))
 """Nodes with these labels and no space hold settings. Every caller reads them, and only unrestricted ones write."""
 
 
-class SpaceSet(Struct, frozen=True):
+class SpaceSet(Struct, frozen=True, forbid_unknown_fields=True):
     """Some spaces, or all but some.
 
     >>> "a" in ALL - SpaceSet.of("a"), "b" in (ALL - SpaceSet.of("a")) & SpaceSet.of(["a", "b"])
@@ -64,7 +64,7 @@ ALL: Final = SpaceSet(is_all_but=True)
 NONE: Final = SpaceSet()
 
 
-class Spaces(Struct, frozen=True):
+class Spaces(Struct, frozen=True, forbid_unknown_fields=True):
     """What a restricted caller sees and may change. ``write`` is part of ``read``."""
 
     read: SpaceSet = ALL
@@ -90,10 +90,11 @@ def narrowed(outer: Spaces | None, inner: Spaces | None) -> Spaces | None:
     """Return what both allow. None stands for no restriction."""
     if outer is None or inner is None:
         return outer or inner
-    write = outer.write & inner.write
+    read = outer.read & inner.read
+    write = outer.write & inner.write & read
     homes = [inner.home, outer.home, *([] if write.is_all_but else sorted(write.names))]
     home = next((name for name in homes if name in write), DEFAULT_SPACE)
-    return Spaces(outer.read & inner.read, write, home, outer.hides_withheld or inner.hides_withheld)
+    return Spaces(read, write, home, outer.hides_withheld or inner.hides_withheld)
 
 
 def _listed(names: str | Iterable[str]) -> list[str]:

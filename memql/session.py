@@ -40,7 +40,7 @@ from memoradb.core.errors import (
 from memoradb.core.garbage import GradualList
 from memoradb.core.origin import Origin
 from memoradb.core.rng import Random, SystemRandom
-from memoradb.core.spaces import Spaces
+from memoradb.core.spaces import Spaces, narrowed
 from memoradb.core.spans import Span
 from memoradb.core.values import Value
 from memoradb.storage.overlay import Overlay
@@ -193,6 +193,8 @@ class QueryEngine:
         elif isinstance(transaction, NestedTransaction):
             caller, options = transaction.within(options)
             transaction = None
+        elif transaction.spaces is not options.caller.spaces:
+            options = _with_spaces_of(transaction, options)
         is_past = options.as_of is not None or is_timed(text)
         prepared = statement = previous = None
         try:
@@ -208,8 +210,6 @@ class QueryEngine:
             elif caller is not None:
                 result, compiled = nested.run(self, caller, text, given, options)
             elif transaction is not None:
-                if options.caller.spaces is not None and options.caller.spaces != transaction.spaces:
-                    raise TransactionLost("The caller's spaces have changed since its transaction began.")
                 transaction.begin_statement()
                 try:
                     # Plan on the overlay, so that the planner's reads stay out of the transaction's read set.
@@ -585,6 +585,13 @@ def _commit(transaction: OwnTransaction, result: StatementResult, options: Optio
     committed = transaction.commit(options.commit != "submit")
     result.summary.position, result.summary.transaction = committed.position, committed.transaction
     return committed
+
+
+def _with_spaces_of(transaction: Transaction, options: Options) -> Options:
+    """Return the options with the spaces that a transaction began with, which its caller must still have."""
+    if narrowed(options.caller.spaces, transaction.spaces) != transaction.spaces:
+        raise TransactionLost("The caller's spaces have changed since its transaction began.", hint="Run it again.")
+    return structs.replace(options, caller=structs.replace(options.caller, spaces=transaction.spaces))
 
 
 def _kernels_off(disabled: Collection[str]) -> frozenset[str]:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import re
 from collections.abc import Callable
 from functools import lru_cache
@@ -10,6 +11,7 @@ from typing import Any, Final
 import msgspec
 
 from memoradb.core.errors import ArgumentError
+from memoradb.core.spaces import Spaces
 
 
 class RequestOptions(msgspec.Struct, frozen=True, omit_defaults=True):
@@ -27,6 +29,8 @@ class RequestOptions(msgspec.Struct, frozen=True, omit_defaults=True):
     """Whether an earlier attempt may have had an effect, or still may."""
     hold_ms: int = 5_000
     """How long a member may hold the request while it cannot reach a leader."""
+    spaces: Spaces | None = None
+    """Spaces to which the client restricts itself, within those of its token. Set them with ``restricted``."""
 
 
 class ServerStatus(msgspec.Struct, frozen=True, omit_defaults=True):
@@ -49,10 +53,25 @@ HEADERS: Final = {
     "after": "Memoradb-After",
     "repeated": "Memoradb-Repeated",
     "hold_ms": "Memoradb-Hold-Ms",
+    "spaces": "Memoradb-Spaces",
     "member": "Memoradb-Member",
     "leader": "Memoradb-Leader",
 }
 """The HTTP header for each field."""
+
+
+_NEEDS_SPACES: Final = " (spaces need a newer server)"
+"""Added to a read level. An earlier release would ignore ``spaces``, but refuses a level that it does not know."""
+
+
+def restricted(options: RequestOptions | None, spaces: Spaces | None) -> RequestOptions | None:
+    """Return the options of a request that must stay within ``spaces``."""
+    if spaces is None:
+        return options
+    options = options or DEFAULT_OPTIONS
+    return msgspec.structs.replace(
+        options, read=options.read.removesuffix(_NEEDS_SPACES) + _NEEDS_SPACES, spaces=spaces
+    )
 
 
 @lru_cache(maxsize=64)
@@ -62,7 +81,8 @@ def max_age_ms(read: str) -> int | None:
     >>> max_age_ms("linearizable"), max_age_ms("bookmark"), max_age_ms("stale:500")
     (0, None, 500)
     """
-    found = re.fullmatch(r"bookmark|linearizable|stale:([0-9]{1,12})", str(read))
+    read = str(read).removesuffix(_NEEDS_SPACES)
+    found = re.fullmatch(r"bookmark|linearizable|stale:([0-9]{1,12})", read)
     if found is None:
         hint = "Use `bookmark`, `linearizable`, or `stale:500` for a state that is at most 500 ms old."
         raise ArgumentError(f"There is no read level {read!r:.80}.", hint=hint)
@@ -84,13 +104,16 @@ def unknown_bookmark(bookmark: int) -> ArgumentError:
 
 def to_headers(fields: RequestOptions | ServerStatus) -> dict[str, str]:
     """Encode the fields that differ from their defaults as HTTP headers."""
-    return {HEADERS[name]: str(value) for name, value in msgspec.to_builtins(fields).items()}
+    given = msgspec.to_builtins(fields)
+    return {HEADERS[name]: json.dumps(value) if name == "spaces" else str(value) for name, value in given.items()}
 
 
 def from_headers(kind: type[RequestOptions | ServerStatus], header: Callable[[str], str | None]) -> Any:
     """Decode a ``kind``, or return None if it has no header. Raise ``ArgumentError`` for an invalid one."""
-    given = {name: value for name in kind.__struct_fields__ if (value := header(HEADERS[name]))}
+    given: dict[str, Any] = {name: value for name in kind.__struct_fields__ if (value := header(HEADERS[name]))}
     try:
+        if "spaces" in given:
+            given["spaces"] = msgspec.json.decode(given["spaces"], type=Spaces)
         return msgspec.convert(given, kind, strict=False) if given else None
-    except msgspec.ValidationError as error:
+    except (msgspec.MsgspecError, UnicodeError) as error:
         raise ArgumentError(f"A MemoraDB header is not valid: {error}.") from None

@@ -16,6 +16,7 @@ from msgspec import structs
 from memoradb.core.caller import Action, Caller, authorize, refusal
 from memoradb.core.errors import AuthenticationError, DatabaseClosed
 from memoradb.core.origin import MODEL_TOOL, WINDOW_TOOL, Origin
+from memoradb.core.spaces import Spaces, narrowed
 from memoradb.memory.activity.question_log import Asked
 from memoradb.memory.attribute import HasMemory
 from memoradb.memql.result import StatementResult
@@ -137,7 +138,13 @@ class Session:
 
     def may(self, action: Action) -> bool:
         """Return whether the caller is allowed an action."""
-        return refusal(self.caller, action) is None
+        return refusal(self._within(self.options), action) is None
+
+    def _within(self, options: RequestOptions) -> Caller:
+        """Return the caller, narrowed to the spaces that it has asked for."""
+        if (asked := options.spaces or self.options.spaces) is None:
+            return self.caller
+        return structs.replace(self.caller, spaces=narrowed(self.caller.spaces or Spaces(), asked))
 
     def _admit(self, continues: bool = False) -> None:
         """Raise unless the client may start a request now. One that ``continues`` earlier work may while draining."""
@@ -205,7 +212,7 @@ class Session:
             return present(result)
 
         try:
-            shown = await self._awaited(task, self._route.run(self.caller, request, task, counted))
+            shown = await self._awaited(task, self._route.run(self._within(request.options), request, task, counted))
         except BaseException as error:
             self._record(request.text, started, error=error)
             raise
@@ -267,7 +274,7 @@ class Session:
     async def begin(self, request: Request) -> None:
         """Begin the request's transaction. Raises like ``OpenTransactions.begin``."""
         request, task = self._admitted(request, continues=False), self.task()
-        await self._awaited(task, self._route.begin(self.caller, request, task))
+        await self._awaited(task, self._route.begin(self._within(request.options), request, task))
 
     async def commit(self, request: Request) -> Committed:
         """Commit the request's transaction, with its origin. The transaction ends even if this fails."""
@@ -283,6 +290,8 @@ class Session:
     async def outcome(self, request_id: str) -> Answered | None:
         """Wait until a request is no longer under way, and return its commit if it has one."""
         self._admit(continues=True)
+        if self.caller.is_restricted:
+            authorize(self.caller, Action.SEE_OTHERS)
         while self._core.is_in_flight(request_id):
             await asyncio.sleep(POLL_SECONDS)
         task = self.task()
@@ -297,11 +306,12 @@ class Session:
         await self._awaited(task, self._route.freshen(check_options(options or self.options), task, after))
         await wait_for_changes(storage, after, wait_ms, lambda: self.is_closed or self._endpoint.is_draining)
         self._admit(continues=True)
-        return await self.call(lambda: present(page(storage, after, limit, self.caller.spaces)))
+        spaces = self._within(options or self.options).spaces
+        return await self.call(lambda: present(page(storage, after, limit, spaces)))
 
     def snapshot(self) -> GraphView:
         """Return a read-only view of the latest committed state."""
-        return self._engine.storage.snapshot(self.caller.spaces)
+        return self._engine.storage.snapshot(self._within(self.options).spaces)
 
     def latest(self) -> tuple[int, int]:
         """Return the log position and the time of the latest question, which change when there is more to read."""

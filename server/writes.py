@@ -37,13 +37,24 @@ async def identified(caller: Caller, request: Request, task: Task, workers: Work
     if origin.request is None and not key:
         origin = structs.replace(origin, request=os.urandom(12).hex())
     elif origin.request is None:
-        id = blake2b(f"{caller.token}\0{key}\0{request.text}".encode(errors="replace"), digest_size=12).hexdigest()
+        id = _hashed(caller.token, key, request.text, *_scope(caller))
         given = (request.parameters or {}) if request.text else request.transaction
         if request.options.after is None and not isinstance(given, int):  # our clients never reuse a key
             id += _fingerprint(given) if is_light(given) else await workers.run(task, partial(_fingerprint, given))
         origin = structs.replace(origin, request=id)
+    elif caller.token and caller.is_restricted:  # it could name the request of a caller who sees more
+        origin = structs.replace(origin, request=_hashed(caller.token, origin.request))
     task.request = origin.request
     return origin
+
+
+def _hashed(*parts: object) -> str:
+    return blake2b("\0".join(map(str, parts)).encode(errors="replace"), digest_size=12).hexdigest()
+
+
+def _scope(caller: Caller) -> list[str]:
+    """Return what tells apart the restricted callers that share a token."""
+    return [caller.spaces.home] if caller.spaces and caller.is_restricted else []
 
 
 def _fingerprint(given: object) -> str:

@@ -176,3 +176,19 @@ def test_a_client_does_not_load_the_engine(tmp_path: Path) -> None:
     program = "import sys, memoradb; memoradb.connect; print(*sys.modules)"
     loaded = run(sys.executable, "-c", program, cwd=tmp_path, env=environment()).stdout.split()
     assert not {"memoradb.local", "memoradb.memql.session", "memoradb.storage.engine"} & set(loaded)
+
+
+def test_a_restricted_database_works_everywhere(db: Database) -> None:
+    ada, bo = db.restricted("ada"), db.restricted("bo", read_spaces="ada")
+    ada.execute("CREATE (:Note {text: 'a'})")
+    with bo.transaction() as tx:
+        tx.execute("CREATE (:Note {text: 'b'})")
+    db.execute("CREATE (:Note {text: 'c'})")
+    assert [len(one.execute(TEXTS).rows) for one in (ada, bo, db)] == [1, 2, 3]
+    assert [len(list(one.changes())) for one in (ada, bo, db)] == [1, 2, 3]
+    with ada.transaction() as tx:
+        assert tx.execute(TEXTS).rows == tx.execute(f"AS OF TRANSACTION 3 {TEXTS}").rows == [("a",)]
+    with pytest.raises(errors.MemoraDBError, match="may not write in the space 'ada'"):
+        bo.execute("MATCH (n) SET n.seen = true")
+    ada.close()
+    assert len(db.execute(TEXTS).rows) == 3

@@ -11,6 +11,7 @@ from memoradb.core.clock import Clock, SystemClock
 from memoradb.core.errors import DatabaseClosed, ProtocolError, TransactionClosed
 from memoradb.core.origin import Origin
 from memoradb.core.rng import Random, SystemRandom
+from memoradb.core.spaces import Spaces
 from memoradb.memql.options import PLAIN_OPTIONS, Options
 from memoradb.memql.result import StatementResult
 
@@ -81,7 +82,7 @@ class RemoteBackend:
         """Run a statement outside a transaction."""
         raise NotImplementedError
 
-    def page(self, after: int, wait_ms: int, limit: int = 100) -> FeedPage:
+    def page(self, after: int, wait_ms: int, limit: int = 100, spaces: Spaces | None = None) -> FeedPage:
         """Fetch transactions after a log position, waiting up to ``wait_ms`` if there are none."""
         raise NotImplementedError
 
@@ -102,17 +103,19 @@ class RemoteBackend:
         transaction.check_open()
         return transaction.run(query, parameters, options)
 
-    def changes(self, after: int, follow: bool, wait_ms: int) -> Iterator[CommittedChanges]:
-        self.page(after, 0, 0)  # report an invalid position now rather than on first iteration
-        return self._pages(self.page, after, follow, wait_ms)
+    def changes(
+        self, after: int, follow: bool, wait_ms: int, spaces: Spaces | None = None
+    ) -> Iterator[CommittedChanges]:
+        self.page(after, 0, 0, spaces)  # report an invalid position now rather than on first iteration
+        return self._pages(self.page, after, follow, wait_ms, spaces)
 
     def _pages(
-        self, fetch: Callable[[int, int], FeedPage], after: int, follow: bool, wait_ms: int
+        self, fetch: Callable[..., FeedPage], after: int, follow: bool, wait_ms: int, spaces: Spaces | None
     ) -> Iterator[CommittedChanges]:
         end = math.inf
         while not (follow and self.is_closed):
             try:
-                page = fetch(after, FOLLOW_MS if follow else wait_ms)
+                page = fetch(after, FOLLOW_MS if follow else wait_ms, spaces=spaces)
             except (DatabaseClosed, ProtocolError):
                 if follow and self.is_closed:
                     return

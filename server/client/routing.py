@@ -21,11 +21,12 @@ from memoradb.core.errors import (
     TransactionLost,
 )
 from memoradb.core.origin import Origin
+from memoradb.core.spaces import Spaces
 from memoradb.memql.options import Options
 from memoradb.memql.result import StatementResult
 
 from ..attempts import Attempts, lost_transaction
-from ..options import DEFAULT_OPTIONS, RequestOptions, ServerStatus, max_age_ms
+from ..options import DEFAULT_OPTIONS, RequestOptions, ServerStatus, max_age_ms, restricted
 from .connections import WatchedSocket
 from .remote import FeedPage, RemoteBackend, RemoteTransaction
 
@@ -129,29 +130,34 @@ class RoutingBackend(RemoteBackend):
     def _run(
         self, query: str, parameters: Mapping[str, Any] | None, options: Options, read: str | None
     ) -> StatementResult:
-        return self._routed(partial(self.send_statement, query, parameters, options), read, not options.read_only)
+        send = partial(self.send_statement, query, parameters, options)
+        return self._routed(lambda terms: send(restricted(terms, options.caller.spaces)), read, not options.read_only)
 
-    def begin(self, isolation: str, timeout_ms: int | None, origin: Origin | None) -> tuple[Any, RemoteTransaction]:
+    def begin(
+        self, isolation: str, timeout_ms: int | None, origin: Origin | None, spaces: Spaces | None = None
+    ) -> tuple[Any, RemoteTransaction]:
         with self._lock:
-            self._open.add(name := self._routed(partial(self.send_begin, isolation, timeout_ms)))
+            self._open.add(
+                name := self._routed(lambda terms: self.send_begin(isolation, timeout_ms, restricted(terms, spaces)))
+            )
 
         def run(query: str, parameters: Mapping[str, Any] | None, options: Options) -> StatementResult:
             return self._within(name, partial(self.send_statement, query, parameters, options, None, name))
 
         return self, RemoteTransaction(run, partial(self._end, name), origin)
 
-    def page(self, after: int, wait_ms: int, limit: int = 100) -> FeedPage:
-        return self._routed(partial(self.send_changes, after, wait_ms, limit))
+    def page(self, after: int, wait_ms: int, limit: int = 100, spaces: Spaces | None = None) -> FeedPage:
+        return self._routed(lambda terms: self.send_changes(after, wait_ms, limit, restricted(terms, spaces)))
 
     def _pages(
-        self, fetch: Callable[[int, int], FeedPage], after: int, follow: bool, wait_ms: int
+        self, fetch: Callable[..., FeedPage], after: int, follow: bool, wait_ms: int, spaces: Spaces | None
     ) -> Iterator[CommittedChanges]:
         if not follow or self.is_closed:
-            yield from super()._pages(fetch, after, follow, wait_ms)
+            yield from super()._pages(fetch, after, follow, wait_ms, spaces)
             return
         # On the only connection, the follower's waiting would hold up the other threads.
         with closing(type(self)(self._dials, self._token, self._timeout, self._read, self._retry_seconds)) as own:
-            yield from super()._pages(own.page, after, follow, wait_ms)
+            yield from super()._pages(own.page, after, follow, wait_ms, spaces)
 
     def local(self) -> NoReturn:
         self.check_open()

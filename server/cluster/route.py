@@ -37,7 +37,7 @@ from ..formats.answers import Answer, check_text, collect, sendable
 from ..formats.frames import encode_frame
 from ..formats.messages import Begin, Client, Commit, Done, Rollback, Run, for_peer, from_frame, to_frame, to_wire
 from ..local_route import LocalRoute
-from ..options import RequestOptions, ServerStatus, max_age_ms, unknown_bookmark
+from ..options import RequestOptions, ServerStatus, max_age_ms, restricted, unknown_bookmark
 from ..request import Request, signed
 from ..scheduler import Task
 from ..transport.decoding import ON_LOOP_BYTES
@@ -134,7 +134,7 @@ class ClusterRoute:
 
         async def attempt(link: Link | None, options: RequestOptions) -> StatementResult:
             if link is not None:
-                run = Run(0, request.text, origin=origin, terms=_forwarded(options))
+                run = Run(0, request.text, origin=origin, terms=restricted(_forwarded(options), caller.spaces))
                 return await self._forward(link, run, caller, request, task, wait)
             write = LeaderWrite(self._gateway, self._workers, task, origin, options, wait)
             return await write.statement(request, self._local.options(caller, request, task))
@@ -249,7 +249,9 @@ class ClusterRoute:
                         raise gateway.not_leader()
                     return await self._local.begin(caller, request, task)
             remote, passed = Remote(link, next(link.numbers)), RequestOptions(hold_ms=options.hold_ms)
-            begin = Begin(remote.number, request.isolation, request.timeout_ms, passed, _client(caller))
+            begin = Begin(
+                remote.number, request.isolation, request.timeout_ms, restricted(passed, caller.spaces), _client(caller)
+            )
             try:
                 await self._ask(link, begin.id, encode_frame(to_frame(begin)), task, wait)
                 task.check_stopped()

@@ -26,6 +26,7 @@ from memoradb.core.errors import (
 )
 from memoradb.core.origin import Origin
 from memoradb.core.rng import Random
+from memoradb.core.spaces import Spaces
 from memoradb.database import Backend, Database
 from memoradb.local import LocalBackend
 from memoradb.memql.options import PLAIN_OPTIONS, Options
@@ -35,7 +36,7 @@ from memoradb.server.attempts import OUTDATED, Attempts, in_doubt, lost_transact
 from memoradb.server.changes import page
 from memoradb.server.client.remote import FeedPage, RemoteBackend, RemoteTransaction
 from memoradb.server.client.wire_client import WireBackend
-from memoradb.server.options import DEFAULT_OPTIONS, RequestOptions
+from memoradb.server.options import DEFAULT_OPTIONS, RequestOptions, restricted
 from memoradb.server.retried import check_kept_error, kept_result
 from memoradb.storage.history import Answered
 from memoradb.storage.transactions.transaction import Isolation
@@ -219,8 +220,8 @@ class JoinedBackend(RemoteBackend):
             return local.execute(text, parameters, options) if found is None else kept_result(found, text)
 
         def there(client: HolderClient, terms: RequestOptions) -> StatementResult:
-            if client.has_request_table or not terms.repeated:
-                return client.send_statement(text, parameters, sent, terms)
+            if client.has_request_table or not terms.repeated or options.caller.spaces:
+                return client.send_statement(text, parameters, sent, restricted(terms, options.caller.spaces))
             try:
                 return client.send_statement(text, parameters, structs.replace(options, read_only=True))
             except MemQLError as error:
@@ -229,9 +230,11 @@ class JoinedBackend(RemoteBackend):
         level = RequestOptions(read or DEFAULT_OPTIONS.read, self._bookmark)
         return self._ask(here, there, options.timeout_ms, origin and origin.request, level)
 
-    def begin(self, isolation: Isolation, timeout_ms: int | None, origin: Origin | None) -> tuple[Backend, Any]:
+    def begin(
+        self, isolation: Isolation, timeout_ms: int | None, origin: Origin | None, spaces: Spaces | None = None
+    ) -> tuple[Backend, Any]:
         def there(client: HolderClient, _: RequestOptions) -> tuple[Backend, Any]:
-            number = client.send_begin(isolation, timeout_ms, None)
+            number = client.send_begin(isolation, timeout_ms, restricted(None, spaces))
             self._in_transactions.add(client)
 
             def run(query: str, parameters: Mapping[str, Any] | None, options: Options) -> StatementResult:
@@ -243,7 +246,7 @@ class JoinedBackend(RemoteBackend):
 
             return self, RemoteTransaction(run, partial(self._end, client, number, timeout_ms), origin)
 
-        return self._ask(lambda local, _: local.begin(isolation, timeout_ms, origin), there, timeout_ms)
+        return self._ask(lambda local, _: local.begin(isolation, timeout_ms, origin, spaces), there, timeout_ms)
 
     def _end(self, own: HolderClient, number: int, limit_ms: int | None, commit: bool, origin: Origin | None) -> None:
         self._in_transactions.discard(own)
@@ -271,17 +274,19 @@ class JoinedBackend(RemoteBackend):
 
     # --- the log
 
-    def page(self, after: int, wait_ms: int, limit: int = 100) -> FeedPage:
+    def page(self, after: int, wait_ms: int, limit: int = 100, spaces: Spaces | None = None) -> FeedPage:
         def here(local: LocalBackend, _: object) -> FeedPage:
             try:
                 local.changes(after, False, 0)  # checks the position
                 local.storage.history.wait_beyond(after, wait_ms / 1e3)
-                return FeedPage(*page(local.storage, after, limit))
+                return FeedPage(*page(local.storage, after, limit, spaces))
             except DatabaseClosed:
                 self.is_closed = True  # the database has closed only its new back end
                 raise
 
-        return self._ask(here, lambda client, terms: client.send_changes(after, wait_ms, limit, terms))
+        return self._ask(
+            here, lambda client, terms: client.send_changes(after, wait_ms, limit, restricted(terms, spaces))
+        )
 
     @property
     def bookmark(self) -> int:
