@@ -97,7 +97,7 @@ def narrowed(outer: Spaces | None, inner: Spaces | None) -> Spaces | None:
     return Spaces(read, write, home, outer.hides_withheld or inner.hides_withheld)
 
 
-def _listed(names: str | Iterable[str]) -> list[str]:
+def _listed(names: object) -> list[str]:
     found: list[object] = list(names) if isinstance(names, Iterable) and not isinstance(names, str) else [names]
     if wrong := [name for name in found if not isinstance(name, str)]:
         raise ArgumentError(f"A space is named by a string, not by {wrong[0]!r}.", hint="The default space is ''.")

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator
-from typing import TYPE_CHECKING, Final, Protocol
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from typing import Final, Protocol
 
 from memoradb.core.clock import Clock
 from memoradb.core.errors import HistoryUnavailable, TypeMismatch
@@ -15,9 +15,6 @@ from memoradb.core.temporal_parse import parse_datetime
 from memoradb.core.values import Value
 from memoradb.storage.changeset import Changeset
 from memoradb.storage.view import Element, GraphView
-
-if TYPE_CHECKING:
-    from memoradb.storage.store.snapshot import Snapshot
 
 SETTLED_MAX: Final = 10_000
 """Maximum number of cached AS OF lookups; the cache is cleared when it is full."""
@@ -79,6 +76,12 @@ class History(Protocol):
     def wait_beyond(self, position: int, timeout: float | None = None) -> int | None: ...
 
 
+class Present(GraphView, Protocol):
+    """The latest state, which knows whether some properties of nodes have changed since a log position."""
+
+    def last_change(self, keys: Sequence[str]) -> int: ...
+
+
 class Past(Protocol):
     """The part of the storage engine used for time travel. ``position`` is the latest; ``uuid`` is the graph's id."""
 
@@ -89,7 +92,7 @@ class Past(Protocol):
     @property
     def history(self) -> History: ...
     def pass_time(self, time_us: int) -> None: ...
-    def snapshot(self) -> Snapshot: ...
+    def snapshot(self) -> Present: ...
 
 
 def time_of(time_us: int) -> DateTime:

@@ -38,7 +38,7 @@ def guarded(plain: Snapshot, spaces: Spaces) -> Snapshot:
     known, key = plain.store.measured.guards, (spaces.read, spaces.hides_withheld)
     position, state = known.get(key, (-1, None))
     if state is None or position != plain.position:
-        state = _state(plain, hidden_in(plain, spaces, state and state["hidden"]))
+        state = _state(plain, hidden_in(plain, spaces, state["hidden"] if state else None))
         if plain.position > position:
             if len(known) >= GUARDS_MAX:
                 known.clear()

@@ -56,10 +56,13 @@ class Backend(Protocol):
 
     role: str
     """What ``repr`` shows: ``joined``, ``connected``, ``restricted``, or nothing if it has the engine itself."""
-    is_inherited: bool
-    """Whether a forked child has left this back end to its parent."""
     clock: Clock
     random: Random
+
+    @property
+    def is_inherited(self) -> bool:
+        """Whether a forked child has left this back end to its parent."""
+        ...
 
     @property
     def bookmark(self) -> int: ...
