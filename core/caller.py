@@ -15,6 +15,19 @@ from .origin import Origin
 from .spaces import Spaces
 
 
+class Need(Flag):
+    """What an action demands of its caller."""
+
+    NOTHING = 0
+    WRITER = auto()
+    NO_MODEL = auto()
+    LOCAL = auto()
+    ARCHITECT = auto()
+    ADMIN = auto()
+    ALL_SPACES = auto()
+    OWNER = WRITER | NO_MODEL | LOCAL | ALL_SPACES
+
+
 class Caller(Struct, frozen=True):
     """A client as its session has authenticated it. The default is the program that has the database open."""
 
@@ -35,6 +48,10 @@ class Caller(Struct, frozen=True):
     """The directory that its LOAD CSV may read."""
     spaces: Spaces | None = None
     """The spaces that it is restricted to, or None if it sees the whole database."""
+    user: str | None = None
+    """The user that it has signed in as."""
+    lacks: Need = Need.NOTHING
+    """The roles that its user or token does not have."""
 
     @property
     def name(self) -> str:
@@ -50,30 +67,20 @@ class Caller(Struct, frozen=True):
 OWNER: Final = Caller()
 
 
-class Need(Flag):
-    """What an action demands of its caller."""
-
-    NOTHING = 0
-    WRITER = auto()
-    NO_MODEL = auto()
-    LOCAL = auto()
-    ALL_SPACES = auto()
-    OWNER = WRITER | NO_MODEL | LOCAL | ALL_SPACES
-
-
 class Action(Enum):
     """Something that not every caller may do, with the words for a refusal."""
 
     READ = "read", Need.NOTHING
     WRITE = "write", Need.WRITER
-    CHANGE_SCHEMA = "create or drop indexes and constraints", Need.WRITER | Need.ALL_SPACES
+    CHANGE_SCHEMA = "create or drop indexes and constraints", Need.WRITER | Need.ALL_SPACES | Need.ARCHITECT
     READ_FILES = "read files", Need.ALL_SPACES
     WATCH_SERVER = "see the server's metrics", Need.ALL_SPACES
-    CHECKPOINT = "write a checkpoint", Need.WRITER | Need.ALL_SPACES
-    SEE_OTHERS = "see the transactions of others", Need.WRITER | Need.ALL_SPACES
-    WATCH_CLUSTER = "look at the cluster", Need.NO_MODEL | Need.ALL_SPACES
-    OPERATE_CLUSTER = "operate the cluster", Need.WRITER | Need.NO_MODEL | Need.ALL_SPACES
-    BACK_UP = "work with backups", Need.WRITER | Need.NO_MODEL | Need.ALL_SPACES
+    CHECKPOINT = "write a checkpoint", Need.WRITER | Need.ALL_SPACES | Need.ADMIN
+    SEE_OTHERS = "see the transactions of others", Need.WRITER | Need.ALL_SPACES | Need.ADMIN
+    WATCH_CLUSTER = "look at the cluster", Need.NO_MODEL | Need.ALL_SPACES | Need.ADMIN
+    OPERATE_CLUSTER = "operate the cluster", Need.WRITER | Need.NO_MODEL | Need.ALL_SPACES | Need.ADMIN
+    BACK_UP = "work with backups", Need.WRITER | Need.NO_MODEL | Need.ALL_SPACES | Need.ADMIN
+    ADMINISTER = "administer users and databases", Need.WRITER | Need.NO_MODEL | Need.ALL_SPACES | Need.ADMIN
     CHOOSE_BACKUP = "choose the target, key or retention of backups", Need.OWNER
     CHOOSE_MODEL = "choose the store's models", Need.OWNER
     CALL = "use the files and ports of the server's process", Need.OWNER
@@ -92,10 +99,14 @@ def refusal(caller: Caller, action: Action, is_read_only: bool = False) -> Memor
         message = f"A model cannot {action.words}."
     elif (caller.is_read_only or is_read_only) and Need.WRITER in action.needs:
         who = f"The token `{caller.token}`" if caller.is_read_only and caller.token else "This connection"
+        who = f"The user `{caller.user}`" if caller.is_read_only and caller.user else who
         problem = "the statement writes" if action is Action.WRITE else f"needs write access to {action.words}"
         message = f"{who} may only read, and {problem}."
     elif caller.is_restricted and Need.ALL_SPACES in action.needs:
         message = f"This caller is restricted to some spaces, and may not {action.words}."
+        return MemQLError(message, code="Neo.ClientError.Security.Forbidden", gqlstatus="42NFF")
+    elif missing := caller.lacks & action.needs:
+        message = f"Only an {'administrator' if Need.ADMIN in missing else 'architect'} may {action.words}."
         return MemQLError(message, code="Neo.ClientError.Security.Forbidden", gqlstatus="42NFF")
     elif not caller.is_local and Need.LOCAL in action.needs:
         return ConfigurationError(

@@ -3,17 +3,20 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable
-from typing import TYPE_CHECKING, Final
+from collections.abc import Awaitable, Callable
+from typing import TYPE_CHECKING, Any, Final
 
 from memoradb.database import Database
+from memoradb.memql.administration.catalogue import ONLY_DATABASE
+from memoradb.memql.result import StatementResult
+from memoradb.memql.syntax.administration import Command
 
+from .authority import Authority
 from .config import ServerConfig
 from .core import core_of
 from .local_route import LocalRoute
-from .request import Route
+from .request import Request, Route
 from .statement_log import StatementLog
-from .tokens import Tokens
 from .window_key import read_key
 from .workers import Workers
 
@@ -26,12 +29,20 @@ POLL_SECONDS: Final = 0.005
 class Endpoint:
     """The settings, tokens and workers for the sessions on one event loop."""
 
-    def __init__(self, database: Database, config: ServerConfig | None = None) -> None:
-        """Without ``config``, clients are local processes with access to the directory, and need no token."""
+    def __init__(self, database: Database, config: ServerConfig | None = None, system: Endpoint | None = None) -> None:
+        """Without ``config``, clients are local processes with access to the directory, and need no token.
+
+        On a server with several databases, ``system`` is the endpoint of the one that holds users and tokens.
+        """
         self.is_local = config is None
         self.config = config or ServerConfig()
-        self.tokens = Tokens(None if self.is_local else database.storage.path, self.config.token)
-        self.config.check(self.tokens.required)
+        self._system = system
+        self.authority: Authority = system.authority if system else Authority(database, config)
+        self.config.check(self.authority.required)
+        self.name = ONLY_DATABASE
+        """The database's name in grants and tokens."""
+        self.statements: dict[str, Callable[[Any, Command, Request], Awaitable[StatementResult]]] = {}
+        """By kind, what runs the statements about databases for a ``Session``."""
         self.readers = None
         if self.config.workers:
             from .readers.pool import ReaderPool
@@ -48,6 +59,11 @@ class Endpoint:
         self.is_stopped = False
         self.backup_status: Callable[[], Status] | None = None
         self.route: Route = (self.core.make_route or LocalRoute)(self.core, self.workers)
+
+    @property
+    def system(self) -> Endpoint:
+        """The endpoint of the database that holds the catalogue."""
+        return self._system or self
 
     async def drain(self, seconds: float) -> None:
         """Refuse new work and wait up to ``seconds`` for running requests. Then cancel the rest and roll back."""

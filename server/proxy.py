@@ -23,6 +23,7 @@ import msgspec
 from memoradb.backup.follower import Status
 from memoradb.core.errors import MemoraDBError
 from memoradb.database import Database
+from memoradb.memql.administration.catalogue import Catalogue
 
 from .app import Server, listening_socket
 from .config import ServerConfig
@@ -51,12 +52,14 @@ class Contents(msgspec.Struct):
     nodes: int
     relationships: int
     labels: list[str]
+    has_users: bool = False
 
 
 def contents_of(database: Database) -> Contents:
     """Summarise the latest snapshot."""
     view = database.snapshot()
-    return Contents(view.statistics.nodes(), view.statistics.relationships(), list(view.labels()))
+    has_users = bool(Catalogue(database.storage.snapshot().notes).users)
+    return Contents(view.statistics.nodes(), view.statistics.relationships(), list(view.labels()), has_users)
 
 
 class Upstream(msgspec.Struct):

@@ -19,12 +19,17 @@ from memoradb.core.origin import MODEL_TOOL, WINDOW_TOOL, Origin
 from memoradb.core.spaces import Spaces, narrowed
 from memoradb.memory.activity.question_log import Asked
 from memoradb.memory.attribute import HasMemory
+from memoradb.memql.administration.catalogue import ALL_RIGHTS, Rights
+from memoradb.memql.administration.statements import on_one_database
 from memoradb.memql.result import StatementResult
+from memoradb.memql.syntax.administration import Command, parse_administration
 from memoradb.result import Result
 from memoradb.storage.history import Answered
 from memoradb.storage.transactions.transaction import Committed
 from memoradb.storage.view import GraphView
 
+from .administration import administer
+from .authority import FORBIDDEN, Secret
 from .changes import Page, page, wait_for_changes
 from .endpoint import POLL_SECONDS, Endpoint
 from .metrics import Metrics, collect
@@ -43,22 +48,6 @@ WINDOW: Final = "window"
 """The protocol of the window, and its principal unless the person has a named token."""
 
 
-def bearer(header: str) -> str | None:
-    """Extract the token from an ``Authorization`` header that was decoded as Latin-1.
-
-    Most clients send UTF-8, but Python's ``http.client`` sends Latin-1.
-
-    >>> bearer("Bearer pä".encode().decode("latin-1")), bearer("bearer pä"), bearer("Basic x")
-    ('pä', 'pä', None)
-    """
-    if header[:7].lower() != "bearer ":
-        return None
-    try:
-        return header[7:].encode("latin-1").decode()
-    except UnicodeError:
-        return header[7:]
-
-
 class Session:
     """An authenticated client, for the duration of a connection or of one request. Use it on the endpoint's loop."""
 
@@ -67,7 +56,7 @@ class Session:
         endpoint: Endpoint,
         protocol: str,
         *,
-        secret: str | None = None,
+        secret: Secret = None,
         name: str = "",
         address: str = "",
         is_connection: bool = False,
@@ -75,13 +64,14 @@ class Session:
         import_directory: str = "",
         options: RequestOptions | None = None,
         forwarded: Caller | None = None,
+        needs_access: bool = True,
     ) -> None:
         """Authenticate a client.
 
         Args:
             endpoint: where the client came in.
             protocol: the label for counters and logs.
-            secret: the token that the client presents.
+            secret: the token that the client presents, or the result of ``Authority.login``.
             name: what the client calls itself. It is the principal only if no token is required.
             address: the client's host or process.
             is_connection: whether transactions end with this session, instead of belonging to the token.
@@ -89,31 +79,33 @@ class Session:
             import_directory: a local process's directory for LOAD CSV. Clients of a server get the server's.
             options: the headers of an HTTP request, which hold for all that its session does.
             forwarded: a caller that another member has authenticated. That member sets its time limits.
+            needs_access: whether to refuse at once a client that may not use the database. If not, each request does.
 
         Raises:
-            AuthenticationError: a token is required, and this one is not valid.
+            AuthenticationError: a credential is required, and this one is not valid or has no access.
             ArgumentError: the options are invalid.
         """
         self._endpoint, self._core, self._route = endpoint, endpoint.core, endpoint.route
         self._engine = self._core.database.query_engine
         if protocol != WINDOW:
             self._core.scheduler.note_activity()
-        token = self._token = endpoint.tokens.find(secret)
-        if token is None and not forwarded and endpoint.tokens.required:
-            raise _unauthenticated()
-        name = token.name if token else name[:NAME_MAX].encode("utf-8", "replace").decode() or protocol
+        self.secret, self._connection = secret, object() if is_connection else None
+        identity = self.identity = None if forwarded else endpoint.authority.identify(secret)
+        name = identity.name if identity else name[:NAME_MAX].encode("utf-8", "replace").decode() or protocol
         tool = WINDOW_TOOL if protocol == WINDOW else MODEL_TOOL if is_model else None
-        self._owner = Owner(endpoint, token, object() if is_connection else None)
-        self.caller = forwarded or Caller(
+        self._unlimited = forwarded or Caller(
             Origin(WINDOW if protocol == WINDOW and name == UNNAMED else name, tool),
             protocol,
             address,
-            token.name if token else None,
-            is_read_only=token is not None and token.read_only,
+            identity.key if identity else None,
             is_local=endpoint.is_local,
             is_model=is_model,
             import_directory=import_directory if endpoint.is_local else endpoint.config.import_directory or "",
+            user=name if identity and identity.user else None,
         )
+        self._limit_to(endpoint.authority.rights(identity, endpoint.name))
+        if needs_access:
+            self._check_access()
         self.options = check_options(options) if options else DEFAULT_OPTIONS
         self.is_closed = False
         self.is_background = False
@@ -146,14 +138,38 @@ class Session:
             return self.caller
         return structs.replace(self.caller, spaces=narrowed(self.caller.spaces or Spaces(), asked))
 
-    def _admit(self, continues: bool = False) -> None:
+    def _limit_to(self, rights: Rights) -> None:
+        """Set the caller's rights. They are part of the owner, so a transaction never outlives those it began with."""
+        self._rights = rights
+        self.caller = self._unlimited if rights is ALL_RIGHTS else rights.on(self._unlimited)
+        token = self.identity and (self.identity.key, self.identity.token, rights)
+        self._owner = Owner(self._endpoint, token, self._connection)
+
+    def _check_access(self) -> None:
+        if self._rights.refusal is not None:
+            raise AuthenticationError(self._rights.refusal, code=FORBIDDEN)
+
+    def _authenticate(self) -> None:
+        """Check the secret and its rights again. If either has changed, roll back the caller's transactions."""
+        authority = self._endpoint.authority
+        try:
+            self.identity = authority.identify(self.secret if self.identity else None)
+        except AuthenticationError:
+            self._core.transactions.roll_back(self._owner)
+            raise
+        if (rights := authority.rights(self.identity, self._endpoint.name)) != self._rights:
+            self._core.transactions.roll_back(self._owner)
+            self._limit_to(rights)
+
+    def _admit(self, continues: bool = False, needs_access: bool = True) -> None:
         """Raise unless the client may start a request now. One that ``continues`` earlier work may while draining."""
-        endpoint, token = self._endpoint, self._token
+        endpoint = self._endpoint
         if not self.is_background:
             self._core.scheduler.note_activity()
-        if not (endpoint.tokens.is_valid(token) if token else self.caller.is_forwarded or not endpoint.tokens.required):
-            self._core.transactions.roll_back(self._owner)
-            raise _unauthenticated()
+        if not self.caller.is_forwarded:
+            self._authenticate()
+        if needs_access:
+            self._check_access()
         if endpoint.is_stopped if continues else endpoint.is_draining:
             raise DatabaseClosed("The server is stopping.", hint="The request had no effect. Send it again later.")
 
@@ -200,8 +216,28 @@ class Session:
 
         A ``task`` that was made when the request arrived takes the place of its ``timeout_ms``.
         """
-        request = self._admitted(request, request.transaction is not None)
-        return await self._run(request, present, task or self.task(request.timeout_ms))
+        task = task or self.task(request.timeout_ms)
+        if command := parse_administration(request.text, request.parameters):
+            self._admit(needs_access=False)
+            return present(await self._administer(command, request, task))
+        return await self._run(self._admitted(request, request.transaction is not None), present, task)
+
+    async def _administer(self, command: Command, request: Request, task: Task) -> StatementResult:
+        started, endpoint = self._engine.clock.monotonic_ns(), self._endpoint
+        options = self.options if request.options is DEFAULT_OPTIONS else check_options(request.options)
+        try:
+            if (handler := endpoint.statements.get(command.kind)) is not None:
+                work = handler(self, command, request)
+            else:
+                command = on_one_database(command, request.parameters)
+                request = structs.replace(request, options=options)
+                work = administer(endpoint, self._within(options), self.identity, command, request, task)
+            result = await self._awaited(task, work)
+        except BaseException as error:
+            self._record(command.text, started, error=error)
+            raise
+        self._record(command.text, started, result.row_count)
+        return result
 
     async def _run(self, request: Request, present: Callable[[StatementResult], T], task: Task) -> T:
         started, rows = self._engine.clock.monotonic_ns(), None
@@ -311,6 +347,7 @@ class Session:
 
     def snapshot(self) -> GraphView:
         """Return a read-only view of the latest committed state."""
+        self._check_access()
         return self._engine.storage.snapshot(self._within(self.options).spaces)
 
     def latest(self) -> tuple[int, int]:
@@ -322,8 +359,10 @@ class Session:
 
     async def metrics(self) -> Metrics:
         """Return the server's metrics."""
-        self._admit(continues=True)
-        authorize(self.caller, Action.WATCH_SERVER)
+        is_monitor = bool(self.identity and self.identity.token and self.identity.token.metrics_only)
+        self._admit(continues=True, needs_access=not is_monitor)
+        if not is_monitor:
+            authorize(self.caller, Action.WATCH_SERVER)
         return collect(self._endpoint, await self.call(lambda: self._engine.storage.history.horizon))
 
     async def checkpoint(self) -> tuple[int, bool]:
@@ -362,8 +401,3 @@ class Access(HasMemory):
     def snapshot(self) -> GraphView:
         """Return a read-only view of the latest committed state."""
         return self.session.snapshot()
-
-
-def _unauthenticated() -> AuthenticationError:
-    hint = "Send it as `Authorization: Bearer ...`, or use memoradb.connect(url, token=...)."
-    return AuthenticationError("A valid token is needed.", hint=hint)

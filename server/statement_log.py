@@ -18,6 +18,7 @@ from memoradb.core.cancellation import CURRENT, Cancellation
 from memoradb.core.errors import MemoraDBError
 from memoradb.database import Database
 from memoradb.memql.as_of import is_timed
+from memoradb.memql.syntax.administration import without_passwords
 
 from .config import ServerConfig
 
@@ -70,6 +71,7 @@ class StatementLog:
         is_slow = duration_ns >= self._slow_ns
         if not (is_slow or self._logs_all):
             return
+        statement = without_passwords(statement)  # a mistyped statement about a user comes this way
         entry = {
             "time": datetime.fromtimestamp(self._engine.clock.now_ns() / 1e9, UTC).isoformat(timespec="milliseconds"),
             "principal": principal,

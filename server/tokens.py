@@ -1,26 +1,25 @@
 """Access tokens: the named ones of a data directory, and the single unnamed one from the settings.
 
-Only the SHA-256 hash of a named token is stored. A token has 256 random bits, so it needs no salt or slow hash. The
-file's existence turns authentication on, so revoking the last token locks clients out instead of letting all in.
+Only the hash of a named token is stored. The file's existence turns authentication on, so revoking the last token locks
+clients out instead of letting all in. Unlike the tokens of users, these are not replicated.
 """
 
 from __future__ import annotations
 
-import hashlib
 import logging
 import os
-import re
-import secrets
 import time
 from collections.abc import Iterator
 from contextlib import contextmanager
 from datetime import UTC, datetime
 from pathlib import Path
-from typing import Final
+from typing import Any, Final
 
 import msgspec
 
 from memoradb.core.errors import ConfigurationError, DatabaseLocked
+from memoradb.memql.administration.catalogue import Token
+from memoradb.memql.administration.secrets import check_name, new_token, token_hash
 from memoradb.memql.syntax.suggest import did_you_mean
 from memoradb.storage.disk.vfs import Lock, RealVfs, sync_descriptor, translate
 
@@ -32,17 +31,7 @@ UNNAMED: Final = "token"
 LOCK_SECONDS: Final = 10.0
 """How long a change waits for another process that is changing the tokens."""
 
-_NAME: Final = re.compile(r"\w[\w.@-]{0,63}")
 _log = logging.getLogger("memoradb.server")
-
-
-class Token(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
-    """A token's identity and rights, without its secret. ``created`` is in ISO 8601."""
-
-    name: str
-    sha256: str
-    read_only: bool = False
-    created: str = ""
 
 
 class Tokens:
@@ -51,7 +40,7 @@ class Tokens:
     def __init__(self, directory: str | None, single: str | None = None) -> None:
         """``directory`` is None for an in-memory database. ``single`` is ``ServerConfig.token``."""
         self._path = None if directory is None else os.path.abspath(os.path.join(directory, FILE))
-        self._single = [] if single is None else [Token(UNNAMED, _hash(single))]
+        self._single = [] if single is None else [Token(UNNAMED, token_hash(single))]
         self._by_hash = {token.sha256: token for token in self._single}
         self._required = single is not None
         self._version: tuple[int, ...] | None = None
@@ -72,12 +61,7 @@ class Tokens:
         if presented is None:
             return None
         self._refresh()
-        return self._by_hash.get(_hash(presented))
-
-    def is_valid(self, token: Token) -> bool:
-        """Return whether a token that ``find`` returned earlier is still accepted."""
-        self._refresh()
-        return token.sha256 in self._by_hash
+        return self._by_hash.get(token_hash(presented))
 
     def _refresh(self) -> None:
         if self._path is None:
@@ -100,10 +84,6 @@ class Tokens:
         self._version = version
 
 
-def _hash(secret: bytes | str) -> str:
-    return hashlib.sha256(secret.encode("utf-8", "surrogatepass") if isinstance(secret, str) else secret).hexdigest()
-
-
 def read_tokens(directory: str) -> list[Token]:
     """Return the named tokens, oldest first. Raise ``ConfigurationError`` if their file is unreadable."""
     path = Path(directory, FILE)
@@ -116,16 +96,18 @@ def read_tokens(directory: str) -> list[Token]:
         raise ConfigurationError(f"{path} cannot be read: {error}.", hint=hint) from error
 
 
-def add_token(directory: str, name: str, read_only: bool = False) -> str:
-    """Create a token and return its secret. Raise ``ConfigurationError`` if the name is invalid or taken."""
-    if name == UNNAMED or not _NAME.fullmatch(name):
-        hint = f"Use up to 64 letters, digits and _ . @ -, starting with a letter or digit. `{UNNAMED}` is reserved."
-        raise ConfigurationError(f"{name!r} is not a valid token name.", hint=hint)
-    secret = f"mdb_{secrets.token_urlsafe(32)}"
+def add_token(directory: str, name: str, read_only: bool = False, **limits: Any) -> str:
+    """Create a token with the ``limits`` that ``Token`` has, and return its secret.
+
+    Raises:
+        ConfigurationError: the name is invalid or taken.
+    """
+    check_name(name, "token", reserved=UNNAMED)
+    secret, created = new_token(), datetime.now(UTC).isoformat(timespec="seconds")
     with _changing(directory) as tokens:
         if name in tokens:
             raise ConfigurationError(f"A token named `{name}` exists.", hint="Revoke it first, or choose another name.")
-        tokens[name] = Token(name, _hash(secret), read_only, datetime.now(UTC).isoformat(timespec="seconds"))
+        tokens[name] = Token(name, token_hash(secret), read_only, created, **limits)
     return secret
 
 

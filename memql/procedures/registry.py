@@ -315,7 +315,8 @@ class ProcedureRegistry:
     def __iter__(self) -> Iterator[Procedure]:
         for prefix in tuple(self.further):
             self._make_further(prefix)
-        return iter(sorted(self._procedures.values(), key=lambda p: p.name))
+        listed = (p for p in self._procedures.values() if p.action is not Action.ADMINISTER)  # statements call those
+        return iter(sorted(listed, key=lambda p: p.name))
 
 
 def make_procedure(

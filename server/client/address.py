@@ -23,6 +23,8 @@ def connect(
     url: str | Sequence[str],
     *,
     token: str | None = None,
+    user: str | None = None,
+    password: str | None = None,
     timeout: float = TIMEOUT_SECONDS,
     read: str = "bookmark",
     retry_seconds: float = 10.0,
@@ -32,6 +34,8 @@ def connect(
     Args:
         url: the address. For a cluster, give several in a list or with commas: ``memoradb://a,b,c``.
         token: the access token.
+        user: a user's name, instead of a token.
+        password: that user's password.
         timeout: seconds to wait for the server's next byte.
         read: the level of reads in a cluster: ``bookmark``, ``linearizable`` or ``stale:MILLISECONDS``.
         retry_seconds: how long a request to a cluster is sent again after its first failure.
@@ -39,14 +43,17 @@ def connect(
     Raises:
         ConfigurationError: a scheme or port is invalid.
         ProtocolError: the server is unreachable.
-        AuthenticationError: the server rejects the token.
+        AuthenticationError: the server rejects the token or password.
     """
+    if (user is None) != (password is None) or (user is not None and token is not None):
+        raise ConfigurationError("Give either a token, or a user and a password.")
+    credential = token if user is None or password is None else (user, password)
     urls = [text.strip() for text in (url.split(",") if isinstance(url, str) else url)] or [""]
     scheme = urls[0].partition("://")[0].lower() if "://" in urls[0] else ""
     dials = [partial(dial, *_place(text, scheme), timeout=timeout) for text in urls]
     if scheme == "http":
-        return HttpClient(dials, token, timeout, read, retry_seconds, path=",".join(urls))
-    return WireClient(dials, token, timeout, read, retry_seconds, path=",".join(urls))
+        return HttpClient(dials, credential, timeout, read, retry_seconds, path=",".join(urls))
+    return WireClient(dials, credential, timeout, read, retry_seconds, path=",".join(urls))
 
 
 def _place(url: str, scheme: str) -> tuple[str, int]:

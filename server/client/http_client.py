@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import contextlib
 import http.client
+from base64 import b64encode
 from collections.abc import Mapping, Sequence
 from datetime import datetime
 from functools import partial
@@ -24,7 +25,7 @@ from ..formats.messages import encode_value, to_wire
 from ..options import RequestOptions, ServerStatus, from_headers, to_headers
 from .connections import is_dropped
 from .remote import FeedPage
-from .routing import Dial, RoutingBackend
+from .routing import Credential, Dial, RoutingBackend
 
 _TRANSACTIONS: Final = "/api/v1/transactions"
 
@@ -54,13 +55,15 @@ class HttpBackend(RoutingBackend):
     """Runs statements through ``POST /query`` on one persistent connection."""
 
     def __init__(
-        self, dials: Sequence[Dial], token: str | None, timeout: float, read: str = "bookmark", retry_seconds: float = 0
+        self, dials: Sequence[Dial], token: Credential, timeout: float, read: str = "bookmark", retry_seconds: float = 0
     ) -> None:
         """Each of the ``dials`` is ``connections.dial`` with a host and port. See ``connect`` for the rest."""
         super().__init__(dials, token, timeout, read, retry_seconds)
         self._connection = http.client.HTTPConnection("")
         self._headers = {"Content-Type": MSGPACK, "Accept": MSGPACK, "User-Agent": PROGRAM.get() or "memoradb-python"}
-        if token is not None:
+        if isinstance(token, tuple):
+            self._headers["Authorization"] = f"Basic {b64encode(':'.join(token).encode()).decode()}"
+        elif token is not None:
             self._headers["Authorization"] = f"Bearer {token}".encode().decode("latin-1")  # sent as UTF-8
 
     def send_statement(

@@ -35,6 +35,9 @@ if TYPE_CHECKING:
 
 T = TypeVar("T")
 
+Credential = str | tuple[str, str] | None
+"""A token, or a user's name and password."""
+
 Dial = Callable[..., socket.socket]
 """Connects to one server. If a client has several, each takes a ``timeout``."""
 
@@ -63,7 +66,7 @@ class RoutingBackend(RemoteBackend):
     role = "connected"
 
     def __init__(
-        self, dials: Sequence[Dial], token: str | None, timeout: float, read: str, retry_seconds: float
+        self, dials: Sequence[Dial], token: Credential, timeout: float, read: str, retry_seconds: float
     ) -> None:
         max_age_ms(read)
         self.bookmark = 0

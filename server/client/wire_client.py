@@ -9,6 +9,8 @@ from contextlib import closing, suppress
 from functools import partial
 from typing import Any
 
+from msgspec import UNSET
+
 from memoradb.core.errors import ConnectionLost, MemoraDBError, ProtocolError, RemoteProtocolError, TransactionLost
 from memoradb.core.origin import PROGRAM, Origin
 from memoradb.database import Database
@@ -39,7 +41,7 @@ from ..formats.messages import (
 from ..options import RequestOptions, ServerStatus
 from .connections import is_dropped, send_patiently
 from .remote import FeedPage
-from .routing import Dial, RoutingBackend
+from .routing import Credential, Dial, RoutingBackend
 
 
 class WireClient(Database):
@@ -59,7 +61,7 @@ class WireBackend(RoutingBackend):
     def __init__(
         self,
         dials: Sequence[Dial],
-        token: str | None = None,
+        token: Credential = None,
         timeout: float = math.inf,
         read: str = "bookmark",
         retry_seconds: float = 0.0,
@@ -95,9 +97,9 @@ class WireBackend(RoutingBackend):
         try:
             self._decoder = FrameDecoder()
             self._waiting: list[Message] = []
-            self._send(
-                Hello(self._token, PROGRAM.get() or "memoradb-python", self._import_directory, packed_lists=True)
-            )
+            user, token = self._token if isinstance(self._token, tuple) else (UNSET, self._token)
+            agent = PROGRAM.get() or "memoradb-python"
+            self._send(Hello(token, agent, self._import_directory, packed_lists=True, user=user))
             match self._receive():
                 case Welcome() as welcome:
                     self._packed_lists = welcome.packed_lists

@@ -6,7 +6,7 @@ import asyncio
 from contextlib import suppress
 from socket import socket
 
-from memoradb.core.caller import Caller
+from memoradb.core.caller import Caller, Need
 from memoradb.core.errors import MemoraDBError, RemoteProtocolError
 from memoradb.core.origin import MODEL_TOOL, WINDOW_TOOL, Origin
 
@@ -107,6 +107,7 @@ class ForwardedConnection(WireConnection):
             is_local=not client.is_remote,
             is_model=type(message) is Run and message.origin is not None and message.origin.tool == MODEL_TOOL,
             is_forwarded=True,
+            lacks=Need(client.lacks),
             import_directory=self._endpoint.config.import_directory or "" if client.may_import else "",
         )
         return Session(self._endpoint, client.protocol, is_connection=True, forwarded=caller)

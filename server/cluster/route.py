@@ -323,4 +323,4 @@ def _claimed(caller: Caller, origin: Origin | None) -> Origin | None:
 
 def _client(caller: Caller) -> Client:
     may_import = bool(caller.import_directory) and not caller.is_local
-    return Client(caller.name, caller.protocol, caller.address, may_import, not caller.is_local)
+    return Client(caller.name, caller.protocol, caller.address, may_import, not caller.is_local, caller.lacks.value)

@@ -37,6 +37,8 @@ class Hello(msgspec.Struct, tag=True):
     """The directory for LOAD CSV of a joined process. A server ignores it."""
     packed_lists: bool = False
     """Whether the client reads packed lists of floats."""
+    user: str | msgspec.UnsetType = msgspec.UNSET
+    """The user's name, if ``token`` is a password."""
 
 
 class Welcome(msgspec.Struct, tag=True):
@@ -58,6 +60,8 @@ class Client(msgspec.Struct, frozen=True, array_like=True):
     address: str
     may_import: bool
     is_remote: bool
+    lacks: int = 0
+    """The value of ``Caller.lacks``."""
 
 
 class Run(msgspec.Struct, tag=True):

@@ -24,6 +24,8 @@ class HealthHandler(Handler):
 class MetricsHandler(Handler):
     """GET /api/v1/metrics: JSON, or Prometheus text if the ``Accept`` header requests it."""
 
+    needs_access = False  # a token may be limited to the metrics
+
     async def get(self) -> None:
         metrics = await self.session.metrics()
         if self.accepts("text/plain") or self.accepts("openmetrics"):

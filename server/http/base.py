@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Mapping
+from collections.abc import Awaitable, Callable, Mapping
 from http import HTTPStatus
 from typing import Any, ClassVar, Final, TypeVar
 
@@ -11,10 +11,11 @@ from tornado.web import HTTPError
 
 from memoradb.core.errors import ArgumentError, MemoraDBError, RemoteProtocolError
 
+from ..authority import Secret, credential
 from ..endpoint import Endpoint
 from ..formats.http_values import JSON
 from ..options import HEADERS, RequestOptions, from_headers, to_headers
-from ..session import Session, bearer
+from ..session import Session
 from ..transport.browsers import check_local
 from .body import BodyHandler
 from .errors import problem, status_of, title_of
@@ -36,6 +37,9 @@ class Handler(BodyHandler):
     endpoint: Endpoint
     session: Session
     """Set by ``authenticate``."""
+    secret: Secret = None
+    needs_access = True
+    """Whether every request here needs access to the database."""
     is_background = False
     """Whether long statements go on while this connection is read and written."""
 
@@ -64,8 +68,20 @@ class Handler(BodyHandler):
 
     # --- access control
 
-    def prepare(self) -> None:
+    def prepare(self) -> Awaitable[None] | None:
         self._stream.is_background = self.is_background
+        self.secret = credential(self.request.headers.get("Authorization", ""))
+        return self._login() if self.endpoint.authority.is_slow(self.secret) else self._prepare()
+
+    async def _login(self) -> None:
+        try:
+            self.secret = await self.endpoint.authority.login(self.secret, self.request.remote_ip or "")
+        except MemoraDBError as error:
+            self.refuse(error, None)
+        else:
+            self._prepare()
+
+    def _prepare(self) -> None:
         try:
             self.check_origin()
             if self.request.method == "OPTIONS" and self._welcome_origin():
@@ -98,11 +114,12 @@ class Handler(BodyHandler):
         self.session = Session(
             self.endpoint,
             self.protocol,
-            secret=bearer(headers.get("Authorization", "")),
+            secret=self.secret,
             name=headers.get("User-Agent", ""),
             address=self.request.remote_ip or "",
             is_model=self.is_model,
             options=self.request_options(),
+            needs_access=self.needs_access,
         )
 
     def request_options(self) -> RequestOptions | None:
@@ -117,7 +134,7 @@ class Handler(BodyHandler):
 
     def check_origin(self) -> None:
         """If no token is configured, reject foreign ``Host`` and ``Origin`` headers to keep web pages out."""
-        if not self.endpoint.tokens.required:
+        if not self.endpoint.authority.required:
             check_local(self.request.host, None if self._welcome_origin() else self.request.headers.get("Origin"))
 
     def _welcome_origin(self) -> str | None:

@@ -7,6 +7,7 @@ from typing import Any, Final
 
 from memoradb.core import errors
 
+from ..authority import FORBIDDEN, THROTTLED
 from ..formats.http_values import json_bytes
 
 CLIENT_CLOSED_REQUEST: Final = 499
@@ -35,11 +36,14 @@ _STATUS: tuple[tuple[type[errors.MemoraDBError], int], ...] = (
     (errors.ConsensusError, 503),
 )
 
+_CODE_STATUS: Final = {FORBIDDEN: 403, THROTTLED: 429}
 _LIMIT_STATUS: Final = {"HTTP_BODY_BYTES_MAX": 413, "STALL_SECONDS": 408, "CONNECTIONS_MAX": 503}
 
 
 def status_of(error: errors.MemoraDBError) -> int:
     """Return the HTTP status for an error."""
+    if isinstance(error, errors.AuthenticationError | errors.MemQLError) and error.code in _CODE_STATUS:
+        return _CODE_STATUS[error.code]
     if isinstance(error, errors.LimitError) and error.limit in _LIMIT_STATUS:
         return _LIMIT_STATUS[error.limit]
     for kind, status in _STATUS:

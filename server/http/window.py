@@ -67,8 +67,11 @@ def sign_in(handler: Handler, secret: str) -> bool:
 
 def _opens(endpoint: Endpoint, secret: str) -> bool:
     """Return whether ``secret`` is one of the server's tokens or, if it has none, the store's window key."""
-    if endpoint.tokens.required:
-        return endpoint.tokens.find(secret) is not None
+    if endpoint.authority.required:
+        try:
+            return endpoint.authority.identify(secret) is not None
+        except AuthenticationError:
+            return False
     key = endpoint.window_key()
     return bool(key) and hmac.compare_digest(key.encode(), secret.encode())
 

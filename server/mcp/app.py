@@ -54,7 +54,7 @@ class Handlers:
         """Return the session for one request, under the name that the client gave."""
         endpoint, client = await self._endpoint(), context.session.client_params
         from ..options import RequestOptions, from_headers
-        from ..session import Session, bearer
+        from ..session import Session
 
         name = client.client_info.name if client else ""
         if context.request is None:
@@ -63,7 +63,7 @@ class Handlers:
             )
         try:
             headers, address = context.request.headers, context.request.client.host
-            secret, options = bearer(headers.get("Authorization", "")), from_headers(RequestOptions, headers.get)
+            secret, options = context.request.scope["secret"], from_headers(RequestOptions, headers.get)
             return Session(
                 endpoint, "mcp", secret=secret, name=name, address=address, is_model=is_model, options=options
             )
@@ -234,7 +234,7 @@ class HttpApp:
         config = endpoint.config
         server = make_server(ready, Client(config.mcp_tools, config.mcp_read_only, memory_file=config.mcp_memory_file))
         self._app = server.streamable_http_app(
-            host=endpoint.config.host, transport_security=security(endpoint.config, endpoint.tokens.required)
+            host=endpoint.config.host, transport_security=security(endpoint.config, endpoint.authority.required)
         )
         self._sessions = server.session_manager
         self.is_open = False

@@ -28,14 +28,13 @@ class McpHandler(Handler):
         super().initialize(endpoint)
         self._loaded, self._disconnected = loaded, asyncio.Event()
 
-    def prepare(self) -> None:
+    def prepare(self) -> Awaitable[None] | None:
         try:
-            if not self.endpoint.tokens.required:
+            if not self.endpoint.authority.required:
                 check_local(self.request.host, None)
         except RemoteProtocolError as error:
-            self.refuse(error, 421)  # as the SDK answers a foreign host
-        else:
-            super().prepare()
+            return self.refuse(error, 421)  # as the SDK answers a foreign host
+        return super().prepare()
 
     def admit(self) -> None:
         self.expect_body(REQUEST_BYTES_MAX)
@@ -64,8 +63,9 @@ class McpHandler(Handler):
             "query_string": request.query.encode("latin-1"),
             "headers": [(name.lower().encode(), text.encode("latin-1")) for name, text in request.headers.get_all()],
             "client": (request.remote_ip, 0),
+            "secret": self.secret,
         }
-        await app(self.session.caller.name, scope, receive, self._send)
+        await app(self.session.caller.token or self.session.caller.name, scope, receive, self._send)
 
     post = delete = get
 

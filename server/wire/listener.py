@@ -22,6 +22,7 @@ from memoradb.core.errors import (
 from memoradb.core.version import __version__
 from memoradb.memql.result import StatementResult
 
+from ..authority import Password, Secret
 from ..changes import Page
 from ..endpoint import Endpoint
 from ..formats.answers import sendable
@@ -126,23 +127,16 @@ class WireConnection(FrameConnection):
 
     def _received(self, message: Message) -> None:
         match message:
-            case Hello(token=token, agent=agent):
+            case _ if self._session is None and self.worker is not None:
+                raise RemoteProtocolError("Wait for WELCOME after a HELLO with a password or a provider's token.")
+            case Hello(token=token, user=user):
                 if self._session is not None:
                     raise RemoteProtocolError("HELLO is sent only once.", hint="Open another connection.")
-                self._session = Session(
-                    self._endpoint,
-                    "wire",
-                    secret=token,
-                    name=agent,
-                    address=self._address,
-                    is_connection=True,
-                    import_directory=message.import_directory,
-                )
-                self.worker = asyncio.get_running_loop().create_task(self._work(self._session))
-                self._welcomed = True
-                self._packed_lists = message.packed_lists
-                welcome = Welcome(f"MemoraDB/{__version__}", packed_lists=True)
-                self._send(structs.replace(welcome, standing=self._endpoint.route.status(), request_table=True))
+                secret = Password(user, token or "") if user else token
+                if self._endpoint.authority.is_slow(secret):
+                    self.worker = asyncio.get_running_loop().create_task(self._login(message, secret))
+                else:
+                    self._welcome(message, secret)
             case Run() | Begin() | Commit() | Rollback() | Outcome() | Changes() | Call() if self._session is not None:
                 if message.id in self._pending:
                     # Close the connection: the client could not tell which request a failure with this id ends.
@@ -166,6 +160,29 @@ class WireConnection(FrameConnection):
                     self._calls[number].latest = value
             case _:
                 raise RemoteProtocolError(f"A server does not take {type(message).__name__}.")
+
+    async def _login(self, message: Hello, secret: Secret) -> None:
+        try:
+            self._welcome(message, await self._endpoint.authority.login(secret, self._address))
+        except MemoraDBError as error:
+            self._refuse(error)
+
+    def _welcome(self, message: Hello, secret: Secret) -> None:
+        self._session = Session(
+            self._endpoint,
+            "wire",
+            secret=secret,
+            name=message.agent,
+            address=self._address,
+            is_connection=True,
+            needs_access=False,
+            import_directory=message.import_directory,
+        )
+        self.worker = asyncio.get_running_loop().create_task(self._work(self._session))
+        self._welcomed = True
+        self._packed_lists = message.packed_lists
+        welcome = Welcome(f"MemoraDB/{__version__}", packed_lists=True)
+        self._send(structs.replace(welcome, standing=self._endpoint.route.status(), request_table=True))
 
     def _enqueue(self, message: RequestMessage) -> None:
         try:

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any
 
 from memoradb.core import signals
 from memoradb.core.clock import Clock
-from memoradb.core.errors import DatabaseClosed
+from memoradb.core.errors import DatabaseClosed, MemQLSyntaxError
 from memoradb.core.origin import Origin
 from memoradb.core.rng import Random
 from memoradb.core.spaces import Spaces
@@ -69,6 +69,7 @@ class LocalBackend:
             partial(_memory_layer, self.query_engine, self.question_log, self._chosen or (lambda: embedder))
         )
         self.query_engine.procedures.further["memory"] = lambda layer=self.memory_layer: layer().procedures()
+        self.query_engine.procedures.further["access"] = _access_procedures
         self.resume_models()
         self.backup_offers: list[Offer] = []
         """The backups that this database's running servers offer to their clients."""
@@ -94,7 +95,16 @@ class LocalBackend:
     ) -> StatementResult:
         if self._closed:
             raise _closed()
-        return self.query_engine.execute(query, parameters, transaction=transaction, options=options)
+        try:
+            return self.query_engine.execute(query, parameters, transaction=transaction, options=options)
+        except MemQLSyntaxError as error:
+            refused = error
+        # Administration statements are not in the grammar. Looking for them last costs the others nothing.
+        from memoradb.memql.administration.statements import run_embedded
+
+        if (result := run_embedded(self.query_engine, query, parameters, options, transaction is not None)) is None:
+            raise refused
+        return result
 
     def begin(
         self, isolation: Isolation, timeout_ms: int | None, origin: Origin | None, spaces: Spaces | None = None
@@ -176,6 +186,12 @@ def _memory_layer(
     from memoradb.memory.layer import MemoryLayer
 
     return MemoryLayer(embedder(), log, engine)
+
+
+def _access_procedures() -> Iterable[Procedure]:
+    from memoradb.memql.administration.changes import procedures
+
+    return procedures()
 
 
 def _backup_procedures(engine: Engine, log: QuestionLog, offers: Sequence[Offer]) -> Iterable[Procedure]:

@@ -25,7 +25,7 @@ def test_a_token_is_added_listed_and_revoked_and_authentication_stays_on(tmp_pat
     assert "exists" in str(memoradb("token", "add", "ada", "--data", tmp_path).exception)
     assert "Did you mean `ada`" in str(memoradb("token", "revoke", "adda", "--data", tmp_path).exception)
     assert memoradb("token", "revoke", "ada", "--data", tmp_path).exit_code == 0
-    assert not tokens.is_valid(found)
+    assert tokens.find(secret) is None
     assert Tokens(str(tmp_path)).required
 
 

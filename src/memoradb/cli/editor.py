@@ -18,6 +18,7 @@ from prompt_toolkit.history import FileHistory, History, InMemoryHistory
 from prompt_toolkit.key_binding import KeyBindings, KeyPressEvent
 from prompt_toolkit.lexers import Lexer
 
+from memoradb.memql.syntax.administration import without_passwords
 from memoradb.memql.syntax.completion import KEYWORDS, Names, complete
 from memoradb.memql.syntax.tokens import RESERVED
 
@@ -85,10 +86,15 @@ def editor(completions: Completions, is_complete: Callable[[str], bool]) -> Prom
     )
 
 
+class _FileHistory(FileHistory):
+    def store_string(self, string: str) -> None:
+        super().store_string(without_passwords(string))
+
+
 def _history() -> History:
     with suppress(OSError, RuntimeError):  # the home directory may be read-only or unknown
         path = Path(os.environ.get("XDG_STATE_HOME") or Path.home() / ".local" / "state", "memoradb", "statements")
         path.parent.mkdir(parents=True, exist_ok=True)
         path.touch(0o600)
-        return FileHistory(str(path))
+        return _FileHistory(str(path))
     return InMemoryHistory()

@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import gc
 import logging
+import os
 import shutil
 import signal
 from collections.abc import Callable, Mapping, Sequence
@@ -31,7 +32,7 @@ from memoradb.server.statement_log import append
 from memoradb.server.tokens import Tokens, read_tokens
 from memoradb.server.window_key import ensure_key
 from memoradb.sharing.attach import attach
-from memoradb.sharing.claim import is_read_only
+from memoradb.sharing.claim import IDENTITY, is_read_only
 from memoradb.sharing.holder import holder_of
 from memoradb.sharing.leaving import dismiss
 from memoradb.sharing.open import hold
@@ -55,7 +56,7 @@ def run_server(settings: Settings) -> None:
     """Serve until interrupted. Raise ``StorageError`` at the end if the database has stopped accepting writes."""
     data, config = directory(settings.values["data"]), settings.server_config()
     read_tokens(data)  # report a damaged file now
-    config.check(Tokens(data).required)
+    config.check(_may_authenticate(data))
     if config.log_file is not None:
         refuse_inside(data, config.log_file)
         try:
@@ -163,12 +164,17 @@ async def serve_until_stopped(
         else:
             holder = printable(str(holder_of(data) or "another process"), keep="")
             config = configure()
-            config.check(Tokens(data).required)
+            config.check(_may_authenticate(data))
             async with following(data, config) as status:
                 joined, silence = partial(tell, holder=holder), partial(place.silence, patience=0.25)
                 failure = await forward(place, config, listeners, joined, stopped, silence, status)
         if failure is not None and not only_reads:
             raise StorageError(failure)
+
+
+def _may_authenticate(data: str) -> bool:
+    """Return False if nobody could sign in. Only the open database can tell whether it has users."""
+    return Tokens(data).required or os.path.exists(os.path.join(data, IDENTITY))
 
 
 def stopping() -> asyncio.Event:
@@ -204,7 +210,7 @@ def announcement(config: ServerConfig, data: str, contents: Contents) -> list[st
     lines += [f"  {name:<5} {address}" for name, (port, address) in addresses.items() if port]
     if config.backup is not None:
         lines.append(f"Backing up to {config.backup}, {'encrypted' if config.backup_key else 'not encrypted'}.")
-    needs_token = Tokens(data, config.token).required
+    needs_token = Tokens(data, config.token).required or contents.has_users
     if not needs_token:
         lines.append("Authentication is off: only this machine can connect. Set MEMORADB_TOKEN to change that.")
     else:

@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import os
+from datetime import UTC, datetime
+from typing import Any
 
 import click
 
@@ -22,16 +24,34 @@ def token() -> None:
 @with_settings("data")
 @click.argument("name")
 @click.option("--read-only", is_flag=True, help="Refuse all writes made with this token.")
-def add(settings: Settings, name: str, read_only: bool) -> None:
+@click.option("--space", "spaces", multiple=True, metavar="NAME", help="Limit it to this space; the first is its home.")
+@click.option("--read-space", "read_spaces", multiple=True, metavar="NAME", help="A space that it may only read.")
+@click.option(
+    "--database", "databases", multiple=True, metavar="NAME", help="Limit it to this one of several databases."
+)
+@click.option("--expires", metavar="WHEN", help="A duration (12h, 90d) or a date, after which it is refused.")
+@click.option("--metrics-only", is_flag=True, help="Let it read the metrics and nothing else.")
+def add(
+    settings: Settings,
+    name: str,
+    spaces: tuple[str, ...],
+    read_spaces: tuple[str, ...],
+    databases: tuple[str, ...],
+    expires: str | None,
+    **flags: bool,
+) -> None:
     """Create a token and print it. The first token turns authentication on."""
     import memoradb
+    from memoradb.memql.administration.secrets import expiry
     from memoradb.server.tokens import add_token
     from memoradb.sharing.claim import IDENTITY
 
+    end = None if expires is None else expiry(expires, datetime.now(UTC).replace(microsecond=0))
+    limits: dict[str, Any] = {"spaces": spaces if spaces or read_spaces else None, "read_spaces": read_spaces, **flags}
     data = directory(settings.values["data"])
     if not os.path.exists(os.path.join(data, IDENTITY)):
         memoradb.open(data).close()  # creates the database, or rejects a directory with unrelated files
-    click.echo(add_token(data, name, read_only))
+    click.echo(add_token(data, name, databases=databases or None, expires=end, **limits))
     click.echo(f"Added `{name}`. Keep the token now: only its hash is stored.", err=True)
 
 
@@ -46,8 +66,11 @@ def list_tokens(settings: Settings) -> None:
     if not tokens:
         click.echo(f"{data} has no named tokens.", err=True)
     for found in tokens:
-        rights = "read-only" if found.read_only else "read-write"
-        click.echo(printable(f"{found.name:<20} {rights:<11} {found.created}", keep=""))
+        rights = "metrics" if found.metrics_only else "read-only" if found.read_only else "read-write"
+        named = {"space": found.spaces, "read-space": found.read_spaces, "database": found.databases}
+        limits = "".join(f"  {kind} {name!r}" for kind, names in named.items() for name in names or ())
+        limits += f"  expires {found.expires.isoformat()}" if found.expires else ""
+        click.echo(printable(f"{found.name:<20} {rights:<11} {found.created}{limits}", keep=""))
 
 
 @token.command()

@@ -1,0 +1,146 @@
+"""Run the statements about users, roles and tokens.
+
+A SHOW is answered from the catalogue. Any other is ``lowered`` to a call of ``changes.CALL``, which holds no secret.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Sequence
+from datetime import UTC, datetime
+from typing import Any, Final
+
+import msgspec
+
+from memoradb.core.caller import Action, Caller, authorize, refusal
+from memoradb.core.errors import ArgumentError, ConfigurationError, OutcomeUnknown
+from memoradb.core.temporal import from_python
+from memoradb.core.values import Value
+from memoradb.storage.view import Counters
+
+from ..options import Options
+from ..result import StatementResult, Summary
+from ..session import QueryEngine
+from ..syntax.administration import Command, parse_administration
+from .catalogue import BUILT_IN, PUBLIC, Catalogue, Token, User
+from .changes import CALL, exists
+from .secrets import expiry, new_token, password_hash, token_hash
+
+ON_DATABASES: Final = frozenset(("use", "create_database", "drop_database", "show_databases"))
+
+_OF_TOKENS: Final = ("create_token", "drop_token", "show_tokens")
+
+
+def table(command: Command, columns: Sequence[str] = (), rows: Iterable[Sequence[Value]] = ()) -> StatementResult:
+    """Build the result of a command."""
+    listed, kind = list(rows), "r" if command.kind.startswith("show") else "s"
+    values = [[row[place] for row in listed] for place in range(len(columns))]
+    return StatementResult(tuple(columns), values, len(listed), Summary(command.text, kind, Counters()))
+
+
+def on_one_database(command: Command, parameters: Any) -> Command:
+    """Return the command for a process with one database, where ``USE system`` leads to that database's catalogue."""
+    if command.kind == "use" and command.fields["name"].lower() == "system":
+        command = parse_administration(command.fields["rest"], parameters) or command
+    if command.kind in ON_DATABASES:
+        raise ConfigurationError("There is one database here.", hint="`memoradb serve --databases` serves several.")
+    return command
+
+
+def run_embedded(
+    engine: QueryEngine, text: str, parameters: Any, options: Options, is_in_transaction: bool
+) -> StatementResult | None:
+    """Run a statement for the program that has the database open. Return None if it is not about users."""
+    command = parse_administration(text, parameters)
+    if command is None or (command.kind == "use" and command.fields["name"].lower() != "system"):
+        return None
+    command = on_one_database(command, parameters)
+    is_plain = not is_in_transaction and options.as_of is None and engine.running.context is None
+    admit(command, options.caller, options.read_only, is_plain)
+    if command.kind.startswith("show"):
+        return show(command, Catalogue(engine.storage.snapshot().notes), options.caller)
+    given, answer = lowered(command, options.caller, engine.clock.now_ns())
+    return answer(engine.execute(CALL, given, options=options))
+
+
+def admit(command: Command, caller: Caller, is_read_only: bool, is_plain: bool, has_password: bool = False) -> None:
+    """Raise unless the caller may run a command.
+
+    Users who signed in with their password manage it and their own tokens. With a token they cannot, because they could
+    make one without its limits. A statement ``is_plain`` outside a transaction and without AS OF.
+    """
+    kind = command.kind
+    is_own = kind == "change_password" or (kind in _OF_TOKENS and command.fields.get("user") in (None, caller.user))
+    if kind != "show_current_user" and not (is_own and has_password and not caller.is_model and not is_read_only):
+        authorize(caller, Action.ADMINISTER, is_read_only and not kind.startswith("show"))
+    if kind == "change_password" and not has_password:
+        raise ArgumentError("Sign in with your password to change it.", hint="An administrator uses ALTER USER.")
+    if not is_plain:
+        raise ArgumentError("A statement about users, roles or tokens cannot be part of a transaction or have AS OF.")
+
+
+def show(command: Command, catalogue: Catalogue, caller: Caller, current: User | None = None) -> StatementResult:
+    """Answer a SHOW that was admitted. ``current`` is the caller's user. No answer holds a hash."""
+    users, fields, roles = catalogue.users, command.fields, BUILT_IN | catalogue.roles
+    rows: list[list[Any]]
+    if command.kind == "show_roles":
+        rows = [[role, [name for name, user in users.items() if role in (*user.roles, PUBLIC)]] for role in roles]
+        return table(command, ("role", "members"), sorted(rows))
+    if command.kind == "show_privileges":
+        chosen = sorted(roles)
+        if "user" in fields and exists(fields["user"], users, "user"):
+            chosen = [*users[fields["user"]].roles, PUBLIC]
+        elif "role" in fields and exists(fields["role"], roles, "role"):
+            chosen = [fields["role"]]
+        rows = [
+            ["DENIED" if grant.is_denied else "GRANTED", grant.privilege, grant.database, grant.space, role]
+            for role in chosen
+            for grant in roles[role]
+        ]
+        return table(command, ("access", "action", "graph", "space", "role"), rows)
+    if command.kind == "show_tokens":
+        sees_all = refusal(caller, Action.ADMINISTER) is None
+        rows = [
+            [t.name, t.user, t.spaces if t.spaces is None else [*t.spaces], [*t.read_spaces], t.read_only]
+            + [time and from_python(time) for time in (datetime.fromisoformat(t.created), t.expires)]
+            for _, t in sorted(catalogue.tokens.items())
+            if sees_all or t.user == caller.user
+        ]
+        return table(command, ("token", "user", "spaces", "readSpaces", "readOnly", "created", "expires"), rows)
+    if command.kind == "show_current_user":
+        users = {caller.user: current} if caller.user and current else {}
+    rows = [[name, [*u.roles, PUBLIC], u.must_change, u.is_suspended, u.home] for name, u in sorted(users.items())]
+    return table(command, ("user", "roles", "passwordChangeRequired", "suspended", "home"), rows)
+
+
+def lowered(
+    command: Command, caller: Caller, now_ns: int
+) -> tuple[dict[str, Value], Callable[[StatementResult], StatementResult]]:
+    """Return the parameters of ``changes.CALL``, and a function that makes the command's result from the call's.
+
+    Hashing a password takes long. The caller has checked the old password of ``change_password``.
+    """
+    kind, fields, secret = command.kind, dict(command.fields), new_token()
+    if kind == "change_password":
+        if fields.pop("old_password") == fields["password"]:
+            raise ArgumentError("The new password is the same as the old one.")
+        kind, fields = "alter_user", fields | {"name": caller.user, "change": "NOT REQUIRED"}
+    if "password" in fields:
+        fields["password"] = password_hash(fields["password"])
+    if kind in _OF_TOKENS and fields.setdefault("user", caller.user) is None:
+        raise ArgumentError("A token belongs to a user.", hint="Add FOR and the user's name after the token's name.")
+    if kind == "create_token":
+        now, read = datetime.fromtimestamp(now_ns // 10**9, UTC), tuple(fields.get("read_spaces", ()))
+        spaces = tuple(fields.get("spaces", ())) if fields.keys() & {"spaces", "read_spaces"} else None
+        expires = expiry(str(fields.pop("expires")), now) if "expires" in fields else None
+        hashed, read_only, user = token_hash(secret), "read_only" in fields, fields["user"]
+        token = Token(fields["name"], hashed, read_only, now.isoformat(), spaces, read, None, expires, user=user)
+        fields |= {"token": token, "receipt": hashed[:8]}
+
+    def answer(called: StatementResult) -> StatementResult:
+        if called.values[0][0] != fields.get("receipt", ""):  # the stored answer of an earlier attempt
+            raise OutcomeUnknown("The token was made, but its secret was lost.", hint="Drop it, and create it again.")
+        result = table(command, ["token"], [[secret]]) if kind == "create_token" else table(command)
+        result.summary.position, result.summary.transaction = called.summary.position, called.summary.transaction
+        return result
+
+    return {"kind": kind, "fields": msgspec.json.encode(fields).decode()}, answer

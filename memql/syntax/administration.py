@@ -1,0 +1,180 @@
+"""Parse the statements that administer users, roles, tokens and databases.
+
+They have no plan and may hold a password, so they stay out of the grammar and never reach a cache or the log as text.
+Each is one of the ``PATTERNS``, which are matched against the lexer's tokens.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Mapping
+from functools import cache
+from typing import Any, Final
+
+from msgspec import Struct
+
+from memoradb.core.errors import ArgumentError, MemQLSyntaxError, ParameterMissing
+
+from .tokens import OPERATORS, Token, tokenize
+
+_SETTINGS: Final = (
+    "[SET [PLAINTEXT] PASSWORD <password>] [[SET PASSWORD] CHANGE (NOT REQUIRED | REQUIRED:change)] "
+    "[SET STATUS (ACTIVE | SUSPENDED:status)] [SET HOME DATABASE <home>] [SET HOME SPACE <space>]"
+)
+_PRIVILEGE: Final = (
+    "(ACCESS ON (DATABASE | DATABASES) | MATCH '{' '*' '}' ON (GRAPH | GRAPHS) | WRITE ON (GRAPH | GRAPHS):privilege) "
+    "<databases> [FOR '(' <n> ')' WHERE <m> '.' <key> ('=' <space> | IN <spaces>)]"
+)
+PATTERNS: Final = {
+    "create_database": "CREATE DATABASE <name> [IF NOT EXISTS:if_not_exists] [WAIT]",
+    "drop_database": "DROP DATABASE <name> [IF EXISTS:if_exists] [WAIT]",
+    "show_databases": "SHOW (DATABASES | DATABASE) [<name>]",
+    "create_user": f"CREATE USER <name> [IF NOT EXISTS:if_not_exists] {_SETTINGS}",
+    "change_password": "ALTER CURRENT USER SET PASSWORD FROM <old_password> TO <password>",
+    "alter_user": f"ALTER USER <name> [IF EXISTS:if_exists] {_SETTINGS}",
+    "drop_user": "DROP USER <name> [IF EXISTS:if_exists]",
+    "create_role": "CREATE ROLE <name> [IF NOT EXISTS:if_not_exists]",
+    "drop_role": "DROP ROLE <name> [IF EXISTS:if_exists]",
+    "grant_role": "GRANT (ROLE | ROLES) <roles> TO <users>",
+    "revoke_role": "REVOKE (ROLE | ROLES) <roles> FROM <users>",
+    "grant": f"(GRANT | DENY:verb) {_PRIVILEGE} TO <roles>",
+    "revoke": f"REVOKE [GRANT | DENY:verb] {_PRIVILEGE} FROM <roles>",
+    "create_token": "CREATE TOKEN <name> [FOR <user>] [SPACES <spaces>] [READ SPACES <read_spaces>] "
+    "[READ ONLY:read_only] [EXPIRES <expires>]",
+    "drop_token": "DROP TOKEN <name> [FOR <user>] [IF EXISTS:if_exists]",
+    "show_current_user": "SHOW CURRENT USER",
+    "show_users": "SHOW USERS",
+    "show_roles": "SHOW ROLES",
+    "show_privileges": "SHOW [USER <user> | ROLE <role>] PRIVILEGES",
+    "show_tokens": "SHOW TOKENS",
+}
+"""By kind. ``[]`` is optional and ``(|)`` a choice; either records its words in a field if it ends with ``:field``."""
+
+TEXT_MAX: Final = 65_536
+"""Characters of an administration statement. A server parses them on its event loop."""
+
+_NAME, _TEXT = r"(?:\w+|`|\$) ", "['$] "
+_NAMES: Final = f"{_NAME}(?:<COMMA> {_NAME})*"
+_TEXTS: Final = rf"(?:\$ |<LSQB> (?:{_TEXT}(?:<COMMA> {_TEXT})*)?<RSQB> )"
+_LISTS: Final = {
+    "roles": _NAMES,
+    "users": _NAMES,
+    "databases": f"<STAR> |{_NAMES}",
+    "spaces": _TEXTS,
+    "read_spaces": _TEXTS,
+}
+_FIELDS: Final = _LISTS | dict.fromkeys(("password", "old_password", "space", "expires"), _TEXT)
+"""The tokens that a field accepts, as ``_shape`` writes them. Other fields take one name."""
+
+_GAP: Final = r"(?:\s++|//[^\n]*+|/\*(?s:.*?)\*/)"
+_START: Final = re.compile(
+    rf"{_GAP}*+(?:(USE){_GAP}++(\w+|`[^`]+`|\$\w+)(?=[\s;/]|$)|(GRANT|DENY|REVOKE|ALTER)\b|(CREATE|DROP|SHOW){_GAP}++"
+    rf"(USER|ROLE|TOKEN|DATABASE|PRIVILEGE|CURRENT)S?\b(?!{_GAP}*+=))",  # `CREATE user = (a)` names a path
+    re.IGNORECASE,
+)
+_PASSWORD: Final = re.compile(
+    r"\b(SET\s++(?:\w++\s++)?PASSWORD)\b(?!\s*+(?:[.=:+]|CHANGE\b|\$))(?s:.*)", re.IGNORECASE
+)
+
+
+class Command(Struct, frozen=True):
+    """A parsed statement, with the values of its parameters in its ``fields``. Absent parts have no field."""
+
+    kind: str
+    """A key of ``PATTERNS``, or ``use`` with the fields ``name`` and ``rest``."""
+    fields: dict[str, Any]
+    text: str
+    """The statement without its passwords."""
+
+
+def without_passwords(text: str) -> str:
+    """Cut a text off at its first password, even if it is no valid statement.
+
+    >>> without_passwords("CRATE USER ada SET PASSWORD 'secret'"), without_passwords("SET password.x = 1")
+    ('CRATE USER ada SET PASSWORD ******', 'SET password.x = 1')
+    """
+    return _PASSWORD.sub(r"\1 ******", text)
+
+
+def parse_administration(text: str, parameters: Mapping[str, Any] | None = None) -> Command | None:
+    """Return the command, or None if the first words are not those of an administration statement.
+
+    >>> parse_administration("grant role a, `b c` to $who;", {"who": "ada"}).fields
+    {'roles': ['a', 'b c'], 'users': ['ada']}
+
+    Raises:
+        MemQLError: the statement is malformed, or a parameter is missing or of the wrong type.
+    """
+    if (start := _START.match(text)) is None:
+        return None
+    if start[1]:
+        name, rest = _field("name", tokenize(start[2]), parameters or {}), text[start.end() :].strip()
+        return Command("use", {"name": name, "rest": "" if rest == ";" else rest}, text[: start.end()])
+    try:
+        tokens = tokenize(text) if len(text) <= TEXT_MAX else []
+    except MemQLSyntaxError:
+        tokens = []  # its message could quote a password
+    if tokens and tokens[-1].type == "SEMI":
+        tokens.pop()
+    shape = "".join(f"{_shape(token)} " for token in tokens)
+    for kind, pattern in PATTERNS.items():
+        if found := _compiled(pattern).fullmatch(shape):
+            fields: dict[str, Any] = {}
+            for name, words in found.groupdict().items():
+                if words and f"<{name}>" in pattern:
+                    first = shape.count(" ", 0, found.start(name))
+                    fields[name] = _field(name, tokens[first : first + words.count(" ")], parameters or {})
+                elif words:
+                    fields[name] = words.strip()
+            shown = " ".join("******" if token.type == "STRING" else token.value for token in tokens)
+            return Command(kind, fields, shown if "password" in fields else text)
+    raise _malformed((start[3] or start[4]).upper(), (start[5] or "").upper())
+
+
+def _shape(token: Token) -> str:
+    if token.type in ("STRING", "PARAM") or token.value[0] == "`":
+        return token.value[0].replace('"', "'")
+    return token.value.upper() if token.value.isidentifier() else f"<{token.type}>"
+
+
+@cache
+def _compiled(pattern: str) -> re.Pattern[str]:
+    groups = [""]
+    for part in re.findall(r"'.'|<\w+>|:\w+[\])]|\w+|\S", pattern):
+        if part in "[(":
+            groups.append("")
+        elif part[-1] in "])":
+            inner, name = groups.pop(), f"P<{part[1:-1]}>" if part[0] == ":" else ":"
+            groups[-1] += f"(?{name}{inner}){'?' * (part[-1] == ']')}"
+        elif part[0] == "<":
+            groups[-1] += f"(?P{part}{_FIELDS.get(part[1:-1], _NAME)})"
+        else:
+            groups[-1] += part if part == "|" else f"<{OPERATORS[part[1]]}> " if part[0] == "'" else f"{part} "
+    return re.compile(groups[0])
+
+
+def _field(name: str, tokens: list[Token], parameters: Mapping[str, Any]) -> Any:
+    from .lower_expressions import parameter_name, unescape
+    from .retag import name_of
+
+    values: list[Any] = []
+    for token in tokens:
+        if token.type == "PARAM":
+            if (key := parameter_name(token)) not in parameters:
+                raise ParameterMissing(f"Expected parameter: {key}.")
+            given = parameters[key]
+            values += given if name in _LISTS and isinstance(given, list | tuple) else [given]
+        elif token.type not in ("COMMA", "LSQB", "RSQB"):
+            values.append(unescape(token) if token.type == "STRING" else name_of(token))
+    if name != "expires" and not all(
+        type(value) is str and not re.search("[\ud800-\udfff]", value) for value in values
+    ):
+        raise ArgumentError(f"The {name.replace('_', ' ')} must be text.")
+    return values if name in _LISTS else values[0]
+
+
+def _malformed(verb: str, noun: str) -> MemQLSyntaxError:
+    forms = [pattern for pattern in PATTERNS.values() if verb in pattern[: 13 * (verb == "DENY") or len(verb) + 1]]
+    shown = [re.sub(r":\w+|'", "", pattern) for pattern in forms if noun in pattern]
+    rules = " Rights concern databases and spaces, not labels or properties." * (verb in ("GRANT", "DENY", "REVOKE"))
+    return MemQLSyntaxError(f"This {verb} statement is not valid.{rules}", hint=f"Write {', or '.join(shown)}.")

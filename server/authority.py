@@ -1,0 +1,209 @@
+"""Authenticate credentials, and tell their rights in each database. A server has one ``Authority``.
+
+The credentials are the tokens of the data directory, the catalogue's users and tokens, and an identity provider's
+tokens. ``login`` does what is slow, once. ``identify`` and ``rights`` are quick, and a session asks them again for each
+request, so that a revocation holds at once.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import hmac
+import os
+from base64 import b64decode
+from collections.abc import Mapping
+from typing import TYPE_CHECKING, Final, NamedTuple, TypeAlias, TypeVar
+
+from msgspec import Struct
+
+from memoradb.core.errors import AuthenticationError
+from memoradb.core.values import Value
+from memoradb.memql.administration.catalogue import ALL_RIGHTS, Catalogue, Rights, Token, User, refused
+from memoradb.memql.administration.secrets import is_password, token_hash
+
+from .config import ServerConfig
+from .tokens import Tokens
+
+if TYPE_CHECKING:
+    from memoradb.database import Database
+
+K = TypeVar("K")
+V = TypeVar("V")
+
+FAILURES_MAX: Final = 5
+"""Wrong passwords for one user from one address, after which each further attempt has to wait."""
+
+PAUSE_SECONDS: Final = 5
+"""The first such wait. It doubles with each failure, up to 64 times as long."""
+
+REMEMBERED_MAX: Final = 10_000
+"""Entries in each table of logins, failures and rights."""
+
+THROTTLED: Final = "Neo.ClientError.Security.AuthenticationRateLimit"
+FORBIDDEN: Final = "Neo.ClientError.Security.Forbidden"
+
+
+class Password(NamedTuple):
+    """A user's name and password, as presented."""
+
+    user: str
+    password: str
+
+
+class Identity(Struct, frozen=True):
+    """Who presented a credential."""
+
+    name: str
+    """The principal of its writes."""
+    key: str
+    """Tells it from every other identity, and is no secret."""
+    user: User | None = None
+    token: Token | None = None
+    """Its limits. None if it signed in with a password."""
+
+    @property
+    def home(self) -> str | None:
+        """The database for requests that name none."""
+        databases = self.token and self.token.databases
+        return databases[0] if databases else self.user and self.user.home
+
+
+Secret: TypeAlias = str | Password | Identity | None
+"""A token, a password, or what ``Authority.login`` has made of either."""
+
+
+def credential(header: str) -> str | Password | None:
+    """Extract the token or password from an ``Authorization`` header that was decoded as Latin-1.
+
+    Most clients send UTF-8, but Python's ``http.client`` sends Latin-1.
+
+    >>> credential("Bearer pä".encode().decode("latin-1")), credential("bearer pä"), credential("Basic x")
+    ('pä', 'pä', None)
+    >>> credential("Basic YWRhOmE6Yg==")
+    Password(user='ada', password='a:b')
+    """
+    scheme, _, rest = header.partition(" ")
+    scheme = scheme.lower()
+    try:
+        if scheme == "basic":
+            return Password(*b64decode(rest).decode().partition(":")[::2])
+        return rest.encode("latin-1").decode() if scheme == "bearer" else None
+    except ValueError:
+        return rest if scheme == "bearer" else None
+
+
+class Authority:
+    """Use it on the server's loop. Without ``config``, clients are local processes and need no credential."""
+
+    def __init__(self, system: Database, config: ServerConfig | None) -> None:
+        self._storage, self._clock = system.storage, system.query_engine.clock
+        self._is_local = config is None
+        self._tokens = Tokens(system.storage.path if config else None, config.token if config else None)
+        self._required = False
+        self._notes: Mapping[str, Value] = {}
+        self._catalogue = Catalogue({})
+        self._rights: dict[tuple[Identity, str], Rights] = {}
+        self._salt, self._verified = os.urandom(32), dict[str, bytes]()
+        """A quick hash of each right password by its stored hash, because HTTP sends it with every request."""
+        self._failures: dict[tuple[str, str], tuple[int, int]] = {}
+        """By user and address: the wrong passwords in a row, and the time of the last."""
+        self._verifying = asyncio.Lock()
+
+    @property
+    def catalogue(self) -> Catalogue:
+        """The latest committed catalogue."""
+        if (notes := self._storage.store.snapshot().notes) is not self._notes:
+            self._catalogue, self._notes, self._rights = Catalogue(notes), notes, {}
+        return self._catalogue
+
+    @property
+    def required(self) -> bool:
+        """Whether clients must present a credential. Once true it stays true."""
+        if not (self._required or self._is_local):
+            self._required = self._tokens.required or bool(self.catalogue.users)
+        return self._required
+
+    def is_slow(self, secret: Secret) -> bool:
+        """Return whether a secret needs ``login``."""
+        return isinstance(secret, Password) and self.required
+
+    async def login(self, secret: Secret, address: str) -> Secret:
+        """Check a password in another thread, and return what ``identify`` accepts. Raise ``AuthenticationError``."""
+        if not (isinstance(secret, Password) and self.required):
+            return secret
+        name, place = secret.user, (secret.user[:100], address)
+        quick = hmac.digest(self._salt, secret.password.encode("utf-8", "surrogatepass"), "sha256")
+        user = self.catalogue.users.get(name, User())
+
+        def is_known() -> bool:
+            failures, last_ns = self._failures.get(place, (0, 0))
+            pause = PAUSE_SECONDS << min(failures - FAILURES_MAX, 6) if failures >= FAILURES_MAX else 0
+            if pause and self._clock.monotonic_ns() < last_ns + pause * 10**9:
+                raise AuthenticationError("Too many wrong passwords.", hint=f"Wait {pause} seconds.", code=THROTTLED)
+            return hmac.compare_digest(self._verified.get(user.password, b""), quick)
+
+        if not is_known():
+            async with self._verifying:  # one at a time: each takes a core and 19 MiB, and each failure must count
+                if not is_known():
+                    failures = self._failures.pop(place, (0, 0))[0] + 1
+                    is_right = False
+                    try:
+                        is_right = await asyncio.to_thread(is_password, user.password, secret.password)
+                    finally:
+                        if not is_right:
+                            _remember(self._failures, place, (failures, self._clock.monotonic_ns()))
+                    if not is_right:
+                        raise AuthenticationError("The user's name or password is wrong.")
+                    _remember(self._verified, user.password, quick)
+        return Identity(name, f"{name}:", user)
+
+    def identify(self, secret: Secret) -> Identity | None:
+        """Return who a secret stands for now, or None if none is required. Raise ``AuthenticationError``."""
+        if not self.required:
+            return None
+        found = None
+        if isinstance(secret, Identity):
+            user = self.catalogue.users.get(secret.name)
+            if user and secret.user and user.password == secret.user.password:
+                found = Identity(secret.name, secret.key, user)
+        elif isinstance(secret, str):
+            if (token := self._tokens.find(secret)) and token.user is None:
+                found = Identity(token.name, token.name, None, token)
+            elif (token := self.catalogue.by_hash.get(token_hash(secret))) and token.user:
+                found = Identity(token.user, f"{token.user}:{token.name}", self.catalogue.users[token.user], token)
+        if found is None:
+            hint = "Send it as `Authorization: Bearer ...`, or use memoradb.connect(url, token=...)."
+            if isinstance(secret, Identity):
+                raise AuthenticationError(
+                    "The user's password has changed, or the user is gone.", hint="Sign in again."
+                )
+            raise AuthenticationError("A valid token is needed.", hint=hint)
+        if found.user and found.user.is_suspended:
+            raise AuthenticationError(f"The user `{found.name}` is suspended.", hint="Ask an administrator.")
+        if (expires := found.token and found.token.expires) and expires.timestamp() * 1e9 <= self._clock.now_ns():
+            raise AuthenticationError(f"The token expired on {expires:%Y-%m-%d at %H:%M %Z}.", hint="Get a new one.")
+        return found
+
+    def rights(self, identity: Identity | None, database: str) -> Rights:
+        """Return what an identity may do in a database. Without access, the rights have a ``refusal``."""
+        if identity is None:
+            return ALL_RIGHTS
+        catalogue, user, token = self.catalogue, identity.user, identity.token
+        if (rights := self._rights.get((identity, database))) is None:
+            rights = catalogue.rights(identity.name, user, database) if user else ALL_RIGHTS
+            if token:
+                rights = rights.through(token, database)
+            elif user and user.must_change:
+                rights = refused("Change your password first: ALTER CURRENT USER SET PASSWORD FROM $old TO $new.")
+            _remember(self._rights, (identity, database), rights)
+        return rights
+
+    def may_access(self, identity: Identity | None, database: str) -> bool:
+        """Return whether an identity may use a database, whether or not that exists."""
+        return self.rights(identity, database).refusal is None
+
+
+def _remember(table: dict[K, V], key: K, value: V) -> None:
+    if len(table) >= REMEMBERED_MAX:
+        del table[next(iter(table))]
+    table[key] = value

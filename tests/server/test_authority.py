@@ -1,0 +1,193 @@
+"""Users, roles, grants and tokens, as clients of a server see them."""
+
+import json
+from base64 import b64encode
+from collections.abc import Iterator
+from datetime import UTC, datetime
+from pathlib import Path
+
+import pytest
+
+import memoradb
+from memoradb.core.clock import ManualClock
+from memoradb.core.errors import ArgumentError, AuthenticationError, ConfigurationError, MemoraDBError, MemQLError
+from memoradb.server.authority import FAILURES_MAX, PAUSE_SECONDS
+from memoradb.server.tokens import add_token
+from tests.server.served import Served, serve
+
+PASSWORD = "correct: hörse"
+
+
+@pytest.fixture
+def team(tmp_path: Path) -> Iterator[Served]:
+    with serve(path=tmp_path / "data", log_statements=True, log_file=str(tmp_path / "log")) as served:
+        for name, role in (("root", "admin"), ("ada", "editor")):
+            served.database.execute(f"CREATE USER {name} SET PASSWORD $p CHANGE NOT REQUIRED", {"p": PASSWORD})
+            served.database.execute(f"GRANT ROLE {role} TO {name}")
+        yield served
+
+
+@pytest.fixture(params=["http_url", "wire_url"])
+def url(team: Served, request: pytest.FixtureRequest) -> str:
+    return getattr(team, request.param)
+
+
+def signed_in(url: str, user: str, password: str = PASSWORD) -> memoradb.Database:
+    return memoradb.connect(url, user=user, password=password)
+
+
+def status(served: Served, user: str, password: str) -> int:
+    header = {"Authorization": f"Basic {b64encode(f'{user}:{password}'.encode()).decode()}"}
+    return served.request("POST", "/query", {"query": "RETURN 1"}, header).status
+
+
+def test_a_user_signs_in_and_signs_the_writes(team: Served, url: str) -> None:
+    with signed_in(url, "ada") as ada:
+        ada.execute("CREATE ()")
+        assert ada.execute("SHOW CURRENT USER").column("roles") == [["editor", "PUBLIC"]]
+    assert list(team.database.changes())[-1].principal == "ada"
+    assert team.query("RETURN 1").status == 401
+    for user, password in (("ada", "wrong"), ("nobody", PASSWORD), ("nobody", "")):
+        with pytest.raises(AuthenticationError, match="name or password is wrong"), signed_in(url, user, password) as db:
+            db.execute("RETURN 1")
+
+
+@pytest.mark.parametrize(
+    "revocation",
+    [
+        "REVOKE ROLE editor FROM ada",
+        "DROP USER ada",
+        "ALTER USER ada SET STATUS SUSPENDED",
+        "ALTER USER ada SET PASSWORD 'another one'",
+        "DENY WRITE ON GRAPH * TO PUBLIC",
+    ],
+)
+def test_a_revoked_right_ends_with_the_next_request(team: Served, url: str, revocation: str) -> None:
+    with signed_in(url, "ada") as ada, signed_in(url, "root") as root:
+        transaction = ada.begin()
+        transaction.execute("CREATE ()")
+        root.execute(revocation)
+        with pytest.raises(MemoraDBError):
+            transaction.commit()
+        with pytest.raises((AuthenticationError, MemQLError)):
+            ada.execute("CREATE ()")
+        assert root.execute("MATCH (n) RETURN count(n)").value() == 0
+
+
+def test_only_an_administrator_administers(team: Served) -> None:
+    with signed_in(team.wire_url, "ada") as ada:
+        for statement in (
+            "GRANT ROLE admin TO ada",
+            "USE system SHOW USERS",
+            "CREATE TOKEN t FOR root",
+            "CALL db.checkpoint()",
+            """CALL access.change('grant_role', '{"roles": ["admin"], "users": ["ada"]}')""",
+        ):
+            with pytest.raises(MemQLError, match="Only an administrator"):
+                ada.execute(statement)
+        with pytest.raises(MemQLError, match="Only an architect"):
+            ada.execute("CREATE INDEX FOR (n:N) ON (n.x)")
+
+
+def test_roles_and_tokens_are_limited_to_their_spaces(team: Served, url: str, tmp_path: Path) -> None:
+    for statement in (
+        "UNWIND ['ada', 'bo', 'apollo', 'news', 'board'] AS space CREATE ({space: space})",
+        "REVOKE ROLE editor FROM ada",
+        "CREATE ROLE apollo",
+        "GRANT ROLE apollo TO ada",
+        "GRANT ACCESS ON DATABASE team TO apollo",
+        "GRANT MATCH {*} ON GRAPH team FOR (n) WHERE n.space IN ['apollo', 'ada', 'news', 'board'] TO apollo",
+        "GRANT WRITE ON GRAPH team FOR (n) WHERE n.space IN ['apollo', 'ada'] TO apollo",
+        "DENY MATCH {*} ON GRAPH * FOR (n) WHERE n.space = 'board' TO PUBLIC",
+    ):
+        team.database.execute(statement)
+    seen = "MATCH (n) RETURN DISTINCT n.space AS space ORDER BY space"
+    with signed_in(url, "ada") as ada:
+        assert ada.execute(seen).column("space") == ["ada", "apollo", "news"]
+        assert ada.execute("CREATE (n) RETURN n.space").value() == "ada"
+        with pytest.raises(MemoraDBError, match="space"):
+            ada.execute("CREATE ({space: 'news'})")
+        hers = ada.execute("CREATE TOKEN work SPACES ['apollo', 'bo']").value()
+    other = add_token(str(tmp_path / "data"), "bot", spaces=("bo",), read_spaces=("news",))
+    for token, spaces in ((hers, ["apollo"]), (other, ["bo", "news"])):
+        with memoradb.connect(url, token=token) as client:
+            assert client.execute(seen).column("space") == spaces
+
+
+def test_a_new_password_must_be_changed_first(team: Served, url: str) -> None:
+    team.database.execute("ALTER USER ada SET PASSWORD 'provisional'")
+    with signed_in(url, "ada", "provisional") as ada:
+        with pytest.raises(AuthenticationError, match="Change your password"):
+            ada.execute("RETURN 1")
+        with pytest.raises(AuthenticationError, match="wrong"):
+            ada.execute("ALTER CURRENT USER SET PASSWORD FROM 'a guess' TO 'my very own'")
+        ada.execute("ALTER CURRENT USER SET PASSWORD FROM 'provisional' TO 'my very own'")
+    assert [status(team, "ada", password) for password in ("provisional", "my very own")] == [401, 200]
+
+
+def test_a_token_narrows_its_user_and_cannot_make_another(team: Served, url: str) -> None:
+    with signed_in(url, "ada") as ada:
+        secret = ada.execute("CREATE TOKEN laptop READ ONLY EXPIRES '90d'").value()
+        assert ada.execute("SHOW TOKENS").column("token") == ["laptop"]
+        with memoradb.connect(url, token=secret) as laptop:
+            laptop.execute("RETURN 1")
+            for statement in ("CREATE ()", "CREATE TOKEN wider"):
+                with pytest.raises(MemQLError, match="may only read"):
+                    laptop.execute(statement)
+            ada.execute("DROP TOKEN laptop")
+            with pytest.raises(AuthenticationError):
+                laptop.execute("RETURN 1")
+
+
+def test_tokens_expire_and_one_may_be_limited_to_the_metrics(team: Served, tmp_path: Path) -> None:
+    old = add_token(str(tmp_path / "data"), "old", expires=datetime(2020, 1, 1, tzinfo=UTC))
+    with pytest.raises(AuthenticationError, match="expired on 2020-01-01"):
+        memoradb.connect(team.wire_url, token=old)
+    secret = add_token(str(tmp_path / "data"), "monitor", metrics_only=True)
+    header = {"Authorization": f"Bearer {secret}"}
+    paths = ("/metrics", "/api/v1/schema", "/api/v1/changes", "/api/v1/nodes/0")
+    assert [team.request("GET", path, None, header).status for path in paths] == [200, 403, 403, 403]
+    with memoradb.connect(team.wire_url, token=secret) as monitor:
+        for statement in ("RETURN 1", "SHOW USERS"):
+            with pytest.raises(MemoraDBError, match="may only read"):
+                monitor.execute(statement)
+
+
+def test_wrong_passwords_make_even_the_right_one_wait(team: Served, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(team.server.endpoint.authority, "_clock", clock := ManualClock())
+    assert status(team, "ada", PASSWORD) == 200
+    assert {status(team, "ada", "wrong") for _ in range(FAILURES_MAX)} == {401}
+    assert [status(team, user, PASSWORD) for user in ("ada", "root")] == [429, 200]
+    clock.advance(PAUSE_SECONDS * 10**9)
+    assert status(team, "ada", PASSWORD) == 200
+
+
+def test_the_last_administrator_is_removed_only_on_the_servers_machine(team: Served) -> None:
+    with signed_in(team.wire_url, "root") as root:
+        for statement in ("DROP USER root", "REVOKE ROLE admin FROM root", "ALTER USER root SET STATUS SUSPENDED"):
+            with pytest.raises(ArgumentError, match="no user who is an administrator"):
+                root.execute(statement)
+    team.database.execute("DROP USER root")
+    team.database.execute("GRANT ROLE admin TO ada")
+    with signed_in(team.wire_url, "ada") as ada:
+        assert ada.execute("SHOW USERS").column("user") == ["ada"]
+
+
+def test_a_client_of_an_open_server_cannot_lock_itself_out(served: Served) -> None:
+    with memoradb.connect(served.wire_url) as client, pytest.raises(ConfigurationError, match="lock this client out"):
+        client.execute("CREATE USER ada")
+
+
+def test_no_secret_reaches_a_file_and_no_entry_the_feed(team: Served, tmp_path: Path) -> None:
+    with signed_in(team.http_url, "root") as root:
+        root.execute("CREATE USER zebedee SET PASSWORD 'hunter2hunter2'")
+        secret = root.execute("CREATE TOKEN phone FOR zebedee").value()
+        for mistyped in ("CRATE USER b SET PASSWORD 'hunter2hunter2'", "CREATE USER b PASSWORD 'hunter2hunter2'"):
+            with pytest.raises(MemQLError):
+                root.execute(mistyped)
+        assert "zebedee" not in json.dumps(list(root.changes())) + str(list(root.execute("CALL db.changes(0)")))
+    team.server.endpoint.log.close(None)
+    assert "CREATE USER zebedee SET PASSWORD ******" in (tmp_path / "log").read_text()
+    written = b"".join(file.read_bytes() for file in tmp_path.rglob("*") if file.is_file())
+    assert b"hunter2" not in written
+    assert secret.encode() not in written
