@@ -12,6 +12,7 @@ listeners according to ``config``. ``client/`` implements ``memoradb.connect``, 
 - ``transport/`` bounds connections and bytes in flight, and decodes and encodes large messages in pieces.
 - ``items`` is the simple node, edge and vector API, and ``changes`` the change feed.
 - ``authority`` tells who a client is and what it may do, and ``administration`` runs its statements about users.
+  ``provider`` verifies the tokens of an identity provider.
 - ``options`` has read levels and bookmarks.
 - ``window_key`` is the secret in the link to the window; ``webui/`` is the window, built from ``ui/``.
 - ``proxy`` serves the ports when another process has the database open.

@@ -10,6 +10,7 @@ import os
 import socket
 import threading
 from collections.abc import Coroutine, Iterator, Sequence
+from functools import partial
 from importlib import import_module
 from typing import Any, Final
 
@@ -29,6 +30,7 @@ from .http.body import DISCARD_BYTES_MAX
 from .http.changes import ChangesHandler
 from .http.cluster import ClusterCommandHandler, ClusterStatusHandler
 from .http.console import ConsoleHandler
+from .http.errors import refusal
 from .http.home import HomeHandler, SchemaHandler
 from .http.items import (
     BatchHandler,
@@ -42,6 +44,7 @@ from .http.items import (
 )
 from .http.listener import HttpListener
 from .http.memory import MemoryHandler
+from .http.oauth import METADATA, ResourceHandler
 from .http.openapi import OpenApiHandler
 from .http.query import QueryHandler
 from .http.transactions import BeginHandler, CommitHandler, RollbackHandler
@@ -49,7 +52,8 @@ from .http.window import FeedHandler, FileHandler, OperationHandler, SharedReads
 from .mcp.assistant import AssistantHandler
 from .mcp.http import McpHandler
 from .scheduler import QUICK_SWITCHES
-from .wire.listener import WireConnection
+from .transport.tls import TlsListener, certificate_of, listen
+from .wire.listener import WireConnection, wire_refusal
 
 BACKLOG: Final = 128
 
@@ -72,6 +76,7 @@ def make_application(endpoint: Endpoint) -> Application:
             (r"/", HomeHandler, base),
             (r"/api/v1/schema", SchemaHandler, base),
             (r"/api/v1/openapi\.json", OpenApiHandler, base),
+            (METADATA, ResourceHandler, base),
             (r"/query", QueryHandler, base),
             (r"/api/v1/health", HealthHandler, base),
             (r"/api/v1/metrics", MetricsHandler, base),
@@ -153,13 +158,23 @@ def listening_sockets(config: ServerConfig) -> list[socket.socket]:
 class Server:
     """Starts and stops the listeners for a database. The caller remains responsible for closing the database."""
 
-    def __init__(self, database: Database, config: ServerConfig, listeners: Sequence[socket.socket] = ()) -> None:
-        """``listeners`` optionally supplies bound sockets for the non-zero ports, in the order HTTP, wire, MCP."""
+    def __init__(
+        self,
+        database: Database,
+        config: ServerConfig,
+        listeners: Sequence[socket.socket] = (),
+        is_proxied: bool = False,
+    ) -> None:
+        """``listeners`` optionally supplies bound sockets for the non-zero ports, in the order HTTP, wire, MCP.
+
+        If it ``is_proxied``, the proxy speaks TLS for it.
+        """
         self.config = config
+        self._certificate = None if is_proxied else certificate_of(config)
         self.endpoint = Endpoint(database, config)
         self.core = self.endpoint.core
         self._http: list[HttpListener] = []
-        self._wire: asyncio.Server | None = None
+        self._accepting: list[asyncio.Server | TlsListener] = []
         self._connections: set[WireConnection] = set()
         self._mcp_stopped = asyncio.Event()
         self._background: list[asyncio.Task[Any]] = []
@@ -189,9 +204,8 @@ class Server:
         if config.http_port:
             self._listen(make_application(self.endpoint), next(sockets))
         if config.wire_port:
-            self._wire = await loop.create_server(
-                lambda: WireConnection(self.endpoint, self._connections), sock=next(sockets)
-            )
+            wire = partial(WireConnection, self.endpoint, self._connections)
+            self._accepting.append(await listen(next(sockets), wire, self._certificate, wire_refusal))
         if self.endpoint.core.make_route is not None:
             from .cluster.forwarded import accept_links
 
@@ -199,14 +213,21 @@ class Server:
         self._in_background(self._warm_up())
         if config.mcp_port:
             given = {"endpoint": self.endpoint, "loaded": (loaded := loop.create_future())}
-            self._listen(Application([(".*", McpHandler, given)], log_function=lambda handler: None), next(sockets))
+            routes: Any = [(METADATA, ResourceHandler, {"endpoint": self.endpoint}), (".*", McpHandler, given)]
+            self._listen(Application(routes, log_function=lambda handler: None), next(sockets))
             self._in_background(self._serve_mcp(loaded))
 
     def _listen(self, application: Application, listener: socket.socket) -> None:
         # The handlers enforce the body limit and report an error. Tornado would just close the connection.
         note_activity = self.endpoint.note_activity
-        self._http.append(HttpListener(application, note_activity=note_activity, max_body_size=4 * DISCARD_BYTES_MAX))
-        self._http[-1].add_socket(listener)
+        scheme, limit = "https" if self.config.tls_certificate else "http", 4 * DISCARD_BYTES_MAX
+        self._http.append(
+            http := HttpListener(application, note_activity=note_activity, max_body_size=limit, protocol=scheme)
+        )
+        if self._certificate is None:
+            http.add_socket(listener)
+        else:
+            self._accepting.append(TlsListener(listener, self._certificate, http.secure, refusal))
 
     async def _start_backup(self) -> None:
         database = self.core.database
@@ -240,8 +261,8 @@ class Server:
         """Stop accepting connections, let running statements finish or cancel them, then disconnect all clients."""
         for listener in self._http:
             listener.stop()
-        if self._wire is not None:
-            self._wire.close()
+        for accepting in (*self._accepting, *self._sockets):
+            accepting.close()
         await self.endpoint.drain(self.config.grace_seconds)
         self._mcp_stopped.set()
         for connection in list(self._connections):

@@ -12,8 +12,10 @@ import hmac
 import os
 from base64 import b64decode
 from collections.abc import Mapping
-from typing import TYPE_CHECKING, Final, NamedTuple, TypeAlias, TypeVar
+from datetime import UTC, datetime
+from typing import TYPE_CHECKING, Any, Final, NamedTuple, TypeAlias, TypeVar
 
+import msgspec
 from msgspec import Struct
 
 from memoradb.core.errors import AuthenticationError
@@ -99,7 +101,12 @@ class Authority:
         self._storage, self._clock = system.storage, system.query_engine.clock
         self._is_local = config is None
         self._tokens = Tokens(system.storage.path if config else None, config.token if config else None)
-        self._required = False
+        self._provider, self._roles_claim = None, config.oidc_roles_claim if config else ""
+        if config and config.oidc_issuer:
+            from .provider import Provider
+
+            self._provider = Provider(config, self._clock)
+        self._required = self._provider is not None
         self._notes: Mapping[str, Value] = {}
         self._catalogue = Catalogue({})
         self._rights: dict[tuple[Identity, str], Rights] = {}
@@ -123,14 +130,27 @@ class Authority:
             self._required = self._tokens.required or bool(self.catalogue.users)
         return self._required
 
+    @property
+    def has_limits(self) -> bool:
+        """Whether some client may not see everything, so that public pages must not tell how much there is."""
+        return bool(self._provider or self._tokens.has_limits or (not self._is_local and self.catalogue.users))
+
     def is_slow(self, secret: Secret) -> bool:
         """Return whether a secret needs ``login``."""
+        if self._provider and isinstance(secret, str):  # a JWT starts with `{"` in Base64
+            return secret.startswith("ey") and secret.count(".") == 2 and not self._tokens.find(secret)
         return isinstance(secret, Password) and self.required
 
     async def login(self, secret: Secret, address: str) -> Secret:
-        """Check a password in another thread, and return what ``identify`` accepts. Raise ``AuthenticationError``."""
-        if not (isinstance(secret, Password) and self.required):
+        """Check a password or a provider's token for ``identify``, or raise ``AuthenticationError``."""
+        if not self.is_slow(secret):
             return secret
+        if isinstance(secret, Password):
+            return await self._check_password(secret, address)
+        assert self._provider is not None
+        return _claimed(await self._provider.claims(str(secret)), self._roles_claim)
+
+    async def _check_password(self, secret: Password, address: str) -> Identity:
         name, place = secret.user, (secret.user[:100], address)
         quick = hmac.digest(self._salt, secret.password.encode("utf-8", "surrogatepass"), "sha256")
         user = self.catalogue.users.get(name, User())
@@ -162,7 +182,9 @@ class Authority:
         if not self.required:
             return None
         found = None
-        if isinstance(secret, Identity):
+        if isinstance(secret, Identity) and secret.token:
+            found = secret  # the provider's, which holds until it expires
+        elif isinstance(secret, Identity):
             user = self.catalogue.users.get(secret.name)
             if user and secret.user and user.password == secret.user.password:
                 found = Identity(secret.name, secret.key, user)
@@ -201,6 +223,30 @@ class Authority:
     def may_access(self, identity: Identity | None, database: str) -> bool:
         """Return whether an identity may use a database, whether or not that exists."""
         return self.rights(identity, database).refusal is None
+
+
+class _Claims(Struct):
+    sub: str
+    exp: float
+    roles: tuple[str, ...] | str = ()
+    database: str | None = None
+    spaces: tuple[str, ...] | None = None
+    read_spaces: tuple[str, ...] | None = None
+
+
+def _claimed(given: dict[str, Any], roles_claim: str) -> Identity:
+    """Return the identity that a provider vouches for. The prefix keeps it apart from the catalogue's users."""
+    try:
+        claims = msgspec.convert(given | {"roles": given.get(roles_claim, ())}, _Claims)
+        expires = datetime.fromtimestamp(claims.exp, UTC)
+    except (ValueError, OverflowError, OSError, msgspec.ValidationError) as error:
+        raise AuthenticationError(f"The token is refused: {error}.") from None
+    name, databases = f"oidc:{claims.sub}", None if claims.database is None else (claims.database,)
+    spaces = None if claims.spaces is claims.read_spaces is None else claims.spaces or ()
+    token = Token(name, "", False, "", spaces, claims.read_spaces or (), databases, expires)
+    return Identity(
+        name, f":{name}", User(roles=(claims.roles,) if isinstance(claims.roles, str) else claims.roles), token
+    )
 
 
 def _remember(table: dict[K, V], key: K, value: V) -> None:

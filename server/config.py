@@ -37,6 +37,12 @@ class ServerConfig:
     """The file that the ``server-memory`` tools import first, from MEMORY_FILE_PATH."""
     workers: int = 0
     cors_origins: str | None = None
+    tls_certificate: str | None = None
+    tls_key: str | None = None
+    oidc_issuer: str | None = None
+    oidc_audience: str | None = None
+    oidc_algorithms: str = "RS256,ES256"
+    oidc_roles_claim: str = "roles"
     backup: str | None = None
     backup_keep: str | None = None
     backup_key: bytes | None = field(default=None, repr=False)
@@ -44,10 +50,20 @@ class ServerConfig:
 
     def check(self, has_named_tokens: bool = False) -> None:
         """Raise ``ConfigurationError`` if a port is invalid or a non-loopback host has no token."""
-        if self.token is None and not has_named_tokens and not is_loopback(self.host):
+        if self.token is self.oidc_issuer is None and not has_named_tokens and not is_loopback(self.host):
             raise ConfigurationError(
                 f"Refusing to listen on {self.host} without authentication.",
                 hint="Set a token (`memoradb token add`, --token-file or MEMORADB_TOKEN), or listen on 127.0.0.1.",
+            )
+        if self.tls_key and not self.tls_certificate:
+            raise ConfigurationError("tls_key needs tls_certificate.")
+        if bool(self.oidc_issuer) != bool(self.oidc_audience):
+            raise ConfigurationError("Give both oidc_issuer and oidc_audience.")
+        if self.oidc_issuer is not None and not is_safe_url(self.oidc_issuer):
+            raise ConfigurationError(f"oidc_issuer must be an https:// address, not `{self.oidc_issuer}`.")
+        if not self.algorithms or not all(re.fullmatch("[REP]S(256|384|512)|EdDSA", name) for name in self.algorithms):
+            raise ConfigurationError(
+                "oidc_algorithms takes algorithms with public keys, such as RS256, ES256 and EdDSA."
             )
         for origin in self.origins:
             if not re.fullmatch(r"[a-z][a-z0-9+.-]*://[a-z0-9.:\[\]_-]+", origin):
@@ -64,11 +80,30 @@ class ServerConfig:
         return [origin.rstrip("/") for origin in (self.cors_origins or "").lower().replace(",", " ").split()]
 
     @property
+    def algorithms(self) -> list[str]:
+        """The algorithms with which the identity provider may sign."""
+        return self.oidc_algorithms.replace(",", " ").split()
+
+    def http_url(self, host: str = "", port: int = 0) -> str:
+        """Return the address of the HTTP port or another that speaks HTTP, by default for a local client."""
+        return f"http{'s' * bool(self.tls_certificate)}://{host or self.reachable_host}:{port or self.http_port}"
+
+    def wire_url(self, host: str = "") -> str:
+        """Return the address of the wire port, by default for a local client."""
+        return f"memoradb{'+s' * bool(self.tls_certificate)}://{host or self.reachable_host}:{self.wire_port}"
+
+    @property
     def reachable_host(self) -> str:
         """The host as a local client would write it in a URL."""
         if self.host in ("", "0.0.0.0", "::"):
             return "127.0.0.1"
         return f"[{self.host}]" if ":" in self.host else self.host
+
+
+def is_safe_url(url: str) -> bool:
+    """Return whether an address uses TLS or stays on this machine."""
+    found = re.match(r"http://\[?([\w.]+|::1)\]?(:\d+)?(/|$)", url)
+    return url.startswith("https://") or bool(found and is_loopback(found[1]))
 
 
 def is_loopback(host: str) -> bool:

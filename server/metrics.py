@@ -35,13 +35,13 @@ def health(endpoint: Endpoint) -> dict[str, object]:
     """Return the public health report. It omits the reason for a failure, which names paths."""
     endpoint.core.scheduler.note_activity()
     storage, cluster = endpoint.core.database.storage, endpoint.route.health()
+    counts = {"nodes": storage.statistics.nodes(), "relationships": storage.statistics.relationships()}
     return {
         "status": "healthy" if storage.failure is None and cluster.get("state", "ok") == "ok" else "unhealthy",
         "version": __version__,
         "cluster": cluster,
         "position": storage.position,
-        "nodes": storage.statistics.nodes(),
-        "relationships": storage.statistics.relationships(),
+        **({} if endpoint.authority.has_limits else counts),
         **({"backup": _backup_health(endpoint.backup_status())} if endpoint.backup_status else {}),
     }
 

@@ -2,7 +2,7 @@
 
     client  <--->  proxy: the public ports  <--->  upstream: a ``Server`` on private ports, in the database's process
 
-The proxy forwards raw bytes, so it works for every protocol. The call ``serve`` starts the upstream server with the
+The proxy forwards bytes, decrypted, so it works for every protocol. The call ``serve`` starts the upstream with the
 proxy's ``ServerConfig``, and lasts as long as both processes do. Its progress is an ``Upstream``, then the entries of
 the statement log. If the upstream process is suspended, the proxy itself answers the waiting clients with an error.
 
@@ -13,7 +13,7 @@ from __future__ import annotations
 
 import asyncio
 import time
-from collections.abc import Awaitable, Callable, Sequence
+from collections.abc import Callable, Sequence
 from contextlib import closing, suppress
 from socket import socket
 from typing import Any, Final, TypeAlias
@@ -27,10 +27,12 @@ from memoradb.memql.administration.catalogue import Catalogue
 
 from .app import Server, listening_socket
 from .config import ServerConfig
-from .formats.messages import Cancel, Failure, Progress
+from .formats.messages import Cancel, Progress
 from .http.errors import refusal
 from .statement_log import append
+from .transport.tls import certificate_of, listen
 from .wire.calls import Calling, Running, encoded
+from .wire.listener import wire_refusal
 
 LOOPBACK: Final = "127.0.0.1"
 PIECE_BYTES: Final = 64 << 10
@@ -82,7 +84,7 @@ async def serve(call: Running) -> dict[str, Any]:
             raise BlockingIOError
         call.report(log=lines)
 
-    server = Server(database, config, listeners)
+    server = Server(database, config, listeners, is_proxied=True)
     if config.backup is not None:
         server.endpoint.backup_status = lambda: msgspec.convert(call.latest or call.arguments["backup"], Status)
     await server.start()
@@ -119,6 +121,7 @@ async def forward(
     Returns:
         Why the database stopped accepting writes, if it did.
     """
+    certificate = certificate_of(config)
     reader, writer = await asyncio.open_connection(sock=connection)
     started, logged = asyncio.get_running_loop().create_future(), list[bytes]()
 
@@ -144,10 +147,9 @@ async def forward(
         return ended.result()
     upstream = msgspec.convert(started.result(), Upstream)
     waiting: _Waiting = {}
-    refusals = [refuse for refuse, port in zip((refusal, _wire_refusal, refusal), upstream.ports, strict=True) if port]
-    # Duplicate the sockets, because asyncio closes the ones it listens on.
+    refusals = [refuse for refuse, port in zip((refusal, wire_refusal, refusal), upstream.ports, strict=True) if port]
     forwarding = [
-        await asyncio.start_server(_to(port, refuse, waiting), sock=listener.dup())
+        await listen(listener, _to(port, refuse, waiting), certificate, refuse)
         for listener, port, refuse in zip(listeners, filter(None, upstream.ports), refusals, strict=True)
     ]
     announce(upstream.contents)
@@ -174,14 +176,8 @@ async def forward(
         writer.close()
 
 
-def _wire_refusal(error: MemoraDBError) -> bytes:
-    return encoded(Failure(-1, error.to_dict()))
-
-
-def _to(
-    port: int, encode: Callable[[MemoraDBError], bytes], waiting: _Waiting
-) -> Callable[[asyncio.StreamReader, asyncio.StreamWriter], Awaitable[None]]:
-    """Return a connection handler that copies bytes between a client and the upstream ``port``."""
+def _to(port: int, encode: Callable[[MemoraDBError], bytes], waiting: _Waiting) -> Callable[[], asyncio.Protocol]:
+    """Return a factory of protocols that copy bytes between a client and the upstream ``port``."""
 
     async def pass_on(from_client: asyncio.StreamReader, to_client: asyncio.StreamWriter) -> None:
         with closing(to_client), suppress(OSError):
@@ -201,7 +197,7 @@ def _to(
                     upward.cancel()
                     waiting.pop(refuse, None)
 
-    return pass_on
+    return lambda: asyncio.StreamReaderProtocol(asyncio.StreamReader(), pass_on)
 
 
 async def _pump(source: asyncio.StreamReader, target: asyncio.StreamWriter, note: Callable[[], object]) -> None:
@@ -210,4 +206,5 @@ async def _pump(source: asyncio.StreamReader, target: asyncio.StreamWriter, note
             note()
             target.write(piece)
             await target.drain()
-        target.write_eof()
+        if target.can_write_eof():  # TLS cannot
+            target.write_eof()

@@ -30,9 +30,11 @@ _OF_TESTS: Final = (
 
 _READ_ELSEWHERE: Final = (
     FILE_VARIABLE,
+    "MEMORADB_CA_FILE",
     "MEMORADB_EMBEDDER_KEY",
     "MEMORADB_EMBEDDER_URL",
     "MEMORADB_HOOK_DEBUG",
+    "MEMORADB_PASSWORD",
     "MEMORADB_VECTOR_LIBRARY",
 )
 
@@ -113,6 +115,12 @@ _DECLARED: Final = (
     Setting("mcp_read_only", _SERVER.mcp_read_only, "Offer only read-only MCP tools."),
     Setting("token", None, "A single token with full access. It has no flag.", is_secret=True),
     Setting("token_file", None, "A file with the single token, instead of MEMORADB_TOKEN; or a join token.", "FILE"),
+    Setting("tls_certificate", None, "Serve all ports over TLS with this certificate chain in PEM.", "FILE"),
+    Setting("tls_key", None, "The certificate's key, if it is not in the same file.", "FILE"),
+    Setting("oidc_issuer", None, "Accept the tokens of this identity provider.", "URL"),
+    Setting("oidc_audience", None, "The audience that the provider's tokens must name."),
+    Setting("oidc_algorithms", _SERVER.oidc_algorithms, "The algorithms with which the provider may sign."),
+    Setting("oidc_roles_claim", _SERVER.oidc_roles_claim, "The claim that lists a token's roles."),
     Setting(
         "sample", None, "Fill a new database with this sample graph first.", choices=("python", "people", "memories")
     ),
@@ -212,7 +220,7 @@ class Settings:
 
             values["backup"] = locate(values["backup"])
             values["backup_key"] = read_key(*(self.values[name] for name in _KEY_SOURCES))
-        for name in ("log_file", "import_directory", "restore_directory"):
+        for name in ("log_file", "import_directory", "restore_directory", "tls_certificate", "tls_key"):
             values[name] = os.path.abspath(values[name]) if values[name] else None
         values["mcp_memory_file"] = os.environ.get("MEMORY_FILE_PATH", "")
         return ServerConfig(**{field.name: values[field.name] for field in fields(ServerConfig)})

@@ -53,6 +53,12 @@ class Tokens:
             self._refresh()
         return self._required
 
+    @property
+    def has_limits(self) -> bool:
+        """Whether a token is limited to some spaces or databases."""
+        self._refresh()
+        return any(token.spaces is not None or token.databases is not None for token in self._by_hash.values())
+
     def find(self, presented: bytes | str | None) -> Token | None:
         """Look up a secret, given as a header's bytes or as text. Return None if it is unknown or revoked.
 

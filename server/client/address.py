@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 from collections.abc import Sequence
 from functools import partial
 from urllib.parse import urlsplit
@@ -11,12 +12,13 @@ from memoradb.database import Database
 
 from .connections import dial
 from .http_client import HttpClient
+from .tls import dial_tls, trusting
 from .wire_client import WireClient
 
 TIMEOUT_SECONDS = 300.0
 """How long a client waits for the server's next byte."""
 
-_PORTS = {"http": 8080, "memoradb": 7688}
+_PORTS = {"http": 8080, "https": 443, "memoradb": 7688, "memoradb+s": 7688}
 
 
 def connect(
@@ -25,6 +27,7 @@ def connect(
     token: str | None = None,
     user: str | None = None,
     password: str | None = None,
+    ca_file: str | os.PathLike[str] | None = None,
     timeout: float = TIMEOUT_SECONDS,
     read: str = "bookmark",
     retry_seconds: float = 10.0,
@@ -32,10 +35,12 @@ def connect(
     """Return the database of the server at ``url``: ``http://host:8080`` or ``memoradb://host:7688``.
 
     Args:
-        url: the address. For a cluster, give several in a list or with commas: ``memoradb://a,b,c``.
+        url: the address; with TLS ``https://`` or ``memoradb+s://``. For a cluster, give several in a list or with
+            commas: ``memoradb://a,b,c``.
         token: the access token.
         user: a user's name, instead of a token.
         password: that user's password.
+        ca_file: the authorities to trust for TLS, in PEM. The default is MEMORADB_CA_FILE, or else the system's.
         timeout: seconds to wait for the server's next byte.
         read: the level of reads in a cluster: ``bookmark``, ``linearizable`` or ``stale:MILLISECONDS``.
         retry_seconds: how long a request to a cluster is sent again after its first failure.
@@ -50,15 +55,25 @@ def connect(
     credential = token if user is None or password is None else (user, password)
     urls = [text.strip() for text in (url.split(",") if isinstance(url, str) else url)] or [""]
     scheme = urls[0].partition("://")[0].lower() if "://" in urls[0] else ""
-    dials = [partial(dial, *_place(text, scheme), timeout=timeout) for text in urls]
-    if scheme == "http":
+    reach = dial
+    if scheme in ("https", "memoradb+s"):
+        reach = partial(
+            dial_tls, context=trusting(os.fspath(ca_file or os.environ.get("MEMORADB_CA_FILE", "")) or None)
+        )
+    elif ca_file is not None:
+        raise ConfigurationError("A CA file needs an address with TLS: https:// or memoradb+s://.")
+    dials = [partial(reach, *_place(text, scheme), timeout=timeout) for text in urls]
+    if scheme.startswith("http"):
         return HttpClient(dials, credential, timeout, read, retry_seconds, path=",".join(urls))
     return WireClient(dials, credential, timeout, read, retry_seconds, path=",".join(urls))
 
 
 def _place(url: str, scheme: str) -> tuple[str, int]:
     if scheme not in _PORTS or not url:
-        raise ConfigurationError(f"`{url}` is no address: use http://host:port or memoradb://host:port.")
+        raise ConfigurationError(
+            f"`{url}` is no address: use http://host:port or memoradb://host:port.",
+            hint="With TLS: https:// or memoradb+s://.",
+        )
     try:
         parts = urlsplit(url if "://" in url else f"{scheme}://{url}")
         place = parts.hostname or "127.0.0.1", parts.port or _PORTS[scheme]

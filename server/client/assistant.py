@@ -46,7 +46,7 @@ class Remote(NamedTuple):
         """Connect under the name ``agent``. ``token`` counts if there is no file."""
         previous = PROGRAM.set(ascii(agent[:256])[1:-1] or PROGRAM.get())
         try:
-            return connect(self.url, token=self.token(token), timeout=seconds)
+            return connect(self.url, token=self.token(token), ca_file=self.ca_file, timeout=seconds)
         finally:
             PROGRAM.reset(previous)
 

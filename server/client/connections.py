@@ -26,15 +26,14 @@ def dial(host: str, port: int, timeout: float) -> socket.socket:
     return connection
 
 
-class WatchedSocket(socket.socket):
+class Patient:
     """Tells a slow answer from a frozen or unreachable server, by calling ``probe`` whenever it times out."""
 
-    def __init__(self, plain: socket.socket, seconds_max: float, probe: Callable[[], object]) -> None:
-        """Take over ``plain`` and its timeout. ``probe`` raises ``ProtocolError`` if the server is gone."""
-        seconds = plain.gettimeout()
-        super().__init__(fileno=plain.detach())
-        self.settimeout(seconds)
-        keep_from_children(self)
+    _seconds_max = 0.0
+    _probe: Callable[[], object] | None = None
+
+    def watch(self, seconds_max: float, probe: Callable[[], object]) -> None:
+        """Wait up to ``seconds_max`` from now on. ``probe`` raises ``ProtocolError`` if the server is gone."""
         self._seconds_max, self._probe = seconds_max, probe
 
     def _patiently(self, call: Callable[..., Any], *arguments: Any) -> Any:
@@ -43,12 +42,24 @@ class WatchedSocket(socket.socket):
             try:
                 return call(*arguments)
             except TimeoutError:
-                if time.monotonic() > end:
+                if self._probe is None or time.monotonic() > end:
                     raise
             try:
                 self._probe()
             except MemoraDBError as error:
                 raise ConnectionAbortedError("the server does not answer") from error
+
+
+class WatchedSocket(Patient, socket.socket):
+    """A patient socket without TLS."""
+
+    def __init__(self, plain: socket.socket, seconds_max: float, probe: Callable[[], object]) -> None:
+        """Take over ``plain`` and its timeout."""
+        seconds = plain.gettimeout()
+        super().__init__(fileno=plain.detach())
+        self.settimeout(seconds)
+        keep_from_children(self)
+        self.watch(seconds_max, probe)
 
     def recv(self, *arguments: Any) -> bytes:
         return self._patiently(super().recv, *arguments)

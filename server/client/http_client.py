@@ -145,6 +145,8 @@ class HttpBackend(RoutingBackend):
             try:
                 self._connection.sock = self._dial()
             except ProtocolError as error:
+                if error.hint:  # TLS has failed, and says why
+                    raise
                 raise self._unreachable(error.__cause__) from error
 
     def after_fork(self, database: object) -> None:

@@ -27,7 +27,7 @@ from memoradb.memql.result import StatementResult
 
 from ..attempts import Attempts, lost_transaction
 from ..options import DEFAULT_OPTIONS, RequestOptions, ServerStatus, max_age_ms, restricted
-from .connections import WatchedSocket
+from .connections import Patient, WatchedSocket
 from .remote import FeedPage, RemoteBackend, RemoteTransaction
 
 if TYPE_CHECKING:
@@ -248,7 +248,11 @@ class RoutingBackend(RemoteBackend):
         dial = self._dials[0]
         if len(self._dials) == 1:
             return dial()
-        return WatchedSocket(dial(timeout=self._patience), self._timeout, lambda: self._probe(dial))
+        connection, probe = dial(timeout=self._patience), partial(self._probe, dial)
+        if not isinstance(connection, Patient):
+            return WatchedSocket(connection, self._timeout, probe)
+        connection.watch(self._timeout, probe)
+        return connection
 
     def _probe(self, dial: Dial) -> ServerStatus:
         began = time.monotonic()

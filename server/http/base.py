@@ -6,6 +6,7 @@ import re
 from collections.abc import Awaitable, Callable, Mapping
 from http import HTTPStatus
 from typing import Any, ClassVar, Final, TypeVar
+from urllib.parse import quote
 
 from tornado.web import HTTPError
 
@@ -21,6 +22,8 @@ from .body import BodyHandler
 from .errors import problem, status_of, title_of
 
 T = TypeVar("T")
+
+METADATA_PATH: Final = "/.well-known/oauth-protected-resource"
 
 DIGITS_MAX: Final = 19
 """Digits of the largest 64-bit integer."""
@@ -148,6 +151,17 @@ class Handler(BodyHandler):
         self.set_header("Access-Control-Allow-Headers", self.request.headers.get("Access-Control-Request-Headers", ""))
         self.set_header("Access-Control-Max-Age", 600)
 
+    @property
+    def base_url(self) -> str:
+        """The scheme, host and port at which the client has reached the server, perhaps through a proxy."""
+        is_forwarded = self.request.headers.get("X-Forwarded-Proto", "").lower().startswith("https")
+        return f"{'https' if is_forwarded else self.request.protocol}://{quote(self.request.host, ':[]')}"
+
+    @property
+    def resource_path(self) -> str:
+        """The path of what OAuth calls the protected resource."""
+        return quote(self.request.path[:256], "/%") if self.protocol == "mcp" else ""
+
     def accepts(self, media_type: str) -> bool:
         """Return whether the ``Accept`` header names a media type without ruling it out."""
         offers = self.request.headers.get("Accept", "").lower().split(",")
@@ -177,7 +191,8 @@ class Handler(BodyHandler):
         self.set_status(status, title_of(status))
         self.set_header("Content-Type", "application/problem+json")
         if status == HTTPStatus.UNAUTHORIZED:
-            self.set_header("WWW-Authenticate", "Bearer")
+            metadata = f' resource_metadata="{self.base_url}{METADATA_PATH}{self.resource_path}"'
+            self.set_header("WWW-Authenticate", f"Bearer{metadata if self.endpoint.config.oidc_issuer else ''}")
         if status == HTTPStatus.SERVICE_UNAVAILABLE and error.retryable:
             self.set_header("Retry-After", "1")
         self.finish(problem(error, status))

@@ -36,7 +36,7 @@ _STATUS: tuple[tuple[type[errors.MemoraDBError], int], ...] = (
     (errors.ConsensusError, 503),
 )
 
-_CODE_STATUS: Final = {FORBIDDEN: 403, THROTTLED: 429}
+_CODE_STATUS: Final = {FORBIDDEN: 403, THROTTLED: 429, "Neo.TransientError.Security.AuthProviderFailed": 503}
 _LIMIT_STATUS: Final = {"HTTP_BODY_BYTES_MAX": 413, "STALL_SECONDS": 408, "CONNECTIONS_MAX": 503}
 
 

@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from socket import socket
+from ssl import SSLContext
 from typing import Any, Final
 
 from tornado.httpserver import HTTPServer
 from tornado.httputil import HTTPConnection, HTTPHeaders, HTTPInputError, HTTPMessageDelegate
-from tornado.iostream import IOStream
+from tornado.iostream import IOStream, SSLIOStream
 
 from memoradb.core.errors import LimitError, RemoteProtocolError
 
@@ -41,7 +43,7 @@ class _NotingStream(IOStream):
     def __init__(self, unused: IOStream, note_activity: Callable[[], None]) -> None:
         assert unused.socket is not None
         super().__init__(unused.socket, unused.max_buffer_size, unused.read_chunk_size)
-        self._is_new = True
+        self._is_new = not isinstance(self, SSLIOStream)
         self._note_activity = note_activity
 
     def read_from_fd(self, buf: bytearray | memoryview) -> int | None:
@@ -64,6 +66,10 @@ class _NotingStream(IOStream):
             del data  # as in Tornado: a traceback must not keep the buffer exported
 
 
+class _NotingTlsStream(_NotingStream, SSLIOStream):
+    """The same over TLS."""
+
+
 class HttpListener(HTTPServer):
     """Accepts the connections of the HTTP API."""
 
@@ -74,7 +80,17 @@ class HttpListener(HTTPServer):
         self._half_sent: set[IOStream] = set()
 
     def handle_stream(self, stream: IOStream, address: tuple[Any, ...]) -> None:
-        stream = _NotingStream(stream, self._note_activity)
+        self._serve(_NotingStream(stream, self._note_activity), address)
+
+    async def secure(self, connection: socket, context: SSLContext) -> None:
+        """Serve a connection whose client has begun a TLS handshake."""
+        with connection:
+            address = connection.getpeername()
+            wrapped = context.wrap_socket(connection, server_side=True, do_handshake_on_connect=False)
+        stream = IOStream(wrapped, self.max_buffer_size, self.read_chunk_size)
+        self._serve(_NotingTlsStream(stream, self._note_activity), address)
+
+    def _serve(self, stream: IOStream, address: tuple[Any, ...]) -> None:
         try:
             admit(stream)
         except LimitError as error:
@@ -86,8 +102,8 @@ class HttpListener(HTTPServer):
         super().handle_stream(stream, address)
 
     def _inspect(self, stream: IOStream) -> None:
-        """Close a connection found twice inside the same headers. Tornado's own timeout also ends idle connections."""
-        if not (stream.reading() and stream._read_buffer_size):
+        """Close a connection found twice inside its handshake or the same headers. Idle ones stay open."""
+        if not (stream.reading() and stream._read_buffer_size) and not getattr(stream, "_ssl_accepting", False):
             self._half_sent.discard(stream)
         elif stream in self._half_sent:
             stream.close()

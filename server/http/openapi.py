@@ -35,7 +35,7 @@ class OpenApiHandler(Handler):
 
 
 def describe(application: Application) -> Schema:
-    """Return the description of all routes but the window's, which only its own page may use."""
+    """Return the description of all routes but OAuth's, and the window's, which only its own page may use."""
     shapes: Schema = {}
 
     def schema(shape: Any) -> Schema:
@@ -75,7 +75,7 @@ def describe(application: Application) -> Schema:
 def _routes(application: Application) -> Iterator[tuple[str, type[Handler]]]:
     rules: list[Any] = application.wildcard_router.rules
     for rule in rules:
-        if not (pattern := rule.matcher.regex.pattern.removesuffix("$")).startswith("/window/"):
+        if not (pattern := rule.matcher.regex.pattern.removesuffix("$")).startswith(("/window/", r"/\.well")):
             yield pattern.replace("\\.", "."), rule.target
 
 

@@ -57,8 +57,8 @@ def sign_in(handler: Handler, secret: str) -> bool:
     if not _opens(handler.endpoint, secret):
         return False
     path = f"/window/{hmac.digest(secret.encode(), b'place', 'sha256')[:8].hex()}/"
-    # The cookie holds a token. Behind a TLS proxy, the browser must never send it unencrypted.
-    secure = handler.request.headers.get("X-Forwarded-Proto", "").lower().startswith("https")
+    # The cookie holds a token. With TLS, the browser must never send it unencrypted.
+    secure = handler.base_url.startswith("https")
     handler.set_cookie(COOKIE, quote(secret, safe=""), path=path, httponly=True, samesite="Strict", secure=secure)
     handler.set_header("Cache-Control", "no-store")
     handler.redirect(path, status=303)

@@ -20,7 +20,7 @@ def check_local(host: str, origin: str | None) -> None:
     found = _AUTHORITY.fullmatch(host.lower())
     if found is None or not is_loopback(found[1] or found[2]):
         refused = f"only to requests for this machine, not for `{host}`"
-    elif origin is not None and origin.lower() != f"http://{found[0]}":
+    elif origin is not None and origin.lower() not in (f"http://{found[0]}", f"https://{found[0]}"):
         refused = f"to no web page from `{origin}`"
     else:
         return

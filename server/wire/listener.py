@@ -69,6 +69,11 @@ _NO_COUNTERS: Final = {"query_type": "", "counters": {}, "rows": 0, "time_ms": 0
 _log = logging.getLogger("memoradb.wire")
 
 
+def wire_refusal(error: MemoraDBError) -> bytes:
+    """Encode an error for a connection that is closed before it is served."""
+    return encode_frame(to_frame(Failure(-1, error.to_dict())))
+
+
 async def serve(endpoint: Endpoint, connection: socket, address: str, calls: Mapping[str, Handler] = {}) -> None:
     """Serve the client on a connected socket until it disconnects."""
     loop = asyncio.get_running_loop()

@@ -274,7 +274,7 @@ def _call(name: str, data: str | None, url: str | None, token: str | None, membe
         data = directory(settings.values["data"], make=False)
         if not _is_member(data):
             config = settings.server_config()
-            data, url, token = None, f"http://{config.reachable_host}:{config.http_port}", token or config.token
+            data, url, token = None, config.http_url(), token or config.token
     if data is not None and holder_of(data) is None:
         raise ConnectionLost(f"No member is running on {data}.", hint="Start it, or ask another with --url.")
     with opened(data, url, token) as target:

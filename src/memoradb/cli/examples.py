@@ -41,8 +41,7 @@ def command(name: str, path: str) -> str:
 def example_lines(config: ServerConfig, *, sample: bool, needs_token: bool = False) -> list[str]:
     """Return one example each for curl, the command line and Python, if the ports they need are enabled."""
     asked, counted, ranked = OF_THE_SAMPLE if sample else OF_ANY_GRAPH
-    http = f"http://{config.reachable_host}:{config.http_port}"
-    wire = f"memoradb://{config.reachable_host}:{config.wire_port}"
+    http, wire = config.http_url(), config.wire_url()
     lines: list[str] = []
     if config.http_port:
         body = shlex.quote(msgspec.json.encode({"query": asked}).decode())

@@ -47,8 +47,8 @@ def run_member(data: str, settings: Settings, config: ServerConfig) -> None:
     contact = replace(
         contact,
         peer=seat.public_address,
-        http=f"http://{host}:{config.http_port}" if config.http_port else "",
-        wire=f"memoradb://{host}:{config.wire_port}" if config.wire_port else "",
+        http=config.http_url(host) if config.http_port else "",
+        wire=config.wire_url(host) if config.wire_port else "",
     )
     storage = {name: values[name] for name in ("history", "memory_limit")}
     member = open_member(data, contact=contact, **storage)

@@ -7,6 +7,8 @@ from typing import Any
 
 import click
 
+_CA_FILE = "The authority of the server's certificate, instead of MEMORADB_CA_FILE or the system's."
+
 
 def data_option(required: bool = True, help: str = "Database directory; created if missing.") -> Any:
     """Return the ``--data`` option."""
@@ -27,12 +29,21 @@ def import_option(default: str = "Defaults to the working directory.") -> Any:
 
 
 def target_options(command: Any) -> Any:
-    """Add ``--data``, ``--url`` and ``--token``, which select a directory or a server."""
+    """Add ``--data``, ``--url`` and the credentials, which select a directory or a server."""
+
+    def keep(context: click.Context, option: click.Parameter, value: str | None) -> None:
+        context.meta[f"memoradb.{option.name}"] = value  # for ``target.opened``
+
+    kept: dict[str, Any] = {"callback": keep, "expose_value": False}
     options: tuple[Any, ...] = (
+        click.option("--ca-file", metavar="FILE", help=_CA_FILE, **kept),
+        click.option(
+            "--user", help="Sign in as this user. The password is MEMORADB_PASSWORD, or is asked for.", **kept
+        ),
         click.option("--token", envvar="MEMORADB_TOKEN", help="The server's token; also taken from MEMORADB_TOKEN."),
         click.option(
             "--url",
-            help="A server, as http://HOST:PORT or memoradb://HOST:PORT, instead of a directory. "
+            help="A server, as http[s]://HOST:PORT or memoradb[+s]://HOST:PORT, instead of a directory. "
             "Separate the members of a cluster by commas.",
         ),
         store_option(),
@@ -47,6 +58,7 @@ def server_options(command: Any) -> Any:
 
     @click.option("--url", help="A server's HTTP address instead of a directory: https://HOST:PORT[/db/NAME].")
     @click.option("--token-file", metavar="FILE", help="A file with the server's token, instead of MEMORADB_TOKEN.")
+    @click.option("--ca-file", metavar="FILE", help=_CA_FILE)
     @wraps(command)
     def with_remote(url: str | None, token_file: str | None, ca_file: str | None = None, **options: Any) -> Any:
         if url is None:

@@ -25,11 +25,12 @@ from memoradb.core.printable import printable
 from memoradb.database import open_here
 from memoradb.server.app import Server, listening_sockets
 from memoradb.server.backup import following
-from memoradb.server.config import ServerConfig
+from memoradb.server.config import ServerConfig, is_loopback
 from memoradb.server.proxy import Contents, contents_of, forward
 from memoradb.server.settings import Settings
 from memoradb.server.statement_log import append
 from memoradb.server.tokens import Tokens, read_tokens
+from memoradb.server.transport.tls import certificate_of
 from memoradb.server.window_key import ensure_key
 from memoradb.sharing.attach import attach
 from memoradb.sharing.claim import IDENTITY, is_read_only
@@ -55,7 +56,8 @@ class LogFormatter(logging.Formatter):
 def run_server(settings: Settings) -> None:
     """Serve until interrupted. Raise ``StorageError`` at the end if the database has stopped accepting writes."""
     data, config = directory(settings.values["data"]), settings.server_config()
-    read_tokens(data)  # report a damaged file now
+    read_tokens(data)  # report damaged files now
+    certificate_of(config)
     config.check(_may_authenticate(data))
     if config.log_file is not None:
         refuse_inside(data, config.log_file)
@@ -198,27 +200,28 @@ def stopping() -> asyncio.Event:
 
 def announcement(config: ServerConfig, data: str, contents: Contents) -> list[str]:
     """Return the startup banner: graph size, addresses, authentication and example commands."""
-    host = config.reachable_host
     lines = [
         f"MemoraDB {memoradb.__version__}: {contents.nodes:,} nodes, {contents.relationships:,} relationships in {data}"
     ]
     addresses = {
-        "HTTP": (config.http_port, f"http://{host}:{config.http_port}"),
-        "wire": (config.wire_port, f"memoradb://{host}:{config.wire_port}"),
-        "MCP": (config.mcp_port, f"http://{host}:{config.mcp_port}/mcp"),
+        "HTTP": (config.http_port, config.http_url()),
+        "wire": (config.wire_port, config.wire_url()),
+        "MCP": (config.mcp_port, f"{config.http_url(port=config.mcp_port)}/mcp"),
     }
     lines += [f"  {name:<5} {address}" for name, (port, address) in addresses.items() if port]
     if config.backup is not None:
         lines.append(f"Backing up to {config.backup}, {'encrypted' if config.backup_key else 'not encrypted'}.")
-    needs_token = Tokens(data, config.token).required or contents.has_users
+    needs_token = Tokens(data, config.token).required or contents.has_users or bool(config.oidc_issuer)
     if not needs_token:
         lines.append("Authentication is off: only this machine can connect. Set MEMORADB_TOKEN to change that.")
     else:
         lines.append("Authentication is on: clients must present a token.")
+    if not (config.tls_certificate or is_loopback(config.host)):
+        lines.append("TLS is off: tokens, passwords and data cross the network unencrypted. See --tls-certificate.")
     if config.http_port:
         with suppress(StorageError):  # a full disk must not keep the server from starting
             secret = "YOUR_TOKEN" if needs_token else ensure_key(data)  # the log of a protected server holds no secret
-            lines.append(f"See it in your browser: http://{host}:{config.http_port}/?token={secret}")
+            lines.append(f"See it in your browser: {config.http_url()}/?token={secret}")
     examples = example_lines(config, sample="Module" in contents.labels, needs_token=needs_token)
     if examples:
         lines += ["Try:", *(f"  {line}" for line in examples)]

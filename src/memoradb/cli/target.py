@@ -28,10 +28,21 @@ def opened(
     """Connect to ``url`` or open ``data``. If neither is given, open the default store."""
     if data is not None and url is not None:
         raise click.UsageError("Give either --data DIRECTORY or --url ADDRESS.")
+    given = context.meta if (context := click.get_current_context(silent=True)) else {}
+    user, ca_file, password = given.get("memoradb.user"), given.get("memoradb.ca_file"), None
+    if url is None and (user or ca_file):
+        raise click.UsageError("--user and --ca-file need --url.")
+    if user is not None:
+        token, password = (
+            None,
+            os.environ.get("MEMORADB_PASSWORD") or click.prompt("Password", hide_input=True, err=True),
+        )
     if url is not None:
         if import_directory is not None:
             raise click.UsageError("A server reads its own files: give --import-directory to `memoradb serve`.")
-        with memoradb.connect(url, token=token, read=read or "bookmark") as client:
+        with memoradb.connect(
+            url, token=token, user=user, password=password, ca_file=ca_file, read=read or "bookmark"
+        ) as client:
             yield client
     elif read is not None:
         raise click.UsageError("--read needs --url.")
