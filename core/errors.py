@@ -581,6 +581,13 @@ class ConfigurationError(MemoraDBError):
     gqlstatus = "22N00"
 
 
+class DatabaseNotFound(ConfigurationError):
+    """A server has no database of this name, or it was dropped."""
+
+    code = "Neo.ClientError.Database.DatabaseNotFound"
+    gqlstatus = "22N51"
+
+
 class AuthenticationError(MemoraDBError):
     """Credentials are missing or wrong."""
 

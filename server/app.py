@@ -9,7 +9,7 @@ import logging
 import os
 import socket
 import threading
-from collections.abc import Coroutine, Iterator, Sequence
+from collections.abc import Callable, Coroutine, Iterator, Sequence
 from functools import partial
 from importlib import import_module
 from typing import Any, Final
@@ -22,10 +22,12 @@ from memoradb.database import Database
 
 from .backup import following, offering
 from .config import ServerConfig
+from .database_statements import offer_statements
+from .databases import Databases
 from .endpoint import Endpoint
 from .http.admin import HealthHandler, MetricsHandler, SnapshotHandler
 from .http.backup import BackupCommandHandler, BackupHandler
-from .http.base import Handler
+from .http.base import Handler, Routes
 from .http.body import DISCARD_BYTES_MAX
 from .http.changes import ChangesHandler
 from .http.cluster import ClusterCommandHandler, ClusterStatusHandler
@@ -71,7 +73,7 @@ class NotFoundHandler(Handler):
 def make_application(endpoint: Endpoint) -> Application:
     """Build the Tornado application with all routes."""
     base = {"endpoint": endpoint}
-    return Application(
+    return Routes(
         [
             (r"/", HomeHandler, base),
             (r"/api/v1/schema", SchemaHandler, base),
@@ -181,6 +183,10 @@ class Server:
         self._sockets = list(listeners)
         self._backup = contextlib.AsyncExitStack()
 
+    def add_databases(self, opener: Callable[..., Database], open_max: int) -> None:
+        """Before ``start``, make the database the ``system`` of those beside it. See ``Databases``."""
+        offer_statements(self.endpoint, Databases(self.endpoint, opener, open_max))
+
     async def start(self) -> None:
         """Start listening on every non-zero port.
 
@@ -214,7 +220,7 @@ class Server:
         if config.mcp_port:
             given = {"endpoint": self.endpoint, "loaded": (loaded := loop.create_future())}
             routes: Any = [(METADATA, ResourceHandler, {"endpoint": self.endpoint}), (".*", McpHandler, given)]
-            self._listen(Application(routes, log_function=lambda handler: None), next(sockets))
+            self._listen(Routes(routes, log_function=lambda handler: None), next(sockets))
             self._in_background(self._serve_mcp(loaded))
 
     def _listen(self, application: Application, listener: socket.socket) -> None:
@@ -263,7 +269,10 @@ class Server:
             listener.stop()
         for accepting in (*self._accepting, *self._sockets):
             accepting.close()
-        await self.endpoint.drain(self.config.grace_seconds)
+        parts = [self.endpoint.drain(self.config.grace_seconds)]
+        if self.endpoint.databases is not None:
+            parts.append(self.endpoint.databases.close(self.config.grace_seconds))
+        await asyncio.gather(*parts)
         self._mcp_stopped.set()
         for connection in list(self._connections):
             connection.close()
@@ -286,13 +295,17 @@ def _log_failure(task: asyncio.Task[None]) -> None:
 
 
 @contextlib.contextmanager
-def running(database: Database, config: ServerConfig) -> Iterator[Server]:
-    """Run a server on a background thread, for synchronous programs and tests.
+def running(
+    database: Database, config: ServerConfig, prepare: Callable[[Server], None] | None = None
+) -> Iterator[Server]:
+    """Run a server on a background thread, for synchronous programs and tests. ``prepare`` gets it before its start.
 
     Raises:
         ConfigurationError: see ``Server.start``.
     """
     server = Server(database, config)
+    if prepare:
+        prepare(server)
     runner = asyncio.Runner(loop_factory=asyncio.new_event_loop)
     loop = runner.get_loop()
 

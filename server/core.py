@@ -47,11 +47,15 @@ class Served:
     time_ns: int = 0
     by_protocol: Counter[str] = field(default_factory=Counter)
     by_principal: Counter[str] = field(default_factory=Counter)
+    total: Served | None = None
+    """The counters of the whole server, if it has several databases."""
     _latencies: dict[str, list[int]] = field(default_factory=dict)
     _lock: threading.Lock = field(default_factory=threading.Lock)
 
     def count(self, protocol: str, principal: str, time_ns: int, failed: bool, on_loop: bool) -> None:
         """Count a finished statement."""
+        if self.total is not None:
+            self.total.count(protocol, principal, time_ns, failed, on_loop)
         with self._lock:
             self.statements += 1
             self.errors += failed

@@ -23,6 +23,8 @@ from .workers import Workers
 if TYPE_CHECKING:
     from memoradb.backup.follower import Status
 
+    from .databases import Databases
+
 POLL_SECONDS: Final = 0.005
 
 
@@ -41,22 +43,28 @@ class Endpoint:
         self.config.check(self.authority.required)
         self.name = ONLY_DATABASE
         """The database's name in grants and tokens."""
-        self.statements: dict[str, Callable[[Any, Command, Request], Awaitable[StatementResult]]] = {}
+        self.statements: dict[str, Callable[[Any, Command, Request], Awaitable[StatementResult]]] = (
+            system.statements if system else {}
+        )
         """By kind, what runs the statements about databases for a ``Session``."""
+        self.databases: Databases | None = system.databases if system else None
+        """All databases of the server, if it has several."""
         self.readers = None
         if self.config.workers:
             from .readers.pool import ReaderPool
 
             self.readers = ReaderPool(database.query_engine, self.config.workers)
         self.core = core_of(database)
-        self.workers = Workers(self.core.scheduler)
+        if system:
+            self.core.scheduler, self.core.served.total = system.core.scheduler, system.core.served
+        self.workers: Workers = Workers(self.core.scheduler, database.storage.writer_lock, system and system.workers)
         self.core.workers.append(self.workers)
         self.log = StatementLog(database, self.config)
         if config and (config.log_statements or config.slow_statement_ms >= 0):
             self.core.logs.append(self.log)
         self.is_draining = False
         """Whether only open transactions may start further work."""
-        self.is_stopped = False
+        self.is_stopped = self.is_dropped = False
         self.backup_status: Callable[[], Status] | None = None
         self.route: Route = (self.core.make_route or LocalRoute)(self.core, self.workers)
 
@@ -78,7 +86,7 @@ class Endpoint:
         while self.workers.all_tasks():
             await asyncio.sleep(POLL_SECONDS)
         await asyncio.sleep(0)  # let the last handlers send their responses
-        self.core.transactions.roll_back_endpoint(self)
+        self.core.transactions.roll_back_endpoint(self.system)
         self.route.close()
 
     def expect_takeover(self) -> None:
@@ -88,7 +96,7 @@ class Endpoint:
 
     def window_key(self) -> str:
         """Return the secret in the link to the store's window, or an empty string if there is none."""
-        directory = self.core.database.storage.path
+        directory = self.system.core.database.storage.path
         return read_key(directory) if directory else ""
 
     def note_activity(self) -> None:

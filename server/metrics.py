@@ -26,7 +26,7 @@ Metrics: TypeAlias = Mapping[str, int | float | dict[str, int]]
 
 _COUNTER: Final = re.compile(
     r"statements(?!_running).*|statement_.*|.*_(hits|misses|failures|replayed|replaced|corrected)"
-    r"|commits|checkpoints|log_bytes|log_syncs|backup_sent_bytes"
+    r"|commits|checkpoints|log_bytes|log_syncs|backup_sent_bytes|databases_opened"
 )
 """The names of the metrics that only grow. All others are gauges."""
 
@@ -64,6 +64,7 @@ def collect(endpoint: Endpoint, history_horizon: int) -> Metrics:
         **storage.metrics(),
         **core.database.query_engine.metrics(),
         **endpoint.route.metrics(),
+        **(endpoint.databases.metrics() if endpoint.databases and endpoint.system is endpoint else {}),
         **(_backup_metrics(endpoint.backup_status()) if endpoint.backup_status else {}),
         "healthy": int(health(endpoint)["status"] == "healthy"),
         "history_horizon": history_horizon,

@@ -1,4 +1,4 @@
-"""Share the interpreter between the statements of all clients of one database.
+"""Share the interpreter between the statements of all clients of one database, or of a server's databases.
 
 Python runs one thread at a time, so every additional busy thread delays short statements. Each task starts as *short*
 and runs freely. After ``LONG_NS`` of processor time it is *long*, and its cancellation checks become scheduling points:
@@ -83,6 +83,8 @@ class Task(Cancellation):
     looked_cpu_ns = 0
     started_ns = 0
     wake: threading.Event | None = None
+    writer_lock: WriterLock | None = None
+    """That of its database, if the scheduler serves several."""
 
     def __init__(self, scheduler: Scheduler, client: Hashable, clock: Clock, deadline_ns: int | None = None) -> None:
         super().__init__(clock, deadline_ns)
@@ -334,14 +336,15 @@ class Scheduler:
     def _give_way(self, task: Task, now: int, used_ns: int) -> None:
         if self._short.pop(task, None) is not None:
             QUICK_SWITCHES.acquire()
-        is_writer = self._writer_lock.is_mine()
+        writer_lock = task.writer_lock or self._writer_lock
+        is_writer = writer_lock.is_mine()
         if is_writer:
             self._long.leave(task)
         else:
             self._take_turn(task, now)
         end = self._long.pause_end_ns(used_ns)
         while (now := self._clock.monotonic_ns()) < end and self._is_short_work_active(task, now):
-            if is_writer and self._writer_lock.present() > 1:
+            if is_writer and writer_lock.present() > 1:
                 break
             self.contended_until_ns = now + CONTENDED_NS
             self._clock.sleep(min(PAUSE_NS, end - now))

@@ -2,11 +2,16 @@
 
 A session authenticates its ``Caller``, admits each ``Request``, gives it a time limit, passes it to the endpoint's
 ``Route``, and counts and logs it.
+
+On a server with several databases, a session begins at the endpoint of ``system``, where it can only administer. The
+protocol calls ``enter`` before each request and ``leave`` after it, so an idle connection keeps no database open.
 """
 
 from __future__ import annotations
 
 import asyncio
+import copy
+import re
 from collections.abc import Awaitable, Callable, Hashable, Mapping
 from functools import partial
 from typing import Any, Final, TypeVar
@@ -14,7 +19,14 @@ from typing import Any, Final, TypeVar
 from msgspec import structs
 
 from memoradb.core.caller import Action, Caller, authorize, refusal
-from memoradb.core.errors import AuthenticationError, DatabaseClosed
+from memoradb.core.errors import (
+    AuthenticationError,
+    Cancelled,
+    ConfigurationError,
+    DatabaseClosed,
+    DatabaseNotFound,
+    MemoraDBError,
+)
 from memoradb.core.origin import MODEL_TOOL, WINDOW_TOOL, Origin
 from memoradb.core.spaces import Spaces, narrowed
 from memoradb.memory.activity.question_log import Asked
@@ -31,9 +43,10 @@ from memoradb.storage.view import GraphView
 from .administration import administer
 from .authority import FORBIDDEN, Secret
 from .changes import Page, page, wait_for_changes
+from .databases import SYSTEM
 from .endpoint import POLL_SECONDS, Endpoint
 from .metrics import Metrics, collect
-from .options import DEFAULT_OPTIONS, RequestOptions, check_options
+from .options import DEFAULT_OPTIONS, RequestOptions, ServerStatus, check_options
 from .request import Request
 from .scheduler import DECODING_NS, LONG_NS, Task
 from .tokens import UNNAMED
@@ -65,6 +78,7 @@ class Session:
         options: RequestOptions | None = None,
         forwarded: Caller | None = None,
         needs_access: bool = True,
+        database: str = "",
     ) -> None:
         """Authenticate a client.
 
@@ -80,13 +94,14 @@ class Session:
             options: the headers of an HTTP request, which hold for all that its session does.
             forwarded: a caller that another member has authenticated. That member sets its time limits.
             needs_access: whether to refuse at once a client that may not use the database. If not, each request does.
+            database: the database that the client names. The default is its home, if it has one.
 
         Raises:
             AuthenticationError: a credential is required, and this one is not valid or has no access.
             ArgumentError: the options are invalid.
+            DatabaseNotFound: it names a database, and the server has only one.
         """
-        self._endpoint, self._core, self._route = endpoint, endpoint.core, endpoint.route
-        self._engine = self._core.database.query_engine
+        self._bind(endpoint)
         if protocol != WINDOW:
             self._core.scheduler.note_activity()
         self.secret, self._connection = secret, object() if is_connection else None
@@ -103,7 +118,13 @@ class Session:
             import_directory=import_directory if endpoint.is_local else endpoint.config.import_directory or "",
             user=name if identity and identity.user else None,
         )
-        self._limit_to(endpoint.authority.rights(identity, endpoint.name))
+        if database and endpoint.databases is None:
+            hint = "Name none, or start the server with --databases."
+            raise DatabaseNotFound(f"This server has one database, and no `{database[:100]}`.", hint=hint)
+        self.database_name = database or (endpoint.databases and identity and identity.home) or endpoint.name
+        self.absence: MemoraDBError | None = None
+        """Why ``enter`` could not open the database."""
+        self._limit_to(endpoint.authority.rights(identity, self.database_name))
         if needs_access:
             self._check_access()
         self.options = check_options(options) if options else DEFAULT_OPTIONS
@@ -126,7 +147,73 @@ class Session:
         if self._owner.connection is not None:
             self._core.transactions.roll_back(self._owner)
 
+    # --- several databases
+
+    def _bind(self, endpoint: Endpoint) -> None:
+        self._endpoint, self._core, self._route = endpoint, endpoint.core, endpoint.route
+        self._engine = self._core.database.query_engine
+
+    async def enter(self) -> None:
+        """Open the session's database if it has access. A failure is raised only by requests that need the database."""
+        if (databases := self._endpoint.databases) is None:
+            return
+        self._authenticate()
+        endpoint, self.absence = self._endpoint.system, None
+        if self.database_name != SYSTEM and self._rights.refusal is None:
+            try:
+                endpoint = await databases.acquire(self.database_name, self)
+            except MemoraDBError as error:
+                self.absence = error.with_traceback(None)
+        self._bind(endpoint)
+        if self.is_closed:
+            self.leave()
+
+    def leave(self) -> None:
+        """Let the database close once its requests and transactions have ended. Further calls do nothing."""
+        if (databases := self._endpoint.databases) is not None:
+            databases.release(self.database_name, self)
+            if self._connection is not None and not self._core.transactions.has(self._owner):
+                self._bind(self._endpoint.system)  # or the connection would keep a closed database in memory
+
+    @property
+    def has_database(self) -> bool:
+        """Whether there is a graph that it can ask for."""
+        return self._endpoint.name != SYSTEM
+
+    def status(self) -> ServerStatus:
+        """Return what an answer says about the server and the session's database."""
+        return self._route.status() if self.has_database else ServerStatus(0)
+
+    def _check_database(self) -> None:
+        self._check_access()
+        if not self.has_database:
+            hint = "Name one: with /db/NAME in the address, connect(database=...), or USE NAME before the statement."
+            raise self.absence or ConfigurationError("This server has several databases.", hint=hint)
+
+    async def _use(self, command: Command, request: Request, present: Callable[[StatementResult], T], task: Task) -> T:
+        """Run the rest of a ``USE`` statement, with the rights that the caller has in that database."""
+        name, rest = command.fields["name"], command.fields["rest"]
+        # Blanks keep the positions in errors right.
+        request = structs.replace(request, text=re.sub(".", " ", request.text.rstrip().removesuffix(rest)) + rest)
+        if name == self.database_name:
+            return await self._dispatch(request, present, task, may_use=False)
+        if self.caller.is_model or request.transaction is not None:
+            raise ConfigurationError(f"A {'model' if self.caller.is_model else 'transaction'} stays in its database.")
+        other = copy.copy(self)
+        other.database_name = name
+        other._bind(self._endpoint.system)
+        other._limit_to(self._endpoint.authority.rights(self.identity, name))
+        try:
+            await other.enter()
+            return await other._dispatch(request, present, task, may_use=False)
+        finally:
+            other.leave()
+
     # --- rights and limits
+
+    def authorize(self, action: Action, request: Request) -> None:
+        """Raise unless the caller is allowed an action in a request."""
+        authorize(self._within(request.options), action, request.read_only)
 
     def may(self, action: Action) -> bool:
         """Return whether the caller is allowed an action."""
@@ -143,7 +230,7 @@ class Session:
         self._rights = rights
         self.caller = self._unlimited if rights is ALL_RIGHTS else rights.on(self._unlimited)
         token = self.identity and (self.identity.key, self.identity.token, rights)
-        self._owner = Owner(self._endpoint, token, self._connection)
+        self._owner = Owner(self._endpoint.system, token, self._connection)
 
     def _check_access(self) -> None:
         if self._rights.refusal is not None:
@@ -157,7 +244,7 @@ class Session:
         except AuthenticationError:
             self._core.transactions.roll_back(self._owner)
             raise
-        if (rights := authority.rights(self.identity, self._endpoint.name)) != self._rights:
+        if (rights := authority.rights(self.identity, self.database_name)) != self._rights:
             self._core.transactions.roll_back(self._owner)
             self._limit_to(rights)
 
@@ -169,7 +256,11 @@ class Session:
         if not self.caller.is_forwarded:
             self._authenticate()
         if needs_access:
-            self._check_access()
+            self._check_database()
+            if endpoint.is_dropped:
+                raise _dropped(endpoint.name)
+        else:
+            endpoint = endpoint.system
         if endpoint.is_stopped if continues else endpoint.is_draining:
             raise DatabaseClosed("The server is stopping.", hint="The request had no effect. Send it again later.")
 
@@ -186,7 +277,9 @@ class Session:
 
     def task(self, timeout_ms: int | None = None, is_capped: bool = True) -> Task:
         """Return the cancellation token for one request. If ``is_capped``, the server's time limit applies too."""
-        task = Task(self._core.scheduler, (self.caller.name, self.caller.address), self._engine.clock)
+        task = Task(
+            self._core.scheduler, (self.caller.name, self.caller.address, self.database_name), self._engine.clock
+        )
         task.is_background = self.is_background
         task.arrived_ns -= self.decoding_ns
         if self.decoding_ns and self._was_decoding_long:
@@ -197,17 +290,22 @@ class Session:
                 task.limit(limit)
         return task
 
-    async def _awaited(self, task: Task, work: Awaitable[T]) -> T:
+    async def _awaited(self, task: Task, work: Awaitable[T], endpoint: Endpoint | None = None) -> T:
         """Await work that closing the session cancels, and that the endpoint waits for when it stops."""
-        if self.is_closed or self._endpoint.is_stopped:
+        endpoint = endpoint or self._endpoint
+        if self.is_closed or endpoint.is_stopped:
             task.cancel()
         self._tasks.add(task)
-        self._endpoint.workers.awaited.add(task)
+        endpoint.workers.awaited.add(task)
         try:
             return await work
+        except Cancelled:
+            if endpoint.is_dropped:
+                raise _dropped(endpoint.name) from None
+            raise
         finally:
             self._tasks.discard(task)
-            self._endpoint.workers.awaited.discard(task)
+            endpoint.workers.awaited.discard(task)
 
     # --- statements
 
@@ -216,9 +314,17 @@ class Session:
 
         A ``task`` that was made when the request arrived takes the place of its ``timeout_ms``.
         """
-        task = task or self.task(request.timeout_ms)
+        return await self._dispatch(request, present, task or self.task(request.timeout_ms), may_use=True)
+
+    async def _dispatch(
+        self, request: Request, present: Callable[[StatementResult], T], task: Task, may_use: bool
+    ) -> T:
         if command := parse_administration(request.text, request.parameters):
             self._admit(needs_access=False)
+            if command.kind == "use" and self._endpoint.databases is not None:
+                if not (may_use and command.fields["rest"]):
+                    raise ConfigurationError("USE needs one statement after it.", hint="USE ada MATCH (n) RETURN n")
+                return await self._use(command, request, present, task)
             return present(await self._administer(command, request, task))
         return await self._run(self._admitted(request, request.transaction is not None), present, task)
 
@@ -232,7 +338,7 @@ class Session:
                 command = on_one_database(command, request.parameters)
                 request = structs.replace(request, options=options)
                 work = administer(endpoint, self._within(options), self.identity, command, request, task)
-            result = await self._awaited(task, work)
+            result = await self._awaited(task, work, endpoint.system)  # dropping its own database must not wait for it
         except BaseException as error:
             self._record(command.text, started, error=error)
             raise
@@ -275,6 +381,7 @@ class Session:
                 client=caller.address,
                 rows=rows,
                 error=error,
+                database=self.database_name,
             )
 
     def record_question(self, operation: str, inputs: Mapping[str, Any], reply: str) -> None:
@@ -347,7 +454,7 @@ class Session:
 
     def snapshot(self) -> GraphView:
         """Return a read-only view of the latest committed state."""
-        self._check_access()
+        self._check_database()
         return self._engine.storage.snapshot(self._within(self.options).spaces)
 
     def latest(self) -> tuple[int, int]:
@@ -360,10 +467,15 @@ class Session:
     async def metrics(self) -> Metrics:
         """Return the server's metrics."""
         is_monitor = bool(self.identity and self.identity.token and self.identity.token.metrics_only)
-        self._admit(continues=True, needs_access=not is_monitor)
+        self._admit(continues=True, needs_access=False)
         if not is_monitor:
+            self._check_access()
             authorize(self.caller, Action.WATCH_SERVER)
         return collect(self._endpoint, await self.call(lambda: self._engine.storage.history.horizon))
+
+    def latencies(self) -> dict[str, list[int]]:
+        """Return the histogram that goes with ``metrics``."""
+        return self._core.served.latencies()
 
     async def checkpoint(self) -> tuple[int, bool]:
         """Write a checkpoint. Return the log position, and whether the database is on disk."""
@@ -401,3 +513,7 @@ class Access(HasMemory):
     def snapshot(self) -> GraphView:
         """Return a read-only view of the latest committed state."""
         return self.session.snapshot()
+
+
+def _dropped(name: str) -> DatabaseNotFound:
+    return DatabaseNotFound(f"The database `{name}` was dropped.")

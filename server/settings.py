@@ -105,6 +105,8 @@ _SERVER: Final = ServerConfig()
 _PORT: Final = (0, 65_535)
 _DECLARED: Final = (
     Setting("data", None, "Database directory; created if missing. Defaults to your own store.", "DIRECTORY"),
+    Setting("databases", None, "Serve each subfolder of this folder as a database, instead of --data.", "DIRECTORY"),
+    Setting("open_databases", 500, "With --databases, how many may be open at once.", bounds=(1, 100_000)),
     Setting("host", _SERVER.host, "Address to listen on; needs a token unless loopback."),
     Setting("http_port", _SERVER.http_port, "HTTP port; 0 turns it off.", bounds=_PORT),
     Setting("wire_port", _SERVER.wire_port, "Port of the memoradb:// protocol; 0 turns it off.", bounds=_PORT),

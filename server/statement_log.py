@@ -63,6 +63,7 @@ class StatementLog:
         client: str | None = None,
         rows: int | None = None,
         error: BaseException | None = None,
+        database: str = "",
     ) -> None:
         """Report a finished statement. Call it for every statement; it never blocks or raises.
 
@@ -82,6 +83,7 @@ class StatementLog:
             "rows": rows,
             "error": None if error is None else _described(error),
             "slow": is_slow,
+            **({"database": database} if database else {}),
         }
         with self._lock:
             self.slow += is_slow

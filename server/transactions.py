@@ -83,6 +83,10 @@ class OpenTransactions:
         self._open[owner] = owned
         self._start_timer(owner, name)
 
+    def has(self, owner: Owner) -> bool:
+        """Return whether an owner has an open transaction."""
+        return owner in self._open
+
     def find(self, owner: Owner, name: Hashable) -> Transaction | None:
         """Return an open transaction without reserving it, or None."""
         found = self._open.get(owner, {}).get(name)

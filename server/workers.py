@@ -15,6 +15,7 @@ from dataclasses import dataclass, field
 from typing import Any, Final, NamedTuple, TypeVar
 
 from memoradb.core.errors import MemoraDBError
+from memoradb.storage.transactions.writer_lock import WriterLock
 
 from .scheduler import LEASE_NS, Scheduler, Task
 
@@ -49,12 +50,15 @@ class _Share:
 
 
 class Workers:
-    """The worker threads of one event loop."""
+    """The worker threads of one event loop, for one database."""
 
-    def __init__(self, scheduler: Scheduler) -> None:
-        self._scheduler = scheduler
+    def __init__(self, scheduler: Scheduler, writer_lock: WriterLock, lender: Workers | None = None) -> None:
+        """With a ``lender``, use its threads. The tasks stay apart, so that each database can close by itself."""
+        self._scheduler, self._writer_lock, self._lender = scheduler, writer_lock, lender
         self._shares: dict[Hashable, _Share] = {}
-        self._executor = ThreadPoolExecutor(THREADS_MAX, thread_name_prefix="memoradb-query")
+        self._executor: ThreadPoolExecutor = (
+            lender._executor if lender else ThreadPoolExecutor(THREADS_MAX, thread_name_prefix="memoradb-query")
+        )
         self.tasks: set[Task] = set()
         """The tasks that are queued or running, even if their client has gone."""
         self.awaited: set[Task] = set()
@@ -68,6 +72,7 @@ class Workers:
         """Run ``work`` in a thread. Cancelling the caller cancels ``task``."""
         done: asyncio.Future[T] = asyncio.get_running_loop().create_future()
         share = self._shares.get(task.client) or self._shares.setdefault(task.client, _Share())
+        task.writer_lock = self._writer_lock
         share.waiting.append(_Job(task, work, done))
         self.tasks.add(task)
         self._admit(task.client)
@@ -140,4 +145,5 @@ class Workers:
 
     def close(self) -> None:
         """Wait for the running tasks, and end the threads."""
-        self._executor.shutdown(wait=True, cancel_futures=True)
+        if self._lender is None:
+            self._executor.shutdown(wait=True, cancel_futures=True)

@@ -76,6 +76,14 @@ def parse_limit(limit: int | str | None, machine: int | None) -> int | None:
     )
 
 
+class MemoryTotal:
+    """What all pools under one limit take: those of a server's databases, or only one."""
+
+    def __init__(self) -> None:
+        self.bytes = 0
+        self.lock = threading.RLock()  # reentrant: MemoryShare.__del__ may run while the lock is held
+
+
 class MemoryPool:
     """The memory budget of one database. Thread-safe."""
 
@@ -89,7 +97,15 @@ class MemoryPool:
         self._measured = 0
         self._grown = 0
         self._measure_due: float = MEASURE_BYTES_MIN
-        self._lock = threading.RLock()  # reentrant: MemoryShare.__del__ may run while the lock is held
+        self._total = MemoryTotal()
+        self._lock = self._total.lock
+
+    def join(self, total: MemoryTotal) -> None:
+        """Count towards ``total`` from now on. Call it before the first write, and with a new one after the last."""
+        with self._lock, total.lock:
+            self._total.bytes -= (own := self.graph_bytes + self.transaction_bytes)
+            total.bytes += own
+            self._total, self._lock = total, total.lock
 
     @property
     def graph_bytes(self) -> int:
@@ -111,24 +127,26 @@ class MemoryPool:
     def take(self, size: int) -> None:
         """Reserve ``size`` bytes, or raise MemoryLimitExceeded."""
         limit = self.limit
-        if limit is not None and self._measured + self._grown + self.transaction_bytes + size > limit:
+        if limit is not None and self._total.bytes + size > limit:
             self._measure_now()  # the estimate ignores memory freed by deletes and checkpoints
         with self._lock:
-            if limit is not None and self._measured + self._grown + self.transaction_bytes + size > limit:
+            if limit is not None and self._total.bytes + size > limit:
                 raise MemoryLimitExceeded(
                     f"The write needs {size:,} bytes more, but graph and transactions may take {limit:,} bytes and "
-                    f"take {self.graph_bytes + self.transaction_bytes:,}.",
+                    f"take {self._total.bytes:,}.",
                     limit="memory_limit",
                     value=limit,
                     hint="Nothing was changed. Write less in one transaction, delete what is not needed, or open the "
                     "database with a larger memory_limit.",
                 )
             self.transaction_bytes += size
+            self._total.bytes += size
 
     def give_back(self, size: int) -> None:
         """Release ``size`` reserved bytes."""
         with self._lock:
             self.transaction_bytes -= size
+            self._total.bytes -= size
 
     def committed(self, share: MemoryShare | None, store: GraphStore) -> None:
         """Transfer a committed transaction's reservation to the graph. Writer only."""
@@ -142,6 +160,7 @@ class MemoryPool:
         with self._lock:
             self.transaction_bytes -= given_back
             self._grown += size
+            self._total.bytes += size - given_back
         if self._grown > self._measure_due:
             self.measure(store)
 
@@ -149,6 +168,7 @@ class MemoryPool:
         """Replace the estimate with the store's measured size. Must not run concurrently with a write."""
         found = store.memory_bytes
         with self._lock:
+            self._total.bytes += found - self.graph_bytes
             self._measured, self._grown = found, 0
             self._measure_due = max(MEASURE_BYTES_MIN, found * MEASURE_FRACTION)
 

@@ -42,7 +42,9 @@ def on_one_database(command: Command, parameters: Any) -> Command:
     if command.kind == "use" and command.fields["name"].lower() == "system":
         command = parse_administration(command.fields["rest"], parameters) or command
     if command.kind in ON_DATABASES:
-        raise ConfigurationError("There is one database here.", hint="`memoradb serve --databases` serves several.")
+        raise ConfigurationError(
+            "There is one database here.", hint="`memoradb serve --databases` serves several. A cluster has only one."
+        )
     return command
 
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import os
 from collections.abc import Sequence
 from functools import partial
-from urllib.parse import urlsplit
+from urllib.parse import unquote, urlsplit
 
 from memoradb.core.errors import ConfigurationError
 from memoradb.database import Database
@@ -28,6 +28,7 @@ def connect(
     user: str | None = None,
     password: str | None = None,
     ca_file: str | os.PathLike[str] | None = None,
+    database: str | None = None,
     timeout: float = TIMEOUT_SECONDS,
     read: str = "bookmark",
     retry_seconds: float = 10.0,
@@ -41,6 +42,7 @@ def connect(
         user: a user's name, instead of a token.
         password: that user's password.
         ca_file: the authorities to trust for TLS, in PEM. The default is MEMORADB_CA_FILE, or else the system's.
+        database: its name on a server with several. The address may also end with ``/db/NAME``.
         timeout: seconds to wait for the server's next byte.
         read: the level of reads in a cluster: ``bookmark``, ``linearizable`` or ``stale:MILLISECONDS``.
         retry_seconds: how long a request to a cluster is sent again after its first failure.
@@ -63,9 +65,19 @@ def connect(
     elif ca_file is not None:
         raise ConfigurationError("A CA file needs an address with TLS: https:// or memoradb+s://.")
     dials = [partial(reach, *_place(text, scheme), timeout=timeout) for text in urls]
+    database = _database(urls, database)
     if scheme.startswith("http"):
-        return HttpClient(dials, credential, timeout, read, retry_seconds, path=",".join(urls))
-    return WireClient(dials, credential, timeout, read, retry_seconds, path=",".join(urls))
+        return HttpClient(dials, credential, timeout, read, retry_seconds, database=database, path=",".join(urls))
+    return WireClient(dials, credential, timeout, read, retry_seconds, database=database, path=",".join(urls))
+
+
+def _database(urls: Sequence[str], given: str | None) -> str:
+    """Return the one name that the arguments give. An empty one must not lead to the caller's home database."""
+    paths = (url.split("://")[-1].partition("/db/") for url in urls)
+    names = {unquote(name.rstrip("/")) for _, mark, name in paths if mark} | ({given} - {None})
+    if len(names) > 1 or not all(isinstance(name, str) and name for name in names):
+        raise ConfigurationError(f"Name one database, not {' and '.join(sorted(map(repr, names)))}.")
+    return next(iter(names), "") or ""
 
 
 def _place(url: str, scheme: str) -> tuple[str, int]:

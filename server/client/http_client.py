@@ -9,6 +9,7 @@ from collections.abc import Mapping, Sequence
 from datetime import datetime
 from functools import partial
 from typing import Any, Final, cast
+from urllib.parse import quote
 
 import msgspec
 
@@ -55,10 +56,16 @@ class HttpBackend(RoutingBackend):
     """Runs statements through ``POST /query`` on one persistent connection."""
 
     def __init__(
-        self, dials: Sequence[Dial], token: Credential, timeout: float, read: str = "bookmark", retry_seconds: float = 0
+        self,
+        dials: Sequence[Dial],
+        token: Credential,
+        timeout: float,
+        read: str = "bookmark",
+        retry_seconds: float = 0,
+        database: str = "",
     ) -> None:
         """Each of the ``dials`` is ``connections.dial`` with a host and port. See ``connect`` for the rest."""
-        super().__init__(dials, token, timeout, read, retry_seconds)
+        super().__init__(dials, token, timeout, read, retry_seconds, database)
         self._connection = http.client.HTTPConnection("")
         self._headers = {"Content-Type": MSGPACK, "Accept": MSGPACK, "User-Agent": PROGRAM.get() or "memoradb-python"}
         if isinstance(token, tuple):
@@ -119,6 +126,7 @@ class HttpBackend(RoutingBackend):
     def _request(
         self, method: str, path: str, body: bytes, headers: dict[str, str], terms: RequestOptions | None = None
     ) -> tuple[int, str, bytes]:
+        path = f"/db/{quote(self._database_name, safe='', errors='replace')}{path}" if self._database_name else path
         try:
             self._connection.request(method, path, body, headers | to_headers(terms) if terms else headers)
             response = self._connection.getresponse()

@@ -66,11 +66,17 @@ class RoutingBackend(RemoteBackend):
     role = "connected"
 
     def __init__(
-        self, dials: Sequence[Dial], token: Credential, timeout: float, read: str, retry_seconds: float
+        self,
+        dials: Sequence[Dial],
+        token: Credential,
+        timeout: float,
+        read: str,
+        retry_seconds: float,
+        database: str = "",
     ) -> None:
         max_age_ms(read)
         self.bookmark = 0
-        self._token = token
+        self._token, self._database_name = token, database
         self._dials, self._timeout, self._read, self._retry_seconds = list(dials), timeout, read, retry_seconds
         """The first of the dials is in use."""
         self._lock = threading.RLock()
@@ -159,7 +165,8 @@ class RoutingBackend(RemoteBackend):
             yield from super()._pages(fetch, after, follow, wait_ms, spaces)
             return
         # On the only connection, the follower's waiting would hold up the other threads.
-        with closing(type(self)(self._dials, self._token, self._timeout, self._read, self._retry_seconds)) as own:
+        settings = self._dials, self._token, self._timeout, self._read, self._retry_seconds
+        with closing(type(self)(*settings, database=self._database_name)) as own:
             yield from super()._pages(own.page, after, follow, wait_ms, spaces)
 
     def local(self) -> NoReturn:

@@ -11,7 +11,14 @@ from typing import Any
 
 from msgspec import UNSET
 
-from memoradb.core.errors import ConnectionLost, MemoraDBError, ProtocolError, RemoteProtocolError, TransactionLost
+from memoradb.core.errors import (
+    ConnectionLost,
+    DatabaseNotFound,
+    MemoraDBError,
+    ProtocolError,
+    RemoteProtocolError,
+    TransactionLost,
+)
 from memoradb.core.origin import PROGRAM, Origin
 from memoradb.database import Database
 from memoradb.memql.options import Options
@@ -68,12 +75,13 @@ class WireBackend(RoutingBackend):
         *,
         watch: Callable[[], None] | None = None,
         import_directory: str = "",
+        database: str = "",
     ) -> None:
         """Connect using one of the ``dials``. See ``connect`` for the next arguments.
 
         ``watch`` is called each time the socket times out. Without it, a timeout closes the connection.
         """
-        super().__init__(dials, token, timeout, read, retry_seconds)
+        super().__init__(dials, token, timeout, read, retry_seconds, database)
         self._watch = watch
         self._import_directory = import_directory
         self._number = 0
@@ -99,8 +107,14 @@ class WireBackend(RoutingBackend):
             self._waiting: list[Message] = []
             user, token = self._token if isinstance(self._token, tuple) else (UNSET, self._token)
             agent = PROGRAM.get() or "memoradb-python"
-            self._send(Hello(token, agent, self._import_directory, packed_lists=True, user=user))
+            self._send(
+                Hello(
+                    token, agent, self._import_directory, packed_lists=True, user=user, db=self._database_name or UNSET
+                )
+            )
             match self._receive():
+                case Welcome(db=database) if (database or "") != self._database_name:
+                    raise DatabaseNotFound("This server has one database.", hint="Name none, or upgrade it.")
                 case Welcome() as welcome:
                     self._packed_lists = welcome.packed_lists
                     self.has_request_table = welcome.request_table or self._is_clustered

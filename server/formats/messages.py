@@ -39,6 +39,8 @@ class Hello(msgspec.Struct, tag=True):
     """Whether the client reads packed lists of floats."""
     user: str | msgspec.UnsetType = msgspec.UNSET
     """The user's name, if ``token`` is a password."""
+    db: str | msgspec.UnsetType = msgspec.UNSET
+    """The database of the connection, on a server that has several."""
 
 
 class Welcome(msgspec.Struct, tag=True):
@@ -50,6 +52,8 @@ class Welcome(msgspec.Struct, tag=True):
     standing: ServerStatus | None = None
     request_table: bool = False
     """Whether the server answers a repeated write with its first outcome. Members of earlier releases do, too."""
+    db: str | msgspec.UnsetType = msgspec.UNSET
+    """Repeats that of ``Hello``, which earlier releases ignore."""
 
 
 class Client(msgspec.Struct, frozen=True, array_like=True):

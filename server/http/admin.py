@@ -29,7 +29,7 @@ class MetricsHandler(Handler):
     async def get(self) -> None:
         metrics = await self.session.metrics()
         if self.accepts("text/plain") or self.accepts("openmetrics"):
-            self.send_bytes(prometheus_text(metrics) + latency_text(self.endpoint.core.served.latencies()), PROMETHEUS)
+            self.send_bytes(prometheus_text(metrics) + latency_text(self.session.latencies()), PROMETHEUS)
         else:
             self.answer(metrics)
 

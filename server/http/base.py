@@ -2,13 +2,15 @@
 
 from __future__ import annotations
 
+import asyncio
 import re
 from collections.abc import Awaitable, Callable, Mapping
 from http import HTTPStatus
 from typing import Any, ClassVar, Final, TypeVar
-from urllib.parse import quote
+from urllib.parse import quote, unquote
 
-from tornado.web import HTTPError
+from tornado.httputil import HTTPServerRequest
+from tornado.web import Application, HTTPError
 
 from memoradb.core.errors import ArgumentError, MemoraDBError, RemoteProtocolError
 
@@ -29,7 +31,18 @@ DIGITS_MAX: Final = 19
 """Digits of the largest 64-bit integer."""
 
 _OPTIONS: Final = frozenset(HEADERS.values())
+_PREFIX: Final = re.compile(r"/db/([^/]+)")
 _RULED_OUT: Final = re.compile(r";\s*q=0(\.0*)?\s*(;|$)")
+
+
+class Routes(Application):
+    """Serves every route also below ``/db/NAME``."""
+
+    def find_handler(self, request: HTTPServerRequest, **kwargs: Any) -> Any:
+        if found := _PREFIX.match(request.path):
+            request.path = request.path[found.end() :] or "/"
+            vars(request)["database"] = unquote(found[1])
+        return super().find_handler(request, **kwargs)
 
 
 class Handler(BodyHandler):
@@ -43,6 +56,8 @@ class Handler(BodyHandler):
     secret: Secret = None
     needs_access = True
     """Whether every request here needs access to the database."""
+    administers = False
+    """Whether a request may concern other databases than the session's, which then need not exist."""
     is_background = False
     """Whether long statements go on while this connection is read and written."""
 
@@ -82,9 +97,9 @@ class Handler(BodyHandler):
         except MemoraDBError as error:
             self.refuse(error, None)
         else:
-            self._prepare()
+            await (self._prepare() or asyncio.sleep(0))
 
-    def _prepare(self) -> None:
+    def _prepare(self) -> Awaitable[None] | None:
         try:
             self.check_origin()
             if self.request.method == "OPTIONS" and self._welcome_origin():
@@ -93,11 +108,44 @@ class Handler(BodyHandler):
             self.authenticate()
         except MemoraDBError as error:
             self.refuse(error, 403 if isinstance(error, RemoteProtocolError) else None)
-            return
+            return None
         if self.request.headers.get("Content-Encoding", "identity").lower() != "identity":
             self.refuse(RemoteProtocolError("The body is compressed.", hint="Send it without Content-Encoding."), 415)
+        elif self.endpoint.databases is not None and self.opens_database and hasattr(self, "session"):
+            return self._enter()
         else:
             self.admit()
+        return None
+
+    @property
+    def database_name(self) -> str:
+        """The name in the path's prefix ``/db/NAME``, if it has one."""
+        return getattr(self.request, "database", "")
+
+    @property
+    def prefix(self) -> str:
+        """That prefix, for links."""
+        return f"/db/{quote(self.database_name, safe='')}" if self.database_name else ""
+
+    @property
+    def opens_database(self) -> bool:
+        """Whether the session's database is kept open for this request."""
+        return True
+
+    async def _enter(self) -> None:
+        try:
+            await self.session.enter()
+            if self.session.absence and not self.administers:
+                raise self.session.absence
+        except MemoraDBError as error:
+            self.refuse(error, None)
+        else:
+            self.admit()
+
+    def on_finish(self) -> None:
+        super().on_finish()
+        if hasattr(self, "session"):
+            self.session.leave()
 
     def admit(self) -> None:
         """Go on with a request that may be served."""
@@ -123,6 +171,7 @@ class Handler(BodyHandler):
             is_model=self.is_model,
             options=self.request_options(),
             needs_access=self.needs_access,
+            database=self.database_name,
         )
 
     def request_options(self) -> RequestOptions | None:
@@ -134,6 +183,7 @@ class Handler(BodyHandler):
         super().on_connection_close()
         if hasattr(self, "session"):
             self.session.close()
+            self.session.leave()
 
     def check_origin(self) -> None:
         """If no token is configured, reject foreign ``Host`` and ``Origin`` headers to keep web pages out."""
@@ -177,7 +227,7 @@ class Handler(BodyHandler):
     # --- responses
 
     def flush(self, include_footers: bool = False) -> Any:
-        self._headers.update(to_headers(self.endpoint.route.status()))
+        self._headers.update(to_headers((getattr(self, "session", None) or self.endpoint.route).status()))
         if self.endpoint.config.cors_origins and not self._headers_written:
             self.add_header("Vary", "Origin")
             if origin := self._welcome_origin():

@@ -154,7 +154,7 @@ class BodyHandler(RequestHandler):
             self._finished = True  # the client is gone
         finally:
             body.close()
-            self._release()
+            self.on_finish()  # Tornado does not call it if the client is gone
 
     async def send_step(self, step: bytes) -> None:
         """Send a part of the body. Raise ``Cancelled`` or ``OSError`` if the client is gone, or does not read it."""

@@ -25,6 +25,7 @@ _STATUS: tuple[tuple[type[errors.MemoraDBError], int], ...] = (
     (errors.HistoryUnavailable, 410),
     (errors.MemQLError, 400),
     (errors.ProtocolError, 400),
+    (errors.DatabaseNotFound, 404),
     (errors.ConfigurationError, 400),
     (errors.TargetUnavailable, 503),
     (errors.BackupError, 409),
@@ -32,6 +33,7 @@ _STATUS: tuple[tuple[type[errors.MemoraDBError], int], ...] = (
     (errors.DiskFull, 507),
     (errors.ReadOnlyDatabase, 503),
     (errors.DatabaseClosed, 503),
+    (errors.DatabaseLocked, 503),
     (errors.MembershipRefused, 409),
     (errors.ConsensusError, 503),
 )

@@ -32,8 +32,8 @@ class HomeHandler(Handler):
     async def get(self) -> None:
         if sign_in(self, self.get_query_argument("token", "")):
             return
-        held = await self.session.perform(contents) if hasattr(self, "session") else []
-        url = f"{self.request.protocol}://{self.request.host}"
+        held = await self.session.perform(contents) if hasattr(self, "session") and self.session.has_database else []
+        url = f"{self.request.protocol}://{self.request.host}{self.prefix}"
         page = _template().generate(version=__version__, url=url, contents=held, shown=NAMES_MAX)
         self.set_header("Content-Security-Policy", "default-src 'none'; style-src 'unsafe-inline'; img-src data:")
         self.send_bytes(page, "text/html; charset=utf-8")

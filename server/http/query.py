@@ -23,6 +23,7 @@ class QueryHandler(Handler):
     """
 
     takes, gives = shapes.Query, shapes.Rows
+    administers = True
     needs_access = False  # a user may have to change the password first
 
     async def post(self) -> None:

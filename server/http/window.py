@@ -56,7 +56,7 @@ def sign_in(handler: Handler, secret: str) -> bool:
     """If ``secret`` opens the window, answer with its cookie and a redirection. Return whether it does."""
     if not _opens(handler.endpoint, secret):
         return False
-    path = f"/window/{hmac.digest(secret.encode(), b'place', 'sha256')[:8].hex()}/"
+    path = f"{handler.prefix}/window/{hmac.digest(secret.encode(), b'place', 'sha256')[:8].hex()}/"
     # The cookie holds a token. With TLS, the browser must never send it unencrypted.
     secure = handler.base_url.startswith("https")
     handler.set_cookie(COOKIE, quote(secret, safe=""), path=path, httponly=True, samesite="Strict", secure=secure)
@@ -100,7 +100,9 @@ class WindowHandler(Handler):
         if not _opens(self.endpoint, secret):
             raise AuthenticationError("This browser is not signed in.", hint="Open the link from `memoradb window`.")
         address, options = self.request.remote_ip or "", self.request_options()
-        self.session = Session(self.endpoint, WINDOW, secret=secret, address=address, options=options)
+        self.session = Session(
+            self.endpoint, WINDOW, secret=secret, address=address, options=options, database=self.database_name
+        )
 
 
 class FileHandler(WindowHandler):
@@ -204,5 +206,5 @@ class OperationHandler(WindowHandler, MemoryHandler):
 
         self.session.is_background = True
         reads: SharedReads = self.settings["reads"]
-        key = (self.session.caller.name, operation.name, repr(inputs))
+        key = (self.session.database_name, self.session.caller.name, operation.name, repr(inputs))
         return await reads.answer(key, mark, run, "refresh" in self.request.query_arguments)

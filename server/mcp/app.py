@@ -64,9 +64,19 @@ class Handlers:
         try:
             headers, address = context.request.headers, context.request.client.host
             secret, options = context.request.scope["secret"], from_headers(RequestOptions, headers.get)
-            return Session(
-                endpoint, "mcp", secret=secret, name=name, address=address, is_model=is_model, options=options
+            session = Session(
+                endpoint,
+                "mcp",
+                secret=secret,
+                name=name,
+                address=address,
+                is_model=is_model,
+                options=options,
+                database=context.request.scope["database"],
             )
+            await session.enter()
+            session.leave()  # the HTTP request's own session keeps the database open
+            return session
         except (ArgumentError, AuthenticationError) as error:  # the token may be revoked while the body arrives
             raise MCPError(types.INVALID_REQUEST, error.message) from error
 

@@ -36,6 +36,10 @@ class McpHandler(Handler):
             return self.refuse(error, 421)  # as the SDK answers a foreign host
         return super().prepare()
 
+    @property
+    def opens_database(self) -> bool:
+        return self.request.method == "POST"  # an event stream lasts as long as its client
+
     def admit(self) -> None:
         self.expect_body(REQUEST_BYTES_MAX)
 
@@ -64,8 +68,10 @@ class McpHandler(Handler):
             "headers": [(name.lower().encode(), text.encode("latin-1")) for name, text in request.headers.get_all()],
             "client": (request.remote_ip, 0),
             "secret": self.secret,
+            "database": self.database_name,
         }
-        await app(self.session.caller.token or self.session.caller.name, scope, receive, self._send)
+        caller = self.session.caller
+        await app(f"{self.session.database_name}/{caller.token or caller.name}", scope, receive, self._send)
 
     post = delete = get
 

@@ -182,12 +182,13 @@ class WireConnection(FrameConnection):
             is_connection=True,
             needs_access=False,
             import_directory=message.import_directory,
+            database=message.db or "",
         )
         self.worker = asyncio.get_running_loop().create_task(self._work(self._session))
         self._welcomed = True
         self._packed_lists = message.packed_lists
-        welcome = Welcome(f"MemoraDB/{__version__}", packed_lists=True)
-        self._send(structs.replace(welcome, standing=self._endpoint.route.status(), request_table=True))
+        welcome = Welcome(f"MemoraDB/{__version__}", packed_lists=True, db=message.db)
+        self._send(structs.replace(welcome, standing=self._session.status(), request_table=True))
 
     def _enqueue(self, message: RequestMessage) -> None:
         try:
@@ -208,13 +209,15 @@ class WireConnection(FrameConnection):
 
     async def _serve(self, session: Session, message: RequestMessage) -> None:
         try:
+            await session.enter()
             await self._answer(session, message)
         except MemoraDBError as error:
-            self._send(Failure(message.id, error.to_dict(), self._endpoint.route.status()))
+            self._send(Failure(message.id, error.to_dict(), session.status()))
         except Exception:
             _log.exception("A statement failed inside the server.")
             self._send(Failure(message.id, MemoraDBError("The server failed; its log says why.").to_dict()))
         finally:
+            session.leave()
             self._answered()
             del self._pending[message.id]
             self._calls.pop(message.id, None)
@@ -247,7 +250,7 @@ class WireConnection(FrameConnection):
             case Outcome(request=request_id):
                 answered = await session.outcome(request_id)
                 summary = {} if answered is None else structs.asdict(answered)
-        self._send(Done(message.id, [], summary, self._endpoint.route.status()))
+        self._send(Done(message.id, [], summary, session.status()))
 
     async def _changes(self, session: Session, message: Changes) -> None:
         def frames(found: Page) -> Payload:
@@ -255,7 +258,7 @@ class WireConnection(FrameConnection):
             for row in rows:
                 row[-1] = [change.to_dict() for change in row[-1]]
             columns = [list(column) for column in zip(*rows, strict=True)]
-            done = Done(message.id, list(COMMITTED), {"position": found.next}, self._endpoint.route.status())
+            done = Done(message.id, list(COMMITTED), {"position": found.next}, session.status())
             return checked(chain(row_frames(message.id, columns), (encode_frame(to_frame(done)),)), is_owed=False)
 
         encode = partial(for_peer, self._packed_lists, frames)
@@ -263,7 +266,7 @@ class WireConnection(FrameConnection):
 
     async def _run(self, session: Session, message: Run) -> None:
         def present(result: StatementResult) -> Payload:
-            return for_peer(self._packed_lists, answer_frames, message.id, result, self._endpoint.route.status())
+            return for_peer(self._packed_lists, answer_frames, message.id, result, session.status())
 
         fields = message.transaction, None, message.read_only, message.as_of, message.origin
         request = Request(message.query, message.parameters, *fields, message.terms or DEFAULT_OPTIONS)

@@ -8,12 +8,14 @@ import logging
 import os
 import shutil
 import signal
+import sys
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
+from dataclasses import replace
 from functools import partial
 from pathlib import Path
 from socket import socket
-from typing import Any
+from typing import Any, Final
 
 import click
 
@@ -26,8 +28,9 @@ from memoradb.database import open_here
 from memoradb.server.app import Server, listening_sockets
 from memoradb.server.backup import following
 from memoradb.server.config import ServerConfig, is_loopback
+from memoradb.server.databases import SYSTEM
 from memoradb.server.proxy import Contents, contents_of, forward
-from memoradb.server.settings import Settings
+from memoradb.server.settings import SETTINGS, Settings
 from memoradb.server.statement_log import append
 from memoradb.server.tokens import Tokens, read_tokens
 from memoradb.server.transport.tls import certificate_of
@@ -45,6 +48,9 @@ from .ending import signals
 from .examples import example_lines
 from .progress import load_sample, recovery_progress
 
+KEEPING_SECONDS: Final = 60.0
+"""Interval at which each of several databases checks its lock file. The usual half second adds up to much work."""
+
 
 class LogFormatter(logging.Formatter):
     """Escapes control characters and indents continuation lines, so that quoted text cannot forge a record."""
@@ -55,7 +61,9 @@ class LogFormatter(logging.Formatter):
 
 def run_server(settings: Settings) -> None:
     """Serve until interrupted. Raise ``StorageError`` at the end if the database has stopped accepting writes."""
-    data, config = directory(settings.values["data"]), settings.server_config()
+    folder = settings.values["databases"]
+    data = directory(settings.values["data"]) if folder is None else _system_in(folder, settings)
+    config = settings.server_config()
     read_tokens(data)  # report damaged files now
     certificate_of(config)
     config.check(_may_authenticate(data))
@@ -83,7 +91,58 @@ def run_server(settings: Settings) -> None:
 
     storage = {name: settings.values[name] for name in given}
     with short_collections(SystemClock()):
+        if folder is not None:
+            asyncio.run(_serve_several(data, config, listeners, storage, settings.values["open_databases"]))
+            return
         asyncio.run(serve_until_stopped(data, lambda: config, listeners, announce, storage))
+
+
+def _system_in(folder: str, settings: Settings) -> str:
+    """Return the directory of the database ``system``, or raise if ``--databases`` does not fit the other settings."""
+    excluded = ["sample", "workers", "backup", "restore_directory", "join", "join_token_file", "listen", "advertise"]
+    excluded += (
+        [] if settings.sources["data"].startswith("environment") else ["data"]
+    )  # that names the user's own store
+    if given := [name for name in excluded if settings.values[name]]:
+        raise ConfigurationError(f"--databases does not go with {SETTINGS[given[0]].flag}.")
+    system = os.path.join(folder, SYSTEM)
+    if not folder or os.path.exists(os.path.join(folder, IDENTITY)) or read_seat(RealVfs(), system):
+        raise ConfigurationError("--databases needs a folder for databases.", hint="Serve one database with --data.")
+    try:
+        os.makedirs(folder, mode=0o700, exist_ok=True)
+    except OSError as error:
+        raise ConfigurationError(f"The folder {folder} cannot be created: {error.strerror}.") from error
+    return system
+
+
+async def _serve_several(
+    system: str, config: ServerConfig, listeners: Sequence[socket], storage: Mapping[str, Any], open_max: int
+) -> None:
+    def opener(path: str, create: bool) -> memoradb.Database:
+        dismiss(path)
+        return hold(path, keeping_seconds=KEEPING_SECONDS, create=create, **storage)
+
+    stopped = stopping()
+    _allow_more_files()
+    with await asyncio.to_thread(opener, system, True) as database:
+        server = Server(database, replace(config, mcp_memory_file=""), listeners)
+        server.add_databases(opener, open_max)
+        await server.start()
+        click.echo("\n".join(announcement(config, system, contents_of(database), has_several=True)))
+        await stopped.wait()
+        click.echo("Stopping.")
+        await server.stop()
+
+
+def _allow_more_files() -> None:
+    """Raise the limit on descriptors as far as allowed. Each open database takes four, and the usual limit is 1,024."""
+    if sys.platform != "win32":
+        import resource
+
+        soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
+        wanted = 10_240 if hard == resource.RLIM_INFINITY else hard  # macOS refuses more
+        with suppress(ValueError, OSError):
+            resource.setrlimit(resource.RLIMIT_NOFILE, (max(soft, wanted), hard))
 
 
 def fill(data: str, name: str = "python") -> None:
@@ -198,11 +257,13 @@ def stopping() -> asyncio.Event:
     return stopped
 
 
-def announcement(config: ServerConfig, data: str, contents: Contents) -> list[str]:
+def announcement(config: ServerConfig, data: str, contents: Contents, has_several: bool = False) -> list[str]:
     """Return the startup banner: graph size, addresses, authentication and example commands."""
     lines = [
         f"MemoraDB {memoradb.__version__}: {contents.nodes:,} nodes, {contents.relationships:,} relationships in {data}"
     ]
+    if has_several:
+        lines = [f"MemoraDB {memoradb.__version__}: the databases in {os.path.dirname(data)}"]
     addresses = {
         "HTTP": (config.http_port, config.http_url()),
         "wire": (config.wire_port, config.wire_url()),
@@ -221,9 +282,11 @@ def announcement(config: ServerConfig, data: str, contents: Contents) -> list[st
     if config.http_port:
         with suppress(StorageError):  # a full disk must not keep the server from starting
             secret = "YOUR_TOKEN" if needs_token else ensure_key(data)  # the log of a protected server holds no secret
-            lines.append(f"See it in your browser: {config.http_url()}/?token={secret}")
+            lines.append(f"See it in your browser: {config.http_url()}{'/db/NAME' * has_several}/?token={secret}")
     examples = example_lines(config, sample="Module" in contents.labels, needs_token=needs_token)
-    if examples:
+    if has_several:
+        lines.append("Make one with CREATE DATABASE NAME, and put /db/NAME after the port of any address.")
+    elif examples:
         lines += ["Try:", *(f"  {line}" for line in examples)]
     lines.append("Ctrl-C stops the server.")
     return lines

@@ -63,8 +63,11 @@ class Door:
         self.note = note(self._port, self._secret)
         """The text to write to the directory's lock file."""
 
-    def open(self, database: Database, keep_lock: Callable[[], bool]) -> None:
-        """Start serving ``database`` to waiting and future joiners, for as long as ``keep_lock`` returns True."""
+    def open(self, database: Database, keep_lock: Callable[[], bool], seconds: float | None = None) -> None:
+        """Start serving ``database`` to waiting and future joiners, for as long as ``keep_lock`` returns True.
+
+        It is called every ``seconds``, by default ``KEEPING_SECONDS``.
+        """
         if self._waiting:
             from .ready import get_ready
 
@@ -72,12 +75,12 @@ class Door:
         with self._state:
             self._database = database
             self._state.notify_all()
-        threading.Thread(target=self._keep, args=(keep_lock,), name="memoradb-lock", daemon=True).start()
+        threading.Thread(target=self._keep, args=(keep_lock, seconds), name="memoradb-lock", daemon=True).start()
 
-    def _keep(self, keep_lock: Callable[[], bool]) -> None:
+    def _keep(self, keep_lock: Callable[[], bool], seconds: float | None) -> None:
         while True:
             with self._state:
-                if self._state.wait_for(lambda: self._database is None or self._is_closed, KEEPING_SECONDS):
+                if self._state.wait_for(lambda: self._database is None or self._is_closed, seconds or KEEPING_SECONDS):
                     return
             if not keep_lock():
                 with self:  # sends the joiners to the new holder

@@ -142,10 +142,11 @@ def _open(path: str | os.PathLike[str] | None, settings: dict[str, Any]) -> Data
     return joined
 
 
-def hold(directory: str, claim: Claim | None = None, **settings: Any) -> Database:
+def hold(directory: str, claim: Claim | None = None, keeping_seconds: float | None = None, **settings: Any) -> Database:
     """Open a directory in this process and accept joiners. ``settings`` are the arguments of ``open``.
 
-    ``claim`` is this process's claim on the directory, if any. It is consumed even if opening fails.
+    ``claim`` is this process's claim on the directory, if any. It is consumed even if opening fails. For
+    ``keeping_seconds``, see ``Door.open``.
 
     Raises:
         DatabaseLocked: another process has the directory open.
@@ -163,7 +164,7 @@ def hold(directory: str, claim: Claim | None = None, **settings: Any) -> Databas
             _holders.add(held)
             if is_new:
                 _take_machine_zone(held, directory)
-            door.open(held, held.storage.keep_lock)
+            door.open(held, held.storage.keep_lock, keeping_seconds)
     except BaseException:
         if held is not None:
             held.close()
