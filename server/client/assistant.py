@@ -27,7 +27,9 @@ class Remote(NamedTuple):
             raise ConfigurationError("--url needs the server's HTTP port here, such as https://HOST:8080.")
         if any(mark in self.url for mark in "@?"):
             raise ConfigurationError("--url takes no user or token.", hint="Give the token with --token-file.")
-        return Remote(self.url.rstrip("/"), *(path and os.path.abspath(os.path.expanduser(path)) for path in self[1:]))
+        inherited = os.environ.get("MEMORADB_CA_FILE") if self.url.lower().startswith("https") else None
+        paths = self.token_file, self.ca_file or inherited  # assistants do not pass the variable on
+        return Remote(self.url.rstrip("/"), *(path and os.path.abspath(os.path.expanduser(path)) for path in paths))
 
     @property
     def options(self) -> list[str]:
@@ -46,7 +48,7 @@ class Remote(NamedTuple):
         """Connect under the name ``agent``. ``token`` counts if there is no file."""
         previous = PROGRAM.set(ascii(agent[:256])[1:-1] or PROGRAM.get())
         try:
-            return connect(self.url, token=self.token(token), ca_file=self.ca_file, timeout=seconds)
+            return connect(self.url, token=self.token(token), ca_file=self.ca_file or None, timeout=seconds)
         finally:
             PROGRAM.reset(previous)
 

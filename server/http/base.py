@@ -210,7 +210,7 @@ class Handler(BodyHandler):
     @property
     def resource_path(self) -> str:
         """The path of what OAuth calls the protected resource."""
-        return quote(self.request.path[:256], "/%") if self.protocol == "mcp" else ""
+        return quote((self.prefix + self.request.path)[:256], "/%") if self.protocol == "mcp" else ""
 
     def accepts(self, media_type: str) -> bool:
         """Return whether the ``Accept`` header names a media type without ruling it out."""

@@ -31,7 +31,7 @@ class OpenApiHandler(Handler):
         pass
 
     async def get(self) -> None:
-        self.answer(describe(self.application))
+        self.answer(describe(self.application) | {"servers": [{"url": self.prefix or "/"}]})
 
 
 def describe(application: Application) -> Schema:

@@ -139,6 +139,7 @@ def _offer_import(data: str | None, scope: Scope, imports: bool | None, yes: boo
     from . import memory_import  # loads the engine
 
     where = {"url": remote.url, "token": remote.token()} if remote else {"data": data}
+    click.get_current_context().meta["memoradb.ca_file"] = remote and remote.ca_file
     try:
         click.get_current_context().invoke(memory_import.command, paths=found, has_folder=scope.has, **where)
     except SystemExit as end:  # the report has said what was skipped
