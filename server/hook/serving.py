@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import asyncio
 from contextlib import closing, suppress
-from functools import partial
 from socket import socket
 from time import monotonic
 from typing import Any, Final
@@ -46,7 +45,12 @@ async def _text(session: Session, event: Event, setting: dict[str, Any]) -> str:
     """Return what the model is told."""
     left_ms = round((event.deadline - monotonic()) * 1_000) - DELIVERY_MS if event.deadline else REMINDER_MS
     is_awaited = event.reaches_model and left_ms > 0
-    ask = partial(asyncio.to_thread, _from_server, event) if event.remote else partial(reminder, session)
+
+    async def ask(operation: Operation[..., Any], inputs: dict[str, Any], limit_ms: int) -> str:
+        if event.remote:
+            return await asyncio.to_thread(_from_server, event, operation, inputs, limit_ms)
+        return await reminder(session, operation, inputs, limit_ms)
+
     if event.is_start and is_awaited:
         return await ask(briefing, setting | {"compacted": event.loses_context}, left_ms)
     if event.loses_context:

@@ -15,7 +15,9 @@ from memoradb.sharing.leaving import dismiss
 from memoradb.sharing.store import own_store
 from tests.cli.command import memoradb as cli
 from tests.ports import free_port
+from tests.server.certificates import certify
 from tests.server.served import eventually, serve
+from tests.server.test_databases import several
 
 from .test_hook import ASKED, CLAUDE, FACT, captured, transcript
 
@@ -61,6 +63,23 @@ def test_the_hook_reminds_from_the_server_and_is_silent_if_it_cannot(options, ho
         assert hook("3", *options[:3], "missing") == ""
         assert hook("4", "--url", f"http://127.0.0.1:{free_port()}") == ""
     assert not os.path.exists(own_store())
+
+
+def test_the_hook_reaches_one_of_several_databases_over_tls(home, tmp_path, monkeypatch):
+    monkeypatch.setattr(command, "ANSWER_SECONDS", 60)
+    with (
+        several(tmp_path / "all", "ada", "bo", tls=certify(tmp_path)) as served,
+        memoradb.open(f"{own_store()}-remote"),
+    ):
+        url, trusted = served.config.http_url(), ["--ca-file", served.config.tls_certificate]
+        with memoradb.connect(url, database="ada", ca_file=trusted[1]) as ada:
+            ada.memory.store(FACT)
+
+        def hook(name, *flags):
+            return cli("memory", "hook", "--url", f"{url}/db/{name}", *flags, stdin=json.dumps(CLAUDE)).output
+
+        assert hook("ada") == hook("bo", *trusted) == ""
+        assert FACT in hook("ada", *trusted)
 
 
 @pytest.mark.slow

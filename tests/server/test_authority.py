@@ -48,7 +48,10 @@ def test_a_user_signs_in_and_signs_the_writes(team: Served, url: str) -> None:
     assert list(team.database.changes())[-1].principal == "ada"
     assert team.query("RETURN 1").status == 401
     for user, password in (("ada", "wrong"), ("nobody", PASSWORD), ("nobody", "")):
-        with pytest.raises(AuthenticationError, match="name or password is wrong"), signed_in(url, user, password) as db:
+        with (
+            pytest.raises(AuthenticationError, match="name or password is wrong"),
+            signed_in(url, user, password) as db,
+        ):
             db.execute("RETURN 1")
 
 

@@ -26,15 +26,17 @@ both = pytest.mark.parametrize("url", ["http_url", "wire_url"])
 
 
 @contextmanager
-def several(folder, *names, open_max=10, mcp=False, token=None, **storage):
+def several(folder, *names, open_max=10, mcp=False, token=None, tls=None, **storage):
     opener = partial(hold, durability="relaxed", **storage)
-    config = ServerConfig(http_port=free_port(), wire_port=free_port(), mcp_port=mcp and free_port(), token=token)
+    config = ServerConfig(
+        http_port=free_port(), wire_port=free_port(), mcp_port=mcp and free_port(), token=token, **(tls or {})
+    )
     with (
         opener(str(folder / "system")) as system,
         running(system, config, lambda server: server.add_databases(opener, open_max)) as server,
     ):
         served = Served(system, server)
-        with memoradb.connect(served.wire_url, token=token) as admin:
+        with memoradb.connect(config.wire_url(), token=token, ca_file=config.tls_certificate) as admin:
             for name in names:
                 admin.execute("CREATE DATABASE $name", {"name": name})
                 admin.execute("USE $name CREATE (:Owner {name: $name})", {"name": name})
