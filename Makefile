@@ -26,7 +26,7 @@ PIP := $(BIN)/python -m pip install -q --disable-pip-version-check
 # tests/conftest.py orders the files. The workers use all processors, so more BLAS threads would only spin.
 PYTEST := OPENBLAS_NUM_THREADS=1 $(BIN)/python -m pytest -q -n $(WORKERS) --dist loadfile --no-loadscope-reorder
 
-.PHONY: test-embed run demo-memory test test-long soak lint types unit test-memory-kit sweep bench-social bench-engine bench-forms bench-point bench-storage bench-against bench-language bench-memory bench-assistants bench-public bench-retrieval bench-served bench-simulator sweep-storage sweep-sharing clean
+.PHONY: test-embed run demo-memory test test-long soak lint types unit test-memory-kit sweep bench-social bench-engine bench-forms bench-point bench-storage bench-against bench-language bench-memory bench-assistants bench-public bench-retrieval bench-served bench-databases bench-simulator sweep-storage sweep-sharing clean
 
 run: $(VENV)/.run
 	@echo "To use the command memoradb in another terminal: . $(BIN)/activate"
@@ -208,6 +208,9 @@ bench-copies: $(VENV)/.test
 bench-cluster: $(VENV)/.test
 	$(BIN)/python -m bench cluster --only '$(ONLY)' --scale $(SCALE) --rounds $(ROUNDS)
 	$(if $(ONLY),,$(BIN)/python -m bench cluster faults)
+
+bench-databases: $(VENV)/.test
+	$(BIN)/python -m bench databases
 
 bench-simulator: $(VENV)/.test
 	$(BIN)/python -m bench simulator

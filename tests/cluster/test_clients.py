@@ -63,6 +63,8 @@ def test_a_follower_serves_writes_like_a_single_node(cluster: LocalCluster, prot
             client.execute("CREATE ({a: $a})")
         with pytest.raises(errors.ConfigurationError, match="may not choose"):
             client.execute("CALL memory.reembed('none')")
+        with pytest.raises(errors.ConfigurationError, match="A cluster has only one"):
+            client.execute("CREATE DATABASE other")
         with pytest.raises(errors.DeadlineExceeded):
             client.execute(ENDLESS, timeout_ms=50)
         client.transaction(lambda tx: tx.execute(f"MATCH (n:{label}) WITH n SKIP 1 DELETE n"))
