@@ -17,6 +17,7 @@ from typing import Any, Final
 
 from msgspec.structs import replace
 
+from memoradb.consensus.raft.messages import FORMAT
 from memoradb.core.clock import Clock
 from memoradb.core.errors import (
     AuthenticationError,
@@ -192,6 +193,9 @@ class RunningMember:
     @property
     def is_handing_over(self) -> bool:
         return self.replica.is_handing_over
+
+    def is_finalized(self) -> bool:
+        return self.replica.status.membership.roster.format >= FORMAT
 
     def delay_handover(self, is_busy: Callable[[], object]) -> None:
         self.replica.busy_checks.append(is_busy)

@@ -51,7 +51,7 @@ _decode = msgspec.msgpack.Decoder(PeerMessage).decode
 
 def encode(message: PeerMessage, format: int = FORMAT) -> bytes:
     """Encode a message in the given format version."""
-    if format < FORMAT and type(message) in _FIRST_FORMAT:
+    if format == 1 and type(message) in _FIRST_FORMAT:
         fields = msgspec.to_builtins(message)
         return _encode(fields[: 1 + _FIRST_FORMAT[type(message)]])
     return _encode(message)

@@ -128,6 +128,8 @@ class Engine:
         self.memory.measure(store)
         self.space = DiskSpace(vfs, path) if path is not None else None
         self._sequencer = sequencer
+        self.is_finalized: Callable[[], bool] = lambda: True
+        """Whether migrations may begin. A cluster waits until no member can go back to an earlier release."""
         self.vfs = vfs
         self._lock = lock
         self._clock = clock or SystemClock()

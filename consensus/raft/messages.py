@@ -16,8 +16,9 @@ from .membership import Configuration
 NOBODY: Final = 0
 """The id that stands for "no member"."""
 
-FORMAT: Final = 2
-"""The latest message format that this version supports; see ``consensus.codec``."""
+FORMAT: Final = 3
+"""The latest format that this version supports; see ``consensus.codec``. Format 3 has the messages of 2, and lets
+migrations of the graph begin."""
 
 
 class EntryKind(IntEnum):

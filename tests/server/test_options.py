@@ -42,6 +42,9 @@ class Member:
     def gather(self, is_on: bool) -> None:
         self.is_gathering = is_on
 
+    def is_finalized(self) -> bool:
+        return True
+
     def delay_handover(self, is_busy: object) -> None:
         pass
 
