@@ -82,6 +82,7 @@ class Action(Enum):
     BACK_UP = "work with backups", Need.WRITER | Need.NO_MODEL | Need.ALL_SPACES | Need.ADMIN
     ADMINISTER = "administer users and databases", Need.WRITER | Need.NO_MODEL | Need.ALL_SPACES | Need.ADMIN
     CHOOSE_BACKUP = "choose the target, key or retention of backups", Need.OWNER
+    SET_MEMORY = "change the memory settings of the whole store", Need.WRITER | Need.ALL_SPACES
     CHOOSE_MODEL = "choose the store's models", Need.OWNER
     CALL = "use the files and ports of the server's process", Need.OWNER
 

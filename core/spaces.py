@@ -5,7 +5,7 @@ A node's space is its property ``space``. Nodes without it form the default spac
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from typing import Final
 
 from msgspec import Struct
@@ -20,7 +20,10 @@ DEFAULT_SPACE: Final = ""
 WITHHELD: Final = "withheld"
 """The property that is true of a memory that no model may see."""
 
-GLOBAL_LABELS: Final = frozenset(("MemoryPolicy",))
+SURROUNDING_LABELS: Final = frozenset(("Session", "Entity", "Concept", "Episode", "Trace", "Step", "ToolCall"))
+"""The nodes around a memory. Earlier releases stored them without a space."""
+
+GLOBAL_LABELS: Final = frozenset(("MemoryPolicy", "MemorySettings", "Predicate"))
 """Nodes with these labels and no space hold settings. Every caller reads them, and only unrestricted ones write."""
 
 
@@ -84,6 +87,11 @@ class Spaces(Struct, frozen=True, forbid_unknown_fields=True):
         """Return the rights to write ``spaces``, of which the first is the home, and to read ``read_spaces`` too."""
         written, read = _listed(spaces), _listed(read_spaces)
         return cls(SpaceSet.of(written + read), SpaceSet.of(written), written[0] if written else DEFAULT_SPACE)
+
+
+def bound_to(spaces: Sequence[str], read_spaces: Sequence[str]) -> Spaces | None:
+    """Return the rights for the options ``--space`` and ``--read-space``; None if neither is given."""
+    return Spaces.of(spaces, read_spaces) if spaces or read_spaces else None
 
 
 def narrowed(outer: Spaces | None, inner: Spaces | None) -> Spaces | None:

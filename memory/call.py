@@ -39,7 +39,7 @@ class Call:
     def __init__(self, context: Context, layer: MemoryLayer, *, is_repeat: bool = False) -> None:
         self._is_repeat = is_repeat
         self.context = context
-        self.layer = layer
+        self.layer = layer.seen_by(context.caller.spaces)
         self.given: list[tuple[str, str | None]] | None = None
         """The id and text of each memory in the answer. Reads that set this are recorded in the ``question_log``."""
 
@@ -60,6 +60,13 @@ class Call:
     def rows(self, text: str, **parameters: Any) -> list[tuple[Value, ...]]:
         """Run a statement in the caller's transaction and return its rows."""
         return list(self.context.execute(text, parameters).rows())
+
+    @cached_property
+    def shares_nodes(self) -> bool:
+        """Whether all spaces share their sessions and entities; see ``graph.separating``."""
+        from memoradb.storage.store.surroundings import shares_nodes  # loads NumPy
+
+        return shares_nodes(self.context.view)
 
     @cached_property
     def now(self) -> DateTime:

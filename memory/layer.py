@@ -3,16 +3,19 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
+from copy import copy
 from functools import cached_property, partial
-from typing import TYPE_CHECKING, Any, get_args, get_origin
+from typing import TYPE_CHECKING, Any, Final, get_args, get_origin
 
 import msgspec
 
+from memoradb.core.spaces import ALL, Spaces
 from memoradb.core.values import Value
+from memoradb.memql.options import Options
 from memoradb.memql.procedures.registry import Procedure, make_procedure
 
 from .activity.conversations import Conversations
-from .activity.question_log import Asked, QuestionLog
+from .activity.question_log import Asked, QuestionLog, VisibleQuestions
 from .call import Call, Ids
 from .embed.choice import ACTIVE, Chosen
 from .fields import READING, memql_type, to_map
@@ -34,6 +37,9 @@ if TYPE_CHECKING:
     from .recall.stand_in import StandIn
     from .search.similar_pairs import Searches
 
+GUARDS_MAX: Final = 64
+"""Sets of rights whose caches are kept."""
+
 
 class MemoryLayer:
     """State that is shared between statements but never persisted."""
@@ -44,7 +50,8 @@ class MemoryLayer:
         question_log: QuestionLog | None = None,
         engine: QueryEngine | None = None,
     ) -> None:
-        self._question_log, self._engine = question_log, engine
+        self._question_log: Any = question_log
+        self._engine = engine
         self.chosen = embedder if isinstance(embedder, Chosen) else None
         """The models that the store has chosen, unless an embedder was passed to ``memoradb.open``."""
         self._questions = None
@@ -52,23 +59,46 @@ class MemoryLayer:
             from .embed.questions import Questions
 
             self._questions = Questions(embedder)
+        self.ids = Ids()
+        self._spaces: Spaces | None = None
+        self._whole, self._guarded = self, dict[Spaces, MemoryLayer]()
+        self._start_caches()
+
+    def seen_by(self, spaces: Spaces | None) -> MemoryLayer:
+        """Return the layer for callers with these rights. It has its own caches, so nothing hidden gets into them."""
+        whole = self._whole
+        if spaces is None:
+            return whole
+        if (found := whole._guarded.pop(spaces, None)) is None:
+            found = copy(whole)
+            found._spaces = spaces
+            found._start_caches()
+            if whole._question_log is not None and spaces.read != ALL:
+                found._question_log = VisibleQuestions(whole._question_log, spaces.read)
+        whole._guarded[spaces] = found
+        for oldest in list(whole._guarded)[:-GUARDS_MAX]:
+            whole._guarded.pop(oldest, None)
+        return found
+
+    def _start_caches(self) -> None:
+        vars(self).pop("journal", None)
         self.stand_in: StandIn | None = None
         """The temporary index of the last state that was searched, if that state has no index of its own."""
         self.kept: dict[str, Kept] = {}
         """Arrays computed from properties, by purpose: a day per passage, under 256 vectors, and the memories' ids."""
-        self.entities: Entities | None = None
+        self.entities: dict[tuple[str, ...] | None, Entities] = {}
+        """The names of entities, by the spaces that were searched."""
         self.searches: Searches | None = None
         self.traced: Traced | None = None
         """The last large result of ``staleness``, with all that it depends on."""
         self.log_tails: dict[str, LogTail] = {}
         """What the last undo read from the log, by the graph's id. An undo takes it out while it runs."""
-        self.ids = Ids()
         self.conversations = Conversations()
         self.schema_seen: int | None = None
         """The last ``schema_version`` known to include all of the layer's indexes."""
 
     @property
-    def question_log(self) -> QuestionLog:
+    def question_log(self) -> QuestionLog | VisibleQuestions:
         """The record of what clients asked."""
         assert self._question_log is not None, "the layer belongs to a database"
         return self._question_log
@@ -78,6 +108,21 @@ class MemoryLayer:
         """The engine of the database."""
         assert self._engine is not None, "the layer belongs to a database"
         return self._engine
+
+    @property
+    def may_migrate(self) -> bool:
+        """Whether every member of a cluster understands what a migration leaves."""
+        return self.engine.storage.is_finalized()
+
+    def separate_spaces(self) -> None:
+        """Run ``graph.separating`` in a transaction of its own, which a restricted caller could not do."""
+        from .graph.separating import make_schema_of_spaces
+
+        procedure, options = make_procedure("memory.separate", (), (), list, mode="WRITE"), Options()
+        with self.engine.storage.begin(exclusive=True) as transaction:
+            with self.engine.context_of(procedure, options, transaction) as context:
+                make_schema_of_spaces(Call(context, self))
+            transaction.commit()
 
     @cached_property
     def journal(self) -> Journal:
@@ -91,7 +136,7 @@ class MemoryLayer:
         """The worker that asks the store's language model."""
         from .distilling.worker import Distiller
 
-        return Distiller(self.engine, self)
+        return Distiller(self.engine, self) if self is self._whole else self._whole.distiller
 
     def questions(self) -> Questions | None:
         """Return what embeds questions, if there is an embedder."""
@@ -140,7 +185,7 @@ class MemoryLayer:
                 context.origin(tool=f"memory.{operation.name}", reason=checked.get("reason"))
             answer = operation.function(call, **checked)
             if call.given is not None and (client := call.client) and not call.is_by_window:
-                self.question_log.add(Asked(context.now_ns // 1_000, client, operation.name, inputs, call.given))
+                call.layer.question_log.add(Asked(context.now_ns // 1_000, client, operation.name, inputs, call.given))
             results = answer if operation.is_list else [answer]
             if any(secrets) and "masked" in operation.fields:
                 for result, count in zip(results, secrets if operation.is_list else [sum(secrets)], strict=True):

@@ -158,6 +158,15 @@ CREATE FULLTEXT INDEX memory_text IF NOT EXISTS FOR (m:Memory) ON EACH [m.conten
   `fulltext.partition`: 'space', `fulltext.stored`: ['status', 'speaker', 'role']}}""",
 }
 """The statement that creates each index or constraint, by name."""
+SCHEMA_OF_SPACES: Final = (
+    "DROP CONSTRAINT memory_session IF EXISTS",
+    "DROP CONSTRAINT memory_entity IF EXISTS",
+    "CREATE CONSTRAINT memory_session FOR (s:Session) REQUIRE (s.id, s.space) IS UNIQUE",
+    "CREATE CONSTRAINT memory_entity FOR (e:Entity) REQUIRE (e.key, e.space) IS UNIQUE",
+    "CREATE INDEX memory_session_id IF NOT EXISTS FOR (s:Session) ON (s.id)",
+    "CREATE INDEX memory_entity_key IF NOT EXISTS FOR (e:Entity) ON (e.key)",
+)
+"""What changes when a store first uses a space. The names stay, so that an earlier release adds no constraint again."""
 
 
 def possible_values(call: Call, key: str, values: Iterable[str]) -> list[str]:
@@ -180,4 +189,5 @@ def make_schema(call: Call) -> None:
     for name, statement in SCHEMA.items():
         if name not in there:
             call.rows(statement)
+            call.shares_nodes = call.shares_nodes or name == "memory_session"
     layer.schema_seen = view.schema_version

@@ -15,6 +15,7 @@ from .call import Call
 from .fields import to_value
 from .graph import metadata
 from .graph.projects import present_name
+from .graph.spaces import IN_SPACES, Further, Searched, searched
 from .inputs import Moment
 from .local_time import bound, has_passed, local
 from .schema import CURRENT, Grade, MemoryType, Status
@@ -26,7 +27,8 @@ class Selection(TypedDict, total=False):
     types: Annotated[list[MemoryType] | list[str] | str | None, "Only memories of these types."]
     speaker: Annotated[str | None, "Only memories from this speaker."]
     session: Annotated[str | None, "Only memories from this session."]
-    space: Annotated[str | None, "The space to search. If omitted, only memories without a space."]
+    space: Searched
+    spaces: Further
     project: Annotated[str | None, "Only memories of this project; empty for those that hold everywhere."]
     since: Annotated[Moment | None, "Only memories from this time or later."]
     until: Annotated[Moment | None, "Only memories from before this time."]
@@ -100,6 +102,18 @@ def session_in(name: str, space: str | None) -> str:
     return f"{name} in {space}" if space else name
 
 
+def spaces_of(call: Call, selection: Mapping[str, Any]) -> list[str]:
+    """Return the spaces that a selection searches."""
+    return searched(call, selection.get("space"), selection.get("spaces"))
+
+
+def condition_of(spaces: list[str]) -> str:
+    """Return ``IN_SPACES`` in its fastest form for these spaces."""
+    if spaces == [""]:
+        return "(m.space IS NULL OR m.space = '')"
+    return IN_SPACES if "" in spaces else "m.space IN $spaces"
+
+
 def check_period(selection: Mapping[str, Any]) -> None:
     """Raise ``ArgumentError`` if the selected period ends before it begins."""
     since, until = selection.get("since"), selection.get("until")
@@ -118,14 +132,11 @@ def conditions(call: Call, selection: Selection) -> tuple[str, dict[str, Any]]:
     parameters |= {name: bound(given[name]) for name in ("since", "until") if name in given}
     if types := given.get("types"):
         parts.append(f"m:{'|'.join(sorted({type.capitalize() for type in types}))}")
-    if (space := given.get("space")) is not None:
-        parts.append("m.space = $space")
-        parameters["space"] = space
-    else:  # a space is visible only when requested by name
-        parts.append("m.space IS NULL")
+    spaces = parameters["spaces"] = spaces_of(call, selection)
+    parts.append(condition_of(spaces))
     if "project" in given:
         parts.append("coalesce(m.project, '') = $project")
-        parameters["project"] = present_name(call, given["project"]) or ""
+        parameters["project"] = present_name(call, given["project"], spaces) or ""
     if given.get("metadata"):
         parts.append(metadata.CONDITION)
         parameters["metadata"] = metadata.wanted(given["metadata"])

@@ -80,6 +80,7 @@ class Present(GraphView, Protocol):
     """The latest state, which knows whether some properties of nodes have changed since a log position."""
 
     def last_change(self, keys: Sequence[str]) -> int: ...
+    def guarded(self, spaces: Spaces) -> GraphView: ...
 
 
 class Past(Protocol):

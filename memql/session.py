@@ -100,6 +100,8 @@ class QueryEngine:
     """The default for ``Options.import_directory``."""
     run_read: Callable[[Statement, Prepared, Mapping[str, Value], GraphView, Options], StatementResult] | None = None
     """Replaces ``run`` for auto-commit reads, so that a server can move long ones to other processes."""
+    before_guard: Callable[[], None] = lambda: None
+    """Runs before a restricted caller takes a snapshot, for migrations that need the whole database."""
     preparation: Preparation = field(init=False)
     running: Running = field(default_factory=Running, init=False)
     """The statement that the current thread is running; detects procedures that call back into the database."""
@@ -149,6 +151,8 @@ class QueryEngine:
         """Begin an explicit transaction. Inside a procedure, it is nested in the calling statement."""
         caller = self.running.context
         if caller is None:
+            if spaces is not None and spaces.is_partial:
+                self.before_guard()
             return self.storage.begin(isolation=isolation, timeout_ms=timeout_ms, origin=origin, spaces=spaces)
         check_begin(isolation, timeout_ms)
         nested.check_spaces(spaces, caller)
@@ -190,6 +194,8 @@ class QueryEngine:
         started = self.clock.monotonic_ns()
         if transaction is None:
             caller = caller or self.running.context
+            if caller is None and options.caller.spaces is not None and options.caller.is_restricted:
+                self.before_guard()
         elif isinstance(transaction, NestedTransaction):
             caller, options = transaction.within(options)
             transaction = None

@@ -4,15 +4,18 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
 from functools import cached_property
+from typing import Final
 
 import numpy as np
 
-from memoradb.core.spaces import SPACE, WITHHELD, Spaces
+from memoradb.core.spaces import SPACE, SURROUNDING_LABELS, WITHHELD, Spaces
 from memoradb.core.values import Value
 from memoradb.storage.view import Element, GraphView
 
 from .changes import Change, changes_of, element_id
-from .past import Commit, Past, Version
+from .past import Commit, Past, Present, Version
+
+_FOR_MODELS: Final = Spaces(hides_withheld=True)
 
 
 def _allows(spaces: Spaces, properties: Mapping[str, Value]) -> bool:
@@ -25,8 +28,10 @@ def _deciding(view: GraphView, identity: int) -> dict[str, Value] | None:
     return None if slot < 0 else {key: view.item(Element.NODE, slot, key) for key in (SPACE, WITHHELD)}
 
 
-def _is_withheld_now(present: GraphView, spaces: Spaces, identity: int) -> bool:
-    return spaces.hides_withheld and (_deciding(present, identity) or {}).get(WITHHELD) is True
+def _is_withheld_now(present: Present, spaces: Spaces, identity: int) -> bool:
+    if not spaces.hides_withheld or (slot := present.slot_of_id(Element.NODE, identity)) < 0:
+        return False
+    return present.node_is_live(slot) and not present.guarded(_FOR_MODELS).node_is_live(slot)
 
 
 def _identity(element: str) -> int:
@@ -65,6 +70,7 @@ class VisibleChanges:
             self._nodes[change.element] = (
                 None if change.change == "deleted" else (self._node(change.element) or {}) | moved
             )
+        self._place_shared([change for change in nodes if change.change == "created"])
         found: list[Change] = []
         for change in changes:
             was, now = was_seen.get(change.element, False), change.change != "deleted" and self._sees(change.element)
@@ -78,6 +84,14 @@ class VisibleChanges:
                 labels, properties = list(view.node_labels(slot)), dict(view.properties(Element.NODE, slot))
                 found.append(Change(change.element, "node", "created", labels, properties=properties))
         return found
+
+    def _place_shared(self, created: list[Change]) -> None:
+        """Count the nodes around a hidden memory as its own, if an earlier release stored them without a space."""
+        around = [one for one in created if SURROUNDING_LABELS & {*one.labels} and "Memory" not in one.labels]
+        if around and not any(SPACE in change.properties for change in around):
+            spaces = (change.properties.get(SPACE) for change in created if "Memory" in change.labels)
+            for space in [space for space in spaces if space not in self._spaces.read][:1]:
+                self._nodes |= {change.element: {SPACE: space} for change in around}
 
     def _sees(self, element: str) -> bool:
         if element.startswith("r"):
@@ -117,6 +131,11 @@ def visible_versions(past: Past, spaces: Spaces, versions: Iterator[Version], id
         last = next((version for version in reversed(lives[node]) if version.position <= position), None)
         if last is None or last.kind == "deleted" or _is_withheld_now(past.snapshot(), spaces, node):
             return False
+        if not SURROUNDING_LABELS.isdisjoint(
+            last.labels
+        ):  # it may have got its space only by the migration
+            if not all(_allows(spaces, dict(one.properties)) for one in lives[node] if one.kind != "deleted"):
+                return False
         return _allows(spaces, dict(last.properties))
 
     for version in versions:

@@ -46,7 +46,7 @@ from .changes import Page, page, wait_for_changes
 from .databases import SYSTEM
 from .endpoint import POLL_SECONDS, Endpoint
 from .metrics import Metrics, collect
-from .options import DEFAULT_OPTIONS, RequestOptions, ServerStatus, check_options
+from .options import DEFAULT_OPTIONS, RequestOptions, ServerStatus, check_options, restricted
 from .request import Request
 from .scheduler import DECODING_NS, LONG_NS, Task
 from .tokens import UNNAMED
@@ -219,6 +219,16 @@ class Session:
         """Return whether the caller is allowed an action."""
         return refusal(self._within(self.options), action) is None
 
+    @property
+    def spaces(self) -> Spaces | None:
+        """The spaces that the session is restricted to, by its rights and its options."""
+        return self._within(self.options).spaces
+
+    def hide_withheld(self) -> None:
+        """Hide from now on the memories that no model may see."""
+        spaces = structs.replace(self.options.spaces or self.caller.spaces or Spaces(), hides_withheld=True)
+        self.options = restricted(self.options, spaces) or self.options
+
     def _within(self, options: RequestOptions) -> Caller:
         """Return the caller, narrowed to the spaces that it has asked for."""
         if (asked := options.spaces or self.options.spaces) is None:
@@ -387,6 +397,7 @@ class Session:
     def record_question(self, operation: str, inputs: Mapping[str, Any], reply: str) -> None:
         """Record an assistant's read that is not a memory operation; those record themselves."""
         asked = Asked(self._engine.clock.now_ns() // 1_000, self.caller.name, operation, inputs, reply=reply)
+        asked.spaces = (self.spaces or Spaces()).read
         self._core.database.question_log.add(asked)
 
     async def perform(self, work: Callable[[Access], T]) -> T:

@@ -12,11 +12,13 @@ from collections import deque
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import closing, suppress
 from functools import cached_property
+from itertools import takewhile
 from typing import TYPE_CHECKING, Any, Final
 
 import msgspec
 
 from memoradb.core.errors import StorageError
+from memoradb.core.spaces import ALL, NONE, SpaceSet
 
 from ..text.secrets import without_secrets
 
@@ -56,6 +58,8 @@ class Asked(msgspec.Struct, omit_defaults=True):
     count: int = 0
     """The length of ``given`` before it was shortened."""
     number: int = 0
+    spaces: SpaceSet = ALL
+    """What the client could read. The question and its answer may be about any of these."""
 
 
 _decode: Final = msgspec.json.Decoder(Asked).decode
@@ -188,6 +192,51 @@ class QuestionLog:
                 vfs.make_directory(self._folder)
             with closing(vfs.open(f"{self._folder}/{first:012}.jsonl", create=True)) as file:
                 file.append(lines)
+
+
+class VisibleQuestions:
+    """The record as a restricted caller has it: the questions of clients that could read no more than it can."""
+
+    def __init__(self, log: QuestionLog, spaces: SpaceSet) -> None:
+        self._log, self._spaces = log, spaces
+        self._given: tuple[int, set[str]] = 0, set()
+        """The number of the newest question that ``given`` has read, and its result."""
+
+    @property
+    def is_on(self) -> bool:
+        """Whether new questions are recorded."""
+        return self._log.is_on
+
+    def add(self, asked: Asked) -> None:
+        """Queue a question of this caller."""
+        asked.spaces = self._spaces
+        self._log.add(asked)
+
+    def _visible(self, questions: Iterator[Asked]) -> Iterator[Asked]:
+        return (asked for asked in questions if asked.spaces - self._spaces == NONE)
+
+    def newest(self, upto: int | None = None, client: str | None = None, memory: str | None = None) -> Iterator[Asked]:
+        """See ``QuestionLog.newest``."""
+        return self._visible(self._log.newest(upto, client, memory))
+
+    def of_session(self, session: str) -> Iterator[Asked]:
+        """See ``QuestionLog.of_session``."""
+        return self._visible(self._log.of_session(session))
+
+    def oldest(self) -> Asked | None:
+        """Return the first question that is still recorded."""
+        return min(self.newest(), key=lambda asked: asked.number, default=None)
+
+    def given(self) -> set[str]:
+        """Return the ids of the memories in the recorded answers."""
+        read, known = self._given
+        if new := list(takewhile(lambda asked: asked.number > read, self._log.newest())):
+            self._given = new[0].number, known | {id for asked in self._visible(iter(new)) for id, _ in asked.given}
+        return self._given[1]
+
+    def clients(self) -> set[str]:
+        """Return the names of the clients in the record."""
+        return {asked.client for asked in self.newest()}
 
 
 def excerpt(text: str, length: int = EXCERPT_MAX) -> str:

@@ -12,6 +12,7 @@ from memoradb.core.values import Value
 
 from ..call import Call
 from ..fields import to_value
+from ..graph import spaces
 from ..graph.facts import Topic, settle_again
 from ..graph.names import Names
 from ..graph.predicates import Predicate
@@ -66,7 +67,7 @@ SET old.status = 'archived', old.ended_by = $id
 CREATE (m)-[:SUPERSEDES]->(old)"""
 _KEEP_WORDING: Final = """\
 MATCH (m:Memory {id: $id})
-CREATE (m)-[:FROM]->(:Episode {id: $episode, text: m.content, merged_as: $merged, speaker: m.speaker, space: m.space,
+CREATE (m)-[:FROM]->(:Episode {id: $episode, text: m.content, merged_as: $merged, speaker: m.speaker, space: $space,
   at: m.at, source: m.source, trust: coalesce(m.own_trust, m.trust)})"""
 _BASIS: Final = f"""\
 MATCH (m:Memory {{id: $id}})-[:{"|".join(RESTS_ON)}]->(n:Memory) WHERE coalesce(m.space, '') = coalesce(n.space, '')
@@ -206,17 +207,17 @@ def _type_statement(old: Iterable[str], new: str) -> str:
 
 def link_names(call: Call, known: Known, named: dict[str, list[str]]) -> None:
     """Replace the memory's ``ABOUT`` relationships to entities or concepts."""
-    writes = Writes(call)
+    writes, space = Writes(call), known.values.get("space")
     for kind, names in named.items():
         label = "Entity" if kind == "about" else "Concept"
         subject = [known.values["subject"]] if kind == "about" and known.topic is not None else []
-        meant = Names(call).resolved({**known.values, "about": names})["about"] if kind == "about" else names
-        nodes = [writes.named(label, name) for name in (*meant, *subject)]
-        old = {writes.named(label, name) for name in known.names[kind]}
+        meant = Names(call, space).resolved({**known.values, "about": names})["about"] if kind == "about" else names
+        nodes = [writes.named(label, name, space) for name in (*meant, *subject)]
+        old = {writes.named(label, name, space) for name in known.names[kind]}
         for node in dict.fromkeys(nodes):
             if node not in old:
                 writes.link("ABOUT", ("Memory", known.id), node)
-        call.rows(_UNLINK.format(label), id=known.id, keys=[key for _, key in nodes])
+        call.rows(_UNLINK.format(label), id=known.id, keys=[node[1] for node in nodes])
     writes.write()
 
 
@@ -364,7 +365,8 @@ def merge_into(call: Call, kept: Known, others: list[Known], content: str | None
         given["pinned"] = True
     if content not in (None, kept.values["content"]):
         given |= {"content": content, "trust": min(known.values.get("trust", MEDIUM) for known in memories)}
-        call.rows(_KEEP_WORDING, id=kept.id, episode=call.new_id(), merged=content)
+        space = spaces.stored(call, kept.values.get("space"))
+        call.rows(_KEEP_WORDING, id=kept.id, space=space, episode=call.new_id(), merged=content)
     call.rows(_ABSORB, id=kept.id, others=[known.id for known in others])
     correct(call, kept, given)
     inherit_links(call, kept.id, [known.id for known in others])

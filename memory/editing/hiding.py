@@ -81,7 +81,7 @@ def _saying_the_same(call: Call, memory: Any, named: set[str]) -> list[Similar]:
             if id not in named and (shared := [line for line in content.splitlines() if details & details_in(line)]):
                 same.append(Similar(id, shared[0][:TEXT_MAX], 1.0, "has the same number or address", source, trust))
         named = named | {other.id for other in same}
-    for other in find(call, text, 3 * SAME_MAX + len(named), {"space": memory["space"], "statuses": _STATUSES}):
+    for other in find(call, text, 3 * SAME_MAX + len(named), {"space": memory["space"] or "", "statuses": _STATUSES}):
         share = float(sum(rarities.get(term, 0) for term in {*analyze(other.content)}) / (sum(rarities.values()) or 1))
         if other.id not in named and share >= SHARE_MIN:
             same.append(Similar(other.id, other.content, round(share, 3), other.why, other.source, other.trust))

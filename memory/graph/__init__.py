@@ -2,6 +2,7 @@
 
 - ``facts`` derives validity intervals and conflicts, and ``predicates`` says which facts end each other.
 - ``names`` says which names stand for one entity, and ``projects`` resolves the names of projects.
+- ``spaces`` chooses the spaces of an operation, and ``separating`` gives each its own sessions and entities.
 - ``metadata`` holds a program's own fields.
 - ``writes`` applies an operation's writes in a few batched statements.
 """

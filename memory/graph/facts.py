@@ -22,8 +22,9 @@ from memoradb.core.values import Value
 from ..call import Call
 from ..local_time import bound
 from ..text.normalising import fold
-from .names import IS_OF_SUBJECT, SELF, SPEAKER, USER, Names, key_of
+from .names import IS_OF_SUBJECT, SELF, SPEAKER, USER, Names, key_of, names_by_space
 from .predicates import Predicate, spellings
+from .spaces import around
 
 FEW: Final = 64
 """Up to this many facts of a topic are read in full, and settled after each new one."""
@@ -164,7 +165,7 @@ def contradict(one: Fact, other: Fact) -> bool:
 
 def believed(call: Call, topic: Topic) -> list[Fact]:
     """Return the unretracted facts of a topic in the order they were stored."""
-    return _read(call, Names(call), _ALL, topic, Predicate.read(call, topic[1]))
+    return _read(call, Names(call, topic[2]), _ALL, topic, Predicate.read(call, topic[1]))
 
 
 def _read(call: Call, known: Names, statement: str, topic: Topic, predicate: Predicate, **more: Any) -> list[Fact]:
@@ -181,11 +182,12 @@ def topics_of(call: Call, predicate: str) -> list[Topic]:
     return [(subject, predicate, space, project) for subject, space, project in rows]
 
 
-def topics_about(call: Call, subjects: Iterable[str]) -> list[Topic]:
-    """Return all topics of some subjects."""
-    names = Names(call)
+def topics_about(call: Call, subjects: Iterable[str], space: object) -> list[Topic]:
+    """Return all topics of some subjects, under the names that they have in a space."""
+    names = Names(call, space)
     firsts = dict.fromkeys(min(names.same(subject)) for subject in subjects)
-    return [(one, *rest) for one in firsts for rest in cast("list[Any]", call.rows(_ABOUT, **names.subjects(one)))]
+    found = [(one, *rest) for one in firsts for rest in cast("list[Any]", call.rows(_ABOUT, **names.subjects(one)))]
+    return [topic for topic in found if around(call, topic[2]) == around(call, space)]
 
 
 def hold(call: Call, changed: Mapping[str, Mapping[str, Value]]) -> None:
@@ -197,11 +199,11 @@ def hold(call: Call, changed: Mapping[str, Mapping[str, Value]]) -> None:
 def settle_again(call: Call, topics: Iterable[Topic]) -> list[str]:
     """Recompute and write the validity of these topics' facts. Return the ids of those no longer ended."""
     restored: list[str] = []
-    changed, names = list[Fact](), Names(call)
+    changed, names = list[Fact](), names_by_space(call)
     for topic in dict.fromkeys(_by_speaker(call, topics)):
         predicate = Predicate.read(call, topic[1])
         if predicate.is_functional or predicate.declared:
-            facts = _read(call, names, _ALL, topic, predicate)
+            facts = _read(call, names(topic[2]), _ALL, topic, predicate)
             ended = {fact.id for fact in facts if fact.status == "ended"}
             changed += settle(facts, call.context.now_ns) if predicate.is_functional else _release(facts)
             restored += [fact.id for fact in facts if fact.id in ended and fact.status != "ended"]
@@ -230,7 +232,7 @@ class Told:
     """Reconciles the facts added by one call with the stored ones."""
 
     def __init__(self, call: Call) -> None:
-        self._call, self._names = call, Names(call)
+        self._call, self._names = call, names_by_space(call)
         self._predicates: dict[str, Predicate] = {}
         self._known: dict[Topic, list[Fact]] = {}
         """The stored and settled facts of functional topics."""
@@ -245,7 +247,7 @@ class Told:
         """Add a fact, and settle its topic if it is small. ``declared`` is whether the caller calls it functional."""
         subject, name, space, project = topic
         if key_of(subject) in USER or "aliases" in self._call.context.view.property_keys():
-            subject = min(self._names.same(subject), key=key_of)
+            subject = min(self._names(space).same(subject), key=key_of)
         topic = subject, spellings(name)[0], space, project
         if topic[1] not in self._predicates:
             self._predicates[topic[1]] = Predicate.read(self._call, name)
@@ -258,7 +260,7 @@ class Told:
         if not predicate.is_functional:
             return None
         if topic not in self._known:
-            self._known[topic] = _read(self._call, self._names, _SOME, topic, predicate)
+            self._known[topic] = _read(self._call, self._names(space), _SOME, topic, predicate)
             if len(self._known[topic]) > FEW:
                 self._large.add(topic)
         return self._settle(topic) if len(self._known[topic]) <= FEW else None
@@ -270,7 +272,8 @@ class Told:
             if topic in self._large:
                 times = [time.utc_ns() for fact in new for time in (fact.start, fact.end) if time]
                 start, end = (bound(at_instant(ns, 0)) for ns in (min(times), max(times) + 1))
-                self._known[topic] = _read(self._call, self._names, _AROUND, topic, predicate, start=start, end=end)
+                names = self._names(topic[2])
+                self._known[topic] = _read(self._call, names, _AROUND, topic, predicate, start=start, end=end)
             if topic in self._known and predicate.is_functional:
                 yield self._settle(topic)
 

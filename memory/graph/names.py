@@ -6,17 +6,20 @@ split loses nothing, and there are no chains to follow. "User" and "the user" ar
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
+from functools import cache, partial
 from typing import Any, Final
 
 from ..call import Call
 from ..text.normalising import fold
+from .spaces import around, in_space
 
 USER: Final = ("user", "the user")
 SELF: Final = ("i", "me", "myself")
 """The keys of the names for the speaker. Only facts of earlier releases have one as their subject."""
 
-_ENTITY: Final = "MATCH (e:Entity {key: $key}) RETURN e.name, e.aliases"
+_ENTITY: Final = "MATCH (e:Entity {{key: $key}}) WHERE {} RETURN e.name, e.aliases"
+_SPACES: Final = "MATCH (e:Entity) WHERE e.key IN $keys RETURN DISTINCT coalesce(e.space, '') AS space ORDER BY space"
 
 
 def key_of(name: str) -> str:
@@ -31,11 +34,18 @@ def speaker_of(speaker: str | None, role: str | None) -> str:
     return "assistant" if role == "assistant" else USER[0]
 
 
-class Names:
-    """Looks up names, each once. It does not see later writes."""
+def spaces_naming(call: Call, *names: str) -> list[str]:
+    """Return the spaces that have an entity for one of these names."""
+    keys = [key_of(name) for name in names]
+    keys += USER if {*keys} & {*USER, *SELF} else ()
+    return [space for (space,) in call.rows(_SPACES, keys=keys) if isinstance(space, str)]
 
-    def __init__(self, call: Call) -> None:
-        self._call = call
+
+class Names:
+    """Looks up the names of one space, each once. It does not see later writes."""
+
+    def __init__(self, call: Call, space: object) -> None:
+        self._call, self._space = call, around(call, space)
         self._entities: dict[str, tuple[str, list[str]] | None] = {}
         self._user: str | None = None
 
@@ -43,7 +53,8 @@ class Names:
         """Return the stored spelling of a name and its aliases, or None if no entity has it."""
         if (key := key_of(name)) not in self._entities:
             self._entities[key] = None
-            for spelled, aliases in self._call.rows(_ENTITY, key=key):
+            statement = _ENTITY.format(in_space("e", self._space))
+            for spelled, aliases in self._call.rows(statement, key=key, space=self._space):
                 listed = aliases if isinstance(aliases, list) else []
                 self._entities[key] = str(spelled), [alias for alias in listed if isinstance(alias, str)]
         return self._entities[key]
@@ -79,6 +90,12 @@ class Names:
         names = self.same(name)
         selves = [found[0] for found in map(self.entity, SELF) if found and found[0] not in (*names, "ME")]
         return {"subjects": [*names, *selves], "selves": selves, "speakers": [name.lower() for name in names]}
+
+
+def names_by_space(call: Call) -> Callable[[Any], Names]:
+    """Return a function that gives the same ``Names`` for each mention of a space."""
+    of = cache(partial(Names, call))
+    return lambda space: of(around(call, space))
 
 
 SPEAKER: Final = f"""\

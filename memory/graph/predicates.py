@@ -56,7 +56,8 @@ class Predicate(Struct):
         return False not in self.declared.values() and (any(self.declared.values()) or self.name in _SPELLINGS)
 
     def declare(self, call: Call, functional: bool) -> None:
-        """Store a declaration, unless it is in force."""
+        """Store a declaration, unless it is in force. All spaces read it, so a restricted caller's is not stored."""
         if {*self.declared.values()} != {functional}:
             self.declared = dict.fromkeys(self.declared or [self.name], functional)
-            call.rows(_DECLARE, names=list(self.declared), functional=functional)
+            if call.context.caller.spaces is None:
+                call.rows(_DECLARE, names=list(self.declared), functional=functional)

@@ -15,9 +15,10 @@ from memoradb.core.values import Value
 
 from ..call import Call
 from .names import key_of
+from .spaces import around, in_space, stored
 
-Node: TypeAlias = tuple[str, str]
-"""Identifies a node by its label and the value of that label's first property in ``PROPERTIES``."""
+Node: TypeAlias = tuple[str, ...]
+"""A node's label and the value of its first property in ``PROPERTIES``; for ``_NAMED``, also its space."""
 
 PROPERTIES: Final = {
     "Session": ("id",),
@@ -28,18 +29,16 @@ PROPERTIES: Final = {
     "ToolCall": ("id", "tool", "arguments", "result", "ok"),
     "Episode": ("id", "text", "raw", "speaker", "session", "at", "source", "trust"),
     "Memory": (
-        *("id", "key", "content", "speaker", "role", "space", "at", "status", "confidence", "importance", "source"),
+        *("id", "key", "content", "speaker", "role", "at", "status", "confidence", "importance", "source"),
         *("trust", "subject", "predicate", "object", "valid_from", "valid_to", "ended_by", "client"),
         *("own_trust", "withheld", "replaces", "functional", "checked", "project", "metadata", "refers_to"),
     ),
 }
-"""The properties of new nodes, by label. Labels are created in this order."""
+"""The properties of new nodes, by label, apart from ``space``. Labels are created in this order."""
 
 _DETAIL: Final = {"Session": ", n.last", "Entity": ", n.name"}
-_FIND: Final = {
-    label: f"MATCH (n:{label} {{{keys[0]}: $key}}) RETURN id(n){_DETAIL.get(label, '')}"
-    for label, keys in PROPERTIES.items()
-} | {"Concept": "MATCH (n:Concept {key: $key}) WHERE NOT n:Memory RETURN id(n)"}
+_NAMED: Final = {"Session": "", "Entity": "", "Concept": " AND NOT n:Memory"}
+"""The labels whose keys are unique only within a space, each with a further condition."""
 _PLANNED: Final = -1
 _ENDS_MAX: Final = 12
 """Relationships that are created together with a node. Each adds a MATCH, so further ones are created in a batch."""
@@ -65,27 +64,33 @@ class Writes:
     def find(self, node: Node) -> bool:
         """Return whether a node exists or is buffered."""
         if node not in self._ids:
-            found = self._call.rows(_FIND[node[0]], key=node[1])
+            found = self._call.rows(_finding(node[0], any(node[2:])), key=node[1], space="".join(node[2:]))
             self._ids[node] = found[0][0] if found else None
             if found and node[0] in _DETAIL:
                 self.details[node] = found[0][1]
         return self._ids[node] is not None
 
-    def create(self, label: str, properties: dict[str, Value], type: str = "") -> Node:
-        """Buffer a new node. ``type`` is an optional second label, written as ``:Fact``."""
-        node = label, str(properties[PROPERTIES[label][0]])
+    def node(self, label: str, key: str, space: str | None) -> Node:
+        """Identify a node of a memory in ``space``."""
+        return (label, key, around(self._call, space)) if label in _NAMED else (label, key)
+
+    def create(self, label: str, properties: dict[str, Value], space: str | None, type: str = "") -> Node:
+        """Buffer a new node of a memory in ``space``. ``type`` is an optional second label, written as ``:Fact``."""
+        node = self.node(label, str(properties[PROPERTIES[label][0]]), space)
+        if label != "Memory" or space is None:
+            properties["space"] = stored(self._call, node[2] if label in _NAMED else space)
         self._nodes.setdefault((label, type), {})[node] = properties
         self._ids[node] = _PLANNED
         return node
 
-    def named(self, label: str, name: str) -> Node:
+    def named(self, label: str, name: str, space: str | None) -> Node:
         """Find an entity or concept by name, ignoring case, or buffer a new one."""
-        node = label, key_of(name)
-        return node if self.find(node) else self.create(label, {"key": node[1], "name": name})
+        node = self.node(label, key_of(name), space)
+        return node if self.find(node) else self.create(label, {"key": node[1], "name": name}, space)
 
-    def spelled(self, subject: str) -> str:
+    def spelled(self, subject: str, space: str | None) -> str:
         """Return the canonical spelling of a subject, which is the name of its entity."""
-        node = self.named("Entity", subject)
+        node = self.named("Entity", subject, space)
         new = self._nodes["Entity", ""].get(node)
         return str(new["name"] if new else self.details[node])
 
@@ -115,12 +120,13 @@ class Writes:
                     ends[node].append((relation, is_out, other))
                     del self._links[link]
         groups: dict[_Shape, list[Node]] = defaultdict(list)
-        for node, around in ends.items():
-            groups[tuple((relation, is_out) for relation, is_out, _ in around)].append(node)
+        for node, linked in ends.items():
+            groups[tuple((relation, is_out) for relation, is_out, _ in linked)].append(node)
         for shape, members in groups.items():
             rows = [{k: v for k, v in nodes[n].items() if v is not None} | self._ends_of(ends[n]) for n in members]
             given = set[str]().union(*rows)
-            statement = _creation(label + type, tuple(key for key in PROPERTIES[label] if key in given), shape)
+            keys = tuple(key for key in (*PROPERTIES[label], "space") if key in given)
+            statement = _creation(label + type, keys, shape)
             for node, (id,) in zip(members, self._call.rows(statement, rows=rows), strict=True):
                 self._ids[node] = id
 
@@ -148,6 +154,12 @@ def check_hold(id: str, held: Value) -> None:
     """Raise ``ArgumentError`` if a memory that is about to be forgotten or to get an expiry is on hold."""
     if held:
         raise ArgumentError(f"Memory `{id}` is on hold.", hint="Its owner can release it in `memoradb window`.")
+
+
+@lru_cache
+def _finding(label: str, is_in_space: bool) -> str:
+    where = f" WHERE {in_space('n', is_in_space)}{_NAMED[label]}" if label in _NAMED else ""
+    return f"MATCH (n:{label} {{{PROPERTIES[label][0]}: $key}}){where} RETURN id(n){_DETAIL.get(label, '')}"
 
 
 @lru_cache(256)

@@ -3,19 +3,21 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from typing import TYPE_CHECKING, Any, Final
+from itertools import compress
+from typing import TYPE_CHECKING, Any, Final, TypeAlias
 
 import numpy as np
 from msgspec import Struct
 
 from memoradb.core.cache import Cache, LruPolicy
 from memoradb.core.origin import Origin
+from memoradb.memql.changes import seen_changes
 from memoradb.storage.view import Element, GraphView
 
 from ..activity.question_log import ITEMS_MAX, excerpt
 from ..schema import BOOKKEEPING
 from ..storing.rejection import KEYS
-from .undo import undone_by
+from .undo import id_of, undone_by
 
 if TYPE_CHECKING:
     from memoradb.memql.past import Commit
@@ -28,6 +30,9 @@ CACHE_BYTES: Final = 32 << 20
 _ITEM_BYTES: Final = 400
 """The approximate size of a digest, and of each memory in it."""
 _STORES: Final = ("memory.store", "memory.storeAll")
+
+Seen: TypeAlias = set[int] | None
+"""The ids of the nodes whose changes in a commit the caller sees, or None if it sees all."""
 
 
 class Digest(Struct, frozen=True):
@@ -65,7 +70,7 @@ class Journal:
             block = self._blocks.get(start) or []
             after = block[-1].position if block else start
             if after < upto:
-                block = block + [self._read(call.context.view, commit) for commit in history.changes(after, upto)]
+                block = block + [self._read(call.context.view, *one) for one in _commits(call, after, upto)]
                 self._blocks.put(start, block, _ITEM_BYTES * sum(len(digest.memories) + 1 for digest in block))
             yield from (digest for digest in reversed(block) if digest.position <= upto)
             upto = start
@@ -77,8 +82,8 @@ class Journal:
             transaction, undone = self._undos[transaction], not undone
         return undone
 
-    def _read(self, view: GraphView, commit: Commit) -> Digest:
-        digest = _digest(view, commit)
+    def _read(self, view: GraphView, commit: Commit, seen: Seen) -> Digest:
+        digest = _digest(view, commit, seen)
         for number in digest.undoes:
             self._undos[number] = max(digest.transaction, self._undos.get(number, 0))
         if digest.kind and digest.origin.principal:
@@ -86,18 +91,34 @@ class Journal:
         return digest
 
 
-def _digest(view: GraphView, commit: Commit) -> Digest:
+def _commits(call: Call, after: int, upto: int) -> Iterator[tuple[Commit, Seen]]:
+    """Yield the commits of which the caller sees something."""
+    past, spaces = call.context.past, call.context.caller.spaces
+    assert past is not None
+    if spaces is None:
+        return ((commit, None) for commit in past.history.changes(after, upto))
+    return (
+        (commit, {id_of(one.start or one.element) for one in changes if one.kind == "node" or one.start})
+        for commit, changes in seen_changes(past, after, upto, spaces)
+    )
+
+
+def _digest(view: GraphView, commit: Commit, seen: Seen) -> Digest:
+    def are_seen(ids: Any) -> Any:
+        return np.ones(len(ids), np.bool_) if seen is None else np.isin(ids, list(seen))
+
     changes, origin = commit.changeset, commit.changeset.origin or Origin()
     texts: dict[Any, Any] = {}
     effects: list[str] = []
     for new in changes.new_nodes:
         if "Memory" in new.labels and {"id", "content"} <= new.properties.keys():
-            texts.update(zip(map(str, new.properties["id"].values()), new.properties["content"].values(), strict=True))
+            pairs = zip(map(str, new.properties["id"].values()), new.properties["content"].values(), strict=True)
+            texts.update(pairs if seen is None else compress(pairs, are_seen(new.first_id + np.arange(new.count))))
     is_store = origin.tool in _STORES or (bool(texts) and origin.tool != "memory.update")
 
     def touch(ids: Any, key: str, values: Any = None) -> None:
         slots = view.slots_of_ids(Element.NODE, ids)
-        rows = np.flatnonzero(slots >= 0)
+        rows = np.flatnonzero(slots >= 0 if seen is None else (slots >= 0) & are_seen(ids))
         rows = rows[view.has_label(slots[rows], "Memory")]
         names = map(str, view.property(Element.NODE, slots[rows], "id").values())
         for id, value in zip(names, values.take(rows).values() if values else [None] * len(rows), strict=True):
@@ -115,7 +136,7 @@ def _digest(view: GraphView, commit: Commit) -> Digest:
             touch(links.sources[[end < 0 or not view.item(Element.NODE, end, "raw") for end in ends]], "repeated")
         elif not texts:
             touch(links.sources, "relationships")
-    if len(changes.delete_nodes):
+    if are_seen(changes.delete_nodes).any():
         effects.append("deleted")
     is_operation = (origin.tool or "").startswith("memory.") and (changes.size or changes.notes)
     return Digest(

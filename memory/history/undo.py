@@ -60,6 +60,7 @@ _SUPERSEDED: Final = f"{_MEMORY} MATCH (m)<-[:SUPERSEDES]-(n) RETURN n.id"
 _RESTING: Final = f"""\
 UNWIND $nodes AS node MATCH (m:Memory) WHERE id(m) = node
 MATCH (m)<-[r:{"|".join(RESTS_ON)}]-(other:Memory) WHERE NOT other.status IN {list(FORGOTTEN)}
+  AND coalesce(other.space, '') = coalesce(m.space, '')
 RETURN node, id(r), id(other),
   other {{.id, content: CASE WHEN other.withheld THEN '(withheld)' ELSE other.content END}}"""
 _REPEATED: Final = """\
@@ -115,7 +116,9 @@ class _Undoing:
         self._new = {id_of(change.element) for change in nodes if change.change == "created"}
         labels = {node: self._labels(node) for node in checked([id_of(change.element) for change in nodes])}
         self._nodes = [node for node in labels if "Memory" in labels[node]]
-        is_store = not self._new.isdisjoint(self._nodes)
+        self._separates = "memory_entity" in commit.changeset.drop_indexes
+        """Whether the transaction also gave each space its own entities, which stays."""
+        is_store = self._separates or not self._new.isdisjoint(self._nodes)
         self._settings = [] if is_store else [node for node in labels if {*labels[node]} & {*_SETTINGS}]
         if not is_store:  # other changes only create entities, which stay
             entities = (node for node in labels if "Entity" in labels[node])
@@ -150,6 +153,8 @@ class _Undoing:
     def _is_reverted(self, type: str | None, start: int, end: int) -> bool:
         """Return whether a relationship is one of an existing memory. New memories keep theirs when retracted."""
         owner = end if type == "DECIDED" else start
+        if self._separates and type == "ABOUT":
+            return False
         return type in _LINKS and owner not in self._new and "Memory" in self._labels(owner)
 
     def run(self) -> list[str]:
@@ -293,13 +298,13 @@ class _Undoing:
             )
 
     def _put_back_setting(self, node: int, mine: _Version) -> None:
-        names = _different(mine.before, mine.after) - {"name", "key"}
+        names = _different(mine.before, mine.after) - {"name", "key", "space"}
         values = {name: mine.before.get(name) for name in sorted(names)}
         self._call.rows(_SET_OTHER, node=node, values=values)
         if "functional" in values:
             self._topics += topics_of(self._call, mine.after["name"])
         if "aliases" in values:
-            self._topics += topics_about(self._call, [mine.after["name"]])
+            self._topics += topics_about(self._call, [mine.after["name"]], mine.after.get("space"))
 
 
 def _adds_claim(version: _Version) -> bool:

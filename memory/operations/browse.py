@@ -7,6 +7,7 @@ from typing import Annotated, Any, Final, Unpack
 from memoradb.core.temporal import DateTime
 
 from ..call import Call
+from ..graph.spaces import Further, Searched, searched
 from ..operation import Limit, Skip, operation
 from ..search.traversal import Connection, connections, named_nodes
 from ..selection import SHOWN, Remembered, Selection, conditions, shown
@@ -63,7 +64,7 @@ UNWIND $nodes AS node MATCH (n) WHERE id(n) = node
 MATCH (n)<-[:ABOUT]-(m:Memory) WHERE {where}
 WITH m, count(n) AS shared ORDER BY shared DESC, m.at DESC, m.id DESC SKIP $skip LIMIT $limit
 {SHOWN}"""
-    nodes = list(dict.fromkeys(node for name in names for node in named_nodes(call, name)))
+    nodes = list(dict.fromkeys(node for name in names for node in named_nodes(call, name, parameters["spaces"])))
     parameters |= {"nodes": nodes, "skip": skip, "limit": limit}
     return call.giving(list(shown(call, text, parameters)) if nodes else [])
 
@@ -77,11 +78,12 @@ def explore(
     relations: Annotated[
         list[str] | str | None, "Only relationships of these types, such as about or supports."
     ] = None,
-    space: Annotated[str | None, "The space to search. If omitted, only memories without a space."] = None,
+    space: Searched = None,
+    spaces: Further = None,
     limit: Limit = 50,
 ) -> list[Connection]:
     """List the relationships around a memory, person or topic, nearest first."""
-    found = connections(call, start, depth, relations, space, limit)
+    found = connections(call, start, depth, relations, searched(call, space, spaces), limit)
     ends = (end for connection in found for end in (connection.source, connection.target))
     call.given = list({end.id: end.text for end in ends if end.id and end.kind == "memory"}.items())
     return found

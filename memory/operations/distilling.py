@@ -111,7 +111,7 @@ def new_settings(model: str, endpoint: str, command: list[str] | None, context: 
     return Settings(model, endpoint and checked_url(endpoint), command or [], context, 0, [], None, 0)
 
 
-@operation(writes=True)
+@operation(writes=True, action=Action.SET_MEMORY)
 def distil(call: Call) -> ModelSet:
     """Count all sessions as finished, and let the model start now. It works in the background; see `distilling`."""
     if (settings := settings_of(call)) is None:
@@ -135,6 +135,9 @@ def distilling(call: Call, *, limit: Limit = 10) -> Distilling:
     from ..distilling import jobs
 
     settings, usage = settings_of(call), Usage.read(call)
+    if call.context.caller.is_restricted:  # the model's costs, errors and address concern all spaces
+        usage = Usage()
+        settings = settings and msgspec.structs.replace(settings, command=[settings.model or "a command"])
     queue, failures = (jobs.waiting(call, settings), jobs.failures(call, settings)) if settings else ([], {})
     alive = [job for job in queue if failures.get(job.key, 0) < jobs.ATTEMPTS]
     due, rows = sum(job.is_due for job in alive), list[Any](call.rows(_RUNS, limit=limit))

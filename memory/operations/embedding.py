@@ -69,5 +69,7 @@ def embedder(call: Call) -> Progress:
     active = questions.name if questions else None
     if wanted is None:
         return Progress(None, active)
+    if call.context.caller.is_restricted:  # the counts and errors concern all spaces
+        return Progress(wanted.questions.name, active, wanted.questions.name == active)
     error = str(failure) if (failure := wanted.error) else None
     return Progress(wanted.questions.name, active, wanted.is_ready, wanted.waiting, error, wanted.skipped)

@@ -6,6 +6,7 @@ from typing import Annotated, Any, Final
 
 from msgspec import Struct
 
+from memoradb.core.caller import Action
 from memoradb.core.errors import ArgumentError, HistoryUnavailable
 from memoradb.core.temporal import DateTime, at_instant
 
@@ -14,10 +15,12 @@ from ..fields import Choice
 from ..graph.facts import settle_again, topics_of
 from ..graph.names import IS_OF_SUBJECT, Names
 from ..graph.predicates import Predicate, predicate_name, spellings
+from ..graph.spaces import Further, Searched, searched
 from ..inputs import Moment
 from ..local_time import bound, has_passed
 from ..operation import Limit, Skip, Written, operation
 from ..schema import CURRENT, IS_MEMORY, make_schema
+from ..selection import condition_of
 from .curate import Reason
 
 _BELIEVED: Final = [*CURRENT, "ended"]
@@ -74,7 +77,8 @@ def facts(
     at: Annotated[Moment | None, "When the facts were true; by default `believed`, or now."] = None,
     believed: Annotated[Moment | None, "Answer from what was stored at this time, ignoring later corrections."] = None,
     which: Annotated[Which | str, "The facts `holding` at that time, `ended` by then, or `all`."] = "holding",
-    space: Annotated[str | None, "The space to search. If omitted, only memories without a space."] = None,
+    space: Searched = None,
+    spaces: Further = None,
     limit: Limit = 100,
     skip: Skip = 0,
 ) -> list[DatedFact]:
@@ -82,19 +86,19 @@ def facts(
     now = believed or call.now
     at = at or now
     assert isinstance(now, DateTime) and isinstance(at, DateTime)
-    names = Names(call)
-    subjects = {} if subject is None else names.subjects(names.meant(subject, {}))
+    within = searched(call, space, spaces)
+    subjects = {} if subject is None else _subjects(call, subject, within or [""])
     needs_past = believed and not (subject and _is_unchanged(call, subjects, now))
     condition, order = _WHICH[which]
     lines = [
         ("AS OF $believed " if needs_past else "") + (_OF_ALL if subject is None else _OF_SUBJECT),
-        f"  AND m.status IN {_BELIEVED} AND m.space {'IS NULL' if space is None else '= $space'}"
+        f"  AND m.status IN {_BELIEVED} AND {condition_of(within)}"
         + ("" if predicate is None else " AND m.predicate IN $predicates"),
         f"  AND {condition} AND {IS_MEMORY}",
         f"WITH m ORDER BY {order} DESC, id(m) DESC SKIP $skip LIMIT $limit",
         _SHOWN,
     ]
-    given: dict[str, Any] = {**subjects, "believed": believed, "space": space, "skip": skip, "limit": limit}
+    given: dict[str, Any] = {**subjects, "believed": believed, "spaces": within, "skip": skip, "limit": limit}
     given["predicates"] = list(spellings(predicate_name(predicate or "")))
     try:
         rows = call.rows("\n".join(lines), **given, after=bound(at_instant(at.utc_ns() + 1, 0)))
@@ -111,6 +115,12 @@ def facts(
         one.status = "ended" if has_passed(one.valid_to, now.utc_ns()) else one.status
     call.given = [(one.id, one.fact) for one in found]
     return found
+
+
+def _subjects(call: Call, subject: str, spaces: list[str]) -> dict[str, Any]:
+    """Return the parameters of ``IS_OF_SUBJECT`` for the names that a subject has in any of some spaces."""
+    each = [names.subjects(names.meant(subject, {})) for names in (Names(call, space) for space in spaces)]
+    return {name: [value for one in each for value in one[name]] for name in each[0]}
 
 
 def _is_unchanged(call: Call, subjects: dict[str, Any], since: DateTime) -> bool:
@@ -130,7 +140,7 @@ class Declared(Written):
     restored: Annotated[list[str], "Ids of the facts that are current again."]
 
 
-@operation(writes=True)
+@operation(writes=True, action=Action.SET_MEMORY)
 def declare(
     call: Call,
     predicate: Annotated[str, "A predicate, such as works_at."],

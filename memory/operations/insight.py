@@ -29,6 +29,8 @@ _KINDS: Final = f"""\
 MATCH (m:Memory) WHERE m.status IS NOT NULL
 RETURN labels(m), m.status, m.space, count(*),
   {HAS_LAPSED}"""
+_NAMES: Final = "MATCH (n:{0}) RETURN count(DISTINCT CASE WHEN n:Memory THEN id(n) ELSE coalesce(n.{1}, id(n)) END)"
+"""A name counts once, in however many spaces it has a node."""
 _OPEN_SPACES: Final = "MATCH (m:Memory) WHERE m.withheld IS NULL RETURN DISTINCT m.space"
 _FIRST: Final = """\
 MATCH (m:Memory) WHERE m.at IS NOT NULL AND m.status IS NOT NULL
@@ -107,10 +109,11 @@ def statistics(
         statuses["ended" if has_lapsed else status] += count
         if status in CURRENT and not has_lapsed:
             types.update({label.lower(): count for label in labels if label != "Memory"})
-    labels = ("Session", "Entity", "Concept")
-    sessions, entities, concepts = (call.rows(f"MATCH (n:{label}) RETURN count(n)")[0][0] for label in labels)
-    oldest, newest = (call.rows(_FIRST.format(order))[0][0] for order in ("ASC", "DESC"))
     spaces = {row[2] for row in rows if row[2] is not None}
+    counting = _NAMES if spaces else "MATCH (n:{0}) RETURN count(n)"
+    keys = {"Session": "id", "Entity": "key", "Concept": "key"}
+    sessions, entities, concepts = (call.rows(counting.format(*named))[0][0] for named in keys.items())
+    oldest, newest = (call.rows(_FIRST.format(order))[0][0] for order in ("ASC", "DESC"))
     if call.is_by_model and spaces - {space for _, status, space, *_ in rows if status in CURRENT}:
         spaces &= {space for (space,) in call.rows(_OPEN_SPACES)}
     call.given = []

@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import Annotated, Any
 
 from ..call import Call
+from ..graph.spaces import written
 from ..operation import Written, operation
 from ..text.secrets import Masked
 
@@ -43,5 +44,9 @@ def add(
     from ..storing.chats import add_messages
     from ..text.chat_messages import read_messages
 
-    shared = {"space": space or None, "project": project, "metadata": metadata}
+    shared = {
+        "space": written(call, space) if space or call.context.caller.spaces else None,
+        "project": project,
+        "metadata": metadata,
+    }
     return add_messages(call, read_messages(messages), session, shared)

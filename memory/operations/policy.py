@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import Annotated, Final, TypedDict, Unpack
 
+from memoradb.core.caller import Action
 from memoradb.core.errors import ArgumentError
 
 from ..call import Call
@@ -31,7 +32,7 @@ class Rules(TypedDict, total=False):
     types: Annotated[list[MemoryType] | list[str] | str | None, "Withhold memories of these types."]
     clients: Annotated[list[str] | str | None, "Withhold memories from these clients."]
     spaces: Annotated[list[str] | str | None, "Withhold memories in these spaces."]
-    allow_query: Annotated[bool | None, "Let models keep MemQL, although it reads withheld memories."]
+    allow_query: Annotated[bool | None, "Let the MemQL of models read withheld memories too."]
     days: Annotated[int | None, "Days after which an undecided memory leaves the review.", Range(1, 36_500)]
 
 
@@ -47,7 +48,7 @@ def policy(call: Call) -> Policy:
     return policy_of(call.context.view)
 
 
-@operation(writes=True)
+@operation(writes=True, action=Action.SET_MEMORY)
 def set_policy(
     call: Call,
     *,

@@ -14,6 +14,7 @@ from ..call import Call
 from ..editing.changes import Known
 from ..graph.facts import settle_again
 from ..graph.projects import LABEL, present_name
+from ..graph.spaces import IN_SPACES, around, stored, written
 from ..local_time import local
 from ..operation import Written, operation
 from ..schema import CURRENT, IS_MEMORY
@@ -23,13 +24,17 @@ _COUNTS: Final = f"""\
 MATCH (m:Memory) WHERE m.project >= '' AND {IS_MEMORY}
 RETURN m.project AS name, count(CASE WHEN m.status IN {list(CURRENT)} THEN 1 END), max(m.at) AS last
 ORDER BY last DESC, name"""
-_ORIGINS: Final = f"MATCH (p:{LABEL}) WHERE p.project <> p.origin RETURN p.project, collect(p.origin)"
+_ORIGINS: Final = f"MATCH (p:{LABEL}) WHERE p.project <> p.origin RETURN p.project, collect(DISTINCT p.origin)"
 _MOVE: Final = """\
 WITH m, m.project AS old SET m.project = $to, m.version = coalesce(m.version, 1) + 1
 RETURN m.id, m.subject, m.predicate, m.space, old"""
 _POINT: Final = f"""\
-MERGE (:{LABEL} {{origin: $old}})
-WITH 1 AS once MATCH (p:{LABEL}) WHERE $old IN [p.origin, p.project] SET p.project = $new"""
+OPTIONAL MATCH (p:{LABEL} {{origin: $old}}) WHERE coalesce(p.space, '') = coalesce($space, '')
+FOREACH (_ IN CASE WHEN p IS NULL THEN [1] END | CREATE (:{LABEL} {{origin: $old, space: $space}}))
+WITH DISTINCT 1 AS once
+MATCH (p:{LABEL}) WHERE $old IN [p.origin, p.project] AND coalesce(p.space, '') = coalesce($space, '')
+SET p.project = $new"""
+_SPACES: Final = "MATCH (m:Memory) WHERE m.project = $old RETURN DISTINCT coalesce(m.space, '')"
 
 
 class Project(Struct):
@@ -76,8 +81,11 @@ def rename_project(
     if not new:
         raise ArgumentError("A project needs a name.", hint="`move` makes memories hold everywhere.")
     new = to.strip() if new == old else new  # an earlier name is taken again
-    call.rows(_POINT, old=old, new=new)
-    return _move(call, "MATCH (m:Memory) WHERE m.project = $old", new, old=old)
+    rights, spaces = call.context.caller.spaces, [space for (space,) in call.rows(_SPACES, old=old)]
+    spaces = [space for space in spaces if rights is None or space in rights.write] or [written(call, str(spaces[0]))]
+    for space in dict.fromkeys(around(call, space) for space in spaces):
+        call.rows(_POINT, old=old, new=new, space=stored(call, space))
+    return _move(call, f"MATCH (m:Memory) WHERE m.project = $old AND {IN_SPACES}", new, old=old, spaces=spaces)
 
 
 @operation(writes=True)

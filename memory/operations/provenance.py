@@ -12,6 +12,7 @@ from msgspec import Struct
 from memoradb.core.temporal import DateTime, at_instant
 
 from ..call import Call
+from ..graph.spaces import Further, Searched, searched
 from ..inputs import Moment
 from ..operation import Limit, Skip, operation
 from ..schema import MemoryType
@@ -111,7 +112,8 @@ def stale(
     since: Annotated[Moment | None, "Ignore sources that ended or changed before this time."] = None,
     *,
     types: Annotated[list[MemoryType] | list[str] | str | None, "By default decision and summary."] = None,
-    space: Annotated[str | None, "The space to search. If omitted, only memories without a space."] = None,
+    space: Searched = None,
+    spaces: Further = None,
     all_spaces: Annotated[bool, "Search all spaces instead."] = False,
     limit: Limit = 20,
     skip: Skip = 0,
@@ -120,7 +122,7 @@ def stale(
     from .provenance_answers import stale_memories
 
     assert since is None or isinstance(since, DateTime)
-    within = ... if all_spaces else space
+    within = None if all_spaces else searched(call, space, spaces)
     found = stale_memories(call, types or ["decision", "summary"], within, since, skip + limit)[skip:]
     call.given = list({one.id: one.content for memory in found for one in (memory, *memory.because)}.items())
     return found

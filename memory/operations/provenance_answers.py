@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator
 from itertools import islice
-from types import EllipsisType
 from typing import Any, Final, TypeVar
 
 import numpy as np
@@ -18,6 +17,7 @@ from memoradb.storage.view import Direction, Element
 
 from ..activity.question_log import excerpt
 from ..call import Call
+from ..graph.spaces import searched
 from ..graph.writes import no_memory
 from ..provenance.derivation import DEPENDANTS, grouped, read, slots_of
 from ..provenance.sources import add_marks
@@ -38,7 +38,7 @@ def slot_in(call: Call, id: str, space: str | None) -> int:
     """Return the slot of a memory, or raise ``EntityNotFound`` unless it is in the space."""
     for node, own, withheld in call.rows(_FIND, id=id):
         check_not_withheld(call, id, withheld)
-        if own != space:
+        if (own or "") not in searched(call, space):
             raise EntityNotFound(f"There is no memory `{id}` in this space.", hint="Give the memory's `space`.")
         return call.context.view.slot_of_id(_NODE, node)
     raise no_memory(id)
@@ -110,9 +110,9 @@ def _steps(call: Call, last: int) -> Iterator[Step]:
 
 
 def stale_memories(
-    call: Call, types: Iterable[str], space: str | EllipsisType | None, since: DateTime | None, count: int
+    call: Call, types: Iterable[str], spaces: list[str] | None, since: DateTime | None, count: int
 ) -> list[Stale]:
-    """Return the newest stale memories of some types that are current, in one space or, for ``...``, in all."""
+    """Return the newest stale memories of some types that are current, in some spaces or in all."""
     view, found = call.context.view, list[Stale]()
     typed = BitMap().union(*(view.nodes_with_label(type.capitalize()) for type in types))
     left: IntArray = np.array((typed & view.nodes_with_label("Memory")).to_array(), np.int64)[::-1]
@@ -122,7 +122,8 @@ def stale_memories(
         staleness = Staleness(call, batch, since)
         slots = np.array(sorted(staleness.stale.keys() & batch.tolist(), reverse=True), np.int64)
         for slot, own, status, end, at in read(call, slots, "space", "status", "valid_to", "at"):
-            if space not in (..., own) or status in (*FORGOTTEN, "pending") or lapse_of(call, status, end, None):
+            is_elsewhere = spaces is not None and (own or "") not in spaces
+            if is_elsewhere or status in (*FORGOTTEN, "pending") or lapse_of(call, status, end, None):
                 continue
             because: list[Changed] = []
             for cause in islice(staleness.causes(slot), CAUSES_MAX):

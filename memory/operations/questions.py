@@ -8,10 +8,11 @@ from typing import Annotated, Any, Final
 
 from msgspec import Struct
 
+from memoradb.core.caller import Action
 from memoradb.core.errors import ArgumentError
 from memoradb.core.temporal import DateTime, at_instant
 
-from ..activity.question_log import ITEMS_MAX, OFF, Asked, QuestionLog, excerpt
+from ..activity.question_log import ITEMS_MAX, OFF, Asked, QuestionLog, VisibleQuestions, excerpt
 from ..call import Call
 from ..operation import Limit, Written, operation
 from .browse import concepts, explore, recent
@@ -88,7 +89,7 @@ class Recording(Written):
     recording: Annotated[bool, "Whether questions are recorded."]
 
 
-@operation(writes=True)
+@operation(writes=True, action=Action.SET_MEMORY)
 def record_questions(call: Call, enabled: Annotated[bool, "Whether to record them."]) -> Recording:
     """Stop or resume recording what clients ask. Questions that are already recorded stay."""
     log_of(call)  # a model may not switch off the record of what it asks
@@ -97,7 +98,7 @@ def record_questions(call: Call, enabled: Annotated[bool, "Whether to record the
     return Recording(enabled)
 
 
-def log_of(call: Call) -> QuestionLog:
+def log_of(call: Call) -> QuestionLog | VisibleQuestions:
     """Return the record. It holds other clients' prompts, so models may not read it, even in a statement."""
     if call.is_by_model:
         raise ArgumentError("The record of questions is not available to assistants.", hint="Open `memoradb window`.")

@@ -6,6 +6,7 @@ from typing import Annotated, Unpack
 
 from ..call import Call
 from ..graph.projects import Current, present_names
+from ..graph.spaces import Further, Searched, searched
 from ..operation import Limit, Range, Skip, operation
 from ..recall.stages import recall_stages
 from ..search.context import Context, context_of
@@ -43,14 +44,16 @@ def similar(
     to: Annotated[str, "A text, or the id of a memory."],
     *,
     limit: Limit = 10,
-    space: Annotated[str | None, "The space to search. If omitted, only memories without a space."] = None,
+    space: Searched = None,
+    spaces: Further = None,
     current_project: Annotated[list[str] | str | None, "Leave out the memories of other projects than this."] = None,
 ) -> list[Similar]:
     """Find memories like a text or another memory, in wording or with a model in meaning, most similar first."""
     known = call.rows("MATCH (m:Memory {id: $id}) WHERE m.withheld IS NULL RETURN m.content, m.space", id=to)
     text, own = known[0] if known else (to, space)
-    projects = present_names(call, current_project) if current_project else None
-    found = similar_to(call, text, own if space is None else space, limit + 1, projects)
+    within = searched(call, str(own or "") if known and space is None and spaces is None else space, spaces)
+    projects = present_names(call, current_project, within) if current_project else None
+    found = similar_to(call, text, within, limit + 1, projects)
     return call.giving([memory for memory in found if memory.id != to][:limit])
 
 

@@ -9,10 +9,12 @@ import msgspec
 from ..activity.conversations import Conversation
 from ..call import Call
 from ..graph.projects import present_names
+from ..graph.spaces import Further, Searched
 from ..operation import Range, operation
 from ..reminding import CAPTURED
 from ..reminding.offer import Offer, Situation
 from ..schema import CURRENT
+from ..selection import spaces_of
 
 if TYPE_CHECKING:
     from ..recall.space import Space
@@ -28,7 +30,8 @@ class Setting(TypedDict, total=False):
     current_project: Annotated[list[str] | str | None, "The project being worked in, or its several names."]
     branch: Annotated[str | None, "The git branch, or outside a repository the folder."]
     session: Annotated[str | None, "The client's id of the conversation. With it, a memory is given once."]
-    space: Annotated[str | None, "The space to search. If omitted, only memories without a space."]
+    space: Searched
+    spaces: Further
 
 
 class Briefing(msgspec.Struct):
@@ -101,9 +104,10 @@ def _brief(call: Call, space: Space, situation: Situation, offer: Offer, budget_
 def _located(call: Call, setting: Any) -> tuple[Space, Situation]:
     from ..recall.space import Space  # loads NumPy
 
-    projects, session = present_names(call, setting["current_project"]), setting["session"]
-    situation = Situation(setting["space"], projects, setting["branch"], session and f"{CAPTURED}:{session}")
-    return Space(call, situation.space, CURRENT), situation
+    spaces = spaces_of(call, setting)
+    projects, session = present_names(call, setting["current_project"], spaces), setting["session"]
+    situation = Situation(spaces, projects, setting["branch"], session and f"{CAPTURED}:{session}")
+    return Space(call, spaces, CURRENT), situation
 
 
 def _handed_over(offer: Offer, conversation: Conversation, is_briefed: bool) -> tuple[str, list[str]]:

@@ -15,6 +15,7 @@ from ..activity.question_log import excerpt
 from ..call import Call
 from ..editing.changes import forget_all
 from ..graph.facts import settle_again
+from ..graph.spaces import is_limited, written
 from ..graph.writes import check_lock
 from ..local_time import bound
 from ..operation import Range, Skip, Written, operation
@@ -35,11 +36,11 @@ OPTIONAL MATCH (m)-[:IN_SESSION]->(s)
 WITH s, max(id(m)) AS node, count(*) AS memories
 MATCH (last) WHERE id(last) = node
 WITH s, memories, node, last.at AS at ORDER BY at DESC, node DESC SKIP $skip LIMIT $limit
-RETURN s.id AS session, s.title AS title, at, memories"""
+RETURN s.id AS session, s.title AS title, at, memories, id(s) AS node"""
 _FIRST: Final = "m.at >= $start AND m.at < $end WITH m ORDER BY m.at, id(m) LIMIT $shown"
 _INSIDE: Final = f"""\
 UNWIND $sessions AS session
-CALL (session) {{ MATCH (:Session {{id: session}})<-[:IN_SESSION]-(m) WHERE {_FIRST} RETURN m }}
+CALL (session) {{ MATCH (s)<-[:IN_SESSION]-(m) WHERE id(s) = session AND {_FIRST} RETURN m }}
 RETURN session, m.id, m.content, m.status ORDER BY m.at, id(m)"""
 _OUTSIDE: Final = f"""\
 MATCH (m:Memory) WHERE NOT EXISTS {{ (m)-[:IN_SESSION]->() }} AND {_FIRST}
@@ -90,11 +91,11 @@ def timeline(
         given: dict[str, Any] = {"start": bound(before), "end": bound(end), "skip": skip, "limit": limit - len(found)}
         statements.append(Template(_SESSIONS).substitute({name: repr(value) for name, value in given.items()}))
         sessions = call.rows(_SESSIONS, **given)
-        names = [session for session, *_ in sessions]
+        names = [node for *_, node in sessions]
         rows = call.rows(_INSIDE, **given, sessions=names, shown=shown)
         rows += call.rows(_OUTSIDE, **given, shown=shown) if None in names else []
-        for place, (session, title, at, total) in enumerate(sessions, skip):
-            own = (row for row in rows if row[0] == session)
+        for place, (session, title, at, total, node) in enumerate(sessions, skip):
+            own = (row for row in rows if row[0] == node)
             memories = [Mentioned(str(id), excerpt(str(text)), status or "active") for _, id, text, status in own]
             found.append(Conversation(date, place, session, title, at, total, memories))
         skip = 0
@@ -151,6 +152,8 @@ def undo_session(
     Its memories are retracted, with what was distilled from them. Those that it superseded are restored, and its
     repetitions no longer count as sources.
     """
+    if call.context.caller.spaces is not None and (space is not None or is_limited(call)):
+        space = written(call, space) or ""
     if space and call.rows("MATCH (s:Session {id: $id}) RETURN s.id", id=session_in(session, space)):
         session = session_in(session, space)
     stored = call.rows(_STORED, session=session, space=space)

@@ -8,6 +8,7 @@ from memoradb.core.errors import ArgumentError
 
 from ..call import Call
 from ..editing.changes import forget_one
+from ..graph.spaces import written
 from ..inputs import Item
 from ..local_time import local
 from ..operation import Range, Written, operation
@@ -66,6 +67,7 @@ def summarise(
 
     if bool(session) == bool(topic):
         raise ArgumentError("`memory.summarise` needs either a `session` or a `topic`.")
+    space = written(call, space)
     quoted = _quotations(call, session, topic, space, sentences)
     (first, _), (last, _) = quoted[0], quoted[-1]
     lines = [f"Summary of {last['title']}, {' to '.join(dict.fromkeys((first['day'], last['day'])))}"]
@@ -96,7 +98,7 @@ def _quotations(
 
     from ..search.key_sentences import extract  # loads NumPy
 
-    match, nodes = (_TOPIC, named_nodes(call, topic)) if topic else (_SESSION, [])
+    match, nodes = (_TOPIC, named_nodes(call, topic, [space or ""])) if topic else (_SESSION, [])
     view, memories, room = call.context.view, list[Any](), TEXT_MAX
     for (one,) in call.rows(f"{match}\n{_SOURCES}", name=session, nodes=nodes, space=space, statuses=["active"]):
         text = str(view.item(Element.NODE, view.slot_of_id(Element.NODE, one["node"]), "content"))

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Annotated, Final
+from typing import Annotated, Any, Final
 
 from msgspec import Struct
 
@@ -20,11 +20,18 @@ MATCH (near)<-[:ABOUT]-(m:Memory)-[:ABOUT]->(t) WHERE {_CURRENT}"""
 _GROUPED: Final = """\
 WITH t, count(*) AS shared
 WHERE t:(Concept|Entity)&!Memory AND t.name IS NOT NULL AND NOT id(t) IN $near"""
+_ONCE: Final = """\
+WITH coalesce(t.key, t.name) AS key, t:Entity AS is_entity, collect(id(t)) AS nodes, min(t.name) AS name,
+  sum(shared) AS shared, min(id(t)) AS first"""
+"""Several spaces can have a node for one topic."""
 _PAGE: Final = """\
-WITH t, shared ORDER BY shared DESC, id(t) SKIP $skip LIMIT $limit
-RETURN id(t) AS node, t.name AS name, t:Entity AS is_entity, shared"""
+ORDER BY shared DESC, first SKIP $skip LIMIT $limit
+RETURN nodes, name, is_entity, shared"""
 _SIZES: Final = f"UNWIND $nodes AS node MATCH (t) WHERE id(t) = node\n{_ALL}\nRETURN id(t), count(*)"
-_NAMED: Final = "UNWIND $near AS node MATCH (t:!Memory) WHERE id(t) = node RETURN id(t), t.name, t:Entity, 0 LIMIT 1"
+_NAMED: Final = """\
+UNWIND $near AS node MATCH (t:!Memory) WHERE id(t) = node
+WITH t.key AS key, t:Entity AS is_entity, collect(t) AS each
+RETURN [t IN each | id(t)], each[0].name, is_entity, 0 LIMIT 1"""
 
 
 class Topic(Struct):
@@ -59,12 +66,15 @@ def topics(
     match = f"{_NEAR if near else _ALL}\n{_GROUPED}"
     if search:
         match += " AND toLower(t.name) CONTAINS toLower($search)"
+    match += f"\n{_ONCE}"
     text = f"{match}\n{_PAGE}"
-    centre, page = call.rows(_NAMED, **parameters), call.rows(text, **parameters)
-    sizes = {row[0]: row[1] for row in call.rows(_SIZES, nodes=[node for node, *_ in centre + page])}
+    centre = call.rows(_NAMED, **parameters)
+    rows: list[Any] = centre + call.rows(text, **parameters)
+    sizes: dict[Any, Any] = {row[0]: row[1] for row in call.rows(_SIZES, nodes=[n for row in rows for n in row[0]])}
     found = [
-        Topic(str(name), "entity" if is_entity else "concept", sizes.get(node, 0), shared or sizes.get(node, 0))
-        for node, name, is_entity, shared in centre + page
+        Topic(str(name), "entity" if is_entity else "concept", size, shared or size)
+        for nodes, name, is_entity, shared in rows
+        for size in [sum(sizes.get(node, 0) for node in nodes)]
     ]
     ((total,),) = call.rows(f"{match}\nRETURN count(*)", **parameters)
     return Topics(found.pop(0) if centre else None, found, total, with_values(text, parameters))

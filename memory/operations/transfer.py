@@ -7,6 +7,7 @@ from typing import Annotated, Any, Final, TypedDict
 from msgspec import Struct
 
 from ..call import Call
+from ..graph.spaces import written
 from ..inputs import Item, Moment
 from ..operation import operation
 from ..text.secrets import Keep, Masked
@@ -29,6 +30,12 @@ IDENTITY: Final = {
     "Distillation": "id",
 }
 """The property that identifies the nodes of each label. Of a node's labels, the first one listed counts."""
+_PER_SPACE: Final = ("Session", "Entity", "Concept", "MemoryProject", "ImportedDocument")
+
+
+def identity(label: str, value: Any, space: Any) -> Any:
+    """Return what names a node in an export: its identifying value, with its space if others can have that value."""
+    return (value, space) if label in _PER_SPACE and space and isinstance(space, str) else value
 
 
 class _File(TypedDict, total=False):
@@ -96,7 +103,7 @@ def adopted(call: Call, *, space: Annotated[str | None, "Their space."] = None) 
     """List the imported documents that can change."""
     from ..transfer.importing import adopted_documents
 
-    return adopted_documents(call, space)
+    return adopted_documents(call, rights.home if space is None and (rights := call.context.caller.spaces) else space)
 
 
 @operation(writes=True)
@@ -111,7 +118,7 @@ def end_documents(
     """End the memories of imported documents, except those that were updated or that another document has too."""
     from ..transfer.importing import end_deleted
 
-    return end_deleted(call, ids, keys or (), missing or (), space)
+    return end_deleted(call, ids, keys or (), missing or (), written(call, space))
 
 
 @operation(writes=True)

@@ -40,7 +40,10 @@ def read(call: Call, slots: IntArray, *keys: str) -> Iterator[tuple[Any, ...]]:
 
 
 def walk(call: Call, start: IntArray, direction: Direction) -> tuple[IntArray, IntArray, IntArray]:
-    """Return the memories reached, including ``start``, and the near and far ends of all links followed."""
+    """Return the memories reached, including ``start``, and the near and far ends of all links followed.
+
+    Dependants in other spaces are left out, since a change in one space changes nothing in another.
+    """
     view = call.context.view
     is_seen = np.zeros(view.nodes_top, np.bool_)
     reached, near, far = [start], [start[:0]], [start[:0]]
@@ -51,6 +54,10 @@ def walk(call: Call, start: IntArray, direction: Direction) -> tuple[IntArray, I
         if not len(links.node):
             break
         is_memory = view.has_label(links.node, "Memory")
+        if direction is DEPENDANTS and "space" in view.property_keys():
+            both = (frontier.take(links.source_position), links.node)
+            here, there = (view.property(Element.NODE, slots, "space").values() for slots in both)
+            is_memory = is_memory & np.array([(a or "") == (b or "") for a, b in zip(here, there, strict=True)])
         near.append(frontier.take(links.source_position[is_memory]))
         far.append(ends := links.node[is_memory])
         new = np.sort(ends[~is_seen.take(ends)])

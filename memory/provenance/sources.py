@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 from collections.abc import Iterable, Mapping
+from functools import partial
 from hashlib import blake2b
 from typing import Any, Final, NamedTuple
 
@@ -20,7 +21,7 @@ _SOURCES: Final = "UNWIND $ids AS id MATCH (m:Memory {id: id}) RETURN id, m.spac
 _MEMORY: Final = "MATCH (m:Memory {id: $id})"
 _INHERIT: Final = """\
 UNWIND $others AS other MATCH (m:Memory {{id: $id}}), (:Memory {{id: other}}){0}[:{1}]{2}(n:Memory)
-WHERE n <> m AND NOT n.id IN $others
+WHERE n <> m AND NOT n.id IN $others AND ('{2}' = '->' OR coalesce(n.space, '') = coalesce(m.space, ''))
 CREATE (m){0}[:{1} {{inherited_from: other}}]{2}(n) RETURN DISTINCT n.id"""
 _DISINHERIT: Final = f"{_MEMORY}-[r]-(n:Memory) WHERE r.inherited_from IN $others DELETE r RETURN n.id"
 
@@ -63,9 +64,6 @@ def basis_of(call: Call, item: Item) -> dict[str, Any]:
     if not ids:
         return {"trust": own}
     sources = {id: values for id, *values in call.rows(_SOURCES, ids=ids)}
-    for id in named:
-        if id in sources and sources[id][0] != item.get("space"):
-            raise ArgumentError(f"Memory `{id}` is in another space, so this one cannot be based on it.")
     least = min([own, *(level_of(trust) for _, trust, _ in sources.values())])
     marks = [" ".join(Mark(id, "", str(revision))) for id, (*_, revision) in sources.items() if revision]
     return {"trust": least, "own_trust": own if least < own else None, "checked": marks or None}
@@ -73,22 +71,22 @@ def basis_of(call: Call, item: Item) -> dict[str, Any]:
 
 def record_origin(call: Call, writes: Writes, memory: Node, item: Item, trust: int) -> None:
     """Plan the nodes for an item's raw text and trace, if it has them."""
-    at = item.get("at") or call.now
+    at, create = item.get("at") or call.now, partial(writes.create, space=item.get("space"))
     if text := item.get("episode"):
         said = {"text": text, "speaker": item.get("speaker"), "source": to_value(item.get("source")), "trust": trust}
-        writes.link("FROM", memory, writes.create("Episode", {"id": call.new_id(), "at": at, "raw": True, **said}))
+        writes.link("FROM", memory, create("Episode", {"id": call.new_id(), "at": at, "raw": True, **said}))
     if item.get("task") or item.get("steps"):
-        trace = writes.create("Trace", {"id": call.new_id(), "task": item.get("task"), "at": at})
+        trace = create("Trace", {"id": call.new_id(), "task": item.get("task"), "at": at})
         steps: list[Any] = item.get("steps") or [{}]
         for number, given in enumerate(steps, 1):
-            step = writes.create("Step", {"id": call.new_id(), "number": number, "thought": given.get("thought")})
+            step = create("Step", {"id": call.new_id(), "number": number, "thought": given.get("thought")})
             writes.link("STEP", trace, step)
             if used := {name: value for name, value in given.items() if name != "thought" and value is not None}:
                 if "tool" not in used:
                     raise ArgumentError(f"Step {number} has `{min(used)}`, but no `tool`.")
                 if "arguments" in used:  # properties cannot hold maps
                     used["arguments"] = json.dumps(used["arguments"], ensure_ascii=False, default=str)
-                writes.link("CALL", step, writes.create("ToolCall", {"id": call.new_id(), **used}))
+                writes.link("CALL", step, create("ToolCall", {"id": call.new_id(), **used}))
             if number == len(steps):
                 writes.link("DECIDED", step, memory)
 

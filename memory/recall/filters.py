@@ -44,7 +44,7 @@ def filters_of(space: Space, selection: Mapping[str, Any]) -> Iterator[Filter]:
         if selection.get(name) is not None:
             yield lambda rows, name=name: levels(space.property(rows, name)) >= selection[name]
     if (session := selection.get("session")) is not None:
-        yield lambda rows: _in_session(space, rows, (session, session_in(session, selection.get("space"))))
+        yield lambda rows: _in_session(space, rows, {session, *(session_in(session, name) for name in space.names)})
     for members in wanted(selection.get("metadata") or {}):
         yield partial(_have_any, _metadata(space), members)
 
@@ -110,7 +110,7 @@ def _have_any(stored: NDArray[np.object_], members: list[str], rows: IntArray) -
     return ~np.asarray(lacks_all(stored.take(rows)), np.bool_)
 
 
-def _in_session(space: Space, rows: IntArray, wanted: tuple[str, str]) -> BoolArray:
+def _in_session(space: Space, rows: IntArray, wanted: set[str]) -> BoolArray:
     sessions = sessions_of(space, rows)
     known = distinct(sessions.compress(sessions >= 0))
     names = space.view.property(Element.NODE, known, "id").values()

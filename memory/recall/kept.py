@@ -28,7 +28,7 @@ class Kept(Struct):
 
         ``inputs`` are whatever else the result depends on.
         """
-        stamp, last = view.property_stamp(self.keys) if type(view) is Snapshot else None, self._last
+        stamp, last = view.property_stamp(self.keys) if isinstance(view, Snapshot) else None, self._last
         if stamp is None:
             return compute(slots)
         if last is None or last[0] != (stamp, inputs) or not np.array_equal(last[1], slots[: len(last[1])]):

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Collection, Iterable, Iterator
 from typing import Final, TypeAlias
 
 import numpy as np
@@ -50,14 +50,16 @@ class Entities:
         self.terms: dict[int, tuple[Terms, ...]] = {}
         """The terms of each entity's name and aliases."""
 
-    def of(self, view: GraphView, analyze: Analyze) -> Entities:
-        """Return the entities of a view: these if they still hold, completed, or else new ones."""
+    def of(self, view: GraphView, analyze: Analyze, spaces: Collection[str] | None = None) -> Entities:
+        """Return the entities of some spaces or all: these if they still hold, completed, or else new ones."""
         slots = view.nodes_with_label("Entity")
-        stamp = view.property_stamp(("name", "aliases")) if type(view) is Snapshot else None
+        stamp = view.property_stamp(("name", "aliases", "space")) if isinstance(view, Snapshot) else None
         if stamp is not None and stamp == self._stamp and slots == self._slots:
             return self
         known = self if stamp is not None and stamp == self._stamp and self._slots <= slots else Entities(stamp)
         new = np.array((slots - known._slots).to_array(), np.int64)
+        if spaces is not None:
+            new = new.compress([(own or "") in spaces for own in view.property(Element.NODE, new, "space").values()])
         names, aliases = (view.property(Element.NODE, new, key).values() for key in ("name", "aliases"))
         for slot, name, others in checked(list(zip(new.tolist(), names, aliases, strict=True))):
             known._add(slot, [name, *others] if type(others) is list else [name], analyze)
@@ -76,7 +78,9 @@ class Entities:
 
     def about(self, view: GraphView, entities: Iterable[int], most: int) -> tuple[IntArray, IntArray]:
         """Return the entities that at most so many memories are about, and these. Larger ones are read only once."""
-        top, deleted = (view.relationships_top, len(view.deleted_relationships)) if type(view) is Snapshot else (-1, -1)
+        top, deleted = (
+            (view.relationships_top, len(view.deleted_relationships)) if isinstance(view, Snapshot) else (-1, -1)
+        )
         unknown = [
             slot
             for slot in entities

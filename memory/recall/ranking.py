@@ -53,6 +53,7 @@ from memoradb.storage.text.tokens import tokens
 
 from ..graph.projects import present_name, present_names
 from ..schema import CURRENT
+from ..selection import spaces_of
 from .candidates import candidates
 from .citations import Citations
 from .fading import strengths
@@ -140,7 +141,7 @@ def recall(call: Call, question: str, k: int, selection: Mapping[str, Any], lap:
     """
     statuses = {*(selection.get("statuses") or CURRENT)}
     searched = {*statuses, *CURRENT} if "ended" in statuses else statuses
-    space = Space(call, selection.get("space"), searched)
+    space = Space(call, spaces_of(call, selection), searched)
     if lap:
         lap("SearchPassages", 0)  # building a temporary index counts as searching
     if k < 1 or not space.corpus.size:
@@ -148,12 +149,12 @@ def recall(call: Call, question: str, k: int, selection: Mapping[str, Any], lap:
     filters = list(filters_of(space, {"metadata": selection.get("metadata")}))
     narrowing = list(filters_of(space, {**selection, "metadata": None}))
     if (project := selection.get("project")) is not None:
-        filters.append(partial(space.in_projects, projects=[present_name(call, project)]))
+        filters.append(partial(space.in_projects, projects=[present_name(call, project, space.names)]))
     if not statuses.issubset(CURRENT):
         filters.append(partial(are_not_withheld, space))
     if searched != statuses:
         filters.append(lambda rows: space.have_status(rows, statuses) | have_lapsed(space, call, rows))
-    projects = present_names(call, selection.get("current_project"))
+    projects = present_names(call, selection.get("current_project"), space.names)
     ranking = Ranking(call, space, question, lap, projects=projects, cites="distilled" in space.view.property_keys())
     if ranking.meaning is None and not ranking.asked.is_about_date and question.strip():
         say_only_words(call)

@@ -1,4 +1,4 @@
-"""The passages of one space in the full-text index of memories. They are identified by their rows in that index."""
+"""The passages of some spaces in the full-text index of memories. They are identified by their rows in that index."""
 
 from __future__ import annotations
 
@@ -18,6 +18,7 @@ from memoradb.storage.text.corpus import idf
 from memoradb.storage.text.reader import TextReader
 from memoradb.storage.view import Element, GraphView, IndexDefinition, IndexKind
 
+from ..graph.spaces import searched
 from ..schema import TEXT_INDEX, TEXT_OPTIONS
 from .kept import Kept
 from .mentions import Entities
@@ -30,6 +31,8 @@ if TYPE_CHECKING:
 OTHER_PASSAGES: Final = 1_000
 """Imaginary passages added to the collection size in ``rarity``, since no word is rare in a tiny store."""
 
+_SEARCHES_MAX: Final = 256
+"""Sets of spaces whose entities are kept."""
 _KEYS: Final = ("content", TEXT_OPTIONS["partition"], *TEXT_OPTIONS["stored"])
 _INDEX: Final = IndexDefinition(
     TEXT_INDEX, IndexKind.FULLTEXT, Element.NODE, ("Memory",), _KEYS, tuple(sorted(TEXT_OPTIONS.items()))
@@ -46,21 +49,25 @@ class Passage(Struct, frozen=True):
 
 
 class Space:
-    """The memories of a space that have one of ``statuses``. Others affect neither statistics nor neighbours.
+    """The memories of some spaces that have one of ``statuses``. Others affect neither statistics nor neighbours.
 
     Unless ``noted``, a serializable transaction does not conflict with concurrent changes to what is read here.
     """
 
-    def __init__(self, call: Call, name: str | None, statuses: Collection[str], *, noted: bool = True) -> None:
+    def __init__(
+        self, call: Call, name: str | list[str] | None, statuses: Collection[str], *, noted: bool = True
+    ) -> None:
         view = call.context.view
         self.view = view.overlay if isinstance(view, Recorder) and not noted else view
-        self._layer, self.kept = call.layer, call.layer.kept
+        self.names = searched(call, None, name) if isinstance(name, list) else searched(call, name or "")
+        self._call, self.kept = call, call.layer.kept
         self.has_projects = "project" in self.view.property_keys()
         self.reader = _reader(self.view, call.layer)
         version = self.version = self.reader.version
         self.voices: dict[int, tuple[str | None, str | None]] = {}
         """The speaker and role of each of the index's groups that is searched."""
-        for group in version.groups.of_partition(name):
+        partitions = [*self.names, *[None] * ("" in self.names)]
+        for group in (group for partition in partitions for group in version.groups.of_partition(partition)):
             _, status, speaker, role = [value if type(value) is str else None for value in version.groups.values[group]]
             if (status or "active") in statuses:
                 self.voices[group] = speaker, role
@@ -100,11 +107,14 @@ class Space:
         return places.compress(is_seen := visible.take(rows)), rows.compress(is_seen)
 
     def entities(self) -> Entities:
-        """Return the names of the entities, which all spaces share."""
-        view = _unwrapped(self.view)
-        found = (self._layer.entities or Entities()).of(view, self.reader.settings.analyze.phrase)
-        if type(view) is Snapshot:
-            self._layer.entities = found
+        """Return the names of the entities in these spaces."""
+        view, known = _unwrapped(self.view), self._call.layer.entities
+        spaces = None if self._call.shares_nodes else tuple(self.names)
+        found = (known.get(spaces) or Entities()).of(view, self.reader.settings.analyze.phrase, spaces)
+        if isinstance(view, Snapshot):
+            if spaces not in known and len(known) >= _SEARCHES_MAX:
+                known.clear()
+            known[spaces] = found
         return found
 
     def property(self, rows: IntArray, key: str) -> Column:

@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import Final
 
 from ..call import Call
+from ..graph.spaces import IN_SPACES
 from ..recall.space import Space
 from ..schema import CURRENT, IS_MEMORY
 from ..search.hits import HIT, Found, whole
@@ -22,7 +23,7 @@ NOTES_SHARE: Final = 0.4
 
 _REMARK_BYTES: Final = 100
 _HERE: Final = f"""\
-{IN_STATUSES} AND {IS_MEMORY} AND coalesce(m.space, '') = coalesce($space, '')
+{IN_STATUSES} AND {IS_MEMORY} AND {IN_SPACES}
   AND (m.project IS NULL OR m.project IN $projects)"""
 _STANDING: Final = f"""\
 m.status = 'active' AND NOT coalesce(m.pinned, false) AND coalesce(m.importance, 3) >= 3
@@ -49,7 +50,7 @@ MATCH (m:Memory) WHERE m.project IN $projects AND m.branch IS NULL AND NOT m:Pre
 
 def brief(call: Call, space: Space, situation: Situation, offer: Offer, budget_bytes: int) -> None:
     """Add the briefing to an offer."""
-    given = {"space": situation.space, "projects": list(situation.projects), "statuses": list(CURRENT)}
+    given = {"spaces": situation.spaces, "projects": list(situation.projects), "statuses": list(CURRENT)}
 
     def chosen(statement: str, limit: int) -> list[Found]:
         return whole(call, call.rows(statement, **given, limit=limit), "")

@@ -28,6 +28,7 @@ from ..recall.sessions import sessions_of
 from ..recall.space import Passage, Space
 from ..recall.times import Calendar
 from ..search.hits import Found, shown
+from ..selection import session_in
 from ..text.dates import Days
 from .offer import Situation
 
@@ -57,7 +58,8 @@ class Notes:
             rows = rows.compress(space.of_all_rows("branch").take(rows).astype(np.bool_))
             rows = rows.compress(space.in_projects(rows, situation.projects or [None]))
             rows = rows.compress(~have_lapsed(space, call, rows))
-            for (own,) in call.rows("MATCH (s:Session {id: $id}) RETURN id(s)", id=situation.session):
+            names = [session_in(situation.session, one) for one in ("", *situation.spaces)] if situation.session else []
+            for (own,) in call.rows("MATCH (s:Session) WHERE s.id IN $ids RETURN id(s)", ids=names):
                 rows = rows.compress(sessions_of(space, rows) != space.view.slot_of_id(Element.NODE, own))
         self._rows, self._slots = rows, distinct(space.version.slots.take(rows))
         self._age_days = np.zeros(0)

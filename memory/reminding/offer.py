@@ -24,7 +24,7 @@ LINE_BYTES_MAX: Final = 1_150
 class Situation(NamedTuple):
     """Where a model works."""
 
-    space: str | None
+    spaces: list[str]
     projects: Sequence[str]
     branch: str | None
     session: str | None

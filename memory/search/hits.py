@@ -12,6 +12,7 @@ from memoradb.core.temporal import DateTime
 
 from ..call import Call
 from ..graph.metadata import fields_of
+from ..graph.spaces import IN_SPACES
 from ..local_time import local, referred
 from ..schema import CURRENT
 from ..selection import IN_STATUSES, check_period
@@ -48,7 +49,7 @@ _SHOWN: Final = ("at", "speaker", "status", "source", "trust", "project", "metad
 HIT: Final = "id(m), [(m)-[:IN_SESSION]->(s) | id(s)][-1], m.id, m.content"
 """The columns that ``whole`` expects, for memories bound to ``m``."""
 _PINNED: Final = f"""\
-MATCH (m:Memory) WHERE m.pinned AND {IN_STATUSES} AND coalesce(m.space, '') = coalesce($space, '')
+MATCH (m:Memory) WHERE m.pinned AND {IN_STATUSES} AND {IN_SPACES}
   AND ($projects IS NULL OR m.project IS NULL OR m.project IN $projects)
 RETURN {HIT}"""
 
@@ -69,9 +70,9 @@ def find(
     return found
 
 
-def pinned(call: Call, space: str | None, projects: list[str] | None) -> list[Found]:
-    """Return the current pinned memories of a space: all, or those of some projects and of none."""
-    return whole(call, call.rows(_PINNED, space=space, projects=projects, statuses=list(CURRENT)), "pinned")
+def pinned(call: Call, spaces: list[str], projects: list[str] | None) -> list[Found]:
+    """Return the current pinned memories of some spaces: all, or those of some projects and of none."""
+    return whole(call, call.rows(_PINNED, spaces=spaces, projects=projects, statuses=list(CURRENT)), "pinned")
 
 
 def whole(call: Call, rows: Iterable[tuple[Any, ...]], why: str) -> list[Found]:

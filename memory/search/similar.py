@@ -47,7 +47,9 @@ class Similar(msgspec.Struct):
     trust: Annotated[int | None, "Reliability of the source, from 1 to 5."] = None
 
 
-def similar_to(call: Call, text: str, space: str | None, limit: int, projects: Sequence[str] | None) -> list[Similar]:
+def similar_to(
+    call: Call, text: str, space: str | list[str] | None, limit: int, projects: Sequence[str] | None
+) -> list[Similar]:
     """Return the current memories most similar to a text, best first."""
     from ..recall.meaning import say_only_words  # loads NumPy
 
@@ -57,7 +59,7 @@ def similar_to(call: Call, text: str, space: str | None, limit: int, projects: S
 def similar_to_each(
     call: Call,
     asked: Sequence[tuple[str, int]],
-    space: str | None,
+    space: str | list[str] | None,
     *,
     explains: bool = True,
     projects: Sequence[str] | None = None,

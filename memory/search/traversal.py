@@ -10,16 +10,18 @@ import msgspec
 from memoradb.core.errors import ArgumentError, EntityNotFound
 
 from ..call import Call
-from ..graph.names import Names, key_of
+from ..graph.names import Names, key_of, spaces_naming
+from ..graph.spaces import IN_SPACES, around
 from ..selection import STATUS
 
 DEPTH_MAX: Final = 4
 
-_SEEN: Final = "m.status <> 'retracted' AND m.withheld IS NULL AND coalesce(m.space, '') = coalesce($space, '')"
+_SEEN: Final = f"m.status <> 'retracted' AND m.withheld IS NULL AND {IN_SPACES}"
 _MEMORY: Final = f"MATCH (m:Memory {{id: $id}}) WHERE {_SEEN} RETURN id(m)"
-_ENTITY: Final = "MATCH (n:Entity {key: $key}) RETURN id(n)"
-_CONCEPT: Final = "MATCH (n:Concept {key: $key}) RETURN id(n)"
-_ALIAS: Final = "MATCH (n:Entity) WHERE any(alias IN n.aliases WHERE toLower(alias) = $key) RETURN id(n)"
+_HERE: Final = "($spaces IS NULL OR coalesce(n.space, '') IN $spaces)"
+_ENTITY: Final = f"MATCH (n:Entity {{key: $key}}) WHERE {_HERE} RETURN id(n)"
+_CONCEPT: Final = f"MATCH (n:Concept {{key: $key}}) WHERE {_HERE} RETURN id(n)"
+_ALIAS: Final = f"MATCH (n:Entity) WHERE any(alias IN n.aliases WHERE toLower(alias) = $key) AND {_HERE} RETURN id(n)"
 _STEP: Final = f"""\
 UNWIND $nodes AS node MATCH (n) WHERE id(n) = node
 MATCH (n)-[r]-(m)
@@ -55,29 +57,31 @@ class Connection(msgspec.Struct):
     distance: Annotated[int, "Number of hops from `start`."]
 
 
-def named_nodes(call: Call, name: str) -> list[int]:
+def named_nodes(call: Call, name: str, spaces: list[str] | None = None) -> list[int]:
     """Return the node ids of entities and concepts with this name or a joined one or, failing that, alias."""
-    names = Names(call)
-    keys = [key_of(one) for one in names.same(name if names.entity(name) else names.meant(name, {}))]
-    found = [id for key in keys for (id,) in call.rows(_ENTITY, key=key)]
-    found += [id for (id,) in call.rows(_CONCEPT, key=key_of(name))]
-    return found or [id for (id,) in call.rows(_ALIAS, key=name.lower())]
+    spaces, found = spaces and list(dict.fromkeys(around(call, space) for space in spaces)), list[int]()
+    for space in spaces_naming(call, name) if spaces is None else spaces:
+        names = Names(call, space)
+        keys = [key_of(one) for one in names.same(name if names.entity(name) else names.meant(name, {}))]
+        found += [id for key in keys for (id,) in call.rows(_ENTITY, key=key, spaces=[space])]
+    found += [id for (id,) in call.rows(_CONCEPT, key=key_of(name), spaces=spaces)]
+    return found or [id for (id,) in call.rows(_ALIAS, key=name.lower(), spaces=spaces)]
 
 
 def connections(
-    call: Call, start: str, depth: int, relations: Iterable[str] | None, space: str | None, limit: int
+    call: Call, start: str, depth: int, relations: Iterable[str] | None, spaces: list[str], limit: int
 ) -> list[Connection]:
     """Return the relationships within ``depth`` hops of a memory id or name, nearest first, then newest first."""
     if not 1 <= depth <= DEPTH_MAX:
         raise ArgumentError(f"`depth` is from 1 to {DEPTH_MAX}, not {depth}.")
-    nodes = [id for (id,) in call.rows(_MEMORY, id=start, space=space)] or named_nodes(call, start)
+    nodes = [id for (id,) in call.rows(_MEMORY, id=start, spaces=spaces)] or named_nodes(call, start, spaces)
     if not nodes:
         raise EntityNotFound(f"There is no memory with the id {start!r}, and nothing is remembered about it.")
     types = None if relations is None else [relation.upper() for relation in relations]
     found: dict[int, tuple[str, int, int, int]] = {}
     reached = set(nodes)
     for distance in range(1, depth + 1):
-        rows = call.rows(_STEP, nodes=nodes, types=types, space=space, limit=limit)
+        rows = call.rows(_STEP, nodes=nodes, types=types, spaces=spaces, limit=limit)
         for link, *ends in rows:
             found.setdefault(link, (*ends, distance))
         nodes = sorted({end for _, _, *ends in rows for end in ends} - reached)

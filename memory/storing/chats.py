@@ -17,6 +17,7 @@ from memoradb.core.temporal import DateTime
 
 from ..call import Call
 from ..graph.projects import placed
+from ..graph.separating import log_id
 from ..local_time import moment_of
 from ..operations.messages import Added
 from ..schema import possible_values
@@ -36,7 +37,8 @@ LONG: Final = 24
 _INDEX: Final = "CREATE INDEX memory_message_log IF NOT EXISTS FOR (l:MessageLog) ON (l.id)"
 _READ: Final = "MATCH (l:MessageLog {id: $id}) RETURN l.digests ORDER BY l.page"
 _KNOWN: Final = "UNWIND $keys AS key MATCH (:Memory {key: key}) RETURN key"
-_WRITE: Final = "UNWIND $pages AS page MERGE (l:MessageLog {id: $id, page: page[0]}) SET l.digests = page[1]"
+_WRITE: Final = """\
+UNWIND $pages AS page MERGE (l:MessageLog {id: $id, page: page[0]}) SET l.digests = page[1], l.space = $space"""
 
 
 def add_messages(call: Call, messages: Sequence[Said], session: str, shared: Mapping[str, Any]) -> Added:
@@ -46,7 +48,7 @@ def add_messages(call: Call, messages: Sequence[Said], session: str, shared: Map
     spoken = [
         (one, *redaction.masked(text)) for one in checked(messages) if (text := without_private(one.text).strip())
     ]
-    log = _digest(ascii((session, space)), 12)
+    log = log_id(session, space or None)
     keyed = (f"{log}\n{one.role}\n{one.speaker}\n{one.at}\n{for_key(text)}" for one, text, _ in checked(spoken))
     passed = [_digest(text, 6) for text in keyed]
     pages = call.rows(_READ, id=log) if "MessageLog" in view.labels() else ()
@@ -71,7 +73,10 @@ def add_messages(call: Call, messages: Sequence[Said], session: str, shared: Map
     stored += map(passed.__getitem__, places)
     call.rows(_INDEX)
     call.rows(
-        _WRITE, id=log, pages=[[n // PAGE, " ".join(stored[n : n + PAGE])] for n in range(first, len(stored), PAGE)]
+        _WRITE,
+        id=log,
+        space=space,
+        pages=[[n // PAGE, " ".join(stored[n : n + PAGE])] for n in range(first, len(stored), PAGE)],
     )
     return added
 

@@ -25,8 +25,9 @@ from ..call import Call
 from ..fields import to_value
 from ..graph.facts import Fact, Settled, Told, hold, settle_again
 from ..graph.metadata import members_of
-from ..graph.names import Names
+from ..graph.names import names_by_space
 from ..graph.predicates import predicate_name
+from ..graph.separating import make_schema_of_spaces
 from ..graph.writes import Node, Writes, check_lock, no_memory
 from ..inputs import Item
 from ..local_time import has_passed, refers_to
@@ -93,8 +94,11 @@ def store_items(
         check(item)
     if reasons := dict.fromkeys(filter(None, (item.get("reason") for item in items))):
         call.context.origin(reason="; ".join(reasons)[:ORIGIN_TEXT_MAX])
-    make_schema(call)
-    items = list(map(Names(call).resolved, checked(items)))
+    (make_schema_of_spaces if any(item.get("space") for item in items) else make_schema)(call)
+    if call.context.caller.spaces is not None:  # the guard stores the default space as an absent property
+        items = [cast("Item", item | {"space": item.get("space") or None}) for item in checked(items)]
+    names = names_by_space(call)
+    items = [names(item.get("space")).resolved(item) for item in checked(items)]
     items, notes = _with_members(items)
     keys = [[key] if (key := item.get("key")) else keys_of(item, item["content"]) for item in checked(items)]
     storing = _Storing(call, keys, () if deliberate else items, withhold)
@@ -206,7 +210,8 @@ class _Storing:
                 return Stored(id, "pending")
             if is_same and is_known and id not in superseded:
                 if id not in self._locked:  # nothing unapproved gets attached to it
-                    self._reinforce(id, status, Item(content=text, source=item.get("source")) if waits else item)
+                    bare = Item(content=text, source=item.get("source"), space=item.get("space"))
+                    self._reinforce(id, status, bare if waits else item)
                 return Stored(id, "reinforced", self._supersede(id, superseded, item))
             if status in CURRENT or status == "pending":
                 superseded[id] = None
@@ -331,10 +336,10 @@ class _Storing:
         if stored.status == "pending":
             properties |= {"status": "pending", "withheld": True, "functional": item.get("functional")}
         kind = item.get("type") or ("observation" if subject is None else "fact")
-        node = self._writes.create("Memory", properties, type=f":{kind.capitalize()}")
+        node = self._writes.create("Memory", properties, item.get("space"), f":{kind.capitalize()}")
         if subject is not None:
             self._tell(stored, item, subject)
-        self._place(node, item.get("session"))
+        self._place(node, item.get("session"), item.get("space"))
         for type, target in self._links(item):
             self._writes.link(type, node, target)
         record_origin(self._call, self._writes, node, item, properties["trust"])
@@ -342,9 +347,9 @@ class _Storing:
     def _links(self, item: Item) -> Iterator[tuple[str, Node]]:
         """Yield the type and target of each relationship that an item names."""
         for name in filter(None, (*(item.get("about") or ()), item.get("subject"))):
-            yield "ABOUT", self._writes.named("Entity", name)
+            yield "ABOUT", self._writes.named("Entity", name, item.get("space"))
         for name in item.get("concepts") or ():
-            yield "ABOUT", self._writes.named("Concept", name)
+            yield "ABOUT", self._writes.named("Concept", name, item.get("space"))
         for id in item.get("based_on") or ():
             self._check_exists(id)
             yield "BASED_ON", ("Memory", id)
@@ -355,7 +360,7 @@ class _Storing:
     def _tell(self, stored: Stored, item: Item, subject: str) -> None:
         """Add the triple to a new memory, and end or flag the facts it contradicts."""
         properties = self._new[stored.id]
-        subject = self._writes.spelled(subject)
+        subject = self._writes.spelled(subject, item.get("space"))
         predicate, value = predicate_name(item.get("predicate") or ""), item.get("object") or ""
         properties |= {"subject": subject, "predicate": predicate, "object": value}
         if not properties["valid_from"] and has_passed(properties["valid_to"], properties["at"].utc_ns()):
@@ -385,17 +390,17 @@ class _Storing:
 
     # --- sessions and episodes
 
-    def _place(self, node: Node, name: str | None) -> None:
+    def _place(self, node: Node, name: str | None, space: str | None) -> None:
         """Append a memory to its session, creating the session if necessary."""
         if name is None:
             return
-        session, last = ("Session", name), self._writes.last
+        session, last = self._writes.node("Session", name, space), self._writes.last
         if session not in last and self._writes.find(session):
             before = self._writes.details[session]
             if before is not None and self._writes.find(("Memory", before)):  # it may have been deleted
                 last[session] = before
         elif session not in last:
-            self._writes.create("Session", {"id": name})
+            self._writes.create("Session", {"id": name}, space)
         if session in last:
             self._writes.link("NEXT", ("Memory", last[session]), node)
         self._writes.link("IN_SESSION", node, session)
@@ -420,12 +425,13 @@ class _Storing:
                 "source": to_value(item.get("source")),
                 "trust": trust,
             },
+            item.get("space"),
         )
         self._writes.link("FROM", ("Memory", id), episode)
         if links := list(self._links(item)):
             there = {(type, (label, key)) for type, labels, key in self._call.rows(_LINKED, id=id) for label in labels}
             for type, target in links:
-                if (type, target) not in there:
+                if (type, target[:2]) not in there:
                     self._writes.link(type, ("Memory", id), target)
                     if type in RESTS_ON:
                         self._gained.setdefault(id, []).append(target[1])

@@ -33,7 +33,7 @@ class Policy(msgspec.Struct, frozen=True):
     types: Annotated[list[str], "Memories of these types wait."] = []
     clients: Annotated[list[str], "Memories from these clients wait."] = []
     spaces: Annotated[list[str], "Memories in these spaces wait."] = []
-    allow_query: Annotated[bool, "Whether models keep MemQL, which reads waiting and hidden memories too."] = False
+    allow_query: Annotated[bool, "Whether the MemQL of models reads waiting and hidden memories too."] = False
     days: Annotated[int, "Days after which an undecided memory leaves the review."] = 30
 
     @property
@@ -77,26 +77,10 @@ def policy_of(view: GraphView) -> Policy:
     return _DEFAULT
 
 
-def check_graph_is_open(view: GraphView) -> None:
-    """Raise ``ArgumentError`` if models may not read the raw graph, whose history and indexes hold withheld texts."""
+def needs_guard(view: GraphView) -> bool:
+    """Return whether a model that reads the raw graph must be kept from withheld memories."""
     policy = policy_of(view)
-    if not policy.allow_query and (policy.has_rules or _has_hidden(view)):
-        why = "'s policy withholds memories until they are approved" if policy.has_rules else " has hidden memories"
-        raise ArgumentError(
-            f"The user{why}, so the graph cannot be read directly.",
-            hint="Use recall_memories. The user can set `allow_query` in the policy.",
-        )
-
-
-def _has_hidden(view: GraphView) -> bool:
-    import numpy as np  # imported lazily: code that only reads the declarations does not need it
-
-    from memoradb.storage.view import Element
-
-    if not {"hidden", "withheld"}.issubset(view.property_keys()):
-        return False
-    slots = np.array(view.nodes_with_label("Memory").to_array(), np.int64)
-    return any(view.property(Element.NODE, slots, "hidden").values())
+    return not policy.allow_query and (policy.has_rules or "withheld" in view.property_keys())
 
 
 def check_not_withheld(call: Call, id: str, withheld: object) -> None:

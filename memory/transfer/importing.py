@@ -24,6 +24,7 @@ from ..call import Call
 from ..editing.changes import Known, link_names
 from ..graph.facts import hold
 from ..graph.projects import placed
+from ..graph.spaces import around, stored, written
 from ..inputs import Item
 from ..operations.transfer import Adopted, Imported
 from ..schema import CURRENT, FORGOTTEN, TRUST
@@ -31,8 +32,9 @@ from ..storing.items import store_items
 from ..text.normalising import fold
 
 DOCUMENT_INDEX: Final = "CREATE INDEX memory_document IF NOT EXISTS FOR (d:ImportedDocument) ON (d.id)"
-_DOCUMENTS: Final = "UNWIND $ids AS id MATCH (d:ImportedDocument {id: id}) RETURN id, properties(d)"
-_RECORD: Final = "UNWIND $rows AS row MERGE (d:ImportedDocument {id: row.id}) SET d = row"
+_DOCUMENTS: Final = "UNWIND $ids AS id MATCH (d:ImportedDocument {id: id}) RETURN id, properties(d), id(d)"
+_RECORD: Final = "UNWIND $rows AS row CREATE (d:ImportedDocument) SET d = row"
+_REVISE: Final = "UNWIND $rows AS row MATCH (d) WHERE id(d) = row.node SET d = row.values"
 _HELD: Final = """\
 UNWIND $keys AS key MATCH (m:Memory {key: key})
 RETURN key, m.space, m.id, m.status,
@@ -51,8 +53,9 @@ _IN_SPACE: Final = "MATCH (d:ImportedDocument) WHERE coalesce(d.space, '') = coa
 _ADOPTED: Final = f"""\
 {_IN_SPACE} WITH d, d.keys[0] AS key
 OPTIONAL MATCH (m:Memory {{key: key}})-[:IN_SESSION]->(s:Session) RETURN d.id, d.path, max(s.id)"""
-_EMPTY: Final = "UNWIND $ids AS id MATCH (d:ImportedDocument {id: id}) SET d.keys = []"
-_TITLE: Final = "UNWIND $rows AS row MATCH (s:Session {id: row[0]}) SET s.title = row[1]"
+_EMPTY: Final = "UNWIND $nodes AS node MATCH (d) WHERE id(d) = node SET d.keys = []"
+_TITLE: Final = """\
+UNWIND $rows AS row MATCH (s:Session {id: row[0]}) WHERE coalesce(s.space, '') = row[1] SET s.title = row[2]"""
 
 _Key: TypeAlias = tuple[str, str | None]
 """A memory's key and space."""
@@ -60,7 +63,9 @@ _Key: TypeAlias = tuple[str, str | None]
 
 def adopt_documents(call: Call, documents: Sequence[Any]) -> Imported:
     """Apply ``Document``s in the caller's transaction."""
-    revisions = _Revisions(call, [document["id"] for document in documents if document["id"]])
+    for item in (item for document in documents for item in document["items"]):
+        item["space"] = written(call, item.get("space"))
+    revisions = _Revisions(call, [document for document in documents if document["id"]])
     accepted = [document for document in documents if not document["id"] or revisions.accept(document)]
     items = {_key(item): item for document in accepted for item in document["items"]}
     held = _held(call, (*items, *revisions.dropped, *revisions.former))
@@ -95,12 +100,13 @@ def adopt_documents(call: Call, documents: Sequence[Any]) -> Imported:
 
     if new:
         rejected = sum(
-            stored.status == "rejected"
-            for stored in store_items(call, [placed(call, item) for item in new], with_similar=False)
+            one.status == "rejected"
+            for one in store_items(call, [placed(call, item) for item in new], with_similar=False)
         )
         counts.added, counts.forgotten = counts.added - rejected, counts.forgotten + rejected
         grown = (one for one in accepted if one["title"] and any(_key(item) not in held for item in one["items"]))
-        call.rows(_TITLE, rows=[[one["items"][0].get("session"), one["title"]] for one in grown])
+        firsts = ((one["items"][0], one["title"]) for one in grown)
+        call.rows(_TITLE, rows=[[item.get("session"), around(call, item["space"]), title] for item, title in firsts])
     hold(call, changed)
     for id, item in retagged.items():
         link_names(call, Known(call, id), {"concepts": list(item.get("concepts") or ())})
@@ -123,15 +129,16 @@ def adopted_documents(call: Call, space: str | None) -> list[Adopted]:
 
 def end_deleted(call: Call, ids: list[str], keys: Iterable[str], missing: Iterable[str], space: str | None) -> Imported:
     """End the untouched memories of ``keys``, and those that only the documents ``ids`` and ``missing`` have."""
-    recorded = {id: record["keys"] for id, record in call.rows(_DOCUMENTS, ids=ids) if record["keys"]}
+    rows: list[Any] = call.rows(_DOCUMENTS, ids=ids)
+    recorded = {node: one["keys"] for _, one, node in rows if one["keys"] and one.get("space", "") == (space or "")}
     own, gone = {key for some in recorded.values() for key in some}, {*ids, *missing}
     for id, others in call.rows(f"{_IN_SPACE} RETURN d.id, d.keys", space=space) if own else ():
         own.difference_update(() if id in gone else others)
-    wanted = {(key, space) for key in (*own, *keys)}
+    wanted = {(key, space or None) for key in (*own, *keys)}
     found = (memories for key, memories in _held(call, wanted).items() if key in wanted)
     ended = [memories[0][0] for memories in found if _is_untouched(memories) and memories[0][1] in CURRENT]
     hold(call, {id: {"status": "ended", "valid_to": call.now} for id in ended})
-    call.rows(_EMPTY, ids=list(recorded))
+    call.rows(_EMPTY, nodes=list(recorded))
     return Imported(ended=len(ended))
 
 
@@ -139,7 +146,7 @@ def _held(call: Call, keys: Iterable[_Key]) -> dict[_Key, list[list[Any]]]:
     """Return the id and status of each memory with one of these keys, and whether it was never updated."""
     held: dict[_Key, list[list[Any]]] = {}
     for key, space, *memory in call.rows(_HELD, keys=sorted({key for key, _ in keys})):
-        held.setdefault((key, space), []).append(memory)
+        held.setdefault((key, space or None), []).append(memory)
     return held
 
 
@@ -178,15 +185,21 @@ def _staying(
 def _key(item: Item) -> _Key:
     if not (key := item.get("key")):
         raise ArgumentError("Each item of `memory.adopt` needs a `key`.")
-    return key, item.get("space")
+    return key, item.get("space") or None
 
 
 class _Revisions:
     """Compares documents with their last import."""
 
-    def __init__(self, call: Call, ids: list[str]) -> None:
+    def __init__(self, call: Call, documents: list[Any]) -> None:
         self._call = call
-        self._stored: dict[str, Any] = {row[0]: row[1] for row in call.rows(_DOCUMENTS, ids=ids)}
+        spaces = {one["id"]: one["items"][0]["space"] or "" for one in documents if one["items"]}
+        rows: list[Any] = call.rows(_DOCUMENTS, ids=[one["id"] for one in documents])
+        rights = call.context.caller.spaces
+        rows = [row for row in rows if rights is None or row[1].get("space") in rights.write]
+        rows = [(id, one, node) for id, one, node in rows if spaces.get(id) in (None, one.get("space", ""))]
+        self._stored: dict[str, Any] = {id: record for id, record, _ in rows}
+        self._nodes: dict[str, int] = {id: node for id, _, node in rows}
         self._latest = dict(self._stored)
         self.dropped: set[_Key] = set()
         self.retagged: set[_Key] = set()
@@ -208,7 +221,7 @@ class _Revisions:
         if last.get("concepts", concepts) != concepts:
             self.retagged.update(keys)
         now = {"id": document["id"], "keys": [key for key, _ in keys], "concepts": concepts, "revised": revised}
-        space = now["space"] = keys[0][1] if keys else None
+        space = now["space"] = keys[0][1] if keys else last.get("space")
         now["path"] = document.get("path")
         if document.get("former") is not None:
             self._pairs[document["id"]] = self._replacements(document, last)
@@ -244,4 +257,7 @@ class _Revisions:
         """Store the records that have changed."""
         if rows := [row for id, row in self._latest.items() if row != self._stored.get(id)]:
             self._call.rows(DOCUMENT_INDEX)
-            self._call.rows(_RECORD, rows=rows)
+            default = {"space": stored(self._call, None)}
+            self._call.rows(_RECORD, rows=[default | row for row in rows if row["id"] not in self._nodes])
+            known = [{"node": self._nodes[row["id"]], "values": row} for row in rows if row["id"] in self._nodes]
+            self._call.rows(_REVISE, rows=known)

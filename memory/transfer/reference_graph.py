@@ -25,12 +25,13 @@ from memoradb.core.pieces import checked
 from ..call import Call
 from ..editing.changes import forget_one
 from ..graph.facts import GRAPH_PREFIX
+from ..graph.spaces import written
 from ..inputs import Item
 from ..schema import CURRENT
 from ..storing.items import store_items
 
 _MEMORIES: Final = """\
-MATCH (m:Memory) WHERE m.key STARTS WITH $prefix AND m.status IN $current AND m.space IS NULL
+MATCH (m:Memory) WHERE m.key STARTS WITH $prefix AND m.status IN $current AND coalesce(m.space, '') = $space
 RETURN m.id, m.key, m.content, m.object ORDER BY m.id"""
 
 
@@ -121,7 +122,9 @@ class Graph:
         self._entities: dict[Owner, _Held] = {}
         self._relations: dict[str, Relation] = {}
         self._new: list[Item] = []
-        for id, key, content, value in checked(call.rows(_MEMORIES, prefix=GRAPH_PREFIX, current=list(statuses))):
+        home = rights.home if (rights := call.context.caller.spaces) else ""
+        rows = call.rows(_MEMORIES, prefix=GRAPH_PREFIX, current=list(statuses), space=home)
+        for id, key, content, value in checked(rows):
             try:
                 kind, name, type, number, end, _ = _KEY.decode(key.removeprefix(GRAPH_PREFIX))
             except DecodeError:  # callers of ``store`` may choose any key
@@ -212,7 +215,13 @@ class Graph:
     def write(self) -> None:
         """Store the added memories."""
         if self._new:
-            store_items(self._call, self._new, with_similar=False, deliberate=True)
+            space = written(self._call, None)
+            store_items(
+                self._call,
+                [Item(**{**item, "space": space}) for item in self._new],
+                with_similar=False,
+                deliberate=True,
+            )
 
     def _touching(self, names: set[str]) -> dict[str, Relation]:
         return {id: link for id, link in self._relations.items() if link.start in names or link.to in names}

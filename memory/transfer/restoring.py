@@ -7,14 +7,16 @@ from __future__ import annotations
 
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Sequence
-from typing import Any, Final
+from typing import Any, Final, cast
 
 from memoradb.core.errors import ArgumentError
 
 from ..call import Call
 from ..graph.facts import Topic, hold, settle_again
 from ..graph.predicates import spellings
-from ..operations.transfer import IDENTITY, KEY_PREFIX, Imported, Links, Node
+from ..graph.separating import make_schema_of_spaces, separate
+from ..graph.spaces import written
+from ..operations.transfer import IDENTITY, KEY_PREFIX, Imported, Links, Node, identity
 from ..provenance.derivation import settle_trust, slots_of
 from ..schema import CURRENT, FORGOTTEN, RESTS_ON, make_schema
 from ..storing.rejection import Rejections
@@ -22,12 +24,12 @@ from .importing import DOCUMENT_INDEX
 
 _FIND: Final = """\
 MATCH (n:{0}) WHERE n.{1} IN $values
-RETURN n.{1}, n {{.status, .locked, node: id(n), version: coalesce(n.version, 1)}}"""
+RETURN n.{1}, n {{.status, .locked, .space, node: id(n), version: coalesce(n.version, 1)}}"""
 _BY_KEY: Final = (
     "UNWIND $keys AS key MATCH (m:Memory {key: key}) RETURN key, m {.id, .space, .project, .content, .status}"
 )
 _CREATE: Final = "UNWIND $rows AS row CREATE (n:$($labels)) SET n = row"
-_EXTEND: Final = "UNWIND $rows AS row MATCH (s:Session {id: row.id}) WHERE s.last < row.last SET s.last = row.last"
+_EXTEND: Final = "UNWIND $rows AS row MATCH (s) WHERE id(s) = row.node AND s.last < row.last SET s.last = row.last"
 _LINKED: Final = "UNWIND $nodes AS node MATCH (a)-[r]->(b) WHERE id(a) = node RETURN node, type(r), id(b)"
 _LINK: Final = """\
 UNWIND $rows AS row
@@ -43,7 +45,10 @@ _WITH_LINKS: Final = "UNWIND $ids AS id MATCH (m:Memory {id: id})-[:ABOUT|SUPERS
 
 def restore_nodes(call: Call, nodes: Sequence[Node]) -> Imported:
     """Create the missing nodes, and count the memories among ``nodes``."""
-    make_schema(call)
+    spaces = {space for node in nodes if isinstance(space := node["properties"].get("space"), str)}
+    (make_schema_of_spaces if any(spaces) else make_schema)(call)
+    for space in spaces:
+        written(call, space)
     named = {_name(node): node for node in nodes}
     found = _find(call, named)
     successors = {id for node in nodes if isinstance(id := node["properties"].get("ended_by"), str)}
@@ -68,7 +73,7 @@ def restore_nodes(call: Call, nodes: Sequence[Node]) -> Imported:
             new[tuple(node["labels"])].append(theirs)
             counts.added += label == "Memory"
         elif label == "Session":
-            sessions.append(theirs)
+            sessions.append({"node": ours["node"], "last": theirs.get("last")})
     hold(call, ended)
     call.rows(_EXTEND, rows=sessions)
     for labels, rows in new.items():
@@ -81,23 +86,28 @@ def restore_nodes(call: Call, nodes: Sequence[Node]) -> Imported:
 def restore_links(call: Call, all_links: Sequence[Links]) -> None:
     """Create the missing relationships, except those of memories that were changed after the export."""
     starts = _find(call, (one["start"] for one in all_links))
-    ends = _find(call, (link[1:3] for one in all_links for link in one["links"]))
+    ends = _find(call, (link[1:3] for one in all_links for link in one["links"]), in_any_space=True)
     there = Counter(call.rows(_LINKED, nodes=[start["node"] for start in starts.values()]))
     new: dict[str, list[Any]] = defaultdict(list)
+    are_shared = False
     for one in all_links:
-        start = starts.pop(one["start"], None)
+        start = starts.pop(_hashable(*one["start"]), None)
         if start is None or start["version"] > one["version"]:
             continue
         for type, label, value, properties in one["links"]:
-            if end := ends.get((label, value)):
+            if end := ends.get(_hashable(label, value)):
+                if (start["space"] or "") != (end["space"] or ""):  # as in the export of an earlier release
+                    are_shared |= label != "Memory" or type in ("NEXT", "DECIDED")
                 link = start["node"], type, end["node"]
                 there[link] -= 1
                 if there[link] < 0:
                     new[type].append({"source": start["node"], "target": end["node"], "properties": properties})
     for type, rows in new.items():
         call.rows(_LINK, type=type, rows=rows)
+    if are_shared and not call.shares_nodes and call.context.caller.spaces is None:
+        separate(call)
     if new.keys() & RESTS_ON:  # this store may trust a source less than the exported one did
-        settle_trust(call, slots_of(call, (one["start"][1] for one in all_links)))
+        settle_trust(call, slots_of(call, (one["start"][1] for one in all_links if one["start"][0] == "Memory")))
     _settle_facts(call, [*(row["source"] for row in new["ABOUT"]), *(row["target"] for row in new["SUPERSEDES"])])
 
 
@@ -124,22 +134,29 @@ def _as_told(memory: dict[str, Any]) -> dict[str, Any]:
 def _name(node: Node) -> tuple[str, Any]:
     for label, key in IDENTITY.items():
         if label in node["labels"] and isinstance(value := node["properties"].get(key), str | int):
-            return label, value
+            return label, identity(label, value, node["properties"].get("space"))
     raise ArgumentError("A node lacks the label or property that identifies it.")
 
 
-def _find(call: Call, names: Iterable[tuple[str, Any]]) -> dict[tuple[str, Any], Any]:
-    """Look nodes up by label and identifying value."""
+def _find(call: Call, names: Iterable[tuple[str, Any]], in_any_space: bool = False) -> dict[tuple[str, Any], Any]:
+    """Look nodes up by label and identifying value. With ``in_any_space``, a plain value finds a node of any space."""
     wanted: dict[str, list[Any]] = defaultdict(list)
-    for label, value in names:
+    for label, name in names:
+        value = name[0] if isinstance(name, list | tuple) and [*map(type, name)] == [str, str] else name
         if label not in IDENTITY or not isinstance(value, str | int):
             raise ArgumentError(f"`{label}` and {value!r} do not identify a node.")
         wanted[label].append(value)
-    return {
-        (label, value): node
-        for label, values in wanted.items()
-        for value, node in call.rows(_FIND.format(label, IDENTITY[label]), values=values)
-    }
+    found: dict[tuple[str, Any], Any] = {}
+    for label, values in wanted.items():
+        for value, node in cast("list[Any]", call.rows(_FIND.format(label, IDENTITY[label]), values=values)):
+            found[label, identity(label, value, node["space"])] = node
+            if in_any_space:
+                found.setdefault((label, value), node)
+    return found
+
+
+def _hashable(label: str, name: Any) -> tuple[str, Any]:
+    return label, tuple(name) if isinstance(name, list) else name
 
 
 def _duplicate(node: Node, with_its_key: list[Any]) -> Any:

@@ -206,5 +206,6 @@ class OperationHandler(WindowHandler, MemoryHandler):
 
         self.session.is_background = True
         reads: SharedReads = self.settings["reads"]
-        key = (self.session.database_name, self.session.caller.name, operation.name, repr(inputs))
+        session = self.session
+        key = (session.database_name, session.caller.name, session.spaces, operation.name, repr(inputs))
         return await reads.answer(key, mark, run, "refresh" in self.request.query_arguments)

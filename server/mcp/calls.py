@@ -6,6 +6,8 @@ from collections.abc import Callable, Iterable, Mapping
 from itertools import islice
 from typing import Any, Final, NamedTuple, TypeVar
 
+from msgspec import structs
+
 from memoradb.core.errors import ArgumentError, MemoraDBError, TypeMismatch
 from memoradb.core.limits import MCP_REPLY_BYTES
 from memoradb.core.origin import Origin
@@ -16,12 +18,12 @@ from memoradb.memory.graph.projects import PRESENT_NAMES
 from memoradb.memory.memory import OPERATIONS
 from memoradb.memory.operation import Operation
 from memoradb.memory.operations.remind import remind
-from memoradb.memory.storing.withholding import check_graph_is_open
+from memoradb.memory.storing.withholding import needs_guard
 from memoradb.memql.notifications import NotificationKind
 from memoradb.memql.result import StatementResult
 from memoradb.memql.syntax.suggest import did_you_mean
 
-from ..options import DEFAULT_OPTIONS, RequestOptions
+from ..options import DEFAULT_OPTIONS
 from ..request import Request
 from ..session import Session
 from .catalogue import QUERY, REMIND, SKIP, Tool
@@ -65,16 +67,22 @@ async def call(
         text = await reminder(session, remind, {**arguments, **_here(remind, place), "brief": True}, REMINDER_MS)
         return {"hookSpecificOutput": {"hookEventName": "UserPromptSubmit", "additionalContext": text}} if text else {}
     if tool is QUERY:
-        check_graph_is_open(session.snapshot())
+        guard(session)
     work = _operation(tool, arguments, place) if tool.operation else _query(arguments)
     return await perform(session, work, tool.writes, origin, is_retry)
+
+
+def guard(session: Session) -> None:
+    """Keep a model from withheld memories in the raw graph. Operations need them, to refuse a hidden text again."""
+    if needs_guard(session.snapshot()):
+        session.hide_withheld()
 
 
 async def perform(session: Session, work: Work, writes: bool, origin: Origin, is_retry: bool) -> dict[str, Any]:
     """Run a tool's statement."""
     if writes and origin.request is not None and not is_retry and await session.outcome(origin.request):
         origin = Origin()  # the client has reused an id for a new call, which would pass for a retry
-    options = RequestOptions(repeated=True) if is_retry else DEFAULT_OPTIONS
+    options = structs.replace(session.options, repeated=True) if is_retry else DEFAULT_OPTIONS
     request = Request(work.text, work.parameters, None, work.timeout_ms, not writes, origin=origin, options=options)
     return await session.run(request, work.present)
 

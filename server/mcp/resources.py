@@ -8,14 +8,13 @@ from urllib.parse import parse_qsl, quote, unquote, urlencode, urlsplit
 
 from memoradb.core.errors import EntityNotFound
 from memoradb.core.limits import MCP_REPLY_BYTES
-from memoradb.memory.storing.withholding import check_graph_is_open
 from memoradb.memql.result import StatementResult
 from memoradb.memql.syntax.print_expressions import print_map_key, print_property_key
 from memoradb.storage.view import Element, GraphView, IndexDefinition, IndexKind
 
 from ..request import Request
 from ..session import Session
-from .calls import integer
+from .calls import guard, integer
 from .replies import first_part, json_text, model_value, shortened
 
 ROOM: Final = MCP_REPLY_BYTES - 500
@@ -32,6 +31,8 @@ async def read_resource(session: Session, uri: str) -> str:
         MemoraDBError: a query parameter is invalid.
     """
     address = urlsplit(uri)
+    if address.netloc != "memories":
+        guard(session)
     given = dict(parse_qsl(address.query))
     start = integer(given, "offset")
     match address.netloc, unquote(address.path.strip("/")):
@@ -58,7 +59,6 @@ async def read_resource(session: Session, uri: str) -> str:
             return await _memory(session, id, start)
         case _:
             raise EntityNotFound(f"There is no resource {uri}.")
-    check_graph_is_open(session.snapshot())
     return await _page(session, address.netloc, reading, given, start)
 
 

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any
 
 from memoradb.core import signals
 from memoradb.core.clock import Clock
-from memoradb.core.errors import DatabaseClosed, MemQLSyntaxError
+from memoradb.core.errors import ConsensusError, DatabaseClosed, MemQLSyntaxError, StorageError, TransactionError
 from memoradb.core.origin import Origin
 from memoradb.core.rng import Random
 from memoradb.core.spaces import Spaces
@@ -70,6 +70,7 @@ class LocalBackend:
         )
         self.query_engine.procedures.further["memory"] = lambda layer=self.memory_layer: layer().procedures()
         self.query_engine.procedures.further["access"] = _access_procedures
+        self.query_engine.before_guard = partial(_separate_spaces, engine, self.memory_layer)
         self.resume_models()
         self.backup_offers: list[Offer] = []
         """The backups that this database's running servers offer to their clients."""
@@ -192,6 +193,15 @@ def _access_procedures() -> Iterable[Procedure]:
     from memoradb.memql.administration.changes import procedures
 
     return procedures()
+
+
+def _separate_spaces(engine: Engine, layer: Callable[[], MemoryLayer]) -> None:
+    """Give each space its own sessions and entities, if that is still to do and this process can write."""
+    from memoradb.storage.store.surroundings import shares_nodes
+
+    if shares_nodes(engine.snapshot()) and engine.leads and engine.is_finalized():
+        with suppress(StorageError, ConsensusError, TransactionError):  # the guard also holds without it
+            layer().separate_spaces()
 
 
 def _backup_procedures(engine: Engine, log: QuestionLog, offers: Sequence[Offer]) -> Iterable[Procedure]:

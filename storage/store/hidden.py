@@ -20,6 +20,7 @@ from memoradb.core.spaces import ALL, DEFAULT_SPACE, GLOBAL_LABELS, SPACE, WITHH
 
 from ..graph.bitmaps import below, bitmap_of, contained
 from ..view import Element, GraphView
+from .surroundings import shares_nodes, surroundings, with_derived
 
 if TYPE_CHECKING:
     from .snapshot import Snapshot
@@ -78,7 +79,10 @@ def hidden_in(plain: Snapshot, spaces: Spaces, known: Hidden | None, also: BitMa
             flagged |= bitmap_of(_withheld(plain, slots))
     settings = slots_of(global_nodes(plain) & foreign)
     settings = settings.compress(inside(plain.property(Element.NODE, settings, SPACE), _DEFAULT))
-    nodes = (foreign - bitmap_of(settings)) | (flagged & plain.nodes_with_label("Memory")) | also
+    memories = plain.nodes_with_label("Memory")
+    nodes = (foreign - bitmap_of(settings)) | with_derived(plain, flagged & memories) | also
+    if foreign and DEFAULT_SPACE in spaces.read and shares_nodes(plain):
+        nodes |= surroundings(plain, foreign & memories)
     if below(nodes, known.nodes_top) != known.nodes:
         known = Hidden()
     relationships, counts = known.relationships.copy(), known.counts.copy()
@@ -99,8 +103,8 @@ def add_counts(counts: dict[int, int], codes: IntArray, sign: int) -> None:
 
 
 def withheld_memories(plain: Snapshot) -> IntArray:
-    """Return the slots of the memories that no model may see."""
-    return _withheld(plain, slots_of(plain.nodes_with_label("Memory")))
+    """Return the slots of the memories that no model may see, and of the nodes that go with them."""
+    return slots_of(with_derived(plain, bitmap_of(_withheld(plain, slots_of(plain.nodes_with_label("Memory"))))))
 
 
 def _withheld(plain: Snapshot, slots: IntArray) -> IntArray:

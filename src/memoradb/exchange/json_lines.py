@@ -12,7 +12,7 @@ from msgspec import convert
 
 from memoradb.bulk.typed_json import dumps, from_json, to_json
 from memoradb.memory.attribute import HasMemory
-from memoradb.memory.operations.transfer import IDENTITY, Links, Node
+from memoradb.memory.operations.transfer import IDENTITY, Links, Node, identity
 from memoradb.memory.storing.rejection import claims
 
 from .report import Remarks
@@ -22,7 +22,7 @@ END: Final = {"memoradb": "end"}
 PAGE_NODES: Final = 500
 """Number of nodes that one statement reads."""
 
-_NAMES: Final = "MATCH (n:{}) RETURN id(n), n.{} ORDER BY id(n)"
+_NAMES: Final = "MATCH (n:{}) RETURN id(n), n.{}, n.space ORDER BY id(n)"
 _RETRACTED: Final = """\
 MATCH (m:Memory {status: 'retracted'}) UNWIND [m.retracted_text, m.retracted_fact] AS claim
 WITH claim, m WHERE claim IS NOT NULL RETURN claim, collect(m.id)"""
@@ -39,9 +39,9 @@ def write(snapshot: HasMemory, file: IO[bytes], skipped: Remarks) -> int:
     """Write the memories of all spaces and statuses that a transaction sees, and return their number."""
     names: dict[int, tuple[str, Any]] = {}
     for label, key in IDENTITY.items():
-        for node, value in snapshot.execute(_NAMES.format(label, key)).rows:
+        for node, value, space in snapshot.execute(_NAMES.format(label, key)).rows:
             if isinstance(value, str | int):
-                names.setdefault(node, (label, value))
+                names.setdefault(node, (label, identity(label, value, space)))
             elif label == "Memory":
                 skipped.add("memories without an id")
     file.writelines(dumps(line) + b"\n" for line in _lines(snapshot, names, skipped))

@@ -8,6 +8,7 @@ from msgspec import Struct
 from msgspec.structs import asdict, replace
 
 import memoradb
+from memoradb.core.caller import OWNER
 from memoradb.core.temporal import DateTime
 from memoradb.memory.layer import MemoryLayer
 from memoradb.memory.recall import ranking
@@ -50,8 +51,9 @@ def stored(memories: Sequence[Memory], db: Any = None, gone: Collection[int] = (
 def recall(state: Any, question: str, k: int = 10, selection: Any = None, now: Any = None, layer: Any = None):
     """Rank in a database or a view. Each hit has its memory's ``key`` in place of the slot."""
     view = state.storage.snapshot() if isinstance(state, memoradb.Database) else state
-    context = SimpleNamespace(view=view)
+    context = SimpleNamespace(view=view, caller=OWNER)
     call: Any = SimpleNamespace(context=context, layer=layer or MemoryLayer(), now=now or DateTime(30_000, 0, 0))
+    call.shares_nodes = False
     found = ranking.recall(call, question, k, selection or {})
     hits = [replace(hit, slot=view.item(Element.NODE, hit.slot, "key"), session=0) for hit in found.hits]
     return replace(found, hits=hits)

@@ -2,13 +2,15 @@
 
 import random
 from types import SimpleNamespace
-from typing import Any
+from typing import Any, cast
 from unittest.mock import patch
 
 import numpy as np
 import pytest
 
 import memoradb
+from memoradb.core.caller import OWNER
+from memoradb.memory.call import Call
 from memoradb.memory.layer import MemoryLayer
 from memoradb.memory.recall.space import Space
 from memoradb.storage.view import GraphView
@@ -138,7 +140,7 @@ def test_a_recall_in_a_serializable_transaction_is_a_read(is_indexed):
     with stored([]) if is_indexed else memoradb.open(None) as db:
         for noted in (True, False):
             tx = db.begin()
-            call: Any = SimpleNamespace(context=SimpleNamespace(view=view_of(tx)), layer=MemoryLayer())
+            call: Any = Call(cast(Any, SimpleNamespace(view=view_of(tx), caller=OWNER)), MemoryLayer())
             Space(call, None, ["active"], noted=noted)
             tx.execute("CREATE (:Decision)")
             db.execute("CREATE (:Memory {id: 'x', content: 'a ski trip'})")

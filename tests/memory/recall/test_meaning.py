@@ -3,12 +3,14 @@
 import threading
 import zlib
 from types import SimpleNamespace
-from typing import Any
+from typing import Any, cast
 
 import numpy as np
 import pytest
 
 import memoradb
+from memoradb.core.caller import OWNER
+from memoradb.memory.call import Call
 from memoradb.memory.embed import questions
 from memoradb.memory.embed.embedder import FunctionEmbedder
 from memoradb.memory.embed.upkeep import VectorUpkeep
@@ -37,7 +39,7 @@ def db():
 
 
 def meaning_of(db: memoradb.Database) -> tuple[Space, Meaning]:
-    call: Any = SimpleNamespace(context=SimpleNamespace(view=db.storage.snapshot()), layer=MemoryLayer())
+    call: Any = Call(cast(Any, SimpleNamespace(view=db.storage.snapshot(), caller=OWNER)), MemoryLayer())
     space, vector = Space(call, None, CURRENT), questions.Questions(EMBEDDER).vector("a question")
     assert vector is not None
     return space, Meaning(space, vector, EMBEDDER.name, None)

@@ -44,8 +44,11 @@ def test_a_text_is_given_only_once_it_is_kept(verdict, monkeypatch):
                     answers[uri] = await client.read_resource(uri)
                 except Exception as error:
                     answers[uri] = error
+            for statement in ("MATCH (n) RETURN n", "CALL db.changes(0)", "AS OF TRANSACTION 4 MATCH (n) RETURN n"):
+                answers[statement] = await call(client, "query", query=statement)
+                assert "farm" in str(answers[statement])
             memory.setPolicy(allow_query=True)
-            await call(client, "query", query="RETURN 1")
+            assert "zebra" in str(await call(client, "query", query="MATCH (n) RETURN n"))
             return {name.split()[0] for name, answer in answers.items() if "zebra" in str(answer)}
 
         found = talk(served.mcp_url, leaks)

@@ -68,7 +68,7 @@
     {@render list('clients', 'By client', clients)}
     {@render list('spaces', 'By space', seen('space'))}
     <h2>More settings</h2>
-    {@render flag('allow_query', 'Let assistants run MemQL despite these rules; it can read what waits')}
+    {@render flag('allow_query', 'Let the MemQL of assistants read what waits or is hidden')}
     <label>
       Stop asking after
       <input
