@@ -6,6 +6,8 @@ process imports only the constants here.
 
 OPTIONS = b"\0"
 """Precedes each of the hook's own options, as ``name=value``. Two end them, and the client's event follows."""
+SPACES = ("--space", "--read-space")
+"""The options that bind the hook to spaces."""
 REMOTE = ("--url", "--token-file", "--ca-file")
 """The options with which the holder asks a server instead of its own store."""
 PRINT, WRITE = b"p", b"w"

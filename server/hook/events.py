@@ -9,9 +9,10 @@ from typing import Any, Final, NamedTuple
 from urllib.parse import unquote
 
 from memoradb.core.model_marks import is_marked
+from memoradb.core.spaces import Spaces, bound_to
 from memoradb.exchange.transcripts import json_object, text_at, value_at
 
-from . import OPTIONS, REMOTE
+from . import OPTIONS, REMOTE, SPACES
 
 _CLIENTS: Final = {
     "cursor_version": "cursor",  # first, because Cursor also runs the hooks of Claude Code
@@ -84,6 +85,8 @@ class Event(NamedTuple):
     """The hook's ``--url``, ``--token-file`` and ``--ca-file``, if it uses a server."""
     token: str = ""
     """The hook's MEMORADB_TOKEN, if it uses a server."""
+    spaces: Spaces | None = None
+    """The spaces that the hook is bound to."""
 
     @property
     def is_start(self) -> bool:
@@ -167,7 +170,8 @@ def parse(raw: bytes) -> Event:
         source=text_at(fields, "source"),
         folder=_folder(fields) or options.get("cwd", [""])[0],
         scope=Scope(tuple(options.get("--only", ())), tuple(options.get("--except", ()))),
-        deadline=float(options.get("deadline", [0])[0]),
+        deadline=float(options.get("deadline", [0])[-1]),
+        spaces=bound_to(*(options.get(name, ()) for name in SPACES)),
         remote=tuple(options.get(name, [""])[-1] for name in REMOTE) if REMOTE[0] in options else (),
         token=options.get("token", [""])[0],
     )

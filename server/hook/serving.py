@@ -17,6 +17,7 @@ from memoradb.memory.operations.remind import briefing, remind
 
 from ..endpoint import Endpoint
 from ..mcp.calls import REMINDER_MS, reminder
+from ..options import restricted
 from ..session import Session
 from . import NOTHING_SAID, PRINT, PROBE, SAID, WRITE
 from .events import Event, parse
@@ -31,7 +32,8 @@ async def serve(endpoint: Endpoint, connection: socket, address: str) -> None:
     with closing(writer), suppress(asyncio.IncompleteReadError, MemoraDBError):
         raw = await reader.readexactly(int.from_bytes(await reader.readexactly(4)))
         event, setting = await Session(endpoint, "hook", address=address).call(lambda: _located(parse(raw)))
-        session = Session(endpoint, "hook", name=f"{event.client} hook".strip(), address=address)
+        name, options = f"{event.client} hook".strip(), restricted(None, event.spaces)
+        session = Session(endpoint, "hook", name=name, address=address, options=options)
         text = await _text(session, event, setting)
         reply = WRITE if event.client == "goose" else PRINT
         reply += (SAID if event.has_said else NOTHING_SAID) + event.reply(text).encode()

@@ -21,6 +21,7 @@ from mcp.shared.exceptions import MCPError
 from memoradb.core.caller import Action
 from memoradb.core.errors import ArgumentError, AuthenticationError, EntityNotFound, MemoraDBError
 from memoradb.core.origin import Origin
+from memoradb.core.spaces import bound_to
 from memoradb.core.version import __version__
 
 from . import core_tools
@@ -46,6 +47,7 @@ class Handlers:
         self._address = address
         self._relayed = client.session
         self._imports = client.import_directory
+        self._spaces = bound_to(client.spaces, client.read_spaces)
         self._repeated = set(client.repeated)
         self._tools = {tool.name: tool for tool in tools_of(client)}
         self.folder = Folder(client.folder)
@@ -53,13 +55,19 @@ class Handlers:
     async def _session(self, context: Context, is_model: bool = True) -> Session:
         """Return the session for one request, under the name that the client gave."""
         endpoint, client = await self._endpoint(), context.session.client_params
-        from ..options import RequestOptions, from_headers
+        from ..options import RequestOptions, from_headers, restricted
         from ..session import Session
 
         name = client.client_info.name if client else ""
         if context.request is None:
             return Session(
-                endpoint, "mcp", name=name, address=self._address, is_model=is_model, import_directory=self._imports
+                endpoint,
+                "mcp",
+                name=name,
+                address=self._address,
+                is_model=is_model,
+                import_directory=self._imports,
+                options=restricted(None, self._spaces),
             )
         try:
             headers, address = context.request.headers, context.request.client.host

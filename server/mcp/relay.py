@@ -9,7 +9,7 @@ Each message is one line of JSON, as in MCP's stdio transport.
 from __future__ import annotations
 
 import json
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from typing import Any, Final, NamedTuple, Self
 
 GREETING: Final = "initialize"
@@ -44,11 +44,17 @@ class Client(NamedTuple):
     """The file that the ``server-memory`` tools import first, from MEMORY_FILE_PATH."""
     folder: str = ""
     """The folder that the client works in, if known."""
+    spaces: Sequence[str] = ()
+    """The spaces that the client is bound to, its home first. Without these and ``read_spaces``, it has all."""
+    read_spaces: Sequence[str] = ()
 
     @property
     def line(self) -> bytes:
         """The settings encoded as one line of JSON."""
-        return json.dumps(self._asdict()).encode() + b"\n"
+        fields = self._asdict()
+        if self.spaces or self.read_spaces:  # an earlier holder would ignore them, but fails on this
+            fields |= {"repeated": 0, "repeated_in_spaces": self.repeated}
+        return json.dumps(fields).encode() + b"\n"
 
     @classmethod
     def of(cls, line: bytes) -> Self:
@@ -56,6 +62,8 @@ class Client(NamedTuple):
         message = _read(line)
         if message.get("tools") == "core" and "folder" not in message:  # version 0.1.0 calls the standard set so
             message["tools"] = "standard"
+        if "repeated_in_spaces" in message:
+            message["repeated"] = message["repeated_in_spaces"]
         return cls(**{name: message[name] for name in cls._fields if name in message})
 
 

@@ -246,3 +246,11 @@ def test_a_request_of_memoradb_to_its_model_is_known_by_its_prompt_or_folder(hoo
     assert not hook(event | {"cwd": f"/gone/{FOLDER_PREFIX}x"}, "--capture")
     said = [{"type": "user", "message": {"content": OPENING}}, {"type": "assistant", "message": {"content": "{}"}}]
     assert (list(read_turns(transcript(tmp_path, *said))), captured(database)) == ([], [])
+
+
+def test_a_hook_that_is_bound_to_spaces_reads_and_captures_only_there(hook, database):
+    database.memory.store("Bo likes tea.", space="team")
+    event = {"hookEventName": "UserPromptSubmit", "sessionId": "s", "prompt": ASKED}
+    reply = hook(event, "--capture", "--space", "ada", "--read-space", "team")
+    assert "Bo likes tea" in reply and FACT not in reply
+    assert captured(database) == [] and captured(database.restricted("ada")) == [ASKED]

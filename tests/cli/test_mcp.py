@@ -173,3 +173,17 @@ def test_the_protocol_is_not_read_from_descriptor_0(tmp_path: Path) -> None:
     )
     environment = {**os.environ, "PYTHONPATH": str(Path(memoradb.__file__).parents[1])}
     subprocess.run([sys.executable, "-c", program, tmp_path], input=b"request", env=environment, check=True)
+
+
+@pytest.mark.slow
+def test_a_server_that_is_bound_to_spaces_reads_and_writes_only_there(tmp_path):
+    with memoradb.open(tmp_path) as database:
+        for space in ("team", "bo"):
+            database.memory.store(f"Tea for {space}", space=space)
+        with closing(Assistant(tmp_path, "--space", "ada", "--read-space", "team")) as assistant:
+            assistant.greet()
+            id = assistant.call("store_memory", content="Tea for ada")["id"]
+            found = assistant.call("recall_memories", question="tea")["memories"]
+            assert assistant.call("query", query="MATCH (m:Memory) RETURN count(*)")["rows"] == [[2]]
+        assert {one["content"] for one in found} == {"Tea for ada", "Tea for team"}
+        assert database.memory.get(id).space == "ada"

@@ -13,6 +13,7 @@ import threading
 from collections.abc import Callable
 from contextlib import ExitStack, suppress
 from datetime import datetime
+from itertools import pairwise
 from typing import IO, Any, Final, NamedTuple, TypeVar
 
 import memoradb
@@ -20,7 +21,7 @@ from memoradb.core.errors import MemoraDBError
 from memoradb.core.version import __version__
 from memoradb.exchange.transcripts import json_object, text_at, value_at
 from memoradb.server.client.assistant import Remote
-from memoradb.server.hook import PROBE, REMOTE
+from memoradb.server.hook import PROBE, REMOTE, SPACES
 from memoradb.sharing.call import Unreachable, ask
 from memoradb.sharing.holder import holder_of
 from memoradb.sharing.store import VARIABLE, own_store
@@ -82,7 +83,9 @@ class Doctor(ExitStack):
         data = _option(server, "--data")
         capture = next((list(hook[hook.index("--capture") :]) for hook in hooks if "--capture" in hook), [])
         remote = Remote(*(_option(server, name) for name in REMOTE))
-        launch = Launch(server[: server.index("mcp")], ["--data", data] if data else remote.options, capture)
+        bound = [word for pair in pairwise(server) if pair[0] in SPACES for word in pair]
+        where = ["--data", data] if data else remote.options
+        launch = Launch(server[: server.index("mcp")], [*where, *bound], capture)
         again = f"Run `{shell_line([NAME, 'install', name, *launch.options, *capture], 'powershell')}`."
 
         for command in (server, *hooks):

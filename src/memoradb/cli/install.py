@@ -25,6 +25,8 @@ from memoradb.server.client.assistant import Remote
 from memoradb.server.hook.events import Scope
 from memoradb.sharing.store import VARIABLE, own_store
 
+from .options import space_words
+
 TRY: Final = """Restart your assistants. Then try it: say "Remember that I like short answers", and in a new session ask
 "What do you know about me?". If that fails, `memoradb doctor` says why."""
 MODELS: Final = """Without a model, recall needs a word that the question and the memory share.
@@ -44,6 +46,8 @@ def run(
     yes: bool,
     dry_run: bool,
     remote: Remote | None = None,
+    spaces: tuple[str, ...] = (),
+    read_spaces: tuple[str, ...] = (),
 ) -> bool:
     """Install into the named clients, or all that are present. Return whether every step succeeded."""
     if remote and not remove:
@@ -51,14 +55,15 @@ def run(
     data = None if remote else data or os.environ.get(VARIABLE)  # clients do not pass the variable on
     capturing = ["--capture", *_paths("--only", *scope.only), *_paths("--except", *scope.excepted)]
     where = remote.options if remote else _paths("--data", data) if data else []
-    launch = Launch(this_program(), where, capturing if capture else [])
+    bound = [word for pair in space_words(spaces, read_spaces) for word in pair]
+    launch = Launch(this_program(), [*where, *bound], capturing if capture else [])
     chosen = _choose(names, launch, remove)
     done, is_complete = _edit(chosen, launch, remove, yes, dry_run)
     if not (remove or dry_run):
         if not remote:
             _set_zone(data and launch.options[1])
-        if imports or (done and imports is None):
-            is_complete &= _offer_import(data and launch.options[1], scope, imports, yes, remote)
+        if (imports or (done and imports is None)) and (spaces or not read_spaces):
+            is_complete &= _offer_import(data and launch.options[1], scope, imports, yes, remote, *spaces[:1])
         if (model or done) and not remote:
             is_complete &= _offer_model(data and launch.options[1], model, yes)
         if done:
@@ -127,7 +132,9 @@ def _set_zone(data: str | None) -> None:
             click.echo(printable(f"The store's time zone was not set to {zone}: {error}"), err=True)
 
 
-def _offer_import(data: str | None, scope: Scope, imports: bool | None, yes: bool, remote: Remote | None) -> bool:
+def _offer_import(
+    data: str | None, scope: Scope, imports: bool | None, yes: bool, remote: Remote | None, space: str = ""
+) -> bool:
     """Import the assistants' history if the user wants that. Return False if nothing could be read."""
     if not (found := history.found()):
         return True
@@ -141,7 +148,9 @@ def _offer_import(data: str | None, scope: Scope, imports: bool | None, yes: boo
     where = {"url": remote.url, "token": remote.token()} if remote else {"data": data}
     click.get_current_context().meta["memoradb.ca_file"] = remote and remote.ca_file
     try:
-        click.get_current_context().invoke(memory_import.command, paths=found, has_folder=scope.has, **where)
+        click.get_current_context().invoke(
+            memory_import.command, paths=found, has_folder=scope.has, space=space or None, **where
+        )
     except SystemExit as end:  # the report has said what was skipped
         return end.code != 1
     return True

@@ -23,6 +23,7 @@ from .options import (
     read_option,
     scope_options,
     server_options,
+    space_options,
     store_option,
     target_options,
 )
@@ -274,6 +275,7 @@ def status(data: str | None, as_json: bool) -> None:
 @commands.command()
 @store_option()
 @server_options
+@space_options
 @click.option(
     "--tools",
     type=click.Choice(["standard", "core", "all", "server-memory"]),
@@ -285,7 +287,9 @@ def status(data: str | None, as_json: bool) -> None:
 )
 @click.option("--read-only", is_flag=True, help="Offer only read-only tools.")
 @import_option("Without it, LOAD CSV is off.")
-def mcp(data: str | None, tools: str, read_only: bool, import_directory: str | None, remote: Any) -> None:
+def mcp(
+    data: str | None, tools: str, read_only: bool, import_directory: str | None, remote: Any, **spaces: Any
+) -> None:
     """Serve MCP over standard input and output.
 
     Configure an MCP client to start this command to give its model long-term memory. Any number of clients and other
@@ -298,7 +302,7 @@ def mcp(data: str | None, tools: str, read_only: bool, import_directory: str | N
 
     from .mcp import run, run_remote
 
-    client = Client(tools, read_only, secrets.token_hex(8), import_directory=import_directory or "")
+    client = Client(tools, read_only, secrets.token_hex(8), import_directory=import_directory or "", **spaces)
     if remote:
         run_remote(remote, client)
     else:
@@ -309,6 +313,7 @@ def mcp(data: str | None, tools: str, read_only: bool, import_directory: str | N
 @click.argument("clients", nargs=-1, metavar="[CLIENT]...")
 @store_option()
 @server_options
+@space_options
 @click.option("--capture", is_flag=True, help="Also store what is said in each session.")
 @scope_options
 @click.option(

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from functools import wraps
 from typing import Any
 
@@ -72,6 +73,27 @@ def server_options(command: Any) -> Any:
         return command(remote=Remote(url, token_file, ca_file).checked(), **options)
 
     return with_remote
+
+
+def space_options(command: Any) -> Any:
+    """Add ``--space`` and ``--read-space``, below ``server_options``."""
+
+    @click.option(
+        "--space", "spaces", multiple=True, help="Use only this space. May be repeated; the first is the home."
+    )
+    @click.option("--read-space", "read_spaces", multiple=True, help="Also read this space. May be repeated.")
+    @wraps(command)
+    def with_spaces(**options: Any) -> Any:
+        if options["remote"] and (options["spaces"] or options["read_spaces"]):
+            raise click.UsageError("With --url, the token decides the spaces: see `memoradb token add --space`.")
+        return command(**options)
+
+    return with_spaces
+
+
+def space_words(spaces: Iterable[str], read_spaces: Iterable[str]) -> list[tuple[str, str]]:
+    """Return the values of ``space_options`` as options again."""
+    return [*(("--space", name) for name in spaces), *(("--read-space", name) for name in read_spaces)]
 
 
 def read_option(command: Any) -> Any:

@@ -18,7 +18,11 @@ def capture(database: Database, event: Event) -> None:
     """Store the messages of an event and its transcript."""
     if event.is_unsaved:  # checked only now, since a client may create its transcript just after the hook
         return
-    session = Capture(database, event.session or event.transcript, event.folder)
+    if (spaces := event.spaces) is not None:
+        if spaces.home not in spaces.write:
+            return
+        database = database.restricted(spaces.home)
+    session = Capture(database, event.session or event.transcript, event.folder, (spaces and spaces.home) or None)
     speaker, text = ("user", event.prompt) if event.is_prompt else ("assistant", event.response)
     read = turns((0, record) for record in event.records) if event.records else session.unread(event.transcript)
     said = _ending_with(read, Message(speaker, own_words(text)))

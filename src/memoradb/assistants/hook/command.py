@@ -6,7 +6,7 @@ import sys
 import time
 
 from memoradb.core.model_marks import VARIABLE
-from memoradb.server.hook import OPTIONS, PRINT, REMOTE, SAID, WRITE
+from memoradb.server.hook import OPTIONS, PRINT, REMOTE, SAID, SPACES, WRITE
 from memoradb.sharing.knock import knock
 from memoradb.sharing.store import directory, own_store
 
@@ -29,6 +29,8 @@ def main() -> None:
             capture = True
         elif name in ("--data", "--client", "--only", "--except", *REMOTE) and (value := value or next(arguments, "")):
             options.append((name, value))
+        elif name in SPACES:  # the default space has the empty name
+            options.append((name, value if "=" in argument else next(arguments, "")))
         else:
             break
     else:
@@ -41,6 +43,10 @@ def run(data: str | None, capture: bool, options: list[tuple[str, str]]) -> None
     try:
         if (event := _read_event()) and VARIABLE not in os.environ:
             deadline = time.monotonic() + ANSWER_SECONDS
+            if any(name in SPACES for name, _ in options):
+                if "--url" in dict(options):  # there, the token decides
+                    return
+                options = [("deadline", "spaces"), *options]  # an earlier holder would ignore them, but fails on this
             options = [*options, ("deadline", str(deadline)), ("cwd", _working_folder())]
             if "--url" in dict(options):
                 data, options = _for_server(options)

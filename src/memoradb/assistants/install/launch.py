@@ -16,7 +16,7 @@ Shell = Literal["sh", "powershell", "cmd"]
 _WORD: Final = r"""(?:'[^']*'|"[^"]*"|[^\s'";&|])+"""
 _HOOK_LINE: Final = re.compile(
     rf"(?:& )?({_WORD}(?: -P)?(?: -m {NAME})?) memory hook"
-    rf"(?: --capture| --(?:data|client|only|except|url|token-file|ca-file)[ =]{_WORD})*"
+    rf"(?: --capture| --(?:data|client|only|except|space|read-space|url|token-file|ca-file)[ =]{_WORD})*"
 )
 
 
