@@ -116,6 +116,8 @@ def parse_administration(text: str, parameters: Mapping[str, Any] | None = None)
         tokens = []  # its message could quote a password
     if tokens and tokens[-1].type == "SEMI":
         tokens.pop()
+    if any(token.type == "SEMI" for token in tokens):
+        raise MemQLSyntaxError("Send one statement at a time.", hint="`memoradb shell` runs several.")
     shape = "".join(f"{_shape(token)} " for token in tokens)
     for kind, pattern in PATTERNS.items():
         if found := _compiled(pattern).fullmatch(shape):
@@ -174,7 +176,8 @@ def _field(name: str, tokens: list[Token], parameters: Mapping[str, Any]) -> Any
 
 
 def _malformed(verb: str, noun: str) -> MemQLSyntaxError:
-    forms = [pattern for pattern in PATTERNS.values() if verb in pattern[: 13 * (verb == "DENY") or len(verb) + 1]]
-    shown = [re.sub(r":\w+|'", "", pattern) for pattern in forms if noun in pattern]
+    forms = [pattern for pattern in PATTERNS.values() if re.match(rf"(\((\w+ \| )?)?{verb}", pattern)]
+    shown = ", or ".join(re.sub(r":\w+|'", "", pattern) for pattern in forms if noun in pattern)
+    shown = re.sub(r"\((\w+) \| \1S\)", r"\1", shown).replace("( <n> ) WHERE <m> . <key>", "(n) WHERE n.space")
     rules = " Rights concern databases and spaces, not labels or properties." * (verb in ("GRANT", "DENY", "REVOKE"))
-    return MemQLSyntaxError(f"This {verb} statement is not valid.{rules}", hint=f"Write {', or '.join(shown)}.")
+    return MemQLSyntaxError(f"This {verb} statement is not valid.{rules}", hint=f"Write {shown}.")

@@ -9,9 +9,13 @@ from pathlib import Path
 import pytest
 
 import memoradb
-from memoradb.core.errors import AuthenticationError, StorageError
+from memoradb.cluster.local import wait_for
+from memoradb.cluster.management.bootstrap import init
+from memoradb.core.errors import AuthenticationError, ProtocolError, StorageError
 from memoradb.server.tokens import add_token, revoke_token
 from tests.end_to_end.processes import Ports, served
+from tests.ports import free_port
+from tests.server.certificates import certify
 from tests.storage.killed import copy_as_if_killed
 
 
@@ -56,3 +60,25 @@ def test_a_server_reports_recovery_and_the_loss_of_its_directory(tmp_path: Path,
         assert server.terminate() == 1
     assert "Traceback" not in server.output
     assert not data.exists()
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("role", ["proxy", "member"])
+def test_a_proxy_and_a_member_speak_tls(tmp_path: Path, role: str) -> None:
+    data, ports, (chain, key) = tmp_path / "data", Ports(), certify(tmp_path).values()
+    urls = [f"https://127.0.0.1:{ports.http}", ports.wire_url.replace("db:", "db+s:")]
+    if role == "member":
+        init(str(data), f"127.0.0.1:{free_port()}")
+    options = ("--tls-certificate", chain, "--tls-key", key)
+    with memoradb.open(data) if role == "proxy" else nullcontext(), served(data, ports, *options) as server:
+        for url in urls:
+            assert url in server.output
+            with memoradb.connect(url, ca_file=chain) as client:
+                assert len(client.execute("RETURN $x", {"x": "x" * 1_000_000}).value()) == 1_000_000
+        with pytest.raises(ProtocolError, match="only TLS"):
+            memoradb.connect(ports.wire_url)
+        if role == "member":
+            with memoradb.connect(urls[0], ca_file=chain) as client:
+                wait_for(lambda: client.execute("CALL cluster.status()").single()["members"][0]["http"] == urls[0])
+        assert server.terminate() == 0
+    assert "Traceback" not in server.output

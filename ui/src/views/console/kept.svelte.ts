@@ -22,6 +22,7 @@ export class Kept {
   }
 
   add(query: Query) {
+    if (/\bSET\s+(\w+\s+)?PASSWORD\b/i.test(query.text)) return; // its text or parameters hold one
     this.#write([query, ...this.queries.filter((other) => !isSame(other, query))].slice(0, this.limit));
   }
 
