@@ -116,7 +116,7 @@ def procedures(engine: Engine, questions: QuestionLog, offers: Sequence[Offer]) 
     yield make(
         "backup.restore",
         [target, ("directory", "STRING"), options],
-        [("directory", "STRING"), *_MOMENT],
+        [("directory", "STRING"), *_MOMENT, ("users", "LIST"), ("tokens", "LIST")],
         restore,
         description="Restore a backup into a new directory. Options: `to`, `salvage`, `key_file`.",
         optional=1,

@@ -16,12 +16,14 @@ from msgspec.structs import replace
 
 from memoradb.core.codec import crc32c
 from memoradb.core.errors import CorruptionError, ForeignDirectory
+from memoradb.memql.administration.catalogue import Catalogue
 from memoradb.storage.disk.vfs import RealVfs
 from memoradb.storage.log.boundaries import Boundary, boundaries, uncompressed
 from memoradb.storage.log.place import segments
 from memoradb.storage.log.segment import SegmentHeader, decode_header, encode_header, segment_name
 from memoradb.storage.log.superblock import Superblock, write_superblock
 from memoradb.storage.opening.directory import write_identity
+from memoradb.storage.opening.recovery import recover
 from memoradb.storage.opening.salvage import salvage as salvage_directory
 
 from .catalog import TIMELINE, Catalog, File, Piece, Stretch, path_of, timeline_prefix
@@ -46,6 +48,9 @@ class Restored(Struct, frozen=True):
     total_bytes: int
     lost_positions: int = 0
     """Later log positions that the backup had, but that a salvage of the latest state could not reach."""
+    users: list[str] = []
+    tokens: list[str] = []
+    """The users' tokens that work again, as ``user:name``. Some may have been revoked since."""
 
 
 def restore(
@@ -86,7 +91,11 @@ def restore(
         _vfs.write_atomically(f"{stage}/{TIMELINE}", f"{timeline_prefix(end)}{uuid.uuid4().hex}".encode())
         write_identity(_vfs, stage, catalog.database)
     lost = max(0, repository.furthest.position - end.position) if repository.furthest and moment is None else 0
-    return Restored(directory, end.position, end.transaction, end.time_us, size, lost)
+    access = Catalogue({})
+    with suppress(CorruptionError):  # opening the directory reports it
+        access = Catalogue(recover(_vfs, directory, catalog.database, postpones=True)[0].notes)
+    users, tokens = sorted(access.users), sorted(access.tokens)
+    return Restored(directory, end.position, end.transaction, end.time_us, size, lost, users, tokens)
 
 
 def _fetch(

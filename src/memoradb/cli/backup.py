@@ -163,6 +163,9 @@ def restore(target: Backup, directory: str, to: str | None, salvage: bool, as_js
     with _progress("Restoring") as report:
         done = target.restore(directory, to=to, salvage=salvage, progress=report)
     _show(done, as_json, "Restored {directory} to position {position} of {time}.")
+    if done.users and not as_json:
+        click.echo(printable(f"Users: {', '.join(done.users)}. Their tokens: {', '.join(done.tokens) or 'none'}."))
+        click.echo("They have the passwords and rights of that moment. Revoke again what was revoked since.")
     if done.lost_positions:
         click.echo(f"A manifest is lost, so {done.lost_positions:,} later positions could not be restored.", err=True)
 
