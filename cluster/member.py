@@ -99,7 +99,7 @@ class RunningMember:
     ) -> None:
         """Start the member. Until that has succeeded, ``stack`` holds what must be undone."""
         self.path = path
-        self.on_join: Callable[[bytes], bytes] | None = None
+        self.on_join: Callable[[str, bytes], bytes] | None = None
         """Answers the request of a machine that has shown the join token. It runs in a thread of its own."""
         self.on_forwarding: Callable[[socket.socket], None] | None = None
         self._joiners = threading.Semaphore(JOINERS_MAX)
@@ -259,12 +259,13 @@ class RunningMember:
         else:
             connection.close()
 
-    def _answer(self, connection: socket.socket, answer: Callable[[bytes], bytes]) -> None:
+    def _answer(self, connection: socket.socket, answer: Callable[[str, bytes], bytes]) -> None:
         host = "an unknown address"
         try:
             with connection:
                 host = connection.getpeername()[0]
-                answer_joiner(connection, Authority.load(self.path), self.credentials, answer)
+                authority = Authority.load(self.path)
+                answer_joiner(connection, authority, self.credentials, lambda request: answer(authority.salt, request))
         except (MemoraDBError, OSError) as error:
             _log.warning("A machine at %s has not joined: %s.", host, explain(error))
         finally:

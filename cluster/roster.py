@@ -52,6 +52,8 @@ class Roster(Struct, frozen=True):
     """The message format in use. It rises only when an operator finalises an upgrade."""
     spent_tickets: tuple[str, ...] = ()
     """The tickets of the latest removed members, whose requests to join may still be under way."""
+    salt: str = ""
+    """What the join token is derived from, with the authority's key. It is empty until the token is changed."""
 
     def listing(self, number: int, listing: Listing) -> Roster:
         """Return the roster with a member added or updated."""

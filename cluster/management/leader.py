@@ -49,6 +49,10 @@ class Leader:
             return self._join(command)
         if action == "finalize":
             return self._finalize()
+        if action == "rotate":
+            if self.roster.salt == command.salt:
+                return Outcome("The join token is changed.")
+            return self._propose(Operation.UPDATE, self.status.leader, replace(self.roster, salt=command.salt))
         if action in ("remove", "replace") and self.roster.has_removed(number):
             return removed(number)
         if number not in self.roster.members:
@@ -77,6 +81,8 @@ class Leader:
 
     def _join(self, command: Command) -> Outcome | None:
         roster = self.roster
+        if command.salt != roster.salt:
+            return Outcome("Its join token was changed.", "OLD_TOKEN")
         if reason := too_old(command.contact.format, roster):
             return Outcome(reason, "TOO_OLD")
         for number, listing in roster.members.items():

@@ -10,7 +10,7 @@ from memoradb.core.errors import ConsensusError, MembershipRefused
 
 from ..roster import Contact
 
-Action: TypeAlias = Literal["status", "join", "transfer", "drain", "resume", "remove", "replace", "finalize"]
+Action: TypeAlias = Literal["status", "join", "transfer", "drain", "resume", "remove", "replace", "finalize", "rotate"]
 
 
 class Command(Struct, frozen=True):
@@ -22,6 +22,8 @@ class Command(Struct, frozen=True):
     """For ``join``: see ``Listing.ticket``."""
     contact: Contact = Contact()
     """For ``join``: the new member's addresses and format."""
+    salt: str = ""
+    """For ``rotate``: the new ``Roster.salt``. For ``join``: the one with which the joiner's token was checked."""
 
 
 class Outcome(Struct, frozen=True):

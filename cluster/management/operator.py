@@ -3,19 +3,22 @@
 from __future__ import annotations
 
 import secrets
+import threading
 import time
 from collections.abc import Callable
 from concurrent.futures import Future, wait
+from contextlib import suppress
 from functools import partial
 from typing import TYPE_CHECKING, Any, Final, TypeVar
 
 import msgspec
 from msgspec.structs import replace
 
-from memoradb.core.errors import ConsensusError
+from memoradb.core.errors import AuthenticationError, ConsensusError, MemoraDBError
 from memoradb.core.version import __version__
 
 from .. import words
+from ..peers.authority import keep_salt
 from ..roster import Contact
 from .admission import Admission
 from .leader import too_old
@@ -33,6 +36,8 @@ STALE_SECONDS: Final = 5.0
 """Age at which the voter's last status no longer counts."""
 COMMAND_SECONDS: Final = 20.0
 """Time to wait for the voter, whose own limit for a command is shorter."""
+SALT_FORMAT: Final = 3
+"""The first format in which the join token can be changed."""
 VERIFY_SECONDS: Final = 600.0
 """Time to wait for the members' state hashes."""
 
@@ -44,12 +49,17 @@ class Operator:
         self._member, self._contact = member, contact
         self._status, self._status_at = Status(member.number), 0.0
         self._waiting: dict[int, Future[Outcome]] = {}
+        self._salt, self._keeping = "", threading.Lock()
         member.replica.on_managed = self._hear
         member.on_join = self._admit
         member.database.query_engine.procedures.further["cluster"] = partial(procedures, self)
 
     def _hear(self, word: words.Managed) -> None:
         self._status, self._status_at = word.status, time.monotonic()
+        if (salt := word.status.membership.roster.salt) not in ("", self._salt):
+            with self._keeping, suppress(MemoraDBError):  # with a full disk, the next status tries again
+                keep_salt(self._member.path, self._member.cluster, salt)
+                self._salt = salt
         for id, outcome in word.outcomes:
             if waiting := self._waiting.get(id):
                 waiting.set_result(outcome)
@@ -107,11 +117,27 @@ class Operator:
             "members": [{"member": number, "hash": hashed} for number, hashed in hashes.items()],
         }
 
-    def _admit(self, request: bytes) -> bytes:
+    def change_token(self, check: Check) -> Outcome:
+        """Replace the join token."""
+        if reason := self.status(check)["problem"]:
+            raise ConsensusError(f"Changing the join token needs a leader. {reason}")
+        if self._status.membership.roster.format < SALT_FORMAT:  # older members would drop the salt
+            return Outcome("Upgrade all members and run `memoradb cluster finalize` first.", "TOO_OLD")
+        outcome = self.run(Command("rotate", salt=(salt := secrets.token_hex(16))), check)
+        if not outcome.refusal:
+            with self._keeping:
+                keep_salt(self._member.path, self._member.cluster, salt)
+        return outcome
+
+    def _admit(self, salt: str, request: bytes) -> bytes:
         try:
-            outcome = self.run(replace(msgspec.msgpack.decode(request, type=Command), action="join"))
+            outcome = self.run(replace(msgspec.msgpack.decode(request, type=Command), action="join", salt=salt))
         except msgspec.MsgspecError as error:
             outcome = Outcome(f"The request to join cannot be understood: {error}.", "MALFORMED")
+        if outcome.refusal == "OLD_TOKEN":
+            raise AuthenticationError(outcome.message)
+        if outcome.refusal in ("TIMEOUT", "MALFORMED"):  # only a leader knows that the token is still the cluster's
+            raise ConsensusError(outcome.message)
         return msgspec.msgpack.encode(Admission(outcome, self._member.database.storage.uuid))
 
     # --- what is known without asking

@@ -46,6 +46,9 @@ def procedures(operator: Operator) -> Iterator[Procedure]:
     def verify(context: Context) -> Rows:
         yield operator.verify(context.check)
 
+    def change_token(context: Context) -> Rows:
+        yield {"message": operator.change_token(context.check).check().message}
+
     def command(action: Action, context: Context, member: int | None = None) -> Rows:
         if member is not None and member < 1:
             raise ArgumentError(f"There is no member {member}: members are numbered from 1.")
@@ -56,6 +59,8 @@ def procedures(operator: Operator) -> Iterator[Procedure]:
     text = "Show who leads, who lags, or why nobody leads."
     yield make("cluster.status", [], _STATUS, status, description=text, action=caller.Action.WATCH_CLUSTER)
     yield make("cluster.verify", [], _HASHES, verify, description="Compare the members' state hashes.")
+    text = "Replace the join token. `memoradb cluster token` prints the new one."
+    yield make("cluster.changeToken", [], [("message", "STRING")], change_token, description=text)
     for action, (inputs, text) in _COMMANDS.items():
         outputs, optional = [("member", "INTEGER?"), ("message", "STRING")], int(action == "transfer")
         yield make(f"cluster.{action}", inputs, outputs, partial(command, action), description=text, optional=optional)

@@ -43,6 +43,8 @@ class Authority:
 
     def __init__(self, certificate: bytes, key: bytes) -> None:
         self.certificate, self.key = certificate, key
+        self.salt = ""
+        """The roster's salt, as this member last heard it."""
         parsed, signer = x509.load_pem_x509_certificate(certificate), serialization.load_pem_private_key(key, None)
         if not isinstance(signer, ec.EllipticCurvePrivateKey) or signer.public_key() != parsed.public_key():
             raise ValueError("the key is not the elliptic-curve key of the certificate")
@@ -60,7 +62,10 @@ class Authority:
     def load(cls, path: str) -> Authority:
         """Read the authority from a member's data directory, or raise ``ConfigurationError``."""
         try:
-            return cls(Path(path, AUTHORITY).read_bytes(), Path(path, AUTHORITY_KEY).read_bytes())
+            found = cls(Path(path, AUTHORITY).read_bytes(), Path(path, AUTHORITY_KEY).read_bytes())
+            with suppress(FileNotFoundError):
+                found.salt = Path(path, _salt_file(found.cluster)).read_text("utf-8")
+            return found
         except (OSError, TypeError, ValueError) as error:
             raise ConfigurationError(
                 f"The cluster's certificate authority cannot be read from {path}: {error}.",
@@ -70,7 +75,8 @@ class Authority:
     @property
     def token(self) -> str:
         """The secret with which a machine joins, and by which it recognises the cluster."""
-        return f"memoradb-{fingerprint(self.certificate)}-{hmac.digest(self.key, b'join', 'sha256').hex()[:32]}"
+        secret = hmac.digest(self.key, f"join{self.salt}".encode(), "sha256")
+        return f"memoradb-{fingerprint(self.certificate)}-{secret.hex()[:32]}"
 
     def issue(self, member: int, now: datetime | None = None) -> bytes:
         """Return a new key and certificate for a member."""
@@ -128,6 +134,15 @@ def _pem(key: ec.EllipticCurvePrivateKey) -> bytes:
     return key.private_bytes(
         serialization.Encoding.PEM, serialization.PrivateFormat.PKCS8, serialization.NoEncryption()
     )
+
+
+def keep_salt(path: str, cluster: str, salt: str) -> None:
+    """Note the roster's salt beside the authority, so that the directory alone tells the join token."""
+    _write(path, _salt_file(cluster), salt.encode())
+
+
+def _salt_file(cluster: str) -> str:
+    return str(Path(AUTHORITY).with_name(f"{cluster}.salt"))  # a recovered cluster has a new name, and starts without
 
 
 def _write(path: str, name: str, content: bytes) -> None:

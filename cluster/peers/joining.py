@@ -47,7 +47,10 @@ def join(address: str, token: str, request: bytes) -> tuple[Authority, bytes]:
                 raise AuthenticationError(f"The join token is for another cluster than that at {address}.", hint=_HINT)
             with trusting(certificate.decode(), is_server=False).wrap_socket(plain) as secure:
                 _send(secure, parts[0].encode(), request)
-                key = _receive(secure, ANSWER_SECONDS)
+                try:
+                    key = _receive(secure, ANSWER_SECONDS)
+                except ConnectionError as error:
+                    raise ConnectionLost(f"No leader of the cluster at {address} has answered.") from error
                 if not key:
                     raise AuthenticationError(f"The cluster at {address} refuses the join token.", hint=_HINT)
                 return Authority(certificate, key), _receive(secure)
@@ -73,7 +76,7 @@ def has_member_at(address: str, authority: Authority) -> bool:
 def answer_joiner(
     plain: socket.socket, authority: Authority, credentials: Credentials, answer: Callable[[bytes], bytes]
 ) -> None:
-    """Check a joiner's token and send it ``answer(request)``.
+    """Check a joiner's token and send it ``answer(request)``. If that raises, the joiner gets no key.
 
     Raises:
         AuthenticationError: the token is wrong.
@@ -83,10 +86,13 @@ def answer_joiner(
     _send(plain, authority.certificate)
     with credentials.joining.wrap_socket(plain, server_side=True) as secure:
         token, request = _receive(secure), _receive(secure)
-        if not hmac.compare_digest(token, authority.token.encode()):
+        try:
+            if not hmac.compare_digest(token, authority.token.encode()):
+                raise AuthenticationError("Its join token is wrong.")
+            _send(secure, authority.key, answer(request))
+        except AuthenticationError:
             _send(secure, b"")
-            raise AuthenticationError("Its join token is wrong.")
-        _send(secure, authority.key, answer(request))
+            raise
 
 
 def _send(connection: socket.socket, *fields: bytes) -> None:

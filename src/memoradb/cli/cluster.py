@@ -97,13 +97,16 @@ def trust(data: str) -> None:
 
 @cluster.command("token")
 @store_option()
-def join_token(data: str | None) -> None:
+@click.option("--new", is_flag=True, help="Replace it on all members first. This one must be running.")
+def join_token(data: str | None, new: bool) -> None:
     """Print the join token, which gives full access to the cluster."""
     from memoradb.cluster.peers.authority import Authority
     from memoradb.sharing.store import directory
 
     data = directory(data, make=False)
     _check_member(data)
+    if new:
+        _call("changeToken", data, None, None)
     _say(Authority.load(data).token)
 
 
