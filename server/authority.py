@@ -38,6 +38,9 @@ FAILURES_MAX: Final = 5
 PAUSE_SECONDS: Final = 5
 """The first such wait. It doubles with each failure, up to 64 times as long."""
 
+FORGIVEN_NS: Final = 3_600 * 10**9
+"""Time without a wrong password after which the count starts again."""
+
 REMEMBERED_MAX: Final = 10_000
 """Entries in each table of logins, failures and rights."""
 
@@ -165,7 +168,8 @@ class Authority:
         if not is_known():
             async with self._verifying:  # one at a time: each takes a core and 19 MiB, and each failure must count
                 if not is_known():
-                    failures = self._failures.pop(place, (0, 0))[0] + 1
+                    failures, last_ns = self._failures.pop(place, (0, 0))
+                    failures = failures + 1 if self._clock.monotonic_ns() < last_ns + FORGIVEN_NS else 1
                     is_right = False
                     try:
                         is_right = await asyncio.to_thread(is_password, user.password, secret.password)

@@ -72,7 +72,6 @@ class StatementLog:
         is_slow = duration_ns >= self._slow_ns
         if not (is_slow or self._logs_all):
             return
-        statement = without_passwords(statement)  # a mistyped statement about a user comes this way
         entry = {
             "time": datetime.fromtimestamp(self._engine.clock.now_ns() / 1e9, UTC).isoformat(timespec="milliseconds"),
             "principal": principal,
@@ -111,6 +110,7 @@ class StatementLog:
                 if entry["slow"]:
                     entry["plan"] = self._plan(entry["statement"])
                     entry["statement"] = _shortened(entry["statement"])
+                entry["statement"] = without_passwords(entry["statement"])  # of a mistyped statement about a user
             try:
                 self.write("".join(f"{json.dumps(entry)}\n" for entry in entries).encode())
             except OSError:

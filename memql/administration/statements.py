@@ -50,11 +50,10 @@ def on_one_database(command: Command, parameters: Any) -> Command:
 
 def run_embedded(
     engine: QueryEngine, text: str, parameters: Any, options: Options, is_in_transaction: bool
-) -> StatementResult | None:
-    """Run a statement for the program that has the database open. Return None if it is not about users."""
+) -> StatementResult:
+    """Run a statement that ``is_administration`` for the program that has the database open."""
     command = parse_administration(text, parameters)
-    if command is None or (command.kind == "use" and command.fields["name"].lower() != "system"):
-        return None
+    assert command is not None
     command = on_one_database(command, parameters)
     is_plain = not is_in_transaction and options.as_of is None and engine.running.context is None
     admit(command, options.caller, options.read_only, is_plain)

@@ -96,6 +96,12 @@ def without_passwords(text: str) -> str:
     return _PASSWORD.sub(r"\1 ******", text)
 
 
+def is_administration(text: str) -> bool:
+    """Return whether a text starts like one of the ``PATTERNS``, or with ``USE system``."""
+    start = _START.match(text) if type(text) is str else None
+    return start is not None and (start[2] or "system").strip("`").lower() == "system"
+
+
 def parse_administration(text: str, parameters: Mapping[str, Any] | None = None) -> Command | None:
     """Return the command, or None if the first words are not those of an administration statement.
 

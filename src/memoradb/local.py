@@ -98,14 +98,15 @@ class LocalBackend:
             raise _closed()
         try:
             return self.query_engine.execute(query, parameters, transaction=transaction, options=options)
-        except MemQLSyntaxError as error:
-            refused = error
-        # Administration statements are not in the grammar. Looking for them last costs the others nothing.
+        except MemQLSyntaxError:
+            # These statements are not in the grammar. Looking for them last costs the others nothing.
+            from memoradb.memql.syntax.administration import is_administration
+
+            if not is_administration(query):
+                raise
         from memoradb.memql.administration.statements import run_embedded
 
-        if (result := run_embedded(self.query_engine, query, parameters, options, transaction is not None)) is None:
-            raise refused
-        return result
+        return run_embedded(self.query_engine, query, parameters, options, transaction is not None)
 
     def begin(
         self, isolation: Isolation, timeout_ms: int | None, origin: Origin | None, spaces: Spaces | None = None
