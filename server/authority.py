@@ -41,6 +41,9 @@ PAUSE_SECONDS: Final = 5
 FORGIVEN_NS: Final = 3_600 * 10**9
 """Time without a wrong password after which the count starts again."""
 
+CHECKS_MAX: Final = 256
+"""Passwords that may wait to be checked."""
+
 REMEMBERED_MAX: Final = 10_000
 """Entries in each table of logins, failures and rights."""
 
@@ -117,7 +120,7 @@ class Authority:
         """A quick hash of each right password by its stored hash, because HTTP sends it with every request."""
         self._failures: dict[tuple[str, str], tuple[int, int]] = {}
         """By user and address: the wrong passwords in a row, and the time of the last."""
-        self._verifying = asyncio.Lock()
+        self._verifying, self._checks = asyncio.Lock(), dict[object, asyncio.Task[bool]]()
 
     @property
     def catalogue(self) -> Catalogue:
@@ -157,28 +160,31 @@ class Authority:
         name, place = secret.user, (secret.user[:100], address)
         quick = hmac.digest(self._salt, secret.password.encode("utf-8", "surrogatepass"), "sha256")
         user = self.catalogue.users.get(name, User())
+        failures, last_ns = self._failures.get(place, (0, 0))
+        now, pause = self._clock.monotonic_ns(), PAUSE_SECONDS << min(max(0, failures - FAILURES_MAX), 6)
+        if failures >= FAILURES_MAX and now < last_ns + pause * 10**9:
+            raise AuthenticationError("Too many wrong passwords.", hint=f"Wait {pause} seconds.", code=THROTTLED)
 
-        def is_known() -> bool:
-            failures, last_ns = self._failures.get(place, (0, 0))
-            pause = PAUSE_SECONDS << min(failures - FAILURES_MAX, 6) if failures >= FAILURES_MAX else 0
-            if pause and self._clock.monotonic_ns() < last_ns + pause * 10**9:
-                raise AuthenticationError("Too many wrong passwords.", hint=f"Wait {pause} seconds.", code=THROTTLED)
-            return hmac.compare_digest(self._verified.get(user.password, b""), quick)
+        async def verify() -> bool:
+            try:
+                async with self._verifying:  # one at a time, since each takes a core and 19 MiB
+                    is_right = await asyncio.to_thread(is_password, user.password, secret.password)
+            finally:
+                del self._checks[attempt]
+            if is_right:
+                self._failures.pop(place, None)
+                _remember(self._verified, user.password, quick)
+            return is_right
 
-        if not is_known():
-            async with self._verifying:  # one at a time: each takes a core and 19 MiB, and each failure must count
-                if not is_known():
-                    failures, last_ns = self._failures.pop(place, (0, 0))
-                    failures = failures + 1 if self._clock.monotonic_ns() < last_ns + FORGIVEN_NS else 1
-                    is_right = False
-                    try:
-                        is_right = await asyncio.to_thread(is_password, user.password, secret.password)
-                    finally:
-                        if not is_right:
-                            _remember(self._failures, place, (failures, self._clock.monotonic_ns()))
-                    if not is_right:
-                        raise AuthenticationError("The user's name or password is wrong.")
-                    _remember(self._verified, user.password, quick)
+        if not hmac.compare_digest(self._verified.get(user.password, b""), quick):
+            if (attempt := (name, user.password, quick)) not in self._checks:
+                # Count it before it waits: the very wait tells the client that this is not the remembered password.
+                _remember(self._failures, place, (failures + 1 if now < last_ns + FORGIVEN_NS else 1, now))
+                if len(self._checks) >= CHECKS_MAX:
+                    raise AuthenticationError("Too many clients are signing in.", hint="Try again.", code=THROTTLED)
+                self._checks[attempt] = asyncio.create_task(verify())
+            if not await asyncio.shield(self._checks[attempt]):
+                raise AuthenticationError("The user's name or password is wrong.")
         return Identity(name, f"{name}:", user)
 
     def identify(self, secret: Secret) -> Identity | None:
@@ -254,6 +260,6 @@ def _claimed(given: dict[str, Any], roles_claim: str) -> Identity:
 
 
 def _remember(table: dict[K, V], key: K, value: V) -> None:
-    if len(table) >= REMEMBERED_MAX:
+    if table.pop(key, None) is None and len(table) >= REMEMBERED_MAX:
         del table[next(iter(table))]
     table[key] = value

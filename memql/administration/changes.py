@@ -6,7 +6,7 @@ Its argument is a command in which ``statements.lowered`` has replaced each secr
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
-from typing import TYPE_CHECKING, Any, Final
+from typing import TYPE_CHECKING, Any, Final, cast
 
 import msgspec
 from msgspec import structs
@@ -21,6 +21,7 @@ from .secrets import check_name
 
 if TYPE_CHECKING:
     from ..exec.runtime.context import Context
+    from ..session import QueryEngine
 
 CALL: Final = "CALL access.change($kind, $fields)"
 
@@ -32,8 +33,7 @@ def procedures() -> Iterable[Procedure]:
 
 
 def _change(context: Context, kind: str, encoded: str) -> Rows:
-    assert context.engine is not None
-    storage = context.engine.storage
+    storage = cast("QueryEngine", context.engine).storage
     if not storage.writer_lock.keep():  # commits do not validate notes, so a concurrent revocation could be lost
         raise WriteConflict("Another writer came first.")
     catalogue = Catalogue(storage.store.notes)

@@ -1,5 +1,6 @@
 """Users, roles, grants and tokens, as clients of a server see them."""
 
+import asyncio
 import json
 from base64 import b64encode
 from collections.abc import Iterator
@@ -11,7 +12,7 @@ import pytest
 import memoradb
 from memoradb.core.clock import ManualClock
 from memoradb.core.errors import ArgumentError, AuthenticationError, ConfigurationError, MemoraDBError, MemQLError
-from memoradb.server.authority import FAILURES_MAX, PAUSE_SECONDS
+from memoradb.server.authority import FAILURES_MAX, PAUSE_SECONDS, THROTTLED, Authority, Password
 from memoradb.server.tokens import add_token
 from tests.server.served import Served, serve
 
@@ -163,6 +164,19 @@ def test_wrong_passwords_make_even_the_right_one_wait(team: Served, monkeypatch:
     assert [status(team, user, PASSWORD) for user in ("ada", "root")] == [429, 200]
     clock.advance(PAUSE_SECONDS * 10**9)
     assert status(team, "ada", PASSWORD) == 200
+
+
+def test_guesses_count_while_they_wait_and_equal_passwords_count_once(team: Served) -> None:
+    async def outcomes(passwords: list[str]) -> list[object]:
+        logins = (authority.login(Password("ada", password), "there") for password in passwords)
+        return [getattr(found, "code", None) for found in await asyncio.gather(*logins, return_exceptions=True)]
+
+    async def sign_in() -> None:
+        assert await outcomes([PASSWORD] * 20) == [None] * 20
+        assert (await outcomes([*map(str, range(FAILURES_MAX)), PASSWORD]))[-1] == THROTTLED
+
+    authority = Authority(team.database, team.config)
+    asyncio.run(sign_in())
 
 
 def test_the_last_administrator_is_removed_only_on_the_servers_machine(team: Served) -> None:
