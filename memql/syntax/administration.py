@@ -186,4 +186,5 @@ def _malformed(verb: str, noun: str) -> MemQLSyntaxError:
     shown = ", or ".join(re.sub(r":\w+|'", "", pattern) for pattern in forms if noun in pattern)
     shown = re.sub(r"\((\w+) \| \1S\)", r"\1", shown).replace("( <n> ) WHERE <m> . <key>", "(n) WHERE n.space")
     rules = " Rights concern databases and spaces, not labels or properties." * (verb in ("GRANT", "DENY", "REVOKE"))
+    rules += " A name with - or . goes in backticks." * (noun == "DATABASE")
     return MemQLSyntaxError(f"This {verb} statement is not valid.{rules}", hint=f"Write {shown}.")

@@ -6,7 +6,7 @@ registers them with the SDK, and ``http`` serves that through Tornado. ``folders
 ``server_memory`` offers the reference memory server's tools instead, and ``memory_file`` imports its data.
 
 For stdio, ``memoradb mcp`` forwards messages to the process that has the store open. ``relay`` is the state of the
-forwarding side, and ``stream`` is the serving side.
+forwarding side, and ``stream`` is the serving side. With ``--url``, those are ``remote`` and ``assistant``.
 
 ``lines`` applies the bounds on traffic to stdio, and ``large`` keeps large messages off the loop.
 """
