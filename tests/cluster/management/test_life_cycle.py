@@ -74,7 +74,7 @@ def upgrade(cluster: LocalCluster) -> None:
 
 
 def join_badly(cluster: LocalCluster, monkeypatch: pytest.MonkeyPatch) -> None:
-    def join(name: str, token: str = cluster.token_file.read_text(), format: int = 2) -> int:
+    def join(name: str, token: str = cluster.token_file.read_text(), format: int = 3) -> int:
         application = Application(Contact(format=format), (cluster[2].peer,), token, f"127.0.0.1:{free_port()}")
         return take_seat(str(cluster.root / name), application, print).number
 

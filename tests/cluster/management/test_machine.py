@@ -123,11 +123,11 @@ def test_a_format_is_used_only_when_all_have_it_and_it_is_finalised(group):
     offer(2, 2)
     assert group.run(2, "finalize").refusal == "UNREACHABLE"
     offer(2, 2, 1)
-    assert group.run(2, "finalize").message == "Upgrade member 3 to format 3 first."
+    assert group.run(2, "finalize").message == "Upgrade member 3 to format 2 first."
     offer(2, 2, 2)
     assert group[3].voter.roster.format == 1 and group[2].voter.roster.members[3].contact.peer == "host3:1"
     group.run(2, "finalize").check()
-    assert group[3].voter.roster.format == 3
+    assert group[3].voter.roster.format == 2
     assert group.run(2, "join", 0, "ticket", Contact(format=1)).refusal == "TOO_OLD"
 
 
