@@ -8,6 +8,8 @@ import pytest
 
 from memoradb.server.tokens import FILE, Tokens, add_token, read_tokens
 from tests.cli.command import memoradb
+from tests.server.certificates import certify
+from tests.server.served import serve
 
 
 def test_a_token_is_added_listed_and_revoked_and_authentication_stays_on(tmp_path: Path) -> None:
@@ -48,3 +50,21 @@ def test_concurrent_changes_are_all_kept(tmp_path: Path) -> None:
     with ThreadPoolExecutor(4) as pool:
         list(pool.map(lambda name: add_token(str(tmp_path), name), "abcdefgh"))
     assert len(read_tokens(str(tmp_path))) == 8
+
+
+def test_a_token_is_added_with_limits(tmp_path: Path) -> None:
+    limits = ("--space", "ada", "--read-space", "team", "--expires", "90d")
+    found = Tokens(str(tmp_path)).find(memoradb("token", "add", "ada", *limits, "--data", tmp_path).stdout.strip())
+    assert found and found.expires and (found.spaces, found.read_spaces) == (("ada",), ("team",))
+    memoradb("token", "add", "monitor", "--metrics-only", "--data", tmp_path)
+    first, second = memoradb("token", "list", "--data", tmp_path).stdout.splitlines()
+    assert "space 'ada'  read-space 'team'  expires" in first and second.split()[1] == "metrics"
+    assert "no time in" in str(memoradb("token", "add", "bo", "--expires", "soon", "--data", tmp_path).exception)
+
+
+def test_a_command_signs_in_with_a_password_over_tls(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("MEMORADB_PASSWORD", "long enough")
+    with serve(**certify(tmp_path)) as served:
+        served.database.execute("CREATE USER ada SET PASSWORD 'long enough'")
+        options = ("--url", served.config.wire_url(), "--user", "ada", "--ca-file", served.config.tls_certificate)
+        assert "ada" in memoradb("query", *options, "SHOW CURRENT USER").stdout

@@ -104,7 +104,7 @@ def test_keys_are_replaced_and_outlast_an_absence(issuer: Issuer, trusting: Serv
 
 
 @pytest.mark.slow
-def test_a_refused_mcp_client_finds_the_provider(issuer: Issuer) -> None:
+def test_a_refused_mcp_client_finds_the_provider_and_uses_its_token(issuer: Issuer) -> None:
     from mcp.shared.auth import ProtectedResourceMetadata
 
     with serve(mcp=True, oidc_issuer=issuer.url, oidc_audience=AUDIENCE) as served:
@@ -116,6 +116,19 @@ def test_a_refused_mcp_client_finds_the_provider(issuer: Issuer) -> None:
         assert (found["resource"], found["authorization_servers"]) == (served.mcp_url, [issuer.url])
         proxied = {"Host": "memory.example.com", "X-Forwarded-Proto": "https"}
         assert served.request("GET", path, None, proxied, port).json()["resource"] == AUDIENCE
+        headers = {"Authorization": f"Bearer {issuer.token()}", "Accept": "application/json, text/event-stream"}
+        headers["Content-Type"] = "application/json"
+
+        def post(method: str, **params: Any) -> Any:
+            body = {"jsonrpc": "2.0", "id": 1, "method": method, "params": params}
+            return served.request("POST", "/mcp", body, headers, port)
+
+        hello = post(
+            "initialize", protocolVersion="2025-06-18", capabilities={}, clientInfo={"name": "m", "version": "1"}
+        )
+        headers["Mcp-Session-Id"] = hello.headers["Mcp-Session-Id"]
+        post("tools/call", name="store_memory", arguments={"content": "Ada rows."})
+        assert list(served.database.changes())[-1].principal == "oidc:ada"
 
 
 @pytest.mark.parametrize(

@@ -60,9 +60,9 @@ def test_float_lists_are_packed_only_for_a_peer_that_reads_them(
     served: Served, monkeypatch: pytest.MonkeyPatch, old: str | None
 ) -> None:
     if old == "client":
-        monkeypatch.setattr(wire_client, "Hello", lambda *fields, packed_lists: messages.Hello(*fields))
+        monkeypatch.setattr(wire_client, "Hello", lambda *fields, **newer: messages.Hello(*fields))
     if old == "server":
-        monkeypatch.setattr(listener, "Welcome", lambda name, packed_lists: messages.Welcome(name))
+        monkeypatch.setattr(listener, "Welcome", lambda name, **newer: messages.Welcome(name))
     sizes, decode = [], messages.decode
     monkeypatch.setattr(messages, "decode", lambda data, **how: sizes.append(len(data)) or decode(data, **how))
     given = np.linspace(0, 1, 100, dtype=np.float32)
