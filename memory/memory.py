@@ -29,6 +29,7 @@ from .operations.recall import context, recall, similar
 from .operations.remind import briefing
 from .operations.review import decide, keep_all, review
 from .operations.sessions import timeline, undo_session
+from .operations.sharing import share
 from .operations.store import store, store_all
 from .operations.summaries import summarise
 from .operations.topics import topics
@@ -80,6 +81,7 @@ class Memory:
     undo_since = undo_since
     undo_span = undo_span
     split = split
+    share = share
     declare = declare
     approve = approve
     review = review

@@ -72,9 +72,7 @@ _START: Final = re.compile(
     rf"(USER|ROLE|TOKEN|DATABASE|PRIVILEGE|CURRENT)S?\b(?!{_GAP}*+=))",  # `CREATE user = (a)` names a path
     re.IGNORECASE,
 )
-_PASSWORD: Final = re.compile(
-    r"\b(SET\s++(?:\w++\s++)?PASSWORD)\b(?!\s*+(?:[.=:+]|CHANGE\b|\$))(?s:.*)", re.IGNORECASE
-)
+_PASSWORD: Final = re.compile(r"\b(SET\s++(?:\w++\s++)?PASSWORD)\b(?!\s*+(?:[.=:+]|CHANGE\b|\$))(?s:.*)", re.IGNORECASE)
 
 
 class Command(Struct, frozen=True):

@@ -40,7 +40,7 @@ DAMAGES = {
 def quick(monkeypatch):
     monkeypatch.setattr("memoradb.backup.work.REST_SECONDS", 0)
     monkeypatch.setattr("memoradb.storage.disk.vfs.sync_descriptor", lambda *_, **__: None)
-    monkeypatch.setattr("memoradb.backup.encryption._stretched", lambda key, salt: (key + salt * 2)[:32])
+    monkeypatch.setattr("memoradb.backup.encryption.stretched", lambda key, salt: (key + salt * 2)[:32])
 
 
 @pytest.fixture

@@ -10,6 +10,7 @@ from memoradb.fuzz.oracles.metamorphic import INDEXES
 from memoradb.fuzz.strategies.drawing import RandomDraw
 from memoradb.fuzz.strategies.graphs import GraphSpec, generate_graph
 from memoradb.fuzz.strategies.queries import generate_query
+from memoradb.memql.options import Options
 from tests import campaigns
 
 QUERIES_PER_GRAPH = 20
@@ -31,11 +32,11 @@ def graphs(draw):
     return GraphSpec(tuple(full), graph.relationships), GraphSpec(tuple(blank), tuple(links))
 
 
-def answer(bench, text, parameters, is_restricted=True):
+def answer(bench, text, parameters, is_restricted, bytes_max):
     """Return all that the caller learns, including the order of rows, notifications and the plan."""
     database = bench.database.restricted("") if is_restricted else bench.database
     try:
-        result = database.execute(text, parameters, timeout_ms=10_000)
+        result = database.execute(text, parameters, options=Options(timeout_ms=10_000, memory_bytes_max=bytes_max))
     except (DeadlineExceeded, LimitError):
         raise
     except MemoraDBError as error:
@@ -61,10 +62,11 @@ def differences(seed, is_restricted=True):
             query = generate_query(draw)
             while "LOAD CSV" in query.text:  # it is refused
                 query = generate_query(draw)
+            bytes_max = 8 << 20 if len(query.text) > 80 else None  # a limit turns off the plans of point statements
             hidden = repr(one.database.execute(f"{HIDDEN} RETURN n").rows)
             for text in (f"EXPLAIN {query.text}", query.text)[number % 4 > 0 :]:
                 try:
-                    found = [answer(bench, text, query.parameters, is_restricted) for bench in (one, other)]
+                    found = [answer(bench, text, query.parameters, is_restricted, bytes_max) for bench in (one, other)]
                 except (DeadlineExceeded, LimitError):
                     return
                 if found[0] != found[1]:

@@ -52,17 +52,17 @@ class Encrypted:
     def read(self, name: str) -> bytes | None:
         if (sealed := self._inner.read(name)) is None:
             return None
-        if (data := _unseal(self._for_contents, name, sealed)) is None:
+        if (data := unseal(self._for_contents, name, sealed)) is None:
             raise Damaged(f"{name} in {self.location} is damaged or was altered.", hint=DAMAGE_HINT)
         return data
 
     def write(self, name: str, data: bytes | memoryview, durable: bool = False) -> None:
-        self._inner.write(name, _seal(self._for_contents, name, data), durable)
+        self._inner.write(name, seal(self._for_contents, name, data), durable)
 
     def create(self, name: str, data: bytes) -> bool:
         if not (slots := self._inner.stat("keys")) or slots != self._slots:
             self._mend_slot()
-        return self._inner.create(name, _seal(self._for_contents, name, data))
+        return self._inner.create(name, seal(self._for_contents, name, data))
 
     def _mend_slot(self) -> None:
         """Write the key slot again if it was damaged or removed under a continuous backup, but not after a rekey."""
@@ -84,7 +84,7 @@ class Encrypted:
     def _is_own(self) -> bool:
         """Return whether this master key has sealed one of the manifests."""
         sealed = ((name, _read(self._inner, name)) for name in self._inner.list("manifests"))
-        return any(_unseal(self._for_contents, name, data) for name, data in sealed)
+        return any(unseal(self._for_contents, name, data) for name, data in sealed)
 
     def stat(self, folder: str) -> dict[str, Stat]:
         found = self._inner.stat(folder).items()
@@ -180,7 +180,7 @@ def _open_slot(target: Target, number: int, key: bytes | None) -> tuple[bytes | 
 
 def _encode(master: bytes, key: bytes | None) -> bytes:
     salt = os.urandom(16)
-    return msgspec.json.encode(KeySlot(FORMAT, salt, _seal(_stretched(key, salt), "", master) if key else b""))
+    return msgspec.json.encode(KeySlot(FORMAT, salt, seal(stretched(key, salt), "", master) if key else b""))
 
 
 def _master(target: Target, number: int, raw: bytes, key: bytes | None) -> bytes | None:
@@ -198,23 +198,26 @@ def _master(target: Target, number: int, raw: bytes, key: bytes | None) -> bytes
         return None
     if not slot.sealed:
         raise ConfigurationError(f"{backup} is not encrypted.", hint="Leave out the key, or back up to a new target.")
-    if (master := _unseal(_stretched(key, slot.salt), "", slot.sealed)) is None:
+    if (master := unseal(stretched(key, slot.salt), "", slot.sealed)) is None:
         raise ConfigurationError(f"This is the wrong key for the backup in {target.location}.")
     return master
 
 
-def _stretched(key: bytes, salt: bytes) -> bytes:
+def stretched(key: bytes, salt: bytes) -> bytes:
+    """Derive an AES key from a key that may be a password."""
     return hashlib.scrypt(key, salt=salt, n=1 << 15, r=8, p=1, maxmem=64 << 20, dklen=32)
 
 
-def _seal(key: bytes, name: str, data: bytes | memoryview) -> bytes:
+def seal(key: bytes, name: str, data: bytes | memoryview) -> bytes:
+    """Encrypt data, bound to its name."""
     from cryptography.hazmat.primitives.ciphers.aead import AESGCM
 
     nonce = os.urandom(NONCE_BYTES)
     return nonce + AESGCM(key).encrypt(nonce, data, name.encode())
 
 
-def _unseal(key: bytes, name: str, sealed: bytes) -> bytes | None:
+def unseal(key: bytes, name: str, sealed: bytes) -> bytes | None:
+    """Decrypt data, or return None if it, the key or the name is not the original."""
     from cryptography.exceptions import InvalidTag
     from cryptography.hazmat.primitives.ciphers.aead import AESGCM
 

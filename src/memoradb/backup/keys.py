@@ -36,7 +36,7 @@ def read_key(
         return None
     found = (key.encode(errors="surrogateescape") if isinstance(key, str) else key).rstrip(b"\r\n")
     if not 0 < len(found) <= KEY_BYTES_MAX:  # an empty variable must not turn encryption off
-        raise ConfigurationError(f"The backup's key is {'too long' if found else 'empty'}.")
+        raise ConfigurationError(f"The key is {'too long' if found else 'empty'}.")
     return found
 
 

@@ -9,12 +9,14 @@ from pathlib import Path
 
 import click
 
+from memoradb.backup.keys import read_key
 from memoradb.bulk.graph_export import writing
 from memoradb.exchange import json_lines
 from memoradb.exchange.editing import entries
 from memoradb.exchange.markdown import Entry, render
 from memoradb.exchange.markdown_files import write_file, write_folder
 from memoradb.exchange.report import Remarks
+from memoradb.exchange.sealed import sealing
 
 from .options import target_options
 from .target import opened
@@ -29,9 +31,20 @@ from .target import opened
     help="By default markdown if PATH is a folder or ends in .md or a slash, and otherwise jsonl.",
 )
 @click.option("--force", is_flag=True, help="Replace an existing file.")
+@click.option("--space", "spaces", multiple=True, help="Export only this space, without the store's review policy.")
+@click.option("--key-file", metavar="FILE", help="Encrypt the export with the key in this file.")
 @target_options
-def command(path: str, form: str | None, force: bool, data: str | None, url: str | None, token: str | None) -> None:
-    """Export the memories of all spaces.
+def command(
+    path: str,
+    form: str | None,
+    force: bool,
+    spaces: tuple[str, ...],
+    key_file: str | None,
+    data: str | None,
+    url: str | None,
+    token: str | None,
+) -> None:
+    """Export the memories of all spaces, or of some.
 
     JSON Lines has all memories with their ids and relationships, for `memory import`. Markdown has the current ones,
     for `memory edit`. Without PATH, the export goes to standard output.
@@ -40,14 +53,22 @@ def command(path: str, form: str | None, force: bool, data: str | None, url: str
         raise click.ClickException(f"{path} exists. Give --force to replace it.")
     if form is None and (os.path.isdir(path) or path.lower().endswith((".md", "/", os.sep))):
         form = "markdown"
-    skipped = Remarks()
-    with opened(data, url, token) as db, db.begin(isolation="snapshot") as snapshot:
+    skipped, key = Remarks(), None if key_file is None else read_key(file=key_file)
+    if key and (form == "markdown" or (path == "-" and sys.stdout.isatty())):
+        raise click.UsageError("An encrypted export is a file for `memory import`. Give a PATH such as notes.sealed.")
+    with (
+        opened(data, url, token) as db,
+        (db.restricted(read_spaces=spaces) if spaces else db).begin(isolation="snapshot") as snapshot,
+    ):
         if form == "markdown":
             count = len(current := list(entries(snapshot)))
             _write_markdown(path, current)
         else:
-            with nullcontext(sys.stdout.buffer) if path == "-" else writing(path, 0o600) as file:
-                count = json_lines.write(snapshot, file, skipped)
+            with (
+                nullcontext(sys.stdout.buffer) if path == "-" else writing(path, 0o600) as file,
+                sealing(file, key) if key else nullcontext(file) as plain,
+            ):
+                count = json_lines.write(snapshot, plain, skipped, with_policy=not spaces)
     click.echo(f"Memories exported: {count:,}", err=True)
     for what, remark in skipped.items():
         click.echo(f"Skipped {what} ({remark.count:,}); `memoradb export` writes the whole graph.", err=True)

@@ -3,13 +3,15 @@
 from __future__ import annotations
 
 import json
+from contextlib import AbstractContextManager, nullcontext
 from pathlib import Path
 from typing import Any, Final
 
 import click
 import msgspec
 
-from memoradb.exchange import formats, history, importing, note_files
+from memoradb.backup.keys import read_key
+from memoradb.exchange import formats, history, importing, note_files, sealed
 from memoradb.exchange.formats.documents import Reading
 from memoradb.exchange.formats.written_times import ORDERS
 from memoradb.exchange.report import EXAMPLES_MAX, Report
@@ -48,12 +50,14 @@ def _encoding(ctx: click.Context, param: click.Parameter, name: str | None) -> s
 @click.option("--branches", is_flag=True, help="Also import prompts that were edited and answers that were replaced.")
 @click.option("--end-deleted", is_flag=True, help="End the memories of notes that were deleted from PATH.")
 @click.option("--keep-secrets", is_flag=True, help="Do not mask keys and passwords, except in assistants' sessions.")
+@click.option("--key-file", metavar="FILE", help="A file with the key of an encrypted export.")
 @click.option("--format", "form", type=click.Choice(["text", "json"]), default="text", help="The form of the report.")
 @target_options
 def command(
     paths: tuple[Path, ...],
     assistants: bool,
     form: str,
+    key_file: str | None,
     data: str | None,
     url: str | None,
     token: str | None,
@@ -75,8 +79,8 @@ def command(
     with opened(data, url, token) as db:
         try:
             for path in paths:
-                with progress("Importing") as advance:
-                    importing.Import(db, reading, advance).run(path)
+                with _readable(path, key_file) as plain, progress("Importing") as advance:
+                    importing.Import(db, reading, advance).run(plain)
             for name in sorted({*reading.me} - reading.met):
                 reading.report.warnings.add("names of --me that no speaker has", name)
         except OSError as error:
@@ -84,6 +88,15 @@ def command(
         finally:  # an interrupted import keeps what it has stored
             _show(reading.report, form)
     raise SystemExit(reading.report.exit_status)
+
+
+def _readable(path: Path, key_file: str | None) -> AbstractContextManager[Path]:
+    """Return a context that gives the path itself, or that of the decrypted export."""
+    key = None if key_file is None else read_key(file=key_file)
+    if sealed.is_sealed(path) != bool(key):  # whoever gives a key relies on the file being the sender's
+        problem = "is not an encrypted export; leave out" if key else "is encrypted; give its key with"
+        raise click.UsageError(f"{path} {problem} --key-file.")
+    return sealed.unsealed(path, key) if key else nullcontext(path)
 
 
 def _show(report: Report, form: str) -> None:

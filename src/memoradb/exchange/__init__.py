@@ -4,6 +4,6 @@
   ``json_records`` streams JSON, ``formats/`` interprets it, and ``report`` counts the outcome.
 - Assistants' sessions: ``transcripts`` and ``typed_text`` read them, and ``capturing`` stores them.
   ``history`` finds them, and the assistants' memory files.
-- ``json_lines`` writes and reads the lossless export.
+- ``json_lines`` writes and reads the lossless export, and ``sealed`` encrypts it.
 - Markdown: ``markdown`` defines the form, ``markdown_files`` writes and reads it, and ``editing`` applies edits.
 """

@@ -35,10 +35,12 @@ RETURN id, coalesce(n.version, 1), collect([type(r), id(other), properties(r)]) 
 _COMPUTED: Final = frozenset(("embedding", "embedder", "next_embedding", "next_embedder"))
 
 
-def write(snapshot: HasMemory, file: IO[bytes], skipped: Remarks) -> int:
+def write(snapshot: HasMemory, file: IO[bytes], skipped: Remarks, with_policy: bool = True) -> int:
     """Write the memories of all spaces and statuses that a transaction sees, and return their number."""
     names: dict[int, tuple[str, Any]] = {}
     for label, key in IDENTITY.items():
+        if label == "MemoryPolicy" and not with_policy:
+            continue
         for node, value, space in snapshot.execute(_NAMES.format(label, key)).rows:
             if isinstance(value, str | int):
                 names.setdefault(node, (label, identity(label, value, space)))

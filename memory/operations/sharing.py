@@ -1,0 +1,54 @@
+"""``share``: copy memories into another space."""
+
+from __future__ import annotations
+
+from typing import Annotated, Any, Final, cast
+
+from memoradb.core.errors import ArgumentError
+
+from ..call import Call
+from ..editing.changes import Known
+from ..inputs import Item
+from ..operation import operation
+from ..schema import MEDIUM, level_of
+from ..storing.items import Stored, store_items
+
+_COPIED: Final = (
+    *("content", "speaker", "role", "project", "importance", "confidence", "subject", "predicate", "object"),
+    *("valid_from", "metadata"),
+)
+"""The properties that a copy gets. Its session, sources and relations would tell of memories that were not shared."""
+_LINK: Final = """\
+UNWIND $pairs AS pair MATCH (copy:Memory {id: pair[0]}), (original:Memory {id: pair[1]})
+MERGE (copy)-[:COPIED_FROM]->(original)"""
+
+
+@operation(writes=True)
+def share(
+    call: Call,
+    ids: Annotated[list[str] | str, "The ids of the memories."],
+    space: Annotated[str, "The space that gets the copies. The default space is the empty string."],
+) -> list[Stored]:
+    """Copy memories into another space, so that those who read it can recall them.
+
+    A copy has the source `memory_transfer`, and at most medium trust. Later changes of the original do not reach it.
+    """
+    originals = [Known(call, id) for id in dict.fromkeys([ids] if isinstance(ids, str) else ids)]
+    copies = store_items(call, [_copy(known, space) for known in originals], with_similar=False)
+    pairs = [[copy.id, known.id] for copy, known in zip(copies, originals, strict=True) if copy.status != "rejected"]
+    call.rows(_LINK, pairs=pairs)
+    return copies
+
+
+def _copy(known: Known, space: str) -> Item:
+    values = known.values
+    if not known.is_current or values.get("withheld"):
+        status = "hidden" if known.is_current else values["status"]
+        raise ArgumentError(f"Memory `{known.id}` is {status}, and only current ones can be shared.")
+    if (values.get("space") or "") == space:
+        raise ArgumentError(f"Memory `{known.id}` is already in that space.")
+    item: dict[str, Any] = {name: values.get(name) for name in _COPIED} | known.names
+    item |= {"type": "".join(known.types[:1]).lower() or None, "at": values.get("at"), "valid_to": known.expiry}
+    item |= {"proposed": values.get("status") == "proposed" or None}
+    item |= {"space": space, "source": "memory_transfer", "trust": min(level_of(values.get("trust")), int(MEDIUM))}
+    return cast("Item", {name: value for name, value in item.items() if value is not None})
