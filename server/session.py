@@ -481,7 +481,7 @@ class Session:
         self._admit(continues=True, needs_access=False)
         if not is_monitor:
             self._check_access()
-            authorize(self.caller, Action.WATCH_SERVER)
+            authorize(self._within(self.options), Action.WATCH_SERVER)
         return collect(self._endpoint, await self.call(lambda: self._engine.storage.history.horizon))
 
     def latencies(self) -> dict[str, list[int]]:
@@ -491,7 +491,7 @@ class Session:
     async def checkpoint(self) -> tuple[int, bool]:
         """Write a checkpoint. Return the log position, and whether the database is on disk."""
         self._admit()
-        authorize(self.caller, Action.CHECKPOINT)
+        authorize(self._within(self.options), Action.CHECKPOINT)
         storage = self._engine.storage
         await self._in_worker(self.task().shielded(), self._core.database.checkpoint)
         return storage.position, storage.path is not None

@@ -190,6 +190,7 @@ _MORE: Final[Mapping[str, _Named]] = {
     "statistics": _Named("memory_statistics", "Memory statistics", "Call this to see how much is remembered."),
     "impact": _Named("memory_impact", "What rests on a memory", "Call this before you change a memory."),
     "recipients": _Named("memory_recipients", "Who was given a memory", "Call this to see who was misinformed."),
+    "share": _Named("share_memories", "Share memories", "Call this only when the user asks to share with others."),
     "undo": _Named("undo_change", "Undo a change", "Call this to revert an earlier call's changes."),
 }
 

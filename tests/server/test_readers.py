@@ -3,6 +3,14 @@
 import os
 import signal
 import weakref
+
+
+def test_a_reader_keeps_to_the_spaces_of_the_caller(served, readers, client):
+    client.restricted("ada").execute("CREATE (:Spaced)")
+    before = readers.answered
+    assert client.restricted("ada").execute("MATCH (n) RETURN n.space").rows == [("ada",)]
+    assert readers.answered == before + 1
+
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
