@@ -80,7 +80,7 @@ class Spaces(Struct, frozen=True, forbid_unknown_fields=True):
     @property
     def is_partial(self) -> bool:
         """Whether some space is out of reach, unlike for a model that only lacks the withheld memories."""
-        return self.read != ALL or self.write not in (ALL, NONE)
+        return self.read != ALL or self.write != ALL
 
     @classmethod
     def of(cls, spaces: str | Iterable[str] = (), read_spaces: str | Iterable[str] = ()) -> Spaces:
