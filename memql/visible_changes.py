@@ -131,9 +131,7 @@ def visible_versions(past: Past, spaces: Spaces, versions: Iterator[Version], id
         last = next((version for version in reversed(lives[node]) if version.position <= position), None)
         if last is None or last.kind == "deleted" or _is_withheld_now(past.snapshot(), spaces, node):
             return False
-        if not SURROUNDING_LABELS.isdisjoint(
-            last.labels
-        ):  # it may have got its space only by the migration
+        if not SURROUNDING_LABELS.isdisjoint(last.labels):  # it may have got its space only by the migration
             if not all(_allows(spaces, dict(one.properties)) for one in lives[node] if one.kind != "deleted"):
                 return False
         return _allows(spaces, dict(last.properties))

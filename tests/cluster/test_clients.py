@@ -17,6 +17,7 @@ def test_a_follower_keeps_its_client_within_its_spaces(cluster: LocalCluster) ->
         with pytest.raises(errors.MemQLError, match="may not write in the space 'bo'"):
             ada.transaction(lambda tx: tx.execute("CREATE (:Spaced {space: 'bo'})"))
 
+
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing, contextmanager

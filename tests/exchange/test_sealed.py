@@ -69,7 +69,6 @@ def test_one_space_travels_encrypted(tmp_path, monkeypatch):
     assert "has another key" in str(memoradb(*bring, "--key-file", "wrong").exception)
     assert "1 added" in memoradb(*bring, "--key-file", "key").output
     with open_database("theirs") as db:
-        assert [(one.content, one.about) for one in db.memory.browse(space="team").memories] == [
-            ("The release is on Friday", ["Apollo"])
-        ]
+        linked = db.execute("MATCH (m:Memory)-[:ABOUT]->(e) RETURN m.content, e.name").rows
+        assert linked == [("The release is on Friday", "Apollo")]
         assert db.execute("MATCH (n) RETURN DISTINCT n.space").rows == [("team",)]

@@ -3,7 +3,7 @@
 import pytest
 
 import memoradb
-from memoradb.core.errors import ArgumentError, MemQLError
+from memoradb.core.errors import ArgumentError, EntityNotFound, MemQLError
 
 
 @pytest.fixture
@@ -39,7 +39,7 @@ def test_it_needs_the_original_and_the_right_to_write(db):
     ada = db.restricted("ada", read_spaces="team")
     with pytest.raises(MemQLError, match="may not write"):
         ada.memory.share(hers, "team")
-    with pytest.raises(ArgumentError, match="no memory"):
+    with pytest.raises(EntityNotFound, match="no memory"):
         ada.memory.share(his, "ada")
     with pytest.raises(ArgumentError, match="already in that space"):
         ada.memory.share(hers, "ada")

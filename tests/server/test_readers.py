@@ -11,6 +11,7 @@ def test_a_reader_keeps_to_the_spaces_of_the_caller(served, readers, client):
     assert client.restricted("ada").execute("MATCH (n) RETURN n.space").rows == [("ada",)]
     assert readers.answered == before + 1
 
+
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
