@@ -81,7 +81,6 @@ class Memory:
     undo_since = undo_since
     undo_span = undo_span
     split = split
-    share = share
     declare = declare
     approve = approve
     review = review
@@ -110,6 +109,7 @@ class Memory:
     distil = distil
     distilling = distilling
     undo_run = undo_run
+    share = share
 
     # The spellings of version 0.1.0.
     storeAll = store_all

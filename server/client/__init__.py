@@ -4,7 +4,8 @@ The HTTP back end requests MessagePack to preserve types that JSON lacks. Explic
 in the wire protocol, and are identified by an id over HTTP.
 
 ``address`` chooses between ``http_client`` and ``wire_client``. They share ``connections`` (sockets), ``tls`` and
-``routing`` (the members of a cluster), and with joined databases also ``remote``. ``assistant`` is the ``--url`` of assistants.
+``routing`` (the members of a cluster), and with joined databases also ``remote``.
+``assistant`` is the ``--url`` of assistants.
 """
 
 from importlib import import_module

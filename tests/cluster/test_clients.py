@@ -5,19 +5,6 @@ import signal
 import subprocess
 import sys
 import threading
-
-
-def test_a_follower_keeps_its_client_within_its_spaces(cluster: LocalCluster) -> None:
-    texts = "MATCH (n:Spaced) SET n.seen = true RETURN n.space"
-    with connect(cluster.followers()[0]) as client:
-        client.execute("CREATE (:Spaced {space: 'bo'})")
-        ada = client.restricted("ada")
-        ada.execute("CREATE (:Spaced)")
-        assert ada.execute(texts).rows == ada.transaction(lambda tx: tx.execute(texts).rows) == [("ada",)]
-        with pytest.raises(errors.MemQLError, match="may not write in the space 'bo'"):
-            ada.transaction(lambda tx: tx.execute("CREATE (:Spaced {space: 'bo'})"))
-
-
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing, contextmanager
@@ -224,3 +211,14 @@ def test_local_processes_join_a_follower_and_never_take_it_over(cluster: LocalCl
         follower.start(wait=False)
         database.execute("CREATE (:Joined)")
         assert database.execute("MATCH (n:Joined) RETURN count(n)").value() == 2
+
+
+def test_a_follower_keeps_its_client_within_its_spaces(cluster: LocalCluster) -> None:
+    texts = "MATCH (n:Spaced) SET n.seen = true RETURN n.space"
+    with connect(cluster.followers()[0]) as client:
+        client.execute("CREATE (:Spaced {space: 'bo'})")
+        ada = client.restricted("ada")
+        ada.execute("CREATE (:Spaced)")
+        assert ada.execute(texts).rows == ada.transaction(lambda tx: tx.execute(texts).rows) == [("ada",)]
+        with pytest.raises(errors.MemQLError, match="may not write in the space 'bo'"):
+            ada.transaction(lambda tx: tx.execute("CREATE (:Spaced {space: 'bo'})"))

@@ -201,6 +201,10 @@ CALL memory.briefing({current_project: 'example.org/ada/ledger'}) YIELD ids
 RETURN id IN ids AS given""",
     "projects": "CALL memory.projects() YIELD name, memories",
     "renameProject": "CALL memory.renameProject('example.org/ada/ledger', 'ledger') YIELD project, moved",
+    "share": """\
+CALL memory.store('Standups start at ten.', {space: 'ada'}) YIELD id AS original
+CALL memory.share(original, 'team') YIELD status
+RETURN status""",
     "move": """\
 MATCH (m:Memory {project: 'ledger'})
 CALL memory.move(m.id, {everywhere: true}) YIELD moved

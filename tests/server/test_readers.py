@@ -3,15 +3,6 @@
 import os
 import signal
 import weakref
-
-
-def test_a_reader_keeps_to_the_spaces_of_the_caller(served, readers, client):
-    client.restricted("ada").execute("CREATE (:Spaced)")
-    before = readers.answered
-    assert client.restricted("ada").execute("MATCH (n) RETURN n.space").rows == [("ada",)]
-    assert readers.answered == before + 1
-
-
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
@@ -150,3 +141,10 @@ def test_a_checkpoint_frees_what_a_reader_has_applied_even_if_the_log_is_gone(tm
 def test_a_database_in_memory_has_no_readers():
     with pytest.raises(ConfigurationError, match="on disk"), serve(workers=1):
         pass
+
+
+def test_a_reader_keeps_to_the_spaces_of_the_caller(served, readers, client):
+    client.restricted("ada").execute("CREATE (:Spaced)")
+    before = readers.answered
+    assert client.restricted("ada").execute("MATCH (n) RETURN n.space").rows == [("ada",)]
+    assert readers.answered == before + 1

@@ -53,6 +53,7 @@ const BY_OPERATION = new Map(
     remind: 'was reminded',
     briefing: 'was briefed',
     move: 'moved',
+    share: 'shared',
     renameProject: 'renamed the project of',
     joinNames: 'joined names',
     splitName: 'split a name',
