@@ -10,7 +10,10 @@ import pytest
 
 import memoradb
 from memoradb.assistants.hook import command
+from memoradb.assistants.hook.capture import capture
 from memoradb.core.errors import AuthenticationError, ConfigurationError
+from memoradb.server.client.assistant import Remote
+from memoradb.server.hook.events import parse
 from memoradb.sharing.leaving import dismiss
 from memoradb.sharing.store import own_store
 from tests.cli.command import memoradb as cli
@@ -142,3 +145,19 @@ def test_the_window_command_leads_to_the_servers_window(served, options):
 @pytest.mark.parametrize("url", ["memoradb://127.0.0.1:1", "http://127.0.0.1:1/?token=a", "http://a:b@127.0.0.1:1"])
 def test_an_address_is_http_and_has_no_secret(url):
     assert isinstance(cli("window", "--url", url).exception, ConfigurationError)
+
+
+def test_colleagues_capture_into_the_spaces_of_their_tokens(tmp_path):
+    said = [{"type": "user", "uuid": "u1", "message": {"content": "We deploy on Fridays."}}]
+    said.append({"type": "assistant", "message": {"content": "Noted. " * 40, "stop_reason": "end_turn"}})
+    event = {"hook_event_name": "Stop", "session_id": "s", "transcript_path": transcript(tmp_path, *said)}
+    with serve(path=tmp_path / "data") as served:
+        for name in ("ada", "bo"):
+            token = cli("token", "add", name, "--space", name, "--data", tmp_path / "data").stdout.strip()
+            with Remote(served.http_url).connect(token) as database:
+                for _ in range(2):
+                    capture(database, parse(f"\0--url={served.http_url}\0\0{json.dumps(event)}".encode()))
+        rows = served.database.execute("MATCH (m:Memory) RETURN m.space, count(*) ORDER BY m.space").rows
+        assert list(map(tuple, rows)) == [("ada", 2), ("bo", 2)]
+        sessions = served.database.execute("MATCH (s:Session {turn: 'u1'}) RETURN s.id ORDER BY s.id").column("s.id")
+        assert sessions == ["captured:s in ada", "captured:s in bo"]

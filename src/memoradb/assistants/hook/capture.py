@@ -18,11 +18,16 @@ def capture(database: Database, event: Event) -> None:
     """Store the messages of an event and its transcript."""
     if event.is_unsaved:  # checked only now, since a client may create its transcript just after the hook
         return
-    if (spaces := event.spaces) is not None:
-        if spaces.home not in spaces.write:
-            return
-        database = database.restricted(spaces.home)
-    session = Capture(database, event.session or event.transcript, event.folder, (spaces and spaces.home) or None)
+    home = ""
+    if event.remote:  # there the token decides. The home's hidden memories must stay out of what is captured.
+        home = database.execute("CALL db.spaces() YIELD access, home WHERE access = 'write' RETURN home").value()
+    elif (spaces := event.spaces) is not None:
+        home = spaces.home if spaces.home in spaces.write else None
+    if home is None:
+        return
+    if home or event.spaces is not None:
+        database = database.restricted(home)
+    session = Capture(database, event.session or event.transcript, event.folder, home or None)
     speaker, text = ("user", event.prompt) if event.is_prompt else ("assistant", event.response)
     read = turns((0, record) for record in event.records) if event.records else session.unread(event.transcript)
     said = _ending_with(read, Message(speaker, own_words(text)))
