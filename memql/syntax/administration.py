@@ -181,7 +181,7 @@ def _field(name: str, tokens: list[Token], parameters: Mapping[str, Any]) -> Any
 
 def _malformed(verb: str, noun: str) -> MemQLSyntaxError:
     forms = [pattern for pattern in PATTERNS.values() if re.match(rf"(\((\w+ \| )?)?{verb}", pattern)]
-    shown = ", or ".join(re.sub(r":\w+|'", "", pattern) for pattern in forms if noun in pattern)
+    shown = ", or ".join(re.sub(r":\w+|'", "", pattern) for pattern in forms if noun in pattern.split("[SET")[0])
     shown = re.sub(r"\((\w+) \| \1S\)", r"\1", shown).replace("( <n> ) WHERE <m> . <key>", "(n) WHERE n.space")
     rules = " Rights concern databases and spaces, not labels or properties." * (verb in ("GRANT", "DENY", "REVOKE"))
     rules += " A name with - or . goes in backticks." * (noun == "DATABASE")
