@@ -46,18 +46,23 @@ def resume(vfs: Vfs, directory: str, reader: LogReader, sync: Callable[[File], N
     # clean, so rewrite them to make the next sync flush them.
     if not end.header.compressed:
         data = vfs.map(end.path)
-        start = record_end(data, end.header, max(reader.durable, reader.claimed))
+        start = record_end(data[: end.size], end.header, max(reader.durable, reader.claimed))
         file.write_at(start, bytes(data[start : end.size]))
     sync(file)
     return file
 
 
 def record_end(data: memoryview, header: SegmentHeader, last: int) -> int:
-    """Return the end offset of record ``last``, or 0 if it precedes the segment. Assumes valid records."""
+    """Return the end offset of record ``last``, or 0 if it precedes the segment or the lengths lead outside it.
+
+    Records before a checkpoint have not been verified.
+    """
     offset = header.size
     if last <= header.sequence:
         return 0
     for _ in range(last - header.sequence):
+        if offset + HEADER_BYTES > len(data):
+            return 0
         (length,) = _LENGTH.unpack_from(data, offset + _LENGTH_AT)
         offset += padded(HEADER_BYTES + length)
-    return offset
+    return offset if offset <= len(data) else 0

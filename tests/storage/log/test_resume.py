@@ -20,6 +20,8 @@ def test_a_record_s_end_is_found_by_the_lengths() -> None:
     data = vfs.map(FIRST)
     header = decode_header(data, FIRST)
     assert [record_end(data, header, last) for last in (1, 2, 3)] == ends[1:] and record_end(data, header, 0) == 0
+    damaged = memoryview(bytes(data[: ends[1]]) + b"\xee" * (len(data) - ends[1]))
+    assert [record_end(damaged, header, last) for last in (1, 2, 3)] == [ends[1], 0, 0]
 
 
 def test_what_is_known_to_be_durable_is_not_written_again() -> None:
