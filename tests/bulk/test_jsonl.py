@@ -74,7 +74,7 @@ def test_ids_of_several_files_are_the_same_and_kept_only_where_asked(db, tmp_pat
         ('{"type":"node","properties":{"a":{"$type":"Vector","_value":["x"]}}}', "takes lists of numbers"),
         ('{"type":"node","properties":{"a":{"$type":"Point","_value":"SRID=4326;POINT (0 999)"}}}', "Latitude 999.0"),
         ('{"type":"node","properties":{"a":{"crs":"wgs-84","latitude":1e300,"longitude":[]}}}', "are numbers"),
-        ('{"type":"node","properties":{"a":' + "[" * 950 + "]" * 950 + "}}", "`a`"),  # the reason varies by Python
+        ('{"type":"node","properties":{"a":' + "[" * 700 + "]" * 700 + "}}", "`a`"),  # the reason varies by Python
         ('{"type":"node","labels":["A",""]}', "a label is empty"),
         ('{"type":"node","id":"7"}', "the id '7' is there already"),
         ('{"type":"relationship","label":"R","start":{"id":"7"},"end":{"id":"8"}}', "no node '8' for the end"),
