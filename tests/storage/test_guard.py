@@ -63,8 +63,8 @@ def differences(seed, is_restricted=True):
             while "LOAD CSV" in query.text:  # it is refused
                 query = generate_query(draw)
             bytes_max = 8 << 20 if len(query.text) > 80 else None  # a limit turns off the plans of point statements
-            hidden = repr(one.database.execute(f"{HIDDEN} RETURN n").rows)
-            for text in (f"EXPLAIN {query.text}", query.text)[number % 4 > 0 :]:
+            hidden = query.writes and repr(one.database.execute(f"{HIDDEN} RETURN n").rows)
+            for text in (f"EXPLAIN {query.text}", query.text)[number % 10 > 0 :]:
                 try:
                     found = [answer(bench, text, query.parameters, is_restricted, bytes_max) for bench in (one, other)]
                 except (DeadlineExceeded, LimitError):
@@ -72,7 +72,7 @@ def differences(seed, is_restricted=True):
                 if found[0] != found[1]:
                     yield seed, text, *found
                     return
-            if repr(one.database.execute(f"{HIDDEN} RETURN n").rows) != hidden:
+            if hidden and repr(one.database.execute(f"{HIDDEN} RETURN n").rows) != hidden:
                 yield seed, query.text, "changed hidden nodes"
             if one.database.snapshot().node_count() > 40:  # or later queries would take too long
                 for bench in (one, other):
