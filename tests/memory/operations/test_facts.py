@@ -79,7 +79,9 @@ def test_what_was_believed_ignores_later_statements(db: memoradb.Database, chang
 @pytest.mark.parametrize("limit", [None, "READ_RECORDS_MAX", "READ_BYTES_MAX", "CHANGES_MAX"])
 def test_only_a_changed_subject_is_replayed(tmp_path: Any, monkeypatch: pytest.MonkeyPatch, limit: str | None):
     replayed, at = list[int](), History.at
-    monkeypatch.setattr(History, "at", lambda self, position: replayed.append(position) or at(self, position))
+    monkeypatch.setattr(
+        History, "at", lambda self, position, spaces=None: replayed.append(position) or at(self, position)
+    )
     if limit:
         monkeypatch.setattr(last_changes, limit, 1)
     with memoradb.open(tmp_path, clock=CLOCK) as db:
