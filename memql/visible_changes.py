@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from functools import cached_property
 from typing import Final
 
 import numpy as np
 
-from memoradb.core.spaces import SPACE, SURROUNDING_LABELS, WITHHELD, Spaces
+from memoradb.core.spaces import ALL, GLOBAL_LABELS, SPACE, SURROUNDING_LABELS, WITHHELD, Spaces
 from memoradb.core.values import Value
 from memoradb.storage.view import Element, GraphView
 
@@ -16,16 +16,27 @@ from .changes import Change, changes_of, element_id
 from .past import Commit, Past, Present, Version
 
 _FOR_MODELS: Final = Spaces(hides_withheld=True)
+_IS_SHARED: Final = ""
+"""Stands beside a node's properties for the result of ``_is_shared``. No property has this name."""
+
+
+def _is_shared(labels: Sequence[str]) -> bool:
+    """Return whether a node without a space may have been written for any space, as earlier releases did."""
+    return "Memory" not in labels and not (SURROUNDING_LABELS | GLOBAL_LABELS).isdisjoint(labels)
 
 
 def _allows(spaces: Spaces, properties: Mapping[str, Value]) -> bool:
+    if properties.get(_IS_SHARED) and not properties.get(SPACE) and spaces.read != ALL:
+        return False
     return properties.get(SPACE) in spaces.read and not (spaces.hides_withheld and properties.get(WITHHELD) is True)
 
 
 def _deciding(view: GraphView, identity: int) -> dict[str, Value] | None:
     """Return the properties that decide who sees a node, or None if it does not exist."""
-    slot = view.slot_of_id(Element.NODE, identity)
-    return None if slot < 0 else {key: view.item(Element.NODE, slot, key) for key in (SPACE, WITHHELD)}
+    if (slot := view.slot_of_id(Element.NODE, identity)) < 0:
+        return None
+    found = {key: view.item(Element.NODE, slot, key) for key in (SPACE, WITHHELD)}
+    return found | {_IS_SHARED: _is_shared(view.node_labels(slot))}
 
 
 def _is_withheld_now(present: Present, spaces: Spaces, identity: int) -> bool:
@@ -67,10 +78,11 @@ class VisibleChanges:
                 self._ends[change.element] = change.start, change.end
         for change in nodes:
             moved = {key: change.properties[key] for key in (SPACE, WITHHELD) if key in change.properties}
+            if change.change == "created":
+                moved[_IS_SHARED] = _is_shared(change.labels)
             self._nodes[change.element] = (
                 None if change.change == "deleted" else (self._node(change.element) or {}) | moved
             )
-        self._place_shared([change for change in nodes if change.change == "created"])
         found: list[Change] = []
         for change in changes:
             was, now = was_seen.get(change.element, False), change.change != "deleted" and self._sees(change.element)
@@ -84,14 +96,6 @@ class VisibleChanges:
                 labels, properties = list(view.node_labels(slot)), dict(view.properties(Element.NODE, slot))
                 found.append(Change(change.element, "node", "created", labels, properties=properties))
         return found
-
-    def _place_shared(self, created: list[Change]) -> None:
-        """Count the nodes around a hidden memory as its own, if an earlier release stored them without a space."""
-        around = [one for one in created if SURROUNDING_LABELS & {*one.labels} and "Memory" not in one.labels]
-        if around and not any(SPACE in change.properties for change in around):
-            spaces = (change.properties.get(SPACE) for change in created if "Memory" in change.labels)
-            for space in [space for space in spaces if space not in self._spaces.read][:1]:
-                self._nodes |= {change.element: {SPACE: space} for change in around}
 
     def _sees(self, element: str) -> bool:
         if element.startswith("r"):
@@ -131,10 +135,7 @@ def visible_versions(past: Past, spaces: Spaces, versions: Iterator[Version], id
         last = next((version for version in reversed(lives[node]) if version.position <= position), None)
         if last is None or last.kind == "deleted" or _is_withheld_now(past.snapshot(), spaces, node):
             return False
-        if not SURROUNDING_LABELS.isdisjoint(last.labels):  # it may have got its space only by the migration
-            if not all(_allows(spaces, dict(one.properties)) for one in lives[node] if one.kind != "deleted"):
-                return False
-        return _allows(spaces, dict(last.properties))
+        return _allows(spaces, dict(last.properties) | {_IS_SHARED: _is_shared(last.labels)})
 
     for version in versions:
         nodes = (identity,) if version.source is None or version.target is None else (version.source, version.target)

@@ -132,7 +132,9 @@ def test_a_restricted_caller_finds_nothing_of_other_spaces_in_a_released_store(r
     default = released.restricted("")
     for statement in ("MATCH (n) RETURN n", "AS OF TRANSACTION 6 MATCH (n) RETURN n", "CALL db.changes(0)"):
         seen = str([[getattr(value, "properties", value) for value in row] for row in default.execute(statement).rows])
-        assert "raw None" in seen and not re.search("(raw|Only) (ada|bo)", seen), statement
+        assert ("text 2" if "changes" in statement else "raw None") in seen and not re.search(
+            "(raw|Only) (ada|bo)", seen
+        ), statement
     assert released.storage.position == before + is_finalized
     if is_finalized:
         assert released.execute(CROSSING).rows == []
@@ -140,6 +142,20 @@ def test_a_restricted_caller_finds_nothing_of_other_spaces_in_a_released_store(r
     else:
         with pytest.raises(ConfigurationError, match="upgrade"):
             released.restricted("ada").memory.store("more")
+
+
+def test_the_history_of_shared_nodes_tells_nothing_of_other_spaces():
+    with memoradb.open(None) as db:
+        db.storage.is_finalized = lambda: False  # so that the spaces share nodes
+        db.memory.store("Open", session="s")
+        id = db.memory.store("Hush", session="s", about="Hush", space="bo", reason="hush").id
+        db.memory.update(id, about="Hushed", reason="hush")
+        db.storage.is_finalized = lambda: True
+        default = db.restricted("")
+        told = [default.execute("CALL db.changes(0)").rows, list(default.changes()), default.memory.activity()]
+        for node in range(8):
+            told.append(default.execute("CALL db.history($id)", {"id": f"n:{db.storage.uuid}:{node}"}).rows)
+        assert "Open" in repr(told) and "hush" not in repr(told).lower()
 
 
 def test_a_restricted_caller_can_be_the_first_to_store_and_has_a_home():
