@@ -152,6 +152,10 @@ def test_the_wheel_holds_the_package_and_nothing_else(wheel: Path) -> None:
     assert "memoradb/server/webui/index.html" in names
     for folder in FOLDERS:
         assert f"memoradb/{folder}/__init__.py" in names
+    sources = [
+        path for path in (ROOT / "src/memoradb").iterdir() if path.suffix == ".py" or (path / "__init__.py").exists()
+    ]
+    assert {path.name for path in sources} <= {name.split("/")[1] for name in names}
     top = {name.split("/")[0] for name in names}
     assert top == {"memoradb", f"memoradb-{memoradb.__version__}.dist-info"}
     assert not [n for n in names if "test" in n.lower().split("/")[1:-1] or Path(n).name.startswith("test_")]
