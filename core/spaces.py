@@ -100,13 +100,13 @@ def narrowed(outer: Spaces | None, inner: Spaces | None) -> Spaces | None:
         return outer or inner
     read = outer.read & inner.read
     write = outer.write & inner.write & read
-    homes = [inner.home, outer.home, *([] if write.is_all_but else sorted(write.names))]
-    home = next((name for name in homes if name in write), DEFAULT_SPACE)
+    # A home that may not be written stays the home: another space could be shared, and publish what is private.
+    home = inner.home if inner.home or DEFAULT_SPACE in inner.write.names else outer.home
     return Spaces(read, write, home, outer.hides_withheld or inner.hides_withheld)
 
 
-def _listed(names: object) -> list[str]:
-    found: list[object] = list(names) if isinstance(names, Iterable) and not isinstance(names, str) else [names]
+def _listed(names: str | Iterable[str]) -> list[str]:
+    found: list[object] = [names] if isinstance(names, str) or not hasattr(names, "__iter__") else list(names)
     if wrong := [name for name in found if not isinstance(name, str)]:
         raise ArgumentError(f"A space is named by a string, not by {wrong[0]!r}.", hint="The default space is ''.")
     return [name for name in found if isinstance(name, str)]

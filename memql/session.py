@@ -40,7 +40,7 @@ from memoradb.core.errors import (
 from memoradb.core.garbage import GradualList
 from memoradb.core.origin import Origin
 from memoradb.core.rng import Random, SystemRandom
-from memoradb.core.spaces import Spaces, narrowed
+from memoradb.core.spaces import NONE, Spaces
 from memoradb.core.spans import Span
 from memoradb.core.values import Value
 from memoradb.storage.overlay import Overlay
@@ -595,7 +595,12 @@ def _commit(transaction: OwnTransaction, result: StatementResult, options: Optio
 
 def _with_spaces_of(transaction: Transaction, options: Options) -> Options:
     """Return the options with the spaces that a transaction began with, which its caller must still have."""
-    if narrowed(options.caller.spaces, transaction.spaces) != transaction.spaces:
+    own, allowed = transaction.spaces or Spaces(), options.caller.spaces or Spaces()
+    if (
+        own.read - allowed.read != NONE
+        or own.write - allowed.write != NONE
+        or allowed.hides_withheld > own.hides_withheld
+    ):
         raise TransactionLost("The caller's spaces have changed since its transaction began.", hint="Run it again.")
     return structs.replace(options, caller=structs.replace(options.caller, spaces=transaction.spaces))
 

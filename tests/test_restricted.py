@@ -174,8 +174,10 @@ def test_restricting_again_only_narrows(ada):
     again = ada.restricted(["bo", "team", "ada"])
     assert [tuple(row) for row in again.execute("CALL db.spaces()").rows] == [
         ("read", ["ada", "team"], [], None),
-        ("write", ["ada"], [], "ada"),
+        ("write", ["ada"], [], None),
     ]
+    with pytest.raises(MemoraDBError, match="may not write in the space 'bo'"):
+        again.execute("CREATE ()")
 
 
 def test_a_procedure_stays_in_the_spaces_of_its_caller(db, ada):

@@ -150,9 +150,9 @@ class Catalogue:
             return refused(f"The user `{name}` has no access to this database.")
         read = _granted(grants, "match")
         write = _granted(grants, "write") & read
-        homes = [user.home_space, DEFAULT_SPACE if write.is_all_but else name]
-        homes += [grant.space for grant in grants if grant.privilege == "write"]
-        home = next((space for space in homes if space is not None and space in write), DEFAULT_SPACE)
+        # It does not depend on the spaces that are listed, or a revocation would send private memories to a shared one.
+        home = DEFAULT_SPACE if write.is_all_but or write == NONE else name
+        home = home if user.home_space is None else user.home_space
         is_whole = read == ALL and write in (ALL, NONE) and home == DEFAULT_SPACE
         lacks = Need.ADMIN if ARCHITECT in user.roles else Need.ADMIN | Need.ARCHITECT
         return Rights(write == NONE, lacks, None if is_whole else Spaces(read, write, home))

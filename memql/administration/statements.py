@@ -11,7 +11,7 @@ from typing import Any, Final
 
 import msgspec
 
-from memoradb.core.caller import Action, Caller, authorize, refusal
+from memoradb.core.caller import Action, Caller, refusal
 from memoradb.core.errors import ArgumentError, ConfigurationError, OutcomeUnknown
 from memoradb.core.temporal import from_python
 from memoradb.core.values import Value
@@ -72,7 +72,10 @@ def admit(command: Command, caller: Caller, is_read_only: bool, is_plain: bool, 
     kind = command.kind
     is_own = kind == "change_password" or (kind in _OF_TOKENS and command.fields.get("user") in (None, caller.user))
     if kind != "show_current_user" and not (is_own and has_password and not caller.is_model and not is_read_only):
-        authorize(caller, Action.ADMINISTER, is_read_only and not kind.startswith("show"))
+        if error := refusal(caller, Action.ADMINISTER, is_read_only and not kind.startswith("show")):
+            if is_own and caller.user and not has_password:
+                error.hint = "Sign in with your password to manage your own password and tokens."
+            raise error
     if kind == "change_password" and not has_password:
         raise ArgumentError("Sign in with your password to change it.", hint="An administrator uses ALTER USER.")
     if not is_plain:

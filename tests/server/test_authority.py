@@ -208,3 +208,25 @@ def test_no_secret_reaches_a_file_and_no_entry_the_feed(team: Served, tmp_path: 
     written = b"".join(file.read_bytes() for file in tmp_path.rglob("*") if file.is_file())
     assert b"hunter2" not in written
     assert secret.encode() not in written
+
+
+@pytest.mark.parametrize("limit", ["", "SPACES ['bo', 'team']"])
+def test_a_revoked_home_is_not_replaced_by_a_shared_space(team: Served, limit: str) -> None:
+    execute = team.database.execute
+    execute("CREATE USER bo")
+    execute("GRANT ACCESS ON DATABASE * TO PUBLIC")
+    for space in ("bo", "team"):
+        execute(f"CREATE ROLE {space}")
+        execute(f"GRANT ROLE {space} TO bo")
+        for privilege in ("MATCH {*}", "WRITE"):
+            execute(f"GRANT {privilege} ON GRAPH * FOR (n) WHERE n.space = '{space}' TO {space}")
+    with memoradb.connect(team.wire_url, token=execute(f"CREATE TOKEN laptop FOR bo {limit}").value()) as bo:
+        bo.memory.store("Bo sees a doctor")
+        execute("REVOKE ROLE bo FROM bo")
+        for write in (lambda: bo.memory.store("Bo has a cold"), lambda: bo.execute("CREATE ()")):
+            with pytest.raises(MemQLError, match=r"may not write in the space .bo."):
+                write()
+        bo.memory.store("Bo is away", space="team")
+        with pytest.raises(MemQLError, match="Sign in with your password"):
+            bo.execute("SHOW TOKENS")
+    assert execute("MATCH (m:Memory) RETURN m.space ORDER BY m.space").column("m.space") == ["bo", "team"]
