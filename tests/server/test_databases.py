@@ -259,3 +259,11 @@ def test_another_process_can_join_an_open_database_but_blocks_a_closed_one(tmp_p
 @pytest.mark.parametrize("more", [("--data", "d"), ("--workers", "1"), ("--join", "127.0.0.1:1"), ("--backup", "b")])
 def test_settings_for_one_database_are_refused(tmp_path, more):
     assert more[0] in cli("serve", "--databases", tmp_path, *more).exception.message
+
+
+def test_a_joined_process_does_not_bring_a_dropped_database_back(tmp_path):
+    with several(tmp_path, "bo") as served, memoradb.open(tmp_path / "bo") as joined:
+        assert served.query("DROP DATABASE bo").status == 200
+        with pytest.raises(memoradb.MemoraDBError, match="no database"):
+            joined.execute("CREATE ()")
+    assert not (tmp_path / "bo").exists()

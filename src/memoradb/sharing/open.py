@@ -113,6 +113,10 @@ def open(
     return opened
 
 
+_EXISTING: dict[str, Any] = {"create": False}
+"""For a takeover, which must not bring a deleted database back empty."""
+
+
 def _open(path: str | os.PathLike[str] | None, settings: dict[str, Any]) -> Database:
     clock, random, imports = settings["clock"], settings["random"], settings["import_directory"]
     if path is None:
@@ -135,7 +139,7 @@ def _open(path: str | os.PathLike[str] | None, settings: dict[str, Any]) -> Data
         stack.enter_context(found)
         # Prepare for a takeover: validate the settings now, and fix the path in case the working directory changes.
         database.open_here(None, **settings).close()
-        open_later = partial(hold, str(Path(where).absolute()), **settings)
+        open_later = partial(hold, str(Path(where).absolute()), **settings | _EXISTING)
         backend = JoinedBackend(where, open_later, found, clock or SystemClock(), random or SystemRandom(), imports)
         joined = backend.database = Database(backend, where)
         stack.pop_all()
@@ -193,7 +197,7 @@ def _join_parent(parent: LocalBackend, directory: str, settings: Mapping[str, An
     from .joined import JoinedBackend
 
     def take_over() -> Database:
-        own = hold(directory, **settings)
+        own = hold(directory, **{**settings, **_EXISTING})
         own.backend.local().registered = parent.registered
         for register in parent.registered:
             register(own.query_engine)
