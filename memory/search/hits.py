@@ -43,9 +43,10 @@ class Found(msgspec.Struct):
     metadata: Annotated[dict[str, Any], "Its own fields."] = {}
     outdated_by: Annotated[str | None, "Id of a later memory that perhaps makes this one outdated."] = None
     refers_to: Annotated[list[str], "The days that its text names, as 2026-03-10 or 2026-03-16/2026-03-22."] = []
+    space: Annotated[str | None, "Its space, unless that is the default one."] = None
 
 
-_SHOWN: Final = ("at", "speaker", "status", "source", "trust", "project", "metadata")
+_SHOWN: Final = ("at", "speaker", "status", "source", "trust", "project", "metadata", "space")
 HIT: Final = "id(m), [(m)-[:IN_SESSION]->(s) | id(s)][-1], m.id, m.content"
 """The columns that ``whole`` expects, for memories bound to ``m``."""
 _PINNED: Final = f"""\
@@ -109,7 +110,7 @@ def shown(call: Call, fit: float, hits: list[Hit]) -> list[Found]:
     view, node, found = call.context.view, Element.NODE, list[Found]()
     fit = round(fit, 3)
     sessions = {slot: view.item(node, slot, "id") for slot in checked({hit.session for hit in hits}) if slot >= 0}
-    for hit, at, speaker, status, source, trust, project, metadata in _with_properties(call, hits):
+    for hit, at, speaker, status, source, trust, project, metadata, space in _with_properties(call, hits):
         types = [label for label in view.node_labels(hit.slot) if label != "Memory"]
         found.append(
             Found(
@@ -132,6 +133,7 @@ def shown(call: Call, fit: float, hits: list[Hit]) -> list[Found]:
                 match=round(hit.match, 3),
                 metadata=fields_of(metadata),
                 refers_to=referred(view.item(node, hit.slot, "refers_to"), hit.passage.offsets),
+                space=space if isinstance(space, str) else None,
             )
         )
     return found

@@ -225,7 +225,7 @@ def server_of(handlers: Handlers, client: Client) -> Server[Any]:
         "memoradb",
         title="MemoraDB",
         version=__version__,
-        instructions=core_tools.INSTRUCTIONS if client.tools == "core" else INSTRUCTIONS,
+        instructions=core_tools.INSTRUCTIONS if client.tools in ("core", "team") else INSTRUCTIONS,
         on_list_tools=handlers.list_tools,
         on_call_tool=handlers.call_tool,
         on_list_prompts=handlers.list_prompts,

@@ -197,10 +197,10 @@ _MORE: Final[Mapping[str, _Named]] = {
 
 def tools_of(client: Client) -> list[Tool]:
     """Return the tools that are listed to a client. ``REMIND`` can be called even if it is not among them."""
-    if client.tools == "core":
-        from .core_tools import TOOLS
+    if client.tools in ("core", "team"):
+        from .core_tools import TEAM_TOOLS, TOOLS
 
-        found = TOOLS
+        found = TOOLS if client.tools == "core" else TEAM_TOOLS
     else:
         names = _STANDARD if client.tools == "standard" else {**_STANDARD, **_MORE}
         found = [QUERY, *(_tool(name, names[name]) for name in names), REMIND]

@@ -93,10 +93,31 @@ TOOLS: Final = (
     ),
 )
 
+
+def _with_space(tool: Tool) -> Tool:
+    space = {"type": "string", "description": "A shared space, only if the user asks to share. Omit it otherwise."}
+    return tool._replace(
+        input_schema=tool.input_schema | {"properties": tool.input_schema["properties"] | {"space": space}}
+    )
+
+
+TEAM_TOOLS: Final = (
+    *(_with_space(tool) if tool.operation == "store" else tool for tool in TOOLS),
+    _tool(
+        "share_memories",
+        "Share memories",
+        "share",
+        "Copy memories into a shared space, where other people can read them. Call this only when the user asks.",
+        ids="",
+        space="",
+    ),
+)
+"""The tools of ``--tools team``, for a caller that may have several spaces."""
+
 _LISTS: Final = {"memories", "similar", "same"}
 _SHOWN: Final = {
     *_LISTS,
-    *"id content text match at refers_to speaker trust status project note masked ended restored".split(),
+    *"id content text match at refers_to speaker trust status space project note masked ended restored".split(),
 }
 
 

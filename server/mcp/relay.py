@@ -24,7 +24,7 @@ REPEATED: Final = "memoradb-relay"
 SERVERS_MAX: Final = 10
 """Server exits during one request after which the relay fails the request as their likely cause."""
 
-TOOL_SETS: Final = ("standard", "core", "all", "server-memory")
+TOOL_SETS: Final = ("standard", "core", "team", "all", "server-memory")
 
 
 class Client(NamedTuple):

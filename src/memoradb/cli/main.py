@@ -278,11 +278,11 @@ def status(data: str | None, as_json: bool) -> None:
 @space_options
 @click.option(
     "--tools",
-    type=click.Choice(["standard", "core", "all", "server-memory"]),
+    type=click.Choice(["standard", "core", "team", "all", "server-memory"]),
     default="standard",
     show_default=True,
-    help="standard: thirteen tools, with query; core: five small tools with short replies; all: the standard tools "
-    "and six more, such as undo; "
+    help="standard: thirteen tools, with query; core: five small tools with short replies; team: those, with "
+    "sharing; all: the standard tools and seven more, such as undo; "
     "server-memory: the tools of MCP's reference memory server, with the data in MEMORY_FILE_PATH.",
 )
 @click.option("--read-only", is_flag=True, help="Offer only read-only tools.")

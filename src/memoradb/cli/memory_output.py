@@ -82,12 +82,15 @@ def show_memories(memories: Sequence[Found | Remembered], space: str | None, exe
         session = memory.session and f"in {memory.session}"
         page = "page" in memory.metadata and f"page {memory.metadata['page']}"
         project = memory.project and f"project {memory.project}"
+        other = (name := getattr(memory, "space", None)) and name != space and f"space {name}"
         days = memory.refers_to and f"refers to {', '.join(memory.refers_to)}"
         text = memory.content
         if offsets := getattr(memory, "passage", None):
             goes_on = any(length > offsets[1] for (length,) in execute(_LENGTH, {"id": memory.id}).rows)
             text = f"{'... ' * bool(offsets[0])}{text}{' ...' * goes_on}"
-        say_memory((memory.id, day, days, memory.type, status, memory.speaker, project, session, page, source), text)
+        say_memory(
+            (memory.id, day, days, memory.type, status, memory.speaker, other, project, session, page, source), text
+        )
 
 
 def _say_spaces(asked: str | None, spaces: list[str]) -> None:

@@ -168,3 +168,14 @@ def test_a_client_that_starts_the_server_elsewhere_says_so(tmp_path, monkeypatch
         monkeypatch.delenv(other, raising=False)
     monkeypatch.setenv(name, str(tmp_path / value))
     assert _folder() == ("" if expected is None else str(tmp_path / expected))
+
+
+def test_a_team_shares_and_sees_the_space_of_each_result():
+    async def work(client):
+        own = (await call(client, "store_memory", content="Standups start at ten"))["id"]
+        await call(client, "share_memories", ids=[own], space="team")
+        await call(client, "store_memory", content="Standups are short", space="team")
+
+    with serve(mcp=True, mcp_tools="team") as served:
+        talk(served.mcp_url, work)
+        assert [one.space for one in served.database.memory.recall("standups", space="team")] == ["team"] * 2

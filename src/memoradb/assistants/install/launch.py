@@ -32,7 +32,8 @@ class Launch(NamedTuple):
     @property
     def server(self) -> list[str]:
         """The MCP server's command."""
-        return [*self.program, "mcp", "--tools", "core", *self.options]
+        is_in_team = "--url" in self.options or self.options.count("--space") > 1
+        return [*self.program, "mcp", "--tools", "team" if is_in_team else "core", *self.options]
 
     def hook(self, client: str, captures: bool = True) -> list[str]:
         """Return the hook's command; ``captures`` says whether its event has something to capture."""
