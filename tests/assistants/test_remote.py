@@ -161,3 +161,7 @@ def test_colleagues_capture_into_the_spaces_of_their_tokens(tmp_path):
         assert list(map(tuple, rows)) == [("ada", 2), ("bo", 2)]
         sessions = served.database.execute("MATCH (s:Session {turn: 'u1'}) RETURN s.id ORDER BY s.id").column("s.id")
         assert sessions == ["captured:s in ada", "captured:s in bo"]
+
+
+def test_the_memory_commands_take_the_same_options(options):
+    assert FACT in cli("memory", "recall", ASKED, *options).output

@@ -37,10 +37,12 @@ def run() -> bool:
 
 def _details(health: Health) -> str:
     def when(what: str, time: datetime | None) -> str:
-        return f"last {what} {time.astimezone():%Y-%m-%d %H:%M}" if time else f"never {what} so far"
+        if time is None and "://" in health.store:  # a token's name replaces the client's in the server's records
+            return ""
+        return f"; last {what} {time.astimezone():%Y-%m-%d %H:%M}" if time else f"; never {what} so far"
 
-    lines = [f"  server  {health.tools} tools; {when('called', health.tool_called)}"]
+    lines = [f"  server  {health.tools} tools{when('called', health.tool_called)}"]
     if health.has_hook:
         capture = "on" if health.captures else "off"
-        lines.append(f"  hook    answers, capture is {capture}; {when('gave a memory', health.hook_called)}")
+        lines.append(f"  hook    answers, capture is {capture}{when('gave a memory', health.hook_called)}")
     return "\n".join(lines)

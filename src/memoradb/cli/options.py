@@ -41,6 +41,7 @@ def target_options(command: Any) -> Any:
         click.option(
             "--user", help="Sign in as this user. The password is MEMORADB_PASSWORD, or is asked for.", **kept
         ),
+        click.option("--token-file", metavar="FILE", help="A file with the server's token.", **kept),
         click.option("--token", envvar="MEMORADB_TOKEN", help="The server's token; also taken from MEMORADB_TOKEN."),
         click.option(
             "--url",

@@ -288,5 +288,7 @@ def announcement(config: ServerConfig, data: str, contents: Contents, has_severa
         lines.append("Make one with CREATE DATABASE NAME, and put /db/NAME after the port of any address.")
     elif examples:
         lines += ["Try:", *(f"  {line}" for line in examples)]
+        if config.tls_certificate:
+            lines.append("With a certificate of your own, set MEMORADB_CA_FILE and CURL_CA_BUNDLE to its file first.")
     lines.append("Ctrl-C stops the server.")
     return lines

@@ -32,6 +32,12 @@ def opened(
     user, ca_file, password = given.get("memoradb.user"), given.get("memoradb.ca_file"), None
     if url is None and (user or ca_file):
         raise click.UsageError("--user and --ca-file need --url.")
+    if token_file := given.get("memoradb.token_file"):
+        from memoradb.server.client.assistant import Remote
+
+        if url is None:
+            raise click.UsageError("--token-file needs --url.")
+        token = Remote(url, os.path.expanduser(token_file)).token()
     if user is not None:
         token, password = (
             None,
