@@ -132,7 +132,11 @@ class Operation(Generic[P, R]):
         self.fields = tuple(name for name in self.result.__struct_fields__ if name not in Written.__struct_fields__)
         """Names of the columns that the procedure yields."""
         fields = ", ".join(self.fields)
-        self.statement = f"CALL memory.{self.name}({given}) YIELD {fields} RETURN {fields}"
+        call = f"CALL memory.{self.name}({given})"
+        self.returning = f"{call} YIELD {fields} RETURN {fields}"
+        """The call with a ``RETURN``, to which further columns can be appended."""
+        # A write names no columns: during an upgrade it may run on a leader of an earlier release, which has fewer.
+        self.statement = call if writes else self.returning
         """The statement that every interface runs, with parameters from ``statement_parameters``."""
 
     @property

@@ -166,7 +166,8 @@ def _operation(tool: Tool, arguments: Mapping[str, Any], place: Place) -> Work:
 
     text, parameters = operation.statement, operation.statement_parameters(given)
     if is_brief and place.projects:
-        text, parameters = f"{text}, {PRESENT_NAMES} AS here", parameters | {"origins": list(place.projects)}
+        text = f"{operation.returning}, {PRESENT_NAMES} AS here"
+        parameters |= {"origins": list(place.projects)}
     return Work(text, parameters, present)
 
 

@@ -157,3 +157,11 @@ def test_methods_are_in_snake_case_and_keep_their_earlier_names():
         assert (
             name in ("renameProject", "joinNames", "splitName", "undoRun") or getattr(Memory, name) is declared
         )  # newer ones
+
+
+def test_a_write_also_runs_on_a_release_whose_procedure_has_fewer_columns():
+    with memoradb.open(None) as db:
+        inputs, outputs = [("name", "STRING"), ("options", "MAP")], [("id", "STRING")]
+        db.register_procedure("earlier.make", inputs, outputs, lambda name, options: [{"id": name}])
+        memory = Memory(lambda text, parameters: db.execute(text.replace("memory.", "earlier."), parameters))
+        assert memory.run(make, {"name": "cup"}) == Thing("cup")
