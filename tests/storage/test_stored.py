@@ -15,6 +15,7 @@ from memoradb.storage.opening.directory import FORMAT
 from tests.cli.command import memoradb as command
 from tests.end_to_end.processes import Ports, served
 from tests.ports import free_port
+from tests.storage.stored import sample_users
 from tests.storage.stored.sample_database import dump
 from tests.storage.stored.sample_memories import KEY, answers
 
@@ -89,5 +90,21 @@ def test_a_member_of_an_earlier_version_becomes_a_cluster_that_serves(tmp_path):
     with served(tmp_path / "db", Ports(), "--listen", f"127.0.0.1:{free_port()}") as server:
         assert command("cluster", "status", "--data", tmp_path / "db", "--wait", "1").exit_code == 0
         assert ask(tmp_path) == expected
+        assert server.terminate() == 0
+    assert check(str(tmp_path / "db")).ok
+
+
+@pytest.mark.slow
+def test_a_member_with_users_keeps_their_passwords_tokens_and_spaces(tmp_path):
+    expected, ports = unpack("bb0beb5-member", tmp_path), Ports()
+    assert command("cluster", "recover", "--data", tmp_path / "db", "--accept-loss").exit_code == 0
+    with served(tmp_path / "db", ports, "--listen", f"127.0.0.1:{free_port()}") as server:
+        assert command("cluster", "status", "--data", tmp_path / "db", "--wait", "1").exit_code == 0
+        for secret in ({"token": about(tmp_path)["token"]}, {"user": "ada", "password": sample_users.PASSWORD}):
+            with memoradb.open(tmp_path / "db") as owner, memoradb.connect(ports.wire_url, **secret) as user:
+                assert list(sample_users.answers(owner, user)) == expected
+        writes = [f"CREATE (:Note {{space: '{space}'}})" for space in ("ada", "bo")]
+        assert [is_allowed(ports.http, about(tmp_path)["token"], text) for text in writes] == [True, False]
+        assert not is_allowed(ports.http, None, "RETURN 1")
         assert server.terminate() == 0
     assert check(str(tmp_path / "db")).ok
