@@ -19,7 +19,7 @@ timeline | undo-session talk | undo-since {last} | undo-span 2000-01-01 | split 
 decide {a} keep | keep-all {c} | policy | set-policy --proposed | topics | why {a} | impact {a} | stale
 mark-checked {a} | recipients {a} | expire {a} --days 3 | hold {a} | lifecycle {a} | summarise --session talk
 briefing | projects | rename-project books novels | move {a} --everywhere
-join-names Flo Florence | split-name Flo | get {a} | add tea | distilling | undo-run earlier"""
+join-names Flo Florence | split-name Flo | get {a} | add tea | distilling | undo-run earlier | share {a} team"""
 LINES = [line.strip() for line in SHORTEST.replace("\n", "|").split("|")]
 
 
