@@ -25,7 +25,7 @@ def test_a_view_of_the_wrong_moment_is_found(monkeypatch: pytest.MonkeyPatch) ->
     bench = Bench(GRAPH)
     other, _ = bench.changed()
 
-    def present(position: int) -> Any:
+    def present(position: int, spaces: object = None) -> Any:
         return other.database.snapshot()
 
     monkeypatch.setattr(other.database.storage.history, "at", present)

@@ -9,7 +9,7 @@ from memoradb.storage.overlay.recorder import Recorder
 from memoradb.storage.store.search_indexes import TextSearches
 from memoradb.storage.view import GraphView, GraphWriter
 
-UNCHANGING = {"relationship_type", "coded_types", "endpoints", "ids", "element_id"}
+UNCHANGING = {"relationship_type", "coded_types", "endpoints", "ids", "element_id", "spaces"}
 """Methods that read immutable data."""
 
 FOR_PLANS = {"statistics", "generation", "schema_version", "index_state", "index_size", "nodes_top", "degree_max"}
