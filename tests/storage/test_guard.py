@@ -4,6 +4,8 @@ from contextlib import closing
 
 import pytest
 
+from memoradb.core.cancellation import Cancellation
+from memoradb.core.clock import SystemClock
 from memoradb.core.errors import DeadlineExceeded, LimitError, MemoraDBError
 from memoradb.fuzz.oracles.engine import Bench
 from memoradb.fuzz.oracles.metamorphic import INDEXES
@@ -14,6 +16,8 @@ from memoradb.memql.options import Options
 from tests import campaigns
 
 QUERIES_PER_GRAPH = 20
+CLOCK, LIMIT_NS = SystemClock(), 5 * 10**9
+"""A query that takes longer is not compared."""
 HIDDEN = "MATCH (n {space: 'other'})"
 HIDDEN_WRITE = (
     "CREATE (h:A:B:Unheard {space: 'other', x: 1, s: 'a', unheard: 1}) WITH h"
@@ -35,8 +39,9 @@ def graphs(draw):
 def answer(bench, text, parameters, is_restricted, bytes_max):
     """Return all that the caller learns, including the order of rows, notifications and the plan."""
     database = bench.database.restricted("") if is_restricted else bench.database
+    limit = Cancellation(CLOCK, CLOCK.monotonic_ns() + LIMIT_NS)  # the bench's own clock stands still
     try:
-        result = database.execute(text, parameters, options=Options(timeout_ms=10_000, memory_bytes_max=bytes_max))
+        result = database.execute(text, parameters, options=Options(cancellation=limit, memory_bytes_max=bytes_max))
     except (DeadlineExceeded, LimitError):
         raise
     except MemoraDBError as error:
@@ -79,7 +84,7 @@ def differences(seed, is_restricted=True):
                     bench.database.restricted("").execute("MATCH (n) WITH n ORDER BY n SKIP 8 DETACH DELETE n")
 
 
-@campaigns.seeds(quick=2, long=20, soak=5_000)
+@campaigns.seeds(quick=2, long=20, soak=5_200)
 def test_hidden_spaces_change_no_answer(seeds):
     assert [found for seed in seeds for found in differences(seed)] == []
 
