@@ -11,6 +11,7 @@ Start with ``values`` (the Python types of MemQL values) and ``semantics`` (how 
   ``lazy_columns`` and ``name_sets`` encode element ids, labels and keys. ``vector_columns`` holds vectors as matrices,
   and ``packed_vectors`` holds one as bytes. ``hnsw`` wraps the libraries that find near ones.
 - Encoding: ``serde`` serialises values and columns, using the varints of ``codec``. ``csv_records`` parses CSV.
+  ``payloads`` marks a log payload that replaces another.
 - Errors: ``errors`` is the exception hierarchy, ``error_table`` has the status codes, ``spans`` points into the query
   text, and ``limits`` lists the documented limits. ``printable`` escapes control characters.
 - Memory: ``cache``, ``footprint`` (size estimates), ``regions`` (arrays that files can be mapped over), ``heap`` and

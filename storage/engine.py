@@ -39,9 +39,11 @@ from memoradb.core.forks import reset_in_children
 from memoradb.core.limits import HISTORY_MEMORY_BYTES, HISTORY_VIEW_BYTES
 from memoradb.core.lock_file import DirectoryLock
 from memoradb.core.origin import PROGRAM, Origin
+from memoradb.core.rng import Random, SystemRandom
 from memoradb.core.spaces import Spaces
 
 from .changeset import Changeset, encode
+from .changeset.origin import SALT_BYTES, salted
 from .checkpoint.checkpointer import Checkpointer, CheckpointLog
 from .checkpoint.retention import Retention
 from .disk.vfs import Lock, RealVfs, Vfs
@@ -130,6 +132,8 @@ class Engine:
         self._sequencer = sequencer
         self.is_finalized: Callable[[], bool] = lambda: True
         """Whether migrations may begin. A cluster waits until no member can go back to an earlier release."""
+        self.random: Random = SystemRandom()
+        """The source of the salt in log payloads."""
         self.vfs = vfs
         self._lock = lock
         self._clock = clock or SystemClock()
@@ -550,7 +554,7 @@ class Engine:
                 indexes = None
                 if changeset.create_indexes and not changeset.size:
                     indexes = NewIndexes(overlay.base.plain, changeset)
-                payload = b"" if isinstance(self._sequencer, MemorySequencer) else encode(changeset)
+                payload = b"" if isinstance(self._sequencer, MemorySequencer) else self._payload(changeset)
                 ready = changeset
                 if len(payload) >= PACED_BYTES_MIN or not payload:
                     created = changeset.new_relationships or changeset.new_nodes
@@ -578,6 +582,10 @@ class Engine:
                 index.prepare(None)
             transaction.end()
         return Committed(position, number, overlay.counters)
+
+    def _payload(self, changeset: Changeset) -> bytes:
+        payload = encode(changeset)
+        return salted(payload, self.random.bytes(SALT_BYTES)) if self.is_finalized() else payload
 
     def _write(
         self,

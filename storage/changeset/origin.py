@@ -1,8 +1,9 @@
-"""Encoding of a transaction's origin (provenance) as an optional prefix of its log payload.
+"""The optional prefixes of a changeset in a log payload: a salt, and the transaction's origin (provenance).
 
-    marker (1 byte) | origin length (3 bytes) | origin in MessagePack | changeset
+    marker (1 byte) | salt (16 bytes) | marker (1 byte) | origin length (3 bytes) | origin in MessagePack | changeset
 
-The changeset's own encoding is the same with or without the prefix.
+The changeset's own encoding is the same with or without them. Erasure drops the salt, so that the digest in the
+record's header cannot confirm a guess at what was erased.
 """
 
 from __future__ import annotations
@@ -14,10 +15,13 @@ import msgspec
 from memoradb.core.errors import CorruptionError, MemoraDBError
 from memoradb.core.limits import ANSWER_BYTES_MAX
 from memoradb.core.origin import Origin
+from memoradb.core.payloads import contents
 
 MARK: Final = 0x4F
 """First byte of a payload with an origin. Neither changeset form starts with it."""
 _HEAD: Final = 4
+_SALTED: Final = b"S"
+SALT_BYTES: Final = 16
 
 _encode: Final = msgspec.msgpack.Encoder().encode
 _decode: Final = msgspec.msgpack.Decoder(tuple[str | None, str | None, str | None, str | None, bytes | None]).decode
@@ -38,18 +42,25 @@ def join(origin: bytes, changeset: bytes) -> bytes:
     return b"".join(((MARK | len(origin) << 8).to_bytes(_HEAD, "little"), origin, changeset))
 
 
+def salted(payload: bytes, salt: bytes) -> bytes:
+    """Put ``SALT_BYTES`` random bytes before a payload."""
+    return b"".join((_SALTED, salt, payload))
+
+
 def split(payload: bytes) -> tuple[bytes, bytes]:
     """Split a log payload into (encoded origin, encoded changeset). The origin may be empty.
 
     Raises:
         CorruptionError: the payload is truncated.
     """
-    if not payload or payload[0] != MARK:
-        return b"", payload
-    end = _HEAD + int.from_bytes(payload[1:_HEAD], "little")
+    payload = contents(payload)
+    start = 1 + SALT_BYTES if payload[:1] == _SALTED else 0
+    if len(payload) <= start or payload[start] != MARK:
+        return b"", payload[start:]
+    end = start + _HEAD + int.from_bytes(payload[start + 1 : start + _HEAD], "little")
     if end >= len(payload):
         raise CorruptionError("The origin of a changeset is cut off.")
-    return payload[_HEAD:end], payload[end:]
+    return payload[start + _HEAD : end], payload[end:]
 
 
 def request_of(raw: bytes) -> str | None:

@@ -231,10 +231,6 @@ class LogRecords:
                     self._remember(reader.place, Mark(record.index, record.transaction, record.time_us))
                     unmarked = 0
                 if record.index > after and record.kind is RecordKind.CHANGESET:
-                    if record.erased:
-                        raise HistoryUnavailable(
-                            f"What transaction {record.transaction} changed was erased.", horizon=self.horizon
-                        )
                     yield Entry.of(record.index, record.transaction, record.time_us, record.payload)
         except StorageError as error:
             horizon = self.horizon

@@ -17,6 +17,7 @@ from ..disk.holds import remove_unless_held
 from ..disk.vfs import Vfs, unless_in_use
 from .place import segments
 from .record import decode
+from .rewrite import Change, rewrite_segment
 from .segment import SegmentHeader, compress, decode_header, segment_name, segment_numbers
 
 RECORDS_AT_ONCE: Final = 64
@@ -105,6 +106,17 @@ class Archive:
             if sequence % RECORDS_AT_ONCE == 0:
                 self._rest()
         return offset
+
+    def rewrite(self, before_segment: int, change: Change) -> None:
+        """Rewrite the segments before a number, oldest first; see ``rewrite_segment``."""
+        for number in range(self.oldest, before_segment):
+            with self._lock:
+                path = f"{self._directory}/{segment_name(number)}"
+                if self._vfs.exists(f"{path}.tmp"):  # left by a crash during compression
+                    self._vfs.remove(f"{path}.tmp")
+                if number >= self.oldest and rewrite_segment(self._vfs, self._directory, number, change):
+                    self._sizes[number] = len(self._vfs.map(path))
+        self._vfs.sync_directory(self._directory)
 
     def forget(self, floors: Mapping[int, int]) -> None:
         """Remove the segments that end before every group's index in ``floors``, which defaults to 0, unless held.

@@ -16,7 +16,7 @@ from memoradb.core.errors import CorruptionError, StorageError
 
 from ..disk.vfs import Vfs
 from .place import place_of
-from .record import ALIGNMENT, ENTRIES, HEADER_BYTES, OUTLINE, Record, RecordKind, decode
+from .record import ALIGNMENT, ENTRIES, HEADER_BYTES, OUTLINE, Record, RecordKind, decode, size_at
 from .segment import decode_header, decompress, segment_name
 
 TABLES_MAX: Final = 4
@@ -46,14 +46,15 @@ class _Table:
         for expected in range(self._sequence + 1, last + 1):
             offset = self._end
             try:
-                kind, group, length, sequence, index = unpack(data, offset)
+                flags, kind, group, length, sequence, index = unpack(data, offset)
+                size = size_at(data, offset) if flags else HEADER_BYTES + length + ALIGNMENT - 1 & -ALIGNMENT
             except struct.error:
                 raise self._damaged(offset) from None
             if kind in ENTRIES and not group and sequence == expected and index == self.first + len(offsets):
                 offsets.append(offset)
             else:
                 self._follow(self.record(offset), expected)
-            self._sequence, self._end = expected, offset + (HEADER_BYTES + length + ALIGNMENT - 1 & -ALIGNMENT)
+            self._sequence, self._end = expected, offset + size
 
     def _follow(self, record: Record, sequence: int) -> None:
         if record.sequence != sequence or (record.is_entry and not record.group):
@@ -104,6 +105,11 @@ class LogEntries:
                     return found
             first += len(offsets)
         return found
+
+    def forget(self) -> None:
+        """Drop the cached segments, which may have been rewritten."""
+        with self._lock:
+            self._tables.clear()
 
     def term(self, index: int) -> int:
         """Return an entry's term. Raises like ``read``."""

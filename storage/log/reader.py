@@ -16,7 +16,7 @@ from ..disk.vfs import Vfs
 from .groups import AUDIT_BYTES, GroupLog, GroupState, states_of
 from .place import START, LogPlace
 from .record import Record, RecordKind, decode
-from .segment import SegmentHeader, decode_header, decompress, segment_name, segment_numbers, segment_seed
+from .segment import SegmentHeader, decode_header, decompress, record_end, segment_name, segment_numbers, segment_seed
 from .superblock import Superblock
 from .torn_tail import claims_durable, written_end
 
@@ -166,13 +166,19 @@ class LogReader:
             if header is None:
                 continue
             offset = header.size if i else max(header.size, self._start.offset_bytes)
+            data = decompress(data, header, path)
             if offset == header.size:
                 self._check_begin(path, header)
-            for record in self._segment(path, header, decompress(data, header, path), offset):
+            elif header.compressed and not self._is_next(decode(data, offset, header.seed)):
+                offset = record_end(data, header, self.sequence) or offset  # replaced payloads have moved the records
+            for record in self._segment(path, header, data, offset):
                 yield record
                 if upto is not None and record.group == group and self.groups[group].committed >= upto:
                     return
         self._check_end(f"{self._directory}/{first}")
+
+    def _is_next(self, record: Record | None) -> bool:
+        return record is not None and record.sequence == self.sequence + 1 and record.previous == self.crc
 
     def _header(self, number: int, path: str, data: memoryview) -> SegmentHeader | None:
         """Return a segment's validated header, or None if the segment was never started."""

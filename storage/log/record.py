@@ -1,7 +1,7 @@
 """The log record format: a checksummed header followed by the payload.
 
     crc32c       4  over the header after the flags, seeded by database and segment
-    flags        1  1: the payload was erased (zeroed); its checksum is still that of the original
+    flags        1  2: the payload was replaced; its own length and checksum follow the header
     kind         1  changeset | empty | membership | hard state | cut | checkpoint
     group        2  the consensus group that owns the record; 0 if there is only one
     length       4  payload size in bytes
@@ -17,8 +17,9 @@
     previous     4  crc32c of the previous record in the stream
 
 Records are zero-padded to a multiple of 8 bytes. The header checksum, checksum chain and audit chain cover the
-payload's digest rather than the payload, so they stay valid if it is erased. An invalid record is corruption if a later
-record shows that it was durable; otherwise it is an unacknowledged torn tail.
+payload's digest rather than the payload, so they stay valid if it is replaced. A replacing payload begins with the
+original's digest, and therefore also keeps the audit chain of a member that appends it. An invalid record is corruption
+if a later record shows that it was durable; otherwise it is an unacknowledged torn tail.
 """
 
 from __future__ import annotations
@@ -32,17 +33,20 @@ import msgspec
 
 from memoradb.core.codec import crc32c
 from memoradb.core.limits import RECORD_BYTES_MAX
+from memoradb.core.payloads import CONTENTS_AT, REPLACES
 
 _BODY: Final = struct.Struct("<BHIIQQQQQQQ16sI")
 _BODY_AT: Final = 5
-OUTLINE: Final = struct.Struct("<5xBHI4xQQ")
-"""A record's kind, group, length, sequence number and index."""
+OUTLINE: Final = struct.Struct("<4xBBHI4xQQ")
+"""A record's flags, kind, group, original length, sequence number and index."""
 HEADER_BYTES: Final = _BODY_AT + _BODY.size
 ALIGNMENT: Final = 8
 SEQUENCE_WORD: Final = 2
 """Index of the 8-byte word of a record that holds its sequence number."""
 DURABLE_WORD: Final = 7
-ERASED: Final = 1
+REPLACED: Final = 2
+_REPLACEMENT: Final = struct.Struct("<II")
+"""The length and checksum of a replacing payload."""
 
 
 class RecordKind(IntEnum):
@@ -80,12 +84,12 @@ class Record(msgspec.Struct, frozen=True, gc=False):
     sequence: int = 0
     committed: int = 0
     digest: bytes = b""
-    erased: bool = False
+    is_replaced: bool = False
 
     @property
     def size(self) -> int:
         """The encoded size in bytes, including padding."""
-        return padded(HEADER_BYTES + len(self.payload))
+        return padded(HEADER_BYTES + self.is_replaced * _REPLACEMENT.size + len(self.payload))
 
     @property
     def is_entry(self) -> bool:
@@ -140,7 +144,29 @@ def encode(
 
 def payload_digest(payload: bytes) -> bytes:
     """Return the BLAKE2b-128 digest that a record header stores for ``payload``."""
+    if payload.startswith(REPLACES):
+        return payload[len(REPLACES) : CONTENTS_AT]
     return blake2b(payload, digest_size=16).digest()
+
+
+def replacing(record: Record, new_contents: bytes) -> bytes:
+    """Return a payload that has other contents than a record's, and the same digest."""
+    return b"".join((REPLACES, record.digest, new_contents))
+
+
+def encode_replaced(header: memoryview, payload: bytes, seed: int) -> bytes:
+    """Encode a record from its original header and the result of ``replacing``."""
+    about = _REPLACEMENT.pack(len(payload), crc32c(payload, seed))
+    padding = _PADDING[(HEADER_BYTES + len(about) + len(payload)) % ALIGNMENT]
+    return b"".join((header[:4], bytes((REPLACED,)), header[_BODY_AT:HEADER_BYTES], about, payload, padding))
+
+
+def size_at(data: memoryview, offset: int) -> int:
+    """Return the size of the record at ``offset`` without verifying it. Raises struct.error beyond the end."""
+    flags, _, _, length, _, _ = OUTLINE.unpack_from(data, offset)
+    if flags == REPLACED:
+        length = _REPLACEMENT.size + _REPLACEMENT.unpack_from(data, offset + HEADER_BYTES)[0]
+    return padded(HEADER_BYTES + length)
 
 
 def decode(data: memoryview, offset: int, seed: int, *, verify: bool = False) -> Record | None:
@@ -171,20 +197,20 @@ def decode(data: memoryview, offset: int, seed: int, *, verify: bool = False) ->
         hashed,
         previous,
     ) = fields
-    known = KINDS.get(kind)
+    known, start = KINDS.get(kind), after
+    if flags := data[offset + 4]:
+        start += _REPLACEMENT.size
+        if flags != REPLACED or start > len(data):
+            return None
+        length, payload_crc = _REPLACEMENT.unpack_from(data, after)
     # The padding must be present too, or the next record would be written at an offset that readers skip.
-    if known is None or length > RECORD_BYTES_MAX or after + length + -(HEADER_BYTES + length) % ALIGNMENT > len(data):
+    if known is None or length > RECORD_BYTES_MAX or start + length + -(HEADER_BYTES + length) % ALIGNMENT > len(data):
         return None
     crc = int.from_bytes(data[offset : offset + 4], "little")
     if crc32c(data[offset + _BODY_AT : after], seed) != crc:
         return None
-    payload = bytes(data[after : after + length])
-    flags = data[offset + 4]
-    is_whole = crc32c(payload, seed) == payload_crc
-    if flags:
-        if flags != ERASED or is_whole or payload.strip(b"\0"):
-            return None
-    elif not is_whole or (verify and payload_digest(payload) != hashed):
+    payload = bytes(data[start : start + length])
+    if crc32c(payload, seed) != payload_crc or ((verify or flags) and payload_digest(payload) != hashed):
         return None
     return Record(
         known,

@@ -2,17 +2,11 @@
 
 from __future__ import annotations
 
-import struct
 from collections.abc import Callable
-from typing import Final
 
 from ..disk.vfs import File, Vfs
 from .reader import LogReader
-from .record import HEADER_BYTES, padded
-from .segment import SegmentHeader
-
-_LENGTH: Final = struct.Struct("<I")
-_LENGTH_AT: Final = 8
+from .segment import record_end
 
 
 def resume(vfs: Vfs, directory: str, reader: LogReader, sync: Callable[[File], None]) -> File | None:
@@ -50,19 +44,3 @@ def resume(vfs: Vfs, directory: str, reader: LogReader, sync: Callable[[File], N
         file.write_at(start, bytes(data[start : end.size]))
     sync(file)
     return file
-
-
-def record_end(data: memoryview, header: SegmentHeader, last: int) -> int:
-    """Return the end offset of record ``last``, or 0 if it precedes the segment or the lengths lead outside it.
-
-    Records before a checkpoint have not been verified.
-    """
-    offset = header.size
-    if last <= header.sequence:
-        return 0
-    for _ in range(last - header.sequence):
-        if offset + HEADER_BYTES > len(data):
-            return 0
-        (length,) = _LENGTH.unpack_from(data, offset + _LENGTH_AT)
-        offset += padded(HEADER_BYTES + length)
-    return offset if offset <= len(data) else 0

@@ -28,7 +28,7 @@ from memoradb.core.errors import CorruptionError, ForeignDirectory
 
 from ..disk.file_format import other_format
 from .groups import AUDIT_BYTES, GroupState
-from .record import padded
+from .record import padded, size_at
 
 MAGIC: Final = b"MEMORLOG"
 VERSION: Final = 2
@@ -168,3 +168,19 @@ def decompress(data: memoryview, header: SegmentHeader, path: str) -> memoryview
     except ValueError as error:
         raise CorruptionError(f"{path} is damaged: {error}.", file=path, offset_bytes=header.size) from error
     return memoryview(bytes(data[: header.size]) + records)
+
+
+def record_end(data: memoryview, header: SegmentHeader, last: int) -> int:
+    """Return the end offset of record ``last``, or 0 if it precedes the segment or the lengths lead outside it.
+
+    The records are not verified.
+    """
+    offset = header.size
+    if last <= header.sequence:
+        return 0
+    try:
+        for _ in range(last - header.sequence):
+            offset += size_at(data, offset)
+    except struct.error:
+        return 0
+    return offset if offset <= len(data) else 0

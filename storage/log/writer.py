@@ -25,6 +25,7 @@ from .open_segment import OpenSegment
 from .place import LogPlace, segments
 from .reader import LogReader
 from .record import ALIGNMENT, ENTRIES, HEADER_BYTES, RecordKind, encode, payload_digest
+from .rewrite import Change
 from .superblock import NAMES, Superblock, replace_damaged, write_superblock
 
 REST_SECONDS: Final = 0.0005
@@ -178,6 +179,15 @@ class LogWriter:
             self._floors[group] = max(before_index, self._floors.get(group, 0))
             floors = dict(self._floors)
         self.archive.forget(floors)
+
+    def rewrite(self, before_segment: int, change: Change) -> None:
+        """Replace payloads in the full segments before a number. Raises like ``rewrite_segment``."""
+        with self._lock:
+            for full in () if self._commit_group.is_led else self._segment.retired():  # Windows keeps an open file
+                full.close()
+        self.entries.forget()
+        self.archive.rewrite(before_segment, change)
+        self.entries.forget()
 
     # --- appending
 

@@ -8,6 +8,7 @@
     metadata/                               checkpoint manifests
     nodes/ edges/ vectors/ text/            checkpoint data files
     costs.json                              operator costs, if calibrated
+    purged.json                             the last erasure of which these files are clean
     .model-command                          which command the memory layer may run as its language model
     questions/                              what clients asked the memory layer
     tls/                                    a cluster member's certificates
@@ -39,15 +40,17 @@ from ..disk.vfs import Lock, RealVfs, Vfs, is_denied
 from ..log.segment import is_segment
 from ..log.superblock import NAMES as SUPERBLOCKS
 
-FORMAT: Final = 2
-FORMATS_READ: Final = (1, FORMAT)
-"""Format 2 adds origins and packed lists to the log, and manifests of format 3."""
-MEMBER_FORMAT: Final = 100 + FORMAT
-"""The format of a cluster member's directory. Releases without clusters refuse it, so they cannot fork the log."""
+FORMAT: Final = 3
+FORMATS_READ: Final = (1, 2, FORMAT)
+"""Format 2 adds origins and packed lists to the log, and manifests of format 3. Format 3 adds salted, replaced and
+encrypted payloads."""
+MEMBER_FORMAT: Final = 102
+"""The format of a cluster member's directory. Releases without clusters refuse it, so they cannot fork the log. What a
+member may write depends on the format that its cluster has finalized."""
 IDENTITY: Final = "memoradb.json"
 SPARE: Final = "seat.json"
 OWN_NAMES: Final = frozenset(
-    (IDENTITY, *SUPERBLOCKS, *FOLDERS, *"lock tokens.json costs.json questions log metadata".split())
+    (IDENTITY, *SUPERBLOCKS, *FOLDERS, *"lock tokens.json costs.json purged.json questions log metadata".split())
 ).union((SPARE, *"voter.lock tls anchor anchor.json replaceable past".split()))
 
 UNLOCKED: Final = "read without a lock, since nothing can be written there: it must not be open elsewhere"

@@ -24,6 +24,7 @@ from memoradb.consensus.raft.membership import Change, Configuration
 from memoradb.consensus.raft.messages import FORMAT
 from memoradb.consensus.raft.ready import Role
 from memoradb.core.errors import DiskFull, StorageError
+from memoradb.core.rng import SeededRandom
 from memoradb.storage.disk.vfs_memory import Crashed, Faults, MemoryVfs
 
 from ..host import Command, Seen, Written
@@ -250,6 +251,7 @@ class StorageHost:
     def _connect(self) -> None:
         if self.engine is None:
             replica = Replica(self.vfs, PATH, self.node.id, GRAPH, self.node, history=self._cluster.scenario.history)
+            replica.engine.random = SeededRandom(self.node.id)
             self.engine, self.is_stalled = EngineProcess(self._cluster, replica), False
         self.engine.replica.connect(next(self._sessions))
         self._send(self._to_voter, self.engine.replica.take())

@@ -5,9 +5,7 @@ import pytest
 from memoradb.core.errors import (
     CorruptionError,
 )
-from memoradb.storage.log.reader import LogReader
-from memoradb.storage.log.record import HEADER_BYTES as RECORD_HEADER_BYTES
-from tests.storage.log.log_disk import FIRST, UUID, a_consensus_writer, a_disk, a_writer, audits, read, same, write
+from tests.storage.log.log_disk import FIRST, a_consensus_writer, a_disk, a_writer, audits, read, write
 
 
 def test_the_audit_covers_every_entry_and_is_the_same_for_the_same_history() -> None:
@@ -49,21 +47,3 @@ def test_the_superblock_tells_of_the_entry_that_stayed_and_not_of_one_that_was_c
     writer.commit(1)
     writer.mark()
     assert read(vfs)[1] == [b"chosen"]
-
-
-def test_a_payload_can_be_erased_and_everything_still_holds() -> None:
-    vfs = a_disk()
-    writer = a_writer(vfs)
-    write(writer, b"one", b"secret", b"three")
-    writer.close()
-    data = bytearray(vfs.read(FIRST))
-    at = bytes(data).index(b"secret")
-    data[at : at + 6] = bytes(6)
-    vfs.overwrite(FIRST, bytes(data))
-    with pytest.raises(CorruptionError):
-        read(vfs)  # a zeroed payload without the erased flag is corruption
-    data[at - RECORD_HEADER_BYTES + 4] = 1
-    vfs.overwrite(FIRST, bytes(data))
-    reader, found = read(vfs)
-    assert found == [b"one", bytes(6), b"three"] and same(reader.place, writer.place)
-    assert [r.erased for r in LogReader(vfs, "/log", UUID).records()] == [False, True, False]

@@ -4,11 +4,23 @@ import msgspec
 from hypothesis import given
 from hypothesis import strategies as st
 
-from memoradb.storage.log.record import HEADER_BYTES, Record, RecordKind, decode, encode, padded, payload_digest
+from memoradb.core.payloads import contents
+from memoradb.storage.log.record import (
+    HEADER_BYTES,
+    Record,
+    RecordKind,
+    decode,
+    encode,
+    encode_replaced,
+    padded,
+    payload_digest,
+    replacing,
+    size_at,
+)
 
 FIELDS = (
     *("kind", "index", "payload", "transaction", "durable", "term", "group", "previous"),
-    *("time_us", "sequence", "committed", "digest", "erased"),
+    *("time_us", "sequence", "committed", "digest", "is_replaced"),
 )
 numbers = st.integers(0, 2**64 - 1)
 records = st.builds(
@@ -64,16 +76,15 @@ def test_a_record_of_another_segment_is_none(record: Record) -> None:
     assert decode(memoryview(raw), 0, 2) is None
 
 
-@given(records)
-def test_a_payload_can_be_erased_and_the_header_still_holds(record: Record) -> None:
-    raw = bytearray(encoded(record, 7)[0])
-    raw[4] = 1
-    raw[HEADER_BYTES : HEADER_BYTES + len(record.payload)] = bytes(len(record.payload))
+@given(records.filter(lambda record: record.payload))
+def test_a_payload_can_be_replaced_and_the_header_still_holds(record: Record) -> None:
+    original, crc = encoded(record, 7)
+    raw = encode_replaced(memoryview(original), replacing(record, b"other"), 7)
     found = decode(memoryview(raw), 0, 7, verify=True)
-    if record.payload.strip(b"\0"):
-        assert found is not None and found.erased and found.digest == record.digest
-    else:
-        assert found is None  # there was no payload to erase, so the flag is corruption
+    assert found is not None and (found.crc, found.digest, contents(found.payload)) == (crc, record.digest, b"other")
+    assert found.size == len(raw) == size_at(memoryview(raw), 0) and payload_digest(found.payload) == record.digest
+    for at in range(HEADER_BYTES + 8 + len(found.payload)):
+        assert decode(memoryview(raw[:at] + bytes((raw[at] ^ 2,)) + raw[at + 1 :]), 0, 7) is None
 
 
 @given(records)

@@ -5,8 +5,8 @@ import pytest
 from memoradb.core.errors import StorageError
 from memoradb.storage.disk.vfs_memory import Fault, MemoryVfs
 from memoradb.storage.log.reader import LogReader
-from memoradb.storage.log.resume import record_end, resume
-from memoradb.storage.log.segment import decode_header
+from memoradb.storage.log.resume import resume
+from memoradb.storage.log.segment import decode_header, record_end
 from tests.storage.log.log_disk import FIRST, PAYLOADS, UUID, a_disk, a_writer, read, write, written
 
 
