@@ -7,7 +7,6 @@ key, stretched by scrypt, encrypts only the master key, in the newest object und
 
 from __future__ import annotations
 
-import hashlib
 import hmac
 import os
 import re
@@ -18,14 +17,13 @@ import msgspec
 
 from memoradb.core.codec import ZSTD_MAGIC
 from memoradb.core.errors import BackupError, ConfigurationError
+from memoradb.core.keys import NONCE_BYTES, TAG_BYTES, seal, stretched, unseal
 
 from .keys import VARIABLE
 from .repository import DAMAGE_HINT, Damaged
 from .target import COPY, Stat, Target
 
 FORMAT: Final = 1
-NONCE_BYTES: Final = 12
-TAG_BYTES: Final = 16
 
 
 class KeySlot(msgspec.Struct):
@@ -201,27 +199,3 @@ def _master(target: Target, number: int, raw: bytes, key: bytes | None) -> bytes
     if (master := unseal(stretched(key, slot.salt), "", slot.sealed)) is None:
         raise ConfigurationError(f"This is the wrong key for the backup in {target.location}.")
     return master
-
-
-def stretched(key: bytes, salt: bytes) -> bytes:
-    """Derive an AES key from a key that may be a password."""
-    return hashlib.scrypt(key, salt=salt, n=1 << 15, r=8, p=1, maxmem=64 << 20, dklen=32)
-
-
-def seal(key: bytes, name: str, data: bytes | memoryview) -> bytes:
-    """Encrypt data, bound to its name."""
-    from cryptography.hazmat.primitives.ciphers.aead import AESGCM
-
-    nonce = os.urandom(NONCE_BYTES)
-    return nonce + AESGCM(key).encrypt(nonce, data, name.encode())
-
-
-def unseal(key: bytes, name: str, sealed: bytes) -> bytes | None:
-    """Decrypt data, or return None if it, the key or the name is not the original."""
-    from cryptography.exceptions import InvalidTag
-    from cryptography.hazmat.primitives.ciphers.aead import AESGCM
-
-    try:
-        return AESGCM(key).decrypt(sealed[:NONCE_BYTES], memoryview(sealed)[NONCE_BYTES:], name.encode())
-    except (InvalidTag, ValueError):
-        return None

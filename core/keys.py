@@ -1,0 +1,130 @@
+"""Users' keys for stores, backups and exports: where they come from, and how they encrypt other keys and data."""
+
+from __future__ import annotations
+
+import hashlib
+import os
+import subprocess
+from typing import Final
+
+from msgspec import Struct
+
+from .errors import ConfigurationError
+from .extras import import_extra
+
+COMMAND_SECONDS: Final = 60.0
+"""Time limit of a key's command, which may ask for a password."""
+
+KEY_BYTES_MAX: Final = 64 << 10
+NONCE_BYTES: Final = 12
+TAG_BYTES: Final = 16
+KEYRING_SERVICE: Final = "memoradb"
+
+
+class KeySource(Struct, frozen=True, omit_defaults=True):
+    """A key, or where to get it. At most one field is set."""
+
+    key: bytes | None = None
+    file: str | None = None
+    command: str | None = None
+    keyring: str | None = None
+    """The name of an entry in the system's keyring."""
+
+    @staticmethod
+    def of(key: str | bytes | None, *places: str | None) -> KeySource:
+        """Create a source whose key may be text."""
+        return KeySource(key.encode(errors="surrogateescape") if isinstance(key, str) else key, *places)
+
+    @staticmethod
+    def in_environment(variable: str) -> KeySource:
+        """Read a variable, and those that add ``_FILE``, ``_COMMAND`` and ``RING`` to its name."""
+        return KeySource.of(*(os.environ.get(variable + suffix) for suffix in ("", "_FILE", "_COMMAND", "RING")))
+
+    def __bool__(self) -> bool:
+        return self != KeySource()
+
+    def __repr__(self) -> str:
+        return "KeySource(...)"
+
+    def read(self, stdin: int | None = subprocess.DEVNULL) -> bytes | None:
+        """Return the key without final line breaks, or None if there is no source. ``stdin`` is a command's input.
+
+        Raises:
+            ConfigurationError: there are several sources, or the source fails or is empty.
+        """
+        key = self.key
+        if (key, self.file, self.command, self.keyring).count(None) < 3:
+            raise ConfigurationError("Give only one of a key, a key file, a key command and a keyring entry.")
+        if self.file is not None:
+            key = _from_file(self.file)
+        elif self.command is not None:
+            key = _from_command(self.command, stdin)
+        elif self.keyring is not None:
+            key = from_keyring(self.keyring)
+        if key is None:
+            return None
+        found = key.rstrip(b"\r\n")
+        if not 0 < len(found) <= KEY_BYTES_MAX:  # an empty variable must not turn encryption off
+            raise ConfigurationError(f"The key is {'too long' if found else 'empty'}.")
+        return found
+
+
+def _from_file(path: str) -> bytes:
+    try:
+        with open(path, "rb") as file:
+            return file.read(2 * KEY_BYTES_MAX)
+    except OSError as error:  # the path is not shown, since it may be the key by mistake
+        raise ConfigurationError(f"The key file cannot be read: {error.strerror}.") from None
+
+
+def _from_command(command: str, stdin: int | None) -> bytes:
+    try:
+        done = subprocess.run(
+            command, shell=True, stdin=stdin, capture_output=True, check=True, timeout=COMMAND_SECONDS
+        )
+        return done.stdout
+    except subprocess.CalledProcessError as error:
+        problem = f"exited with status {error.returncode}"
+    except subprocess.TimeoutExpired:
+        problem = f"took more than {COMMAND_SECONDS:g} seconds"
+    raise ConfigurationError(f"The key command {problem}.", hint="Its output may be secret; run it yourself to see it.")
+
+
+def from_keyring(name: str, create: bool = False) -> bytes:
+    """Read an entry of the system's keyring. With ``create``, a missing one gets a random key."""
+    keyring = import_extra("keyring", "keyring", "A key in the system's keyring")
+    try:
+        if create and keyring.get_password(KEYRING_SERVICE, name) is None:
+            keyring.set_password(KEYRING_SERVICE, name, os.urandom(32).hex())
+        found: str | None = keyring.get_password(KEYRING_SERVICE, name)
+    except keyring.errors.KeyringError as error:
+        raise ConfigurationError(
+            f"The system's keyring failed: {error}", hint="Unlock it, or use a key file."
+        ) from None
+    if found is None:
+        raise ConfigurationError(f"The system's keyring has no entry `{name}` for {KEYRING_SERVICE}.")
+    return found.encode()
+
+
+def stretched(key: bytes, salt: bytes) -> bytes:
+    """Derive an AES key from a key that may be a password."""
+    return hashlib.scrypt(key, salt=salt, n=1 << 15, r=8, p=1, maxmem=64 << 20, dklen=32)
+
+
+def seal(key: bytes, name: str, data: bytes | memoryview) -> bytes:
+    """Encrypt data, bound to its name."""
+    from cryptography.hazmat.primitives.ciphers.aead import AESGCM
+
+    nonce = os.urandom(NONCE_BYTES)
+    return nonce + AESGCM(key).encrypt(nonce, data, name.encode())
+
+
+def unseal(key: bytes, name: str, sealed: bytes) -> bytes | None:
+    """Decrypt data, or return None if it, the key or the name is not the original."""
+    from cryptography.exceptions import InvalidTag
+    from cryptography.hazmat.primitives.ciphers.aead import AESGCM
+
+    try:
+        return AESGCM(key).decrypt(sealed[:NONCE_BYTES], memoryview(sealed)[NONCE_BYTES:], name.encode())
+    except (InvalidTag, ValueError):
+        return None
