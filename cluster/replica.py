@@ -45,6 +45,7 @@ from memoradb.storage.checkpoint.retention import Retention
 from memoradb.storage.disk.vfs import Lock, Vfs
 from memoradb.storage.engine import Engine
 from memoradb.storage.history.log_records import LogRecords
+from memoradb.storage.opening.directory import find_cipher
 from memoradb.storage.opening.replicated import newest_intact
 from memoradb.storage.store.graph_store import GraphStore
 from memoradb.storage.store.snapshot import Snapshot
@@ -124,6 +125,7 @@ class Replica:
         self._fresh_ns = -_FAR
         self._comparing: list[Future[words.Hashes]] = []
 
+        self._cipher = find_cipher(vfs, path)  # unlocks the checkpoint
         manifest = newest_intact(vfs, path)
         if manifest is not None:
             self._log.restart(manifest)

@@ -57,7 +57,7 @@ from .exec.runtime.context import Context, batch_bytes, writer_of
 from .exec.runtime.materialise import Meter, shown
 from .exec.runtime.operator import Frame
 from .exec.runtime.profile import Profile
-from .exec.runtime.spill import SYSTEM_FILES, TemporaryFiles
+from .exec.runtime.spill import SYSTEM_FILES, EncryptedFiles, TemporaryFiles
 from .exec.runtime.traversal import unweighted
 from .functions.registry import FunctionRegistry
 from .nested import NestedTransaction
@@ -109,6 +109,8 @@ class QueryEngine:
     _moments: Moments = field(init=False)
 
     def __post_init__(self) -> None:
+        if self.storage.cipher is not None:
+            self.temporary_files = EncryptedFiles(self.temporary_files)
         self.preparation = Preparation(self.functions, self.procedures, self.costs)
         self.activity = Activity(self.storage)
         self._moments = Moments(self.storage, self.clock)

@@ -54,7 +54,7 @@ from .log.durability import check_durability
 from .log.maintenance import IdleWatch
 from .log.writer import LogWriter
 from .memory_limit import MemoryPool
-from .opening.directory import open_directory, share_directory, upgrade_directory
+from .opening.directory import find_cipher, open_directory, share_directory, unlock, upgrade_directory
 from .opening.recovery import Progress, recover
 from .opening.sole_writer import fence, guard
 from .store.apply import apply, settle_indexes
@@ -127,6 +127,9 @@ class Engine:
         self.store = store
         self.path = path
         self.memory = MemoryPool(memory_limit, self._measure_memory)
+        self.cipher = None if path is None else find_cipher(vfs, path)
+        """The data key, if the store is encrypted."""
+        self.memory.decrypted_bytes = self.cipher and self.cipher.decrypted_bytes
         self.memory.measure(store)
         self.space = DiskSpace(vfs, path) if path is not None else None
         self._sequencer = sequencer
@@ -190,6 +193,7 @@ class Engine:
                 checkpointed,
                 members=members,
             )
+            self.checkpointer.cipher = self.cipher
         if self._log is not None:
             self._log.expect(self.writer_lock.present)
             self._idle = IdleWatch(self._log, self._clock)
@@ -214,6 +218,7 @@ class Engine:
         note: str = "",
         lock: Lock | None = None,
         progress: Progress | None = None,
+        key: str | bytes | None = None,
     ) -> Engine:
         """Open the database at ``path``, or an in-memory database if ``path`` is None.
 
@@ -231,6 +236,7 @@ class Engine:
             note: text shown to other processes that find the directory locked.
             lock: the directory lock, if the caller already holds it.
             progress: called during recovery; see ``Progress``.
+            key: the key of an encrypted store; see ``opening.directory.unlock``.
 
         Raises:
             DatabaseLocked: another process has the database open.
@@ -258,6 +264,8 @@ class Engine:
         path = path.rstrip("/") or "/"
         uuid, lock = open_directory(vfs, path, create, new_uuid, note=note, lock=lock)
         try:
+            with signals.allowed():  # a key's command can take long
+                _cipher = unlock(vfs, path, key, creates=True)
             vfs.make_directory(f"{path}/log")
             clock = clock or SystemClock()
             began = clock.monotonic_ns()
@@ -306,6 +314,7 @@ class Engine:
         memory_limit: int | None,
         history_cache: int,
         progress: Progress | None,
+        key: str | bytes | None = None,
         **_: object,
     ) -> Engine:
         """Open a directory that cannot be written, with the arguments of ``open``. The log is replayed in memory."""
@@ -314,6 +323,7 @@ class Engine:
         uuid, lock = share_directory(vfs, path)
         try:
             with signals.allowed():
+                _cipher = unlock(vfs, path, key)
                 store, reader, checkpoint = recover(vfs, path, uuid, progress, postpones=True)
             sequencer = ReadOnlySequencer(path, store.position, reader.group().transaction)
             engine = Engine(
@@ -609,11 +619,12 @@ class Engine:
         past, sequencer = self._past, self._sequencer
         if self.space is not None:
             self.space.admit(changeset, len(payload))
+        logged = payload if self.cipher is None else self.cipher.seal(payload)
         position = None
         try:
             with self._timing:
                 time_us = max(self._clock.now_ns() // 1_000, self._passed_us + 1)
-                position = self._appended = sequencer.append(payload, time_us)
+                position = self._appended = sequencer.append(logged, time_us)
             number = sequencer.transaction
             # History comes first, because another committer may publish the changeset as soon as it is applied.
             if past is not None:

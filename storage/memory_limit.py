@@ -94,6 +94,9 @@ class MemoryPool:
         """Maximum bytes for the graph plus transactions; None is unlimited."""
         self.transaction_bytes = 0
         """Bytes reserved by open transactions."""
+        self.decrypted_bytes: Callable[[], int] | None = None
+        """Measures the arrays that an encrypted store has decrypted, which reads add to as well."""
+        self._decrypted = 0
         self._measured = 0
         self._grown = 0
         self._measure_due: float = MEASURE_BYTES_MIN
@@ -110,15 +113,22 @@ class MemoryPool:
     @property
     def graph_bytes(self) -> int:
         """The last measured size of the graph plus its estimated growth since."""
-        return self._measured + self._grown
+        return self._measured + self._grown + self._decrypted
 
     def metrics(self) -> dict[str, int | float]:
         """Return the memory gauges for ``Engine.metrics``."""
+        self._count_decrypted()
         return {
             "graph_bytes": self.graph_bytes,
             "transaction_bytes": self.transaction_bytes,
             "memory_limit_bytes": self.limit or 0,
         }
+
+    def _count_decrypted(self) -> None:
+        if self.decrypted_bytes is not None:
+            with self._lock:
+                before, self._decrypted = self._decrypted, self.decrypted_bytes()
+                self._total.bytes += self._decrypted - before
 
     def share(self) -> MemoryShare:
         """Create a transaction's reservation, which is released when it is garbage-collected."""
@@ -127,6 +137,8 @@ class MemoryPool:
     def take(self, size: int) -> None:
         """Reserve ``size`` bytes, or raise MemoryLimitExceeded."""
         limit = self.limit
+        if self.decrypted_bytes is not None:
+            self._count_decrypted()
         if limit is not None and self._total.bytes + size > limit:
             self._measure_now()  # the estimate ignores memory freed by deletes and checkpoints
         with self._lock:
@@ -168,7 +180,7 @@ class MemoryPool:
         """Replace the estimate with the store's measured size. Must not run concurrently with a write."""
         found = store.memory_bytes
         with self._lock:
-            self._total.bytes += found - self.graph_bytes
+            self._total.bytes += found - self._measured - self._grown
             self._measured, self._grown = found, 0
             self._measure_due = max(MEASURE_BYTES_MIN, found * MEASURE_FRACTION)
 

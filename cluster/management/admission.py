@@ -22,7 +22,8 @@ from msgspec.structs import replace
 from memoradb.core.errors import ConfigurationError, ConnectionLost, ForeignDirectory
 from memoradb.storage.disk.vfs import RealVfs, Vfs
 from memoradb.storage.log.superblock import NAMES, Superblock, write_superblock
-from memoradb.storage.opening.directory import Seat, read_seat, write_identity
+from memoradb.storage.opening.directory import Seat, read_seat, unlock, write_identity
+from memoradb.storage.opening.key_slots import KeySlot, write_slot
 
 from ..peers.addresses import listen_at, resolve, split_address
 from ..peers.authority import Authority, fingerprint
@@ -46,6 +47,8 @@ class Admission(Struct, frozen=True):
 
     outcome: Outcome
     database: str
+    key_slot: KeySlot | None = None
+    """The wrapped data key of an encrypted database. The joiner needs the user's key too."""
 
 
 class Application(Struct, frozen=True):
@@ -81,10 +84,14 @@ def take_seat(path: str, application: Application, tell: Callable[[str], None]) 
         if stored.number:
             seat = moved(stored, application.listen, application.advertise)
         else:
-            seat, authority, uuid = _apply(stored, application, tell)
+            seat, authority, admission = _apply(stored, application, tell)
+            uuid = admission.database
+            if admission.key_slot is not None:
+                write_slot(vfs, path, admission.key_slot)
             authority.install(path, seat.number)
             for generation in (1, 2):  # from now on, a directory without superblocks has been wiped
                 write_superblock(vfs, path, Superblock(generation))
+        unlock(vfs, path)  # a wrong key stops the member before its voter starts
         if seat != stored:
             write_identity(vfs, path, uuid, seat)
         return seat
@@ -124,8 +131,8 @@ def _check(vfs: Vfs, path: str, application: Application) -> None:
         )
 
 
-def _apply(seat: Seat, application: Application, tell: Callable[[str], None]) -> tuple[Seat, Authority, str]:
-    """Ask the members in turn until one decides. Return the seat, the authority and the database's UUID."""
+def _apply(seat: Seat, application: Application, tell: Callable[[str], None]) -> tuple[Seat, Authority, Admission]:
+    """Ask the members in turn until one decides. Return the seat, the authority and the answer."""
     told: set[str] = set()
     addresses = cycle(application.join)
     while True:
@@ -139,7 +146,7 @@ def _apply(seat: Seat, application: Application, tell: Callable[[str], None]) ->
             admission = msgspec.msgpack.decode(answer, type=Admission)
             if admission.outcome.refusal != "TIMEOUT":
                 number = admission.outcome.check().member
-                return replace(seat, cluster=authority.cluster, number=number), authority, admission.database
+                return replace(seat, cluster=authority.cluster, number=number), authority, admission
             reason = admission.outcome.message
         except ConnectionLost as error:
             reason = error.message

@@ -23,7 +23,7 @@ from memoradb.storage.log.groups import GroupState
 from memoradb.storage.log.reader import LogReader
 from memoradb.storage.log.record import RecordKind
 from memoradb.storage.opening import recovery, replicated
-from memoradb.storage.opening.directory import Seat, read_seat, write_identity
+from memoradb.storage.opening.directory import Seat, read_seat, unlock, write_identity
 
 from ..founding import found
 from ..peers.addresses import split_address
@@ -81,6 +81,8 @@ def init(path: str, listen: str, advertise: str | None = None, format: int = 0) 
     _refuse_member(vfs, path)  # a clearer answer than that a running member has the lock
     with _locked(vfs, path, create=True) as uuid:
         _refuse_member(vfs, path)
+        if (_cipher := unlock(vfs, path, creates=format == FORMAT)) and format < FORMAT:
+            raise ConfigurationError(f"An encrypted database needs the cluster format {FORMAT}.")
         return _found(vfs, path, uuid, seat, format)
 
 

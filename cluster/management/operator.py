@@ -16,6 +16,7 @@ from msgspec.structs import replace
 
 from memoradb.core.errors import AuthenticationError, ConsensusError, MemoraDBError
 from memoradb.core.version import __version__
+from memoradb.storage.opening.key_slots import read_slot
 
 from .. import words
 from ..peers.authority import keep_salt
@@ -138,7 +139,9 @@ class Operator:
             raise AuthenticationError(outcome.message)
         if outcome.refusal in ("TIMEOUT", "MALFORMED"):  # only a leader knows that the token is still the cluster's
             raise ConsensusError(outcome.message)
-        return msgspec.msgpack.encode(Admission(outcome, self._member.database.storage.uuid))
+        storage = self._member.database.storage
+        slot = read_slot(storage.vfs, storage.path) if storage.cipher and storage.path else None
+        return msgspec.msgpack.encode(Admission(outcome, storage.uuid, slot))
 
     # --- what is known without asking
 

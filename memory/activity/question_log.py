@@ -177,8 +177,18 @@ class QuestionLog:
                 if re.fullmatch(r"\d{12}\.jsonl", name):
                     files[int(name[:12])] = b""  # an unreadable file keeps its number, and expires like the others
                     with suppress(StorageError):
-                        files[int(name[:12])] = vfs.read(f"{self._folder}/{name}")
+                        files[int(name[:12])] = self._unsealed(vfs.read(f"{self._folder}/{name}"))
         return files
+
+    def _sealed(self, lines: bytes) -> bytes:
+        return lines if self._storage.cipher is None else self._storage.cipher.seal_lines(lines)
+
+    def _unsealed(self, lines: bytes) -> bytes:
+        if self._storage.cipher is None:
+            return lines
+        from memoradb.storage.disk.cipher import unsealed_lines
+
+        return unsealed_lines(lines)
 
     def _write(self, first: int, lines: bytes) -> None:
         vfs, expired = self._storage.vfs, list(self._files)[:-FILES_MAX]
@@ -191,7 +201,7 @@ class QuestionLog:
             if not vfs.exists(self._folder):
                 vfs.make_directory(self._folder)
             with closing(vfs.open(f"{self._folder}/{first:012}.jsonl", create=True)) as file:
-                file.append(lines)
+                file.append(self._sealed(lines))
 
 
 class VisibleQuestions:

@@ -25,6 +25,8 @@ class Open(Struct):
     path: str
     uuid: str
     costs: Costs
+    data_key: bytes | None = None
+    """That of an encrypted store, whose user's key a reader may be unable to get."""
 
 
 class Advance(Struct):

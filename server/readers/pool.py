@@ -81,7 +81,8 @@ class ReaderPool:
         if engine.storage.path is None:
             raise ConfigurationError("Workers need a database on disk.", hint="Give a directory, or set workers to 0.")
         self._engine = engine
-        self._open = Open(engine.storage.path, engine.storage.uuid, engine.costs)
+        cipher = engine.storage.cipher
+        self._open = Open(engine.storage.path, engine.storage.uuid, engine.costs, cipher and cipher.key)
         self._budgets: dict[int, int] = {}
         """The length of the next trial of statements that have moved before, by the hash of their text."""
         self._readers: list[Reader] = []

@@ -61,6 +61,10 @@ class _Program:
     """One thread follows the log, and each statement has another."""
 
     def __init__(self, opened: Open) -> None:
+        if opened.data_key is not None:
+            from memoradb.storage.disk.cipher import Cipher
+
+            self._cipher = Cipher.of(opened.data_key)
         self._follower = Follower(RealVfs(), opened.path, opened.uuid)
         self._queries = QueryEngine(self._follower.engine, costs=opened.costs)
         register_functions(self._queries.functions)

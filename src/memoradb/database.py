@@ -542,6 +542,7 @@ def open_here(
     random: Random | None = None,
     embedder: Embedder | EmbeddingFunction | None = None,
     import_directory: str | os.PathLike[str] | None = None,
+    key: str | bytes | None = None,
     note: str = "",
     lock: Lock | None = None,
     progress: Progress | None = None,
@@ -582,6 +583,7 @@ def open_here(
         note=note,
         lock=lock,
         progress=progress,
+        key=key,
     )
     database = Database(LocalBackend(engine, clock, random or SystemRandom(), given, costs), path)
     database.query_engine.import_directory = imports

@@ -21,6 +21,8 @@ MARK: Final = 0x4F
 """First byte of a payload with an origin. Neither changeset form starts with it."""
 _HEAD: Final = 4
 _SALTED: Final = b"S"
+_SEALED: Final = b"E"
+"""First byte of a payload that ``disk.cipher`` has encrypted. That module is not imported for plain stores."""
 SALT_BYTES: Final = 16
 
 _encode: Final = msgspec.msgpack.Encoder().encode
@@ -54,6 +56,10 @@ def split(payload: bytes) -> tuple[bytes, bytes]:
         CorruptionError: the payload is truncated.
     """
     payload = contents(payload)
+    if payload[:1] == _SEALED:
+        from ..disk.cipher import unsealed
+
+        payload = unsealed(payload)
     start = 1 + SALT_BYTES if payload[:1] == _SALTED else 0
     if len(payload) <= start or payload[start] != MARK:
         return b"", payload[start:]

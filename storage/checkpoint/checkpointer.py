@@ -45,6 +45,7 @@ from .manifest import (
 from .retention import HistoryPoint, Retention
 
 if TYPE_CHECKING:
+    from ..disk.cipher import Cipher
     from ..log.groups import GroupState
     from ..properties.column import PropertyColumn
     from ..store.graph_store import GraphStore
@@ -126,6 +127,8 @@ class Checkpointer:
             pause: sleeps for a number of seconds.
             members: returns the replication group's membership, to store in the manifest.
         """
+        self.cipher: Cipher | None = None
+        """Encrypts the files."""
         self._pause = pause
         self._members = members
         self._store = store
@@ -369,6 +372,7 @@ class Checkpointer:
             rest=rest,
             log_bytes=log_bytes,
             members=members,
+            cipher=self.cipher,
         )
 
     def _give_way(self) -> None:
@@ -419,7 +423,8 @@ class Checkpointer:
         collect(self._vfs, self._path, {*kept, *newest})
         if not self.retention.is_all:
             self._writer.forget(horizon)
-        pack_cold(self._vfs, self._path, sorted(kept), self._give_way)
+        if self.cipher is None:  # encrypted files do not compress
+            pack_cold(self._vfs, self._path, sorted(kept), self._give_way)
 
     def _horizon(self, manifests: list[Manifest]) -> int:
         """Return the oldest position to keep readable: 0 for the whole log, otherwise a checkpoint's position."""

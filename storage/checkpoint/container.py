@@ -14,7 +14,7 @@ from __future__ import annotations
 import hashlib
 import struct
 from collections.abc import Callable, Iterable, Iterator, Mapping
-from typing import Any, TypeAlias, cast
+from typing import TYPE_CHECKING, Any, TypeAlias, cast
 
 import msgspec
 import numpy as np
@@ -30,7 +30,12 @@ from ..disk.file_format import other_format
 from ..disk.section import PlacedArrays, Section
 from .packed import PackedBytes
 
+if TYPE_CHECKING:
+    from ..disk.cipher import SealedBytes
+
 MAGIC = b"MEMORSEC"
+SEALED_MAGIC = b"MEMORENC"
+"""Begins a file that ``disk.cipher`` has encrypted. That module is not imported for plain stores."""
 VERSION = 2
 ALIGNMENT = 64
 PIECE_BYTES = 1 << 18
@@ -38,8 +43,8 @@ PIECE_BYTES = 1 << 18
 
 Bytes: TypeAlias = bytes | memoryview
 
-Data: TypeAlias = memoryview | PackedBytes
-"""A file's contents, either mapped or decompressed on access."""
+Data: TypeAlias = "memoryview | PackedBytes | SealedBytes"
+"""A file's contents: mapped, or decompressed or decrypted on access."""
 
 MapOver: TypeAlias = Callable[[str, int, memoryview], None]
 """The signature of ``Vfs.map_over``."""
@@ -81,7 +86,7 @@ class EncodedSection:
     Each step processes at most ``PIECE_BYTES``, so that other threads can run in between.
     """
 
-    def __init__(self, section: Section, rest: Callable[[], None] = lambda: None) -> None:
+    def __init__(self, section: Section, rest: Callable[[], None] = lambda: None, hashes: bool = True) -> None:
         self._arrays = {name: np.ascontiguousarray(section.arrays[name]) for name in sorted(section.arrays)}
         headers: list[_ArrayHeader] = []
         offset = 0
@@ -101,7 +106,7 @@ class EncodedSection:
         self._head = head + bytes(_start_of(len(header), headers) - len(head))
         hashed = hashlib.blake2b(digest_size=16)
         self.size = 0
-        for part in self.parts():
+        for part in self.parts() if hashes else ():
             hashed.update(part)
             self.size += len(part)
             rest()
@@ -206,6 +211,34 @@ class MappedArrays(PlacedArrays):
         return len(self._headers)
 
 
+class DecryptedArrays(MappedArrays):
+    """The arrays of an encrypted file. Each is decrypted on first access, which also verifies it."""
+
+    def __init__(self, data: SealedBytes, start: int, headers: list[_ArrayHeader], path: str) -> None:
+        super().__init__(data, start, headers, path)
+        self._cipher = data.cipher
+
+    def __getitem__(self, name: str) -> NDArray[Any]:
+        if (found := self._verified.get(name)) is None:
+            found = self._verified.setdefault(name, self._array(name))
+            self._cipher.count(found)
+        return found
+
+    def unverified(self, name: str) -> NDArray[Any]:
+        return self[name]
+
+    def place(self, name: str, target: NDArray[Any], trusted: bool = False) -> None:
+        is_kept = name in self._verified
+        super().place(name, target, trusted)
+        if not is_kept:
+            self._verified.pop(name, None)
+        if is_region(target):  # its owner takes it for mapped
+            self._cipher.count(target)
+
+    def trust(self) -> None:
+        """Leave the arrays encrypted until they are needed."""
+
+
 class EncodedMap(Mapping[str, Any]):
     """A section's metadata, decoded on first access since most of it is never needed."""
 
@@ -232,7 +265,7 @@ class EncodedMap(Mapping[str, Any]):
 
 
 def decode_section(data: Data, path: str, file: DataFile | None = None, map_over: MapOver | None = None) -> Section:
-    """Decode a section file. Its arrays are views of ``data`` unless the file is compressed.
+    """Decode a section file. Its arrays are views of ``data`` unless the file is compressed or encrypted.
 
     Raises:
         CorruptionError: the file is truncated or its header is damaged.
@@ -240,7 +273,12 @@ def decode_section(data: Data, path: str, file: DataFile | None = None, map_over
     """
     if len(data) < _HEADER_AT:
         raise CorruptionError(f"{path} is too short.", file=path)
-    head = bytes(data[:_HEADER_AT])
+    head, sealed = bytes(data[:_HEADER_AT]), None
+    if head.startswith(SEALED_MAGIC):
+        from ..disk.cipher import SealedBytes
+
+        data = sealed = SealedBytes(data[:], path)
+        head = bytes(data[:_HEADER_AT])
     magic, version, length = _FIXED.unpack_from(head, 0)
     if magic != MAGIC:
         raise CorruptionError(f"{path} does not begin as a data file of MemoraDB does.", file=path)
@@ -257,6 +295,8 @@ def decode_section(data: Data, path: str, file: DataFile | None = None, map_over
     for array in header.arrays:
         if start + array.offset + array.size > len(data):
             raise CorruptionError(f"{path} is cut off.", file=path, offset_bytes=len(data))
-    return Section(
-        header.name, MappedArrays(data, start, header.arrays, path, map_over), EncodedMap(header.metadata), file
-    )
+    if sealed is None:
+        arrays = MappedArrays(data, start, header.arrays, path, map_over)
+    else:
+        arrays = DecryptedArrays(sealed, start, header.arrays, path)
+    return Section(header.name, arrays, EncodedMap(header.metadata), file)

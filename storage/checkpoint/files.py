@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping
+from typing import TYPE_CHECKING
 
 from msgspec import Struct
 
@@ -16,6 +17,9 @@ from ..log.place import LogPlace
 from .container import EncodedSection, MappedArrays, decode_section
 from .manifest import FORMAT, PACKED, Manifest, holds, manifest_numbers, map_data, write_manifest
 from .packed import ColdCache, PackedBytes, cold_cache
+
+if TYPE_CHECKING:
+    from ..disk.cipher import Cipher
 
 STATE_HASH_BYTES = 16 << 20
 """Maximum size of a checkpoint that gets a state hash. Hashing long values would hold up writers."""
@@ -40,17 +44,19 @@ def write_checkpoint(
     state_hash: Callable[[], str] = str,
     members: str = "",
     rest: Callable[[], None] = lambda: None,
+    cipher: Cipher | None = None,
 ) -> Written:
     """Write the sections that are not on disk yet, then the manifest. ``rest`` is called between steps."""
     number = (manifest_numbers(vfs, directory) or [0])[-1] + 1
     found: dict[str, Section] = {}
     changed: set[str] = set()
     for section in sections:
-        written = _write_section(vfs, directory, section, changed, rest)
+        written = _write_section(vfs, directory, section, changed, rest, cipher)
         found[written.name] = written
         rest()
     files = [section.file for section in found.values() if section.file is not None]
-    hashed = state_hash() if sum(file.size for file in files) <= STATE_HASH_BYTES else ""
+    # The hash of an encrypted graph would confirm a guess of its contents.
+    hashed = state_hash() if cipher is None and sum(file.size for file in files) <= STATE_HASH_BYTES else ""
     for folder in sorted(changed):
         vfs.sync_directory(folder)
     stands = at or place.group(0)
@@ -58,11 +64,17 @@ def write_checkpoint(
     return Written(write_manifest(vfs, directory, Manifest(FORMAT, number, database, place, files, 0, *about)), found)
 
 
-def _write_section(vfs: Vfs, directory: str, section: Section, changed: set[str], rest: Callable[[], None]) -> Section:
+def _write_section(
+    vfs: Vfs, directory: str, section: Section, changed: set[str], rest: Callable[[], None], cipher: Cipher | None
+) -> Section:
     """Write a section unless its file already exists, and return the file-backed section."""
     if section.file is not None and vfs.exists(f"{directory}/{section.file.path}"):
         return section
-    encoded = EncodedSection(section, rest)
+    encoded = EncodedSection(section, rest, hashes=cipher is None)
+    if cipher is not None:
+        from ..disk.cipher import SealedFile
+
+        encoded = SealedFile(cipher, encoded.parts, rest)
     path = f"{section.name}-{encoded.hash[:16]}.bin"
     folder = f"{directory}/{path.rpartition('/')[0]}"
     vfs.make_directory(folder)
@@ -71,7 +83,7 @@ def _write_section(vfs: Vfs, directory: str, section: Section, changed: set[str]
     changed.add(folder)  # even an existing file may be left from a failure, with an unsynced directory entry
     about = section.metadata
     rows, low, high = (about.get(name) for name in ("rows", "min", "max"))
-    file = DataFile(section.name, path, encoded.size, encoded.hash, rows or 0, low, high)
+    file = DataFile(section.name, path, encoded.size, encoded.hash, rows or 0, *(() if cipher else (low, high)))
     written = _open_section(vfs, directory, file, cold_cache())
     assert isinstance(written.arrays, MappedArrays)
     written.arrays.trust()

@@ -36,7 +36,7 @@ PACKED = ".zst"
 FOLDERS = ("nodes", "edges", "vectors", "text")
 """The subdirectories that hold data files."""
 
-_DATA_FILE = re.compile(r"[a-z]+(-[a-z0-9]+)*-[0-9a-f]{16}\.bin(\.zst)?(\.tmp)?")
+DATA_FILE = re.compile(r"[a-z]+(-[a-z0-9]+)*-[0-9a-f]{16}\.bin(\.zst)?(\.tmp)?")
 _MANIFEST = re.compile(r"snapshot-(\d{6,})\.json")
 
 
@@ -214,7 +214,7 @@ def collect(vfs: Vfs, directory: str, keep: Collection[int]) -> None:
     for folder in FOLDERS:
         for name in vfs.list(f"{directory}/{folder}"):
             needed = held if name.endswith(".tmp") else named  # a holder may still be receiving its file
-            if _DATA_FILE.fullmatch(name) and f"{folder}/{name.partition('.')[0]}.bin" not in needed:
+            if DATA_FILE.fullmatch(name) and f"{folder}/{name.partition('.')[0]}.bin" not in needed:
                 with unless_in_use():
                     vfs.remove(f"{directory}/{folder}/{name}")
 

@@ -36,7 +36,7 @@ from ..log.segment import decode_header, segment_name, segment_numbers
 from ..log.superblock import Superblock, read_superblock, read_superblocks
 from ..store.apply import apply
 from ..store.graph_store import GraphStore
-from .directory import UNLOCKED, read_directory
+from .directory import UNLOCKED, find_cipher, read_directory
 from .integrity import inconsistencies
 from .recovery import recover
 
@@ -125,6 +125,7 @@ def check(path: str, vfs: Vfs | None = None) -> Report:
     """Verify the closed database at ``path``. The report notes if the directory could not be locked.
 
     Raises:
+        ConfigurationError: it is encrypted, and the key is wrong or missing.
         DatabaseLocked: the database is open.
         ForeignDirectory: the directory is not a database.
         CorruptionError: the identity file is damaged.
@@ -148,6 +149,7 @@ class Check:
         self._path = path
         self._uuid = uuid
         self._report = Report(path)
+        self._cipher = find_cipher(vfs, path)
 
     def run(self) -> Report:
         """Verify the files, without locking or changing them."""

@@ -11,6 +11,7 @@
     purged.json                             the last erasure of which these files are clean
     .model-command                          which command the memory layer may run as its language model
     questions/                              what clients asked the memory layer
+    keys/                                   the wrapped data key of an encrypted store
     tls/                                    a cluster member's certificates
     seat.json                               a member's second copy of memoradb.json
     anchor, anchor.json, replaceable        whether a member's directory is a copy, and whether others can repair it
@@ -22,11 +23,12 @@ files and those that operating systems create.
 
 from __future__ import annotations
 
+import os
 import re
 import uuid as uuids
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
 import msgspec
 
@@ -40,6 +42,9 @@ from ..disk.vfs import Lock, RealVfs, Vfs, is_denied
 from ..log.segment import is_segment
 from ..log.superblock import NAMES as SUPERBLOCKS
 
+if TYPE_CHECKING:
+    from ..disk.cipher import Cipher
+
 FORMAT: Final = 3
 FORMATS_READ: Final = (1, 2, FORMAT)
 """Format 2 adds origins and packed lists to the log, and manifests of format 3. Format 3 adds salted, replaced and
@@ -49,8 +54,10 @@ MEMBER_FORMAT: Final = 102
 member may write depends on the format that its cluster has finalized."""
 IDENTITY: Final = "memoradb.json"
 SPARE: Final = "seat.json"
+REWRITTEN: Final = "metadata/rewritten"
+"""Changes whenever all files were encrypted with a new data key, so that a backup drops its older copies."""
 OWN_NAMES: Final = frozenset(
-    (IDENTITY, *SUPERBLOCKS, *FOLDERS, *"lock tokens.json costs.json purged.json questions log metadata".split())
+    (IDENTITY, *SUPERBLOCKS, *FOLDERS, *"lock tokens.json costs.json purged.json questions keys log metadata".split())
 ).union((SPARE, *"voter.lock tls anchor anchor.json replaceable past".split()))
 
 UNLOCKED: Final = "read without a lock, since nothing can be written there: it must not be open elsewhere"
@@ -213,6 +220,35 @@ def lock_to_read(vfs: Vfs, path: str) -> Lock | None:
         if is_denied(error):
             return None
         raise
+
+
+def unlock(vfs: Vfs, path: str, key: str | bytes | None = None, creates: bool = False) -> Cipher | None:
+    """Return the data key of an encrypted store, or None. Without ``key``, it is looked for as ``key_slots`` says.
+
+    With ``creates``, a key encrypts a locked directory that has no log yet.
+
+    Raises:
+        ConfigurationError: the key is wrong, missing, or given for a plain store.
+    """
+    is_in_environment = any(f"MEMORADB_KEY{suffix}" in os.environ for suffix in ("", "_FILE", "_COMMAND", "RING"))
+    if key is None and not is_in_environment and not vfs.exists(f"{path}/keys"):
+        return None
+    from . import key_slots
+
+    return key_slots.unlock(
+        vfs, path, key, creates and not vfs.list(f"{path}/log") and not vfs.list(f"{path}/metadata")
+    )
+
+
+def find_cipher(vfs: Vfs, path: str) -> Cipher | None:
+    """Like ``unlock``, but accept any plain store, and a data key that this process has unlocked already."""
+    if not vfs.exists(f"{path}/keys"):
+        return None
+    from ..disk.cipher import Cipher
+    from .key_slots import read_slot
+
+    slot = read_slot(vfs, path)
+    return slot and (Cipher.find(slot.id) or unlock(vfs, path))
 
 
 def refuse_inside(path: str, target: str, vfs: Vfs | None = None, named: str | None = None) -> None:

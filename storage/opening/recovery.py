@@ -17,6 +17,7 @@ from ..log.superblock import read_superblock
 from ..log.torn_tail import written_end
 from ..store.graph_store import GraphStore
 from ..store.replay import Replay, Unreadable
+from .directory import find_cipher
 
 Progress: TypeAlias = Callable[[int, int], None]
 """Receives the replayed and the total bytes of log: first 0, then at most once per percent, and last the total.
@@ -36,6 +37,7 @@ def recover(
         CorruptionError: durable data cannot be read.
         ForeignDirectory: a file belongs to another database or has another format version.
     """
+    _cipher = find_cipher(vfs, path)  # keeps the key unlocked
     store, place = _checkpointed(vfs, path, uuid, postpones)
     checkpoint = store.position
     reader = LogReader(vfs, f"{path}/log", uuid, read_superblock(vfs, path), place)

@@ -42,7 +42,7 @@ from ..log.reader import LogReader, SegmentEnd
 from ..log.record import encode
 from ..log.segment import SegmentHeader, decode_header, encode_header, segment_name, segment_numbers
 from ..log.superblock import Superblock, read_superblocks, write_superblock
-from .directory import IDENTITY, UNLOCKED, lock_to_read, read_identity, refuse_inside, write_identity
+from .directory import IDENTITY, UNLOCKED, find_cipher, lock_to_read, read_identity, refuse_inside, write_identity
 from .recovery import recover
 
 _PIECE_BYTES = 1 << 20
@@ -160,7 +160,7 @@ def salvage(source: str, target: str, vfs: Vfs | None = None) -> Salvaged:
 
 def _remove_copy(vfs: Vfs, target: str, is_new: bool) -> None:
     """Remove the files and directories of a failed copy."""
-    folders = [f"{target}/{name}" for name in ("log", "metadata", *FOLDERS)]
+    folders = [f"{target}/{name}" for name in ("log", "metadata", "keys", *FOLDERS)]
     with suppress(StorageError):  # report the original error instead
         for folder in (*folders, target):
             for name in vfs.list(folder):
@@ -196,6 +196,7 @@ class _Salvage:
         self._source = source
         self._target = target
         self._found = Salvaged(source, target)
+        self._cipher = find_cipher(vfs, source)
         self._superblock: Superblock | None = None
         """The newest readable superblock, if any."""
 
@@ -339,6 +340,9 @@ class _Salvage:
         for log in reader.groups.values():
             log.commit(log.index)
         write_superblock(vfs, target, Superblock(1, reader.sequence, states_of(reader.groups)))
+        for name in vfs.list(f"{self._source}/keys"):
+            vfs.make_directory(f"{target}/keys")
+            self._copy_file(f"keys/{name}")
         # Write the identity last, so that an incomplete copy is not recognised as a database.
         write_identity(vfs, target, uuid)
 

@@ -49,6 +49,13 @@ def test_a_database_of_an_earlier_version_has_all_that_it_had(name, tmp_path):
     assert check(str(directory)).ok
 
 
+def test_an_encrypted_database_opens_with_its_key(tmp_path, monkeypatch):
+    expected = unpack("encrypted-closed", tmp_path)
+    monkeypatch.setenv("MEMORADB_KEY", "the key of the sample")
+    assert list(map(json.loads, dump(str(tmp_path / "sample")))) == expected
+    assert check(str(tmp_path / "sample")).ok
+
+
 def is_allowed(port, token, query):
     connection = HTTPConnection("127.0.0.1", port)
     try:

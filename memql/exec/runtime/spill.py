@@ -157,6 +157,39 @@ class SystemTemporaryFiles(Struct):
         return SystemTemporaryFile(self.directory)
 
 
+class EncryptedFile:
+    """Encrypts a temporary file under a key of its own. AES-CTR keeps the offsets, and ``Spill`` has the checksums."""
+
+    def __init__(self, file: TemporaryFile) -> None:
+        self._file, self._key = file, os.urandom(32)
+        self._appending = self._stream(0)
+
+    def _stream(self, offset: int) -> Any:
+        from cryptography.hazmat.primitives.ciphers import Cipher, algorithms, modes
+
+        stream = Cipher(algorithms.AES(self._key), modes.CTR((offset // 16).to_bytes(16, "big"))).encryptor()
+        stream.update(bytes(offset % 16))
+        return stream
+
+    def append(self, data: bytes) -> None:
+        self._file.append(self._appending.update(data))
+
+    def read(self, offset: int, size: int) -> bytes:
+        return self._stream(offset).update(self._file.read(offset, size))
+
+    def close(self) -> None:
+        self._file.close()
+
+
+class EncryptedFiles(Struct):
+    """Creates the temporary files of an encrypted store."""
+
+    files: TemporaryFiles
+
+    def create(self) -> TemporaryFile:
+        return EncryptedFile(self.files.create())
+
+
 SYSTEM_FILES: Final = SystemTemporaryFiles()
 
 

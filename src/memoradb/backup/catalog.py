@@ -97,7 +97,7 @@ class Catalog(Struct, omit_defaults=True):
         return sorted((stretch.first.position, stretch.end.position) for stretch in self.stretches.values())
 
     def names(self, stretch: int, folder: str) -> list[str]:
-        """List a stretch's files in ``log``, ``metadata``, ``questions`` or ``past``."""
+        """List a stretch's files in ``log``, ``metadata``, ``questions``, ``keys`` or ``past``."""
         prefix = f"{stretch}/{folder}/"
         return [name for name in self.files if name.startswith(prefix)]
 

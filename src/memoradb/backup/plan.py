@@ -57,7 +57,8 @@ class Plan:
         self.segment = stretch and stretch.end.segment
         if stretch is None:
             return
-        self._add_questions(stretch.number)
+        self._mirror(stretch.number, "questions", source.questions())
+        self._mirror(stretch.number, "keys", source.keys())
         if not catalog.names(stretch.number, PAST):
             past = source.past(stretch.first.position)
             self.parts |= {f"{stretch.number}/{path}": Part(data) for path, data in past.items()}
@@ -152,9 +153,10 @@ class Plan:
         self.parts |= {name: Part(content) for name, content in files}
         self.parts[f"{stretch}/{path}"] = Part(data, 0, checkpoint_mark(manifest))
 
-    def _add_questions(self, stretch: int) -> None:
-        found = {f"{stretch}/{path}": data for path, data in self._source.questions().items()}
-        self.change.files |= {name: File([]) for name in self._catalog.names(stretch, "questions") if name not in found}
+    def _mirror(self, stretch: int, folder: str, files: dict[str, memoryview]) -> None:
+        """Follow a folder whose files only grow or disappear."""
+        found = {f"{stretch}/{path}": data for path, data in files.items()}
+        self.change.files |= {name: File([]) for name in self._catalog.names(stretch, folder) if name not in found}
         for name, data in found.items():
             file = self._catalog.files.get(name)
             if file is None or file.size != len(data):

@@ -362,7 +362,7 @@ class Repository:
             return checkpoint_parts(decode_manifest(raw, name, checkpoints[name].checkpoint))
 
         names = (catalog.name_of(stretch, path) for found in in_threads(paths, checkpoints) for path in found)
-        return {name: catalog.files[name] for name in (*log, *names)}
+        return {name: catalog.files[name] for name in (*catalog.names(stretch, "keys"), *log, *names)}
 
     def shortest(self, catalog: Catalog, stretch: Stretch, base: Mark, end: Boundary) -> dict[str, File]:
         """Return the files that give the state at ``end`` from one checkpoint, without the history before it."""

@@ -15,7 +15,7 @@ from msgspec import Struct
 from msgspec.structs import replace
 
 from memoradb.core.codec import crc32c
-from memoradb.core.errors import CorruptionError, ForeignDirectory
+from memoradb.core.errors import ConfigurationError, CorruptionError, ForeignDirectory
 from memoradb.memql.administration.catalogue import Catalogue
 from memoradb.storage.disk.vfs import RealVfs
 from memoradb.storage.log.boundaries import Boundary, boundaries, uncompressed
@@ -92,7 +92,7 @@ def restore(
         write_identity(_vfs, stage, catalog.database)
     lost = max(0, repository.furthest.position - end.position) if repository.furthest and moment is None else 0
     access = Catalogue({})
-    with suppress(CorruptionError):  # opening the directory reports it
+    with suppress(CorruptionError, ConfigurationError):  # opening the directory reports damage or a missing key
         access = Catalogue(recover(_vfs, directory, catalog.database, postpones=True)[0].notes)
     users, tokens = sorted(access.users), sorted(access.tokens)
     return Restored(directory, end.position, end.transaction, end.time_us, size, lost, users, tokens)
@@ -157,6 +157,7 @@ def _piece_together(
         _download(repository, {}, stage, None)  # removes what earlier attempts have fetched
         log = catalog.names(stretch.number, "log")
         names = [*log, *catalog.names(stretch.number, "metadata"), *(n for n in catalog.files if n == path_of(n))]
+        names += catalog.names(stretch.number, "keys")
         size = _download(repository, {name: catalog.files[name] for name in names}, f"{scratch}/in", progress, True)
         for name, mark in catalog.marks(stretch.number, "log").items():
             if not repository.has_piece(name, first := catalog.files[name].pieces[0]):

@@ -16,6 +16,7 @@ from memoradb.storage.checkpoint.beginning import PAST
 from memoradb.storage.checkpoint.container import decode_section
 from memoradb.storage.checkpoint.manifest import PACKED
 from memoradb.storage.checkpoint.packed import PackedBytes, cold_cache
+from memoradb.storage.disk.cipher import FILE_MAGIC, check_sealed
 from memoradb.storage.disk.vfs import RealVfs, Vfs
 from memoradb.storage.log.boundaries import Boundary, uncompressed
 
@@ -224,7 +225,9 @@ class Sender:
 
 def _check(name: str, data: memoryview, path: str, unpacks: bool) -> None:
     """Verify a file's checksums. A first backup need not unpack: its latest state needs no compressed file."""
-    if name.endswith(".bin") or (unpacks and name.endswith(f".bin{PACKED}")):
+    if data[: len(FILE_MAGIC)] == FILE_MAGIC:
+        check_sealed(data, path)
+    elif name.endswith(".bin") or (unpacks and name.endswith(f".bin{PACKED}")):
         dict(decode_section(PackedBytes(data, path, cold_cache(0)) if name.endswith(PACKED) else data, path).arrays)
     elif unpacks and "/log/" in name:
         uncompressed(data, path)

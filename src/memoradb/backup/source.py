@@ -19,6 +19,7 @@ from memoradb.storage.log.segment import SegmentHeader, segment_name, segment_nu
 from memoradb.storage.log.superblock import NAMES, read_superblock
 from memoradb.storage.opening.copies import checkpoint_parts, hold_checkpoint
 from memoradb.storage.opening.directory import IDENTITY, read_identity, read_seat
+from memoradb.storage.opening.key_slots import slot_files
 
 from .catalog import TIMELINE, Mark
 
@@ -199,6 +200,10 @@ class Source(ExitStack):
         names = self._vfs.list(f"{self._path}/questions")
         paths = (f"questions/{name}" for name in names if name.removesuffix(".jsonl").isdecimal())
         return {path: data for path in paths if (data := self.map(path))}
+
+    def keys(self) -> dict[str, memoryview]:
+        """Map the wrapped data key of an encrypted store, by path. A changed one has another path."""
+        return {path: self.map(path) for path in slot_files(self._vfs, self._path)}
 
     def map(self, path: str) -> memoryview:
         """Map a file of the directory."""

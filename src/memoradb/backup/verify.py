@@ -14,6 +14,7 @@ from memoradb.storage.disk.vfs_memory import MemoryVfs
 from memoradb.storage.history.log_records import LogRecords
 from memoradb.storage.log.superblock import Superblock, write_superblock
 from memoradb.storage.opening.check import Check
+from memoradb.storage.opening.directory import find_cipher
 
 from .catalog import Catalog, File, path_of
 from .repository import Damaged, Repository, manifest_names
@@ -89,6 +90,7 @@ def _source_hash(vfs: Vfs, path: str, catalog: Catalog, target: Target) -> str:
     with Source(vfs, path, 0, lambda: None) as source, suppress(HistoryUnavailable):
         if source.database != catalog.database:
             raise BackupError(f"{target.location} holds the backup of another database ({catalog.database}).")
+        _cipher = find_cipher(vfs, path)  # keeps the key unlocked
         source.hold_log(1)
         position = catalog.newest.end.position
         if (reached := source.boundary_at(position)) and reached.position == position:

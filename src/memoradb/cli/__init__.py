@@ -1,7 +1,7 @@
 """The ``memoradb`` command line. Start with ``main``, which registers all subcommands.
 
 Larger subcommands have their own modules: ``serve`` (with ``examples`` and ``member``), ``shell`` (with ``editor``),
-``mcp`` (with ``mcp_holder``), ``cluster``, ``install``, ``window``, ``backup`` (and restore),
+``mcp`` (with ``mcp_holder``), ``cluster``, ``install``, ``window``, ``backup`` (and restore), ``encryption``,
 ``memory``, ``transfer`` (import and export), ``config``, ``tokens``, ``status``, ``calibrate`` and ``fuzz``. They share
 ``options``, ``target`` (opening or connecting), ``output``, ``progress`` and ``ending`` (signals and shutdown). Stored
 text goes through ``core.printable`` before it is printed.

@@ -14,6 +14,7 @@ from memoradb.server.settings import SETTINGS, Settings
 from .backup import backup, restore
 from .cluster import cluster
 from .config import config, with_settings
+from .encryption import encrypt, rekey
 from .fuzz import fuzz
 from .memory import memory
 from .options import (
@@ -251,6 +252,8 @@ def calibrate(data: str | None, out: str | None) -> None:
 
 commands.add_command(backup)
 commands.add_command(restore)
+commands.add_command(encrypt)
+commands.add_command(rekey)
 commands.add_command(cluster)
 commands.add_command(config)
 commands.add_command(token_command)

@@ -19,8 +19,10 @@ from memoradb.core.origin import PROGRAM
 from memoradb.core.rng import Random, SystemRandom
 from memoradb.database import Database
 from memoradb.local import LocalBackend
+from memoradb.storage.disk.vfs import RealVfs
 from memoradb.storage.engine import Engine
 from memoradb.storage.memory_limit import DEFAULT_LIMIT
+from memoradb.storage.opening.directory import unlock
 
 from .attach import attach
 from .claim import Claim, is_read_only
@@ -46,6 +48,7 @@ def open(
     embedder: Embedder | EmbeddingFunction | None = None,
     import_directory: str | os.PathLike[str] | None = "import",
     timezone: str | None = None,
+    key: str | bytes | None = None,
 ) -> Database:
     """Open or create the database in directory ``path``, or an in-memory database if ``path`` is None.
 
@@ -73,12 +76,15 @@ def open(
         import_directory: the only directory that ``LOAD CSV`` may read, or None to turn it off.
         timezone: an IANA name such as ``"Europe/Paris"``, for the days of memories and their times without a zone. The
             store keeps it. A new store has UTC, and MemQL always does.
+        key: encrypts a new store, and opens an encrypted one. By default it comes from ``MEMORADB_KEY``, or from where
+            ``memoradb encrypt`` was told it is.
 
     Raises:
         DatabaseLocked: another process has the directory open and cannot be joined. The message says why.
         ForeignDirectory: the directory holds unrelated files.
         CorruptionError: a file fails its checksum.
-        ConfigurationError: a setting is invalid, the path is empty, or the cost table is unreadable.
+        ConfigurationError: a setting is invalid, the path is empty, the key is wrong or missing, or the cost table is
+            unreadable.
 
     >>> import memoradb, tempfile
     >>> with tempfile.TemporaryDirectory() as folder:
@@ -99,6 +105,7 @@ def open(
         "random": random,
         "embedder": embedder,
         "import_directory": imports,
+        "key": key,
     }
     if timezone is None:
         return _open(path, settings)
@@ -139,6 +146,7 @@ def _open(path: str | os.PathLike[str] | None, settings: dict[str, Any]) -> Data
         stack.enter_context(found)
         # Prepare for a takeover: validate the settings now, and fix the path in case the working directory changes.
         database.open_here(None, **settings).close()
+        unlock(RealVfs(), where, settings["key"])
         open_later = partial(hold, str(Path(where).absolute()), **settings | _EXISTING)
         backend = JoinedBackend(where, open_later, found, clock or SystemClock(), random or SystemRandom(), imports)
         joined = backend.database = Database(backend, where)
