@@ -25,6 +25,7 @@ class Need(Flag):
     ARCHITECT = auto()
     ADMIN = auto()
     ALL_SPACES = auto()
+    ERASER = auto()
     OWNER = WRITER | NO_MODEL | LOCAL | ALL_SPACES
 
 
@@ -73,6 +74,7 @@ class Action(Enum):
     READ = "read", Need.NOTHING
     WRITE = "write", Need.WRITER
     CHANGE_SCHEMA = "create or drop indexes and constraints", Need.WRITER | Need.ALL_SPACES | Need.ARCHITECT
+    ERASE = "erase", Need.WRITER | Need.NO_MODEL | Need.ERASER
     READ_FILES = "read files", Need.ALL_SPACES
     WATCH_SERVER = "see the server's metrics", Need.ALL_SPACES
     CHECKPOINT = "write a checkpoint", Need.WRITER | Need.ALL_SPACES | Need.ADMIN
@@ -94,6 +96,15 @@ ADMINISTRATION: Final = frozenset((Action.WATCH_CLUSTER, Action.OPERATE_CLUSTER,
 """The actions that concern one member, and that an operator needs most when a cluster has no leader."""
 
 
+_FORBIDDEN: Final = "Neo.ClientError.Security.Forbidden"
+
+
+def outside_spaces(what: str, hint: str | None = None) -> MemQLError:
+    """Return the refusal of something that a caller's spaces do not allow."""
+    message = f"This caller is restricted to some spaces, and may not {what}."
+    return MemQLError(message, hint=hint, code=_FORBIDDEN, gqlstatus="42NFF")
+
+
 def refusal(caller: Caller, action: Action, is_read_only: bool = False) -> MemoraDBError | None:
     """Return why a caller may not do something, or None if it may. A statement may itself be ``is_read_only``."""
     if caller.is_model and Need.NO_MODEL in action.needs:
@@ -104,16 +115,16 @@ def refusal(caller: Caller, action: Action, is_read_only: bool = False) -> Memor
         problem = "the statement writes" if action is Action.WRITE else f"needs write access to {action.words}"
         message = f"{who} may only read, and {problem}."
     elif caller.is_restricted and Need.ALL_SPACES in action.needs:
-        message = f"This caller is restricted to some spaces, and may not {action.words}."
-        return MemQLError(message, code="Neo.ClientError.Security.Forbidden", gqlstatus="42NFF")
+        return outside_spaces(action.words)
     elif missing := caller.lacks & action.needs:
-        message = f"Only an {'administrator' if Need.ADMIN in missing else 'architect'} may {action.words}."
-        return MemQLError(message, code="Neo.ClientError.Security.Forbidden", gqlstatus="42NFF")
+        who = "an administrator" if Need.ADMIN in missing else "an architect"
+        who = "a user with the privilege ERASE" if Need.ERASER in missing else who
+        return MemQLError(f"Only {who} may {action.words}.", code=_FORBIDDEN, gqlstatus="42NFF")
     elif not caller.is_local and Need.LOCAL in action.needs:
         return ConfigurationError(
             f"A client of a server may not {action.words}.",
             hint="Run the command with --data on the server's machine. The server can keep running.",
-            code="Neo.ClientError.Security.Forbidden",
+            code=_FORBIDDEN,
         )
     else:
         return None

@@ -63,6 +63,8 @@ class MemoryLayer:
         self._spaces: Spaces | None = None
         self._whole, self._guarded = self, dict[Spaces, MemoryLayer]()
         self._start_caches()
+        if engine is not None:
+            engine.storage.purger.listeners.append(self.forget)
 
     def seen_by(self, spaces: Spaces | None) -> MemoryLayer:
         """Return the layer for callers with these rights. It has its own caches, so nothing hidden gets into them."""
@@ -79,6 +81,11 @@ class MemoryLayer:
         for oldest in list(whole._guarded)[:-GUARDS_MAX]:
             whole._guarded.pop(oldest, None)
         return found
+
+    def forget(self) -> None:
+        """Drop the caches, which may hold what was erased."""
+        self._guarded.clear()
+        self._start_caches()
 
     def _start_caches(self) -> None:
         vars(self).pop("journal", None)

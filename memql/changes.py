@@ -112,8 +112,9 @@ def _delete(
     change: Callable[[Element, int, ChangeKind], Change],
 ) -> None:
     for identity in ids.tolist():
-        found.pop((element, identity), None)
-        change(element, identity, "deleted")
+        known = found.pop((element, identity), None)
+        if known is None or known.change != "created":  # otherwise it never lived, or was erased
+            change(element, identity, "deleted")
 
 
 # --- the feed ----------------------------------------------------------------

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from typing import Final, Protocol
 
 from memoradb.core.clock import Clock
@@ -79,8 +79,17 @@ class History(Protocol):
 class Present(GraphView, Protocol):
     """The latest state, which knows whether some properties of nodes have changed since a log position."""
 
+    @property
+    def notes(self) -> Mapping[str, Value]: ...
     def last_change(self, keys: Sequence[str]) -> int: ...
     def guarded(self, spaces: Spaces) -> GraphView: ...
+
+
+class Purger(Protocol):
+    """Removes erased elements from the files; implemented by ``storage.erasure``."""
+
+    def waiting_for(self, number: int) -> list[str]: ...
+    def pause(self, seconds: float) -> None: ...
 
 
 class Past(Protocol):
@@ -92,6 +101,10 @@ class Past(Protocol):
     def position(self) -> int: ...
     @property
     def history(self) -> History: ...
+    @property
+    def purger(self) -> Purger: ...
+    @property
+    def is_finalized(self) -> Callable[[], bool]: ...
     def pass_time(self, time_us: int) -> None: ...
     def snapshot(self) -> Present: ...
 

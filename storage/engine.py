@@ -47,6 +47,8 @@ from .changeset.origin import SALT_BYTES, salted
 from .checkpoint.checkpointer import Checkpointer, CheckpointLog
 from .checkpoint.retention import Retention
 from .disk.vfs import Lock, RealVfs, Vfs
+from .erasure.purger import Purger
+from .erasure.receipts import check_numbers
 from .history import Answered, History
 from .history.joined_records import JoinedRecords
 from .history.memory_records import MemoryRecords
@@ -162,10 +164,10 @@ class Engine:
         store.undo.clock = self._clock
         in_memory = retention.bytes if retention is not None else None
         in_memory = HISTORY_MEMORY_BYTES if in_memory is None else in_memory
-        self._past = MemoryRecords(store.uuid, store.position, in_memory) if path is None else None
+        self.memory_records = MemoryRecords(store.uuid, store.position, in_memory) if path is None else None
         on_disk = None if path is None else JoinedRecords(vfs, path, store.uuid)
         self._log_records = on_disk and on_disk.own
-        records = self._past or on_disk
+        records = self.memory_records or on_disk
         assert records is not None
         forgets = path is None or (retention is not None and not retention.is_all)
         self.history = History(
@@ -194,6 +196,7 @@ class Engine:
                 members=members,
             )
             self.checkpointer.cipher = self.cipher
+        self.purger = Purger(self, self._log)
         if self._log is not None:
             self._log.expect(self.writer_lock.present)
             self._idle = IdleWatch(self._log, self._clock)
@@ -615,8 +618,10 @@ class Engine:
             raise store_replaced()
         if (origin := changeset.origin) is not None:
             self._check_new(origin)
+        if changeset.notes:
+            check_numbers(self.store.notes, changeset.notes)
         check_commit(self.store, transaction, changeset if indexes is None else indexes.catch_up())
-        past, sequencer = self._past, self._sequencer
+        past, sequencer = self.memory_records, self._sequencer
         if self.space is not None:
             self.space.admit(changeset, len(payload))
         logged = payload if self.cipher is None else self.cipher.seal(payload)
@@ -705,7 +710,12 @@ class Engine:
         """Make the changes up to ``position``, which must be committed, visible to readers."""
         with self._publish_lock:
             self.store.publish(position)
+        self._published()
+
+    def _published(self) -> None:
         self.history.published()
+        if self.store.notes:
+            self.purger.touch()
 
     def follow(self, changes: Iterable[tuple[int, int, int, bytes]]) -> None:
         """Apply and publish commits from elsewhere, each given as (position, transaction, time_us, payload).
@@ -757,6 +767,33 @@ class Engine:
                 self.store, self._appended = store, store.position
             self.memory.measure(store)
 
+    def private_store(self) -> GraphStore:
+        """Rebuild the published state from the files."""
+        assert self._log_records is not None
+        return self._log_records.state_at(self.position)
+
+    def adopt(self, store: GraphStore) -> None:
+        """Continue with the result of ``private_store``, after replaying what has been committed since."""
+        records, replay = self._log_records, Replay(store, keep_undo=True)
+        assert records is not None and self.checkpointer is not None
+
+        def catch_up() -> int:
+            behind, position = store.position, self.position
+            for entry in records.entries(behind, position):
+                replay.add(entry.position, entry.logged())
+            replay.flush()
+            store.position = max(store.position, position)
+            return position - behind
+
+        with self.checkpointer.paused():
+            previous, replayed = None, catch_up()
+            while replayed and (previous is None or replayed < previous):  # as long as it gains on the writers
+                previous, replayed = replayed, catch_up()
+            with self.writer_lock:
+                self._publish_whole(self.store, self.store.position)
+                catch_up()
+                self.replace_store(store)
+
     @contextmanager
     def _overtaking(self) -> Generator[None]:
         """Lock the store for a committed change, taking the writer lock from a long statement if need be."""
@@ -768,7 +805,7 @@ class Engine:
                     yield
             finally:
                 self.writer_lock.release()
-        self.history.published()
+        self._published()
 
     def _measure_memory(self) -> None:
         """Handle memory pressure: re-measure the graph and request a checkpoint to move data into files."""
@@ -859,6 +896,8 @@ class Engine:
                 self._close()
 
     def _close(self) -> None:
+        if not self._closed:
+            self.purger.finish()
         if self.store.builder is not None:
             self.store.builder.stop()
         if self._idle is not None:

@@ -31,6 +31,7 @@ from memoradb.core.values import Value
 from .distributions import DegreeSummary, ValueSummary
 
 if TYPE_CHECKING:
+    from .erasure.receipts import Erasure
     from .index.condition import Condition
     from .text.reader import TextReader
 
@@ -637,6 +638,21 @@ class GraphWriter(GraphView, Protocol):
         ...
 
     def drop_index(self, name: str, if_exists: bool = False) -> bool: ...
+
+    def record_erasure(self, erasure: Erasure) -> Erasure | None:
+        """Record that deleted elements are erased, and all relationships that the nodes ever had.
+
+        Return the numbered erasure, or None if all of them are erased already.
+        """
+        ...
+
+    def deleted_ids(self, element: Element, ids: IntArray) -> tuple[IntArray, IntArray]:
+        """Return those of the ids that this transaction has deleted, and those that earlier ones have."""
+        ...
+
+    def principal(self) -> str | None:
+        """Return the principal that the commit will record."""
+        ...
 
     def put_note(self, name: str, note: Value) -> None:
         """Set a metadata entry that commits with the transaction. None deletes the entry."""

@@ -60,6 +60,8 @@ class Asked(msgspec.Struct, omit_defaults=True):
     number: int = 0
     spaces: SpaceSet = ALL
     """What the client could read. The question and its answer may be about any of these."""
+    is_blank: bool = False
+    """Whether an erasure has removed its texts."""
 
 
 _decode: Final = msgspec.json.Decoder(Asked).decode
@@ -123,6 +125,20 @@ class QuestionLog:
         self.flush()
         with self._lock:
             self._folder = None
+
+    def blank(self) -> None:
+        """Durably remove all texts, any of which may quote what was erased. Times, clients and ids stay."""
+        self.flush()
+        with self._lock:
+            vfs, self._clients, self._given = self._storage.vfs, {}, {}
+            for first, content in self._files.items():
+                blanked = b"".join(b"\n" + _encode(_blanked(asked)) for asked in [*_newest({0: content})][::-1])
+                self._files[first] = blanked
+                if self._folder and vfs.exists(self._folder):
+                    vfs.write_atomically(f"{self._folder}/{first:012}.jsonl", self._sealed(blanked))
+            for name in vfs.list(self._folder) if self._folder else ():
+                if name[:12].isdigit() and int(name[:12]) not in self._files:  # its removal has failed before
+                    vfs.remove(f"{self._folder}/{name}")
 
     def newest(self, upto: int | None = None, client: str | None = None, memory: str | None = None) -> Iterator[Asked]:
         """Yield questions newest first: those up to a number, of a client, and answered with a memory."""
@@ -272,6 +288,13 @@ def _line(asked: Asked, number: int) -> bytes:
     asked.given = [(str(id), None if text is None else excerpt(str(text))) for id, text in asked.given[:ITEMS_MAX]]
     asked.inputs = {name: _cleaned(value) for name, value in asked.inputs.items() if value is not None}
     return _encode(asked)
+
+
+def _blanked(asked: Asked) -> Asked:
+    kept = ("session", "compacted") if asked.operation in ("briefing", "remind") else ()  # what a session has seen
+    inputs = {name: asked.inputs[name] for name in kept if name in asked.inputs}
+    given = [(id, None) for id, _ in asked.given]
+    return msgspec.structs.replace(asked, inputs=inputs, given=given, reply=None, spaces=ALL, is_blank=True)
 
 
 def _cleaned(value: Any, length: int = TEXT_MAX) -> Any:

@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import Annotated, Final
 
-from memoradb.core.errors import MemQLError
+from memoradb.core.caller import outside_spaces
 from memoradb.core.spaces import ALL
 
 from ..call import Call
@@ -46,11 +46,8 @@ def written(call: Call, space: str | None) -> str | None:
     name = rights.home if space is None else space
     if name not in rights.write:
         own = ", ".join(f"`{one}`" for one in sorted(rights.write.names))
-        raise MemQLError(
-            f"This connection may not write in {f'the space `{name}`' if name else 'the default space'}.",
-            hint=f"It may write in {own}." if own and not rights.write.is_all_but else None,
-            code="Neo.ClientError.Security.Forbidden",
-        )
+        hint = f"It may write in {own}." if own and not rights.write.is_all_but else None
+        raise outside_spaces(f"write in {f'the space `{name}`' if name else 'the default space'}", hint)
     return stored(call, name)
 
 

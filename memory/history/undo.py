@@ -127,7 +127,7 @@ class _Undoing:
         gained = ((c.type, id_of(c.start), id_of(c.end)) for c in links if c.start and c.end)
         deleted = (self._first(Element.RELATIONSHIP, id_of(c.element)) for c in links if c.change == "deleted")
         self._gained = [link for link in gained if self._is_reverted(*link)]
-        self._lost = [link for link in deleted if self._is_reverted(link.type, link.source, link.target)]
+        self._lost = [link for link in deleted if link and self._is_reverted(link.type, link.source, link.target)]
 
     def _labels(self, node: int) -> tuple[str, ...]:
         view = self._call.context.view
@@ -147,7 +147,7 @@ class _Undoing:
         return self._call.rows(statement, nodes=nodes) if has_links else []
 
     def _first(self, element: Element, id: int) -> Any:
-        """Return an element's creation, or a state before the transaction; None if it is not committed."""
+        """Return an element's creation, or a state before the transaction; None if it is erased or not committed."""
         return next(self._tail.versions(element, id, self._position - 1), None)
 
     def _is_reverted(self, type: str | None, start: int, end: int) -> bool:

@@ -76,6 +76,8 @@ def ask_again(call: Call, number: Annotated[int, "The number of a recorded quest
     asked = next(log_of(call).newest(number), None)
     if asked is None or asked.number != number:
         raise ArgumentError(f"Question {number} is not in the record.")
+    if asked.is_blank:
+        raise ArgumentError(f"The wording of question {number} has gone with an erasure.")
     if (repeated := REPEATABLE.get(asked.operation)) is None:
         raise ArgumentError(f"`{asked.operation}` cannot be asked again.", hint="Run its statement instead.")
     again = Call(call.context, call.layer, is_repeat=True)
@@ -108,7 +110,7 @@ def log_of(call: Call) -> QuestionLog | VisibleQuestions:
 def question_of(call: Call, asked: Asked, memory: str | None = None) -> Question:
     """Describe a recorded question, with the present state of its memories."""
     inputs = dict(asked.inputs)
-    wording = next((inputs.pop(name) for name in _WORDING if name in inputs), "")
+    wording = next((inputs.pop(name) for name in _WORDING if name in inputs), "(erased)" if asked.is_blank else "")
     return Question(
         asked.number,
         at_instant(asked.time_us * 1_000, 0),

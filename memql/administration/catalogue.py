@@ -55,7 +55,7 @@ class User(Struct, frozen=True, forbid_unknown_fields=True, omit_defaults=True):
 
 
 class Grant(Struct, frozen=True, forbid_unknown_fields=True, omit_defaults=True):
-    """A privilege (``access``, ``match`` or ``write``) on a database or ``*``, for one space or all."""
+    """A privilege (``access``, ``match``, ``write`` or ``erase``) on a database or ``*``, for one space or all."""
 
     privilege: str
     database: str = "*"
@@ -103,7 +103,7 @@ ALL_RIGHTS: Final = Rights()
 
 def refused(reason: str) -> Rights:
     """Return no rights at all."""
-    return Rights(True, Need.ADMIN | Need.ARCHITECT, Spaces(NONE, NONE), reason)
+    return Rights(True, Need.ADMIN | Need.ARCHITECT | Need.ERASER, Spaces(NONE, NONE), reason)
 
 
 class Catalogue:
@@ -155,6 +155,7 @@ class Catalogue:
         home = home if user.home_space is None else user.home_space
         is_whole = read == ALL and write in (ALL, NONE) and home == DEFAULT_SPACE
         lacks = Need.ADMIN if ARCHITECT in user.roles else Need.ADMIN | Need.ARCHITECT
+        lacks |= Need.NOTHING if _granted(grants, "erase") == ALL else Need.ERASER
         return Rights(write == NONE, lacks, None if is_whole else Spaces(read, write, home))
 
 

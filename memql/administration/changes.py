@@ -146,7 +146,7 @@ def _assign(users: dict[str, User], names: list[str], roles: list[str], is_grant
 def _grants(fields: Mapping[str, Any]) -> list[Grant]:
     """Return one grant for each database and space. A plain REVOKE names both the grant and the denial."""
     privilege = fields["privilege"].split()[0].lower()
-    if "key" in fields and (privilege == "access" or (fields["m"], fields["key"]) != (fields["n"], "space")):
+    if "key" in fields and (privilege in ("access", "erase") or (fields["m"], fields["key"]) != (fields["n"], "space")):
         hint = "MATCH and WRITE take FOR (n) WHERE n.space IN [...]."
         raise ArgumentError("Rights concern databases and spaces, not labels or other properties.", hint=hint)
     return [

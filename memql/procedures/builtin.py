@@ -10,7 +10,7 @@ from memoradb.core.spaces import Spaces
 from memoradb.core.values import Value
 from memoradb.storage.view import Element
 
-from . import history, indexes, paths, statistics, transactions, vectors  # noqa: F401 - they declare procedures
+from . import erasure, history, indexes, paths, statistics, transactions, vectors  # noqa: F401 - they declare procedures
 from .registry import BUILTINS, Procedure, Rows, procedure
 
 if TYPE_CHECKING:

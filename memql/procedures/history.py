@@ -31,7 +31,8 @@ WHO_AND_WHY: Final = [("principal", "STRING?"), ("tool", "STRING?"), ("reason", 
 _ELEMENT_ID: Final = re.compile(r"([nr]):(.+):(\d{1,19})")
 
 
-def _past(context: Context) -> Past:
+def past_of(context: Context) -> Past:
+    """Return the history of the statement's database."""
     if context.past is None:
         raise ProcedureError("There is no history here.", phase="runtime")
     return context.past
@@ -63,8 +64,8 @@ def history(context: Context, element: Value) -> Rows:
     time, the element's state, and the properties that changed. `change` is `created`, `changed` or `deleted`, or `kept`
     for the state at the start of the retained history.
     """
-    past = _past(context)
-    kind, identity = _named(element, context, past)
+    past = past_of(context)
+    kind, identity = named_element(element, context, past, "db.history")
     held: dict[str, Value] = {}
     versions = past.history.element_history(kind, identity, context.position, context.check)
     if (spaces := context.view.spaces) is not None:
@@ -95,13 +96,13 @@ def _differ(held: Mapping[str, Value], now: Mapping[str, Value], key: str) -> bo
     return key not in held or key not in now or encode(held[key]) != encode(now[key])
 
 
-def _named(element: Value, context: Context, past: Past) -> tuple[Element, int]:
+def named_element(element: Value, context: Context, past: Past, name: str) -> tuple[Element, int]:
     """Resolve a node, relationship or element id to (kind, id). An element id may name a deleted element."""
     if isinstance(element, (NodeRef, RelationshipRef)):
         kind = Element.NODE if isinstance(element, NodeRef) else Element.RELATIONSHIP
         return kind, int(context.view.ids(kind, np.array([element.slot], np.int64))[0])
     if not isinstance(element, str):
-        raise TypeMismatch(f"db.history takes a node, a relationship or an element id, not {type_name(element)}.")
+        raise TypeMismatch(f"{name} takes a node, a relationship or an element id, not {type_name(element)}.")
     found = _ELEMENT_ID.fullmatch(element)
     if found is None or int(found[3]) > INTEGER_MAX:
         raise ArgumentError(f"`{element}` is no element id.", hint="elementId(n) gives that of a node or relationship.")
@@ -138,7 +139,7 @@ def changes(context: Context, start: Value, end: Value = None) -> Rows:
     transaction, respectively. `before` and `after` hold all properties of a created or deleted element, and otherwise
     only the changed ones.
     """
-    past = _past(context)
+    past = past_of(context)
     after = _before(start, past, context.position)
     upto = context.position if end is None else min(_upto(end, past, context.position), context.position)
     if after >= upto:
@@ -148,6 +149,8 @@ def changes(context: Context, start: Value, end: Value = None) -> Rows:
         context.check()
         who = who_and_why(commit.changeset.origin)
         for change in seen:
+            if change.change == "deleted" and change.kind != "index" and states.before(change) is None:
+                continue  # it was erased
             yield {
                 "transaction": commit.transaction,
                 "time": time_of(commit.time_us),

@@ -22,7 +22,8 @@ _SETTINGS: Final = (
     "[SET STATUS (ACTIVE | SUSPENDED:status)] [SET HOME DATABASE <home>] [SET HOME SPACE <space>]"
 )
 _PRIVILEGE: Final = (
-    "(ACCESS ON (DATABASE | DATABASES) | MATCH '{' '*' '}' ON (GRAPH | GRAPHS) | WRITE ON (GRAPH | GRAPHS):privilege) "
+    "(ACCESS ON (DATABASE | DATABASES) | MATCH '{' '*' '}' ON (GRAPH | GRAPHS) "
+    "| WRITE ON (GRAPH | GRAPHS) | ERASE ON (GRAPH | GRAPHS):privilege) "
     "<databases> [FOR '(' <n> ')' WHERE <m> '.' <key> ('=' <space> | IN <spaces>)]"
 )
 PATTERNS: Final = {

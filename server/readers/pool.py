@@ -86,17 +86,19 @@ class ReaderPool:
         self._budgets: dict[int, int] = {}
         """The length of the next trial of statements that have moved before, by the hash of their text."""
         self._readers: list[Reader] = []
+        self._retired: set[Reader] = set()
         self.answered = self.replaced = 0
         self._stopping = threading.Event()
         self._threads = [threading.Thread(target=self._keep, name="memoradb-reader", daemon=True) for _ in range(count)]
         for thread in self._threads:
             thread.start()
         engine.run_read = self._run
+        engine.storage.purger.listeners.append(self._retire)
 
     @property
     def ready(self) -> list[Reader]:
         """The readers that take statements."""
-        return [reader for reader in self._readers.copy() if reader.is_ready]
+        return [reader for reader in self._readers.copy() if reader.is_ready and reader not in self._retired]
 
     def close(self) -> None:
         """End the readers. Their statements restart in the server."""
@@ -105,6 +107,10 @@ class ReaderPool:
         self._stopping.set()
         for thread in self._threads:
             thread.join()
+
+    def _retire(self) -> None:
+        """Replace the readers, whose caches and mappings may hold what was erased."""
+        self._retired = set(self._readers)
 
     def _keep(self) -> None:
         """Keep one reader running."""
@@ -118,15 +124,16 @@ class ReaderPool:
                 continue
             self._readers.append(reader)
             try:
-                while not reader.is_lost:
+                while not reader.is_lost and reader not in self._retired:
                     reader.advance(self._engine.storage.position)
                     if self._stopping.wait(TICK_SECONDS):
                         return
             finally:
                 self._readers.remove(reader)
                 reader.close()
-            _log.warning("Reader process %d has died or fallen behind, and is replaced.", reader.process.pid)
-            self.replaced += 1
+            if reader not in self._retired:
+                _log.warning("Reader process %d has died or fallen behind, and is replaced.", reader.process.pid)
+                self.replaced += 1
             if reader.has_opened:
                 pause = 0.0
 

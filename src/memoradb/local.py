@@ -77,6 +77,9 @@ class LocalBackend:
         self.query_engine.procedures.further["backup"] = partial(
             _backup_procedures, engine, self.question_log, self.backup_offers
         )
+        engine.purger.blank_questions = self.question_log.blank
+        if engine.store.builder is not None:  # otherwise the engine runs no threads
+            engine.purger.start()
 
     def resume_models(self) -> None:
         """Start the models that the graph's notes name. A member calls this when the notes change."""
@@ -167,6 +170,7 @@ class LocalBackend:
             if not self._closed:
                 with self.closing:
                     self._closed = True
+                    self.storage.purger.finish()  # it needs the recorded questions
                     self.question_log.close()
                     self.storage.close()
 

@@ -289,10 +289,11 @@ class Checkpointer:
         finally:
             self._working.release()
 
-    def checkpoint(self, check: Callable[[], None] = lambda: None) -> Manifest | None:
+    def checkpoint(self, check: Callable[[], None] = lambda: None, is_forced: bool = False) -> Manifest | None:
         """Durably checkpoint the latest state and return its manifest, or None if nothing has changed.
 
-        ``check`` may raise to abandon the checkpoint before its manifest is written.
+        ``check`` may raise to abandon the checkpoint before its manifest is written. With ``is_forced``, one is written
+        even without changes.
 
         Raises:
             DiskFull: there is no space; the log still holds all data.
@@ -305,7 +306,7 @@ class Checkpointer:
             is_short, self._is_urgent = self._is_urgent, False
             self._writer.check_in_place()
             self._pack(check)
-            if self._checkpointed == self._store.position and not is_short and not self._lacks_index:
+            if self._checkpointed == self._store.position and not (is_short or is_forced or self._lacks_index):
                 return None
             self._fold(at_rest=True)
             with self._lock:
@@ -330,7 +331,7 @@ class Checkpointer:
             for step in installing(pin, written.sections, is_short):
                 with self._lock:
                     step()
-                self._give_way()
+                self.give_way()
             self._checkpointed = pin.snapshot.position
             self._bytes_at_last = self._bytes_counted = bytes_then
             self._position_at_last = self._checkpointed
@@ -353,7 +354,7 @@ class Checkpointer:
 
         def rest() -> None:
             check()
-            self._give_way()
+            self.give_way()
 
         def state_hash() -> str:
             small = snapshot.nodes_top + snapshot.relationships_top <= STATE_HASH_ELEMENTS
@@ -375,7 +376,7 @@ class Checkpointer:
             cipher=self.cipher,
         )
 
-    def _give_way(self) -> None:
+    def give_way(self) -> None:
         """In background mode, sleep for about as long as the last step ran, so other threads get the GIL."""
         if self._thread is None:
             return
@@ -395,7 +396,7 @@ class Checkpointer:
                     check()
                     with self._lock:
                         step()
-                    self._give_way()
+                    self.give_way()
                 self._checkpointed = None
 
     def _fold(self, at_rest: bool) -> None:
@@ -407,7 +408,7 @@ class Checkpointer:
             made = None
             for step in adjacency.folded(store.nodes.count):
                 made = step
-                self._give_way()
+                self.give_way()
             if made is not None:
                 with self._lock:
                     adjacency.install(made)
@@ -424,7 +425,7 @@ class Checkpointer:
         if not self.retention.is_all:
             self._writer.forget(horizon)
         if self.cipher is None:  # encrypted files do not compress
-            pack_cold(self._vfs, self._path, sorted(kept), self._give_way)
+            pack_cold(self._vfs, self._path, sorted(kept), self.give_way)
 
     def _horizon(self, manifests: list[Manifest]) -> int:
         """Return the oldest position to keep readable: 0 for the whole log, otherwise a checkpoint's position."""

@@ -6,6 +6,7 @@ from collections.abc import Callable, Iterable, Mapping
 from typing import TYPE_CHECKING
 
 from msgspec import Struct
+from msgspec.structs import replace
 
 from memoradb.core.errors import CorruptionError
 
@@ -45,8 +46,12 @@ def write_checkpoint(
     members: str = "",
     rest: Callable[[], None] = lambda: None,
     cipher: Cipher | None = None,
+    replaces: Manifest | None = None,
 ) -> Written:
-    """Write the sections that are not on disk yet, then the manifest. ``rest`` is called between steps."""
+    """Write the sections that are not on disk yet, then the manifest. ``rest`` is called between steps.
+
+    A checkpoint that ``replaces`` another takes its number and its place in the log.
+    """
     number = (manifest_numbers(vfs, directory) or [0])[-1] + 1
     found: dict[str, Section] = {}
     changed: set[str] = set()
@@ -59,6 +64,9 @@ def write_checkpoint(
     hashed = state_hash() if cipher is None and sum(file.size for file in files) <= STATE_HASH_BYTES else ""
     for folder in sorted(changed):
         vfs.sync_directory(folder)
+    if replaces is not None:
+        manifest = replace(replaces, format=FORMAT, files=files, state_hash=hashed)
+        return Written(write_manifest(vfs, directory, manifest), found)
     stands = at or place.group(0)
     about = (stands.time_us, stands.transaction, log_bytes, stands.audit.hex(), hashed, at, members)
     return Written(write_manifest(vfs, directory, Manifest(FORMAT, number, database, place, files, 0, *about)), found)

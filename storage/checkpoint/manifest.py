@@ -10,6 +10,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable, Collection, Iterator, Sequence
+from contextlib import suppress
 from typing import Any
 
 import msgspec
@@ -199,24 +200,31 @@ def collect(vfs: Vfs, directory: str, keep: Collection[int]) -> None:
     Held and unrecognised files stay, and those in use are left to the next call. Manifests are removed durably before
     any data file, so a crash leaves only orphaned files, which the next call removes.
     """
-    numbers = manifest_numbers(vfs, directory)
-    for number in [number for number in numbers if number not in keep]:
+    for number in [number for number in manifest_numbers(vfs, directory) if number not in keep]:
         with unless_in_use():
             vfs.remove(f"{directory}/metadata/{manifest_name(number)}")
-            numbers.remove(number)
     vfs.sync_directory(f"{directory}/metadata")
-    try:
-        kept = [read_manifest(vfs, directory, number) for number in numbers]
-    except CorruptionError:
-        return  # a damaged manifest may reference any file, so keep them all until it is removed
-    held = held_files(vfs, directory)
-    named = {file.path for manifest in kept for file in manifest.files} | held
-    for folder in FOLDERS:
-        for name in vfs.list(f"{directory}/{folder}"):
-            needed = held if name.endswith(".tmp") else named  # a holder may still be receiving its file
-            if DATA_FILE.fullmatch(name) and f"{folder}/{name.partition('.')[0]}.bin" not in needed:
-                with unless_in_use():
-                    vfs.remove(f"{directory}/{folder}/{name}")
+    with suppress(CorruptionError):  # a damaged manifest may reference any file, so keep them all until it is removed
+        for path in orphans(vfs, directory, held_files(vfs, directory)):
+            with unless_in_use():
+                vfs.remove(path)
+
+
+def orphans(vfs: Vfs, directory: str, held: set[str]) -> list[str]:
+    """Return the paths of the data files that are neither ``held`` nor named by a manifest.
+
+    Raises:
+        CorruptionError: a manifest is damaged.
+    """
+    manifests = [read_manifest(vfs, directory, number) for number in manifest_numbers(vfs, directory)]
+    named = {file.path for manifest in manifests for file in manifest.files} | held
+    return [
+        f"{directory}/{folder}/{name}"
+        for folder in FOLDERS
+        for name in filter(DATA_FILE.fullmatch, vfs.list(f"{directory}/{folder}"))
+        # A holder may still be receiving its file.
+        if f"{folder}/{name.partition('.')[0]}.bin" not in (held if name.endswith(".tmp") else named)
+    ]
 
 
 def pack_cold(vfs: Vfs, directory: str, numbers: Sequence[int], rest: Callable[[], None] = lambda: None) -> int:

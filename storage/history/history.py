@@ -63,6 +63,8 @@ class History:
         self._forgets = forgets
         self._views: Cache[int, ReplayCursor] = Cache(LruPolicy(bytes_max))
         self._numbers = count(1)
+        self._outdated = 0
+        """Cursors up to this number may have read what was erased since."""
         self._making = threading.Condition()
         self._advancing: dict[int, ReplayCursor] = {}
         """The cursors that are replaying, by the position that each is to reach."""
@@ -80,6 +82,13 @@ class History:
     def horizon(self) -> int:
         """The oldest position that can be read; 0 is the empty graph before the first transaction."""
         return self._records.horizon
+
+    def forget(self) -> None:
+        """Drop the cached states and entries, because the log or a checkpoint was rewritten."""
+        self._records.forget()
+        with self._making:
+            self._outdated = next(self._numbers)
+            self._views.clear()
 
     # --- states
 
@@ -124,7 +133,8 @@ class History:
         with self._making:
             cursor.is_at_rest = True
             self.replayed += replayed
-            self._views.put(cursor.number, cursor, cursor.bytes)
+            if cursor.number > self._outdated:
+                self._views.put(cursor.number, cursor, cursor.bytes)
             kept = set(self._views.keys())
             cursors = {at: number for at, number in self._cursors.items() if number in kept}
             self._cursors = {**cursors, position: cursor.number}
@@ -139,7 +149,7 @@ class History:
         found = cursor.snapshot(position)
         if cursor.is_to_be_measured():  # columns load lazily, so the store may have grown
             with self._making:
-                if cursor.is_at_rest:
+                if cursor.is_at_rest and cursor.number > self._outdated:
                     self._views.put(cursor.number, cursor, cursor.bytes)
         return found
 

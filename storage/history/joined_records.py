@@ -57,5 +57,9 @@ class JoinedRecords:
         mark = self.own.mark_of_time(time_us)
         return self._earlier.mark_of_time(time_us) if mark.time_us > time_us and self._seam() else mark
 
+    def forget(self) -> None:
+        self.own.forget()
+        self._earlier.forget()
+
     def metrics(self) -> dict[str, int | float]:
         return self.own.metrics()

@@ -96,6 +96,14 @@ class LogRecords:
             self._newest.clear()
             self._newest_after, self._newest_bytes = position, 0
 
+    def forget(self) -> None:
+        with self._lock:
+            self._places, self._marks, self._manifests = [START], [], {}
+            self._cold.clear()
+            if self._newest:
+                self._newest_after, self._newest_bytes = self._newest[-1][0].position, 0
+                self._newest.clear()
+
     # --- log locations
 
     def _remember(self, place: LogPlace, mark: Mark) -> None:

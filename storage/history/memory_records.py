@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import bisect
+import builtins
 import threading
 from collections import deque
 from collections.abc import Callable, Iterator
@@ -74,6 +75,20 @@ class MemoryRecords:
                 gone, size = self._entries.popleft()
                 self._start = Mark(gone.position, gone.transaction, gone.time_us)
                 self._bytes -= size
+
+    def rewrite(self, change: Callable[[builtins.bytes], builtins.bytes | None]) -> None:
+        """Replace the payload of each entry for which ``change`` returns a new one."""
+        with self._lock:
+            held = [entry for entry, _ in self._entries]
+        changed: dict[int, Entry] = {}
+        for old in held:
+            if (new := change(old.logged() if isinstance(old.payload, bytes) else encode(old.changeset()))) is not None:
+                changed[old.position] = Entry.of(old.position, old.transaction, old.time_us, new)
+        with self._lock:
+            self._entries = deque((changed.get(entry.position, entry), size) for entry, size in self._entries)
+
+    def forget(self) -> None:
+        return None
 
     def entries(self, after: int, upto: int) -> Iterator[Entry]:
         while after < upto:

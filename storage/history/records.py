@@ -120,6 +120,10 @@ class Records(Protocol):
         """Return a mark at or before a time, or else the oldest mark."""
         ...
 
+    def forget(self) -> None:
+        """Drop what was cached from the files."""
+        ...
+
     def metrics(self) -> dict[str, int | float]:
         """Return counters for monitoring."""
         ...

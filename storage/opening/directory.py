@@ -8,7 +8,6 @@
     metadata/                               checkpoint manifests
     nodes/ edges/ vectors/ text/            checkpoint data files
     costs.json                              operator costs, if calibrated
-    purged.json                             the last erasure of which these files are clean
     .model-command                          which command the memory layer may run as its language model
     questions/                              what clients asked the memory layer
     keys/                                   the wrapped data key of an encrypted store
@@ -57,7 +56,7 @@ SPARE: Final = "seat.json"
 REWRITTEN: Final = "metadata/rewritten"
 """Changes whenever all files were encrypted with a new data key, so that a backup drops its older copies."""
 OWN_NAMES: Final = frozenset(
-    (IDENTITY, *SUPERBLOCKS, *FOLDERS, *"lock tokens.json costs.json purged.json questions keys log metadata".split())
+    (IDENTITY, *SUPERBLOCKS, *FOLDERS, *"lock tokens.json costs.json questions keys log metadata".split())
 ).union((SPARE, *"voter.lock tls anchor anchor.json replaceable past".split()))
 
 UNLOCKED: Final = "read without a lock, since nothing can be written there: it must not be open elsewhere"

@@ -9,6 +9,7 @@ from msgspec.structs import replace
 from pyroaring import BitMap
 
 from memoradb.core.arrays import slots_of
+from memoradb.core.caller import outside_spaces
 from memoradb.core.columns import Column, ConstantColumn, IntArray, lift
 from memoradb.core.errors import MemQLError
 from memoradb.core.spaces import ALL, SPACE, Spaces
@@ -87,9 +88,4 @@ class GuardedOverlay(Overlay):
 
 
 def _refusal(what: str) -> MemQLError:
-    return MemQLError(
-        f"This caller is restricted to some spaces, and may not {what}.",
-        hint="Nothing was written. CALL db.spaces() shows what it may read and write.",
-        code="Neo.ClientError.Security.Forbidden",
-        gqlstatus="42NFF",
-    )
+    return outside_spaces(what, "Nothing was written. CALL db.spaces() shows what it may read and write.")

@@ -33,6 +33,7 @@ from memoradb.core.values import Value
 from memoradb.core.vector_columns import VectorColumn
 
 from ..changeset import Changeset
+from ..erasure.receipts import Erasure, receipt
 from ..graph.bitmaps import bitmap_of
 from ..memory_limit import NODE_BYTES, PATCH_BYTES, RELATIONSHIP_BYTES, VALUE_BYTES, MemoryShare
 from ..store.constraints import check_view
@@ -240,6 +241,25 @@ class Overlay(OverlayView):
         else:
             self.counters.indexes_removed += 1
         return True
+
+    def record_erasure(self, erasure: Erasure) -> Erasure | None:
+        """See ``GraphWriter.record_erasure``."""
+        attached = self.base.store.attached(erasure.nodes, self.base.relationships_top)
+        erasure = replace(erasure, relationships=np.union1d(erasure.relationships, attached))
+        if (found := receipt(self.base.notes | self.changes.notes, erasure)) is None:
+            return None
+        for name, note in found[1].items():
+            self.put_note(name, note)
+        return found[0]
+
+    def deleted_ids(self, element: Element, ids: IntArray) -> tuple[IntArray, IntArray]:
+        """See ``GraphWriter.deleted_ids``."""
+        is_here = (self.base.slots_of_ids(element, ids) >= 0) & (self.slots_of_ids(element, ids) < 0)
+        return ids[is_here], self.base.plain.deleted_ids(element, ids)
+
+    def principal(self) -> str | None:
+        """The principal that the commit will record."""
+        return self.changes.origin and self.changes.origin.principal
 
     def put_note(self, name: str, note: Value) -> None:
         """Set an entry of ``GraphStore.notes`` at commit. None deletes the entry."""

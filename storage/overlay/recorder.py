@@ -68,6 +68,8 @@ class Recorder(TextSearches):
         self.delete_relationships = overlay.delete_relationships
         self.check_deletes = overlay.check_deletes
         self.put_note = overlay.put_note
+        self.record_erasure, self.deleted_ids = overlay.record_erasure, overlay.deleted_ids
+        self.principal = overlay.principal
         self.put_origin = overlay.put_origin
         self.statement_counters = overlay.statement_counters
         self.savepoint = overlay.savepoint

@@ -502,6 +502,12 @@ class Elements:
         slots = np.where(slots < top, slots, -1)
         return np.where(contained(slots, dead), -1, slots) if len(dead) else slots
 
+    def deleted_ids(self, element: Element, ids: IntArray) -> IntArray:
+        """Return the ids of elements that once existed and are deleted."""
+        dead = self._dead_nodes if element is Element.NODE else self._dead_relationships
+        ids = ids[self.store.table(element).slots_of(ids) >= 0]
+        return ids[contained(self.store.table(element).slots_of(ids), dead)]
+
     def element_id(self, element: Element, slot: int) -> str:
         kind = "n" if element is Element.NODE else "r"
         return f"{kind}:{self.store.uuid}:{int(self.ids(element, np.array([slot], np.int64))[0])}"

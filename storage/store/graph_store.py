@@ -259,6 +259,11 @@ class GraphStore:
         self.adjacency[type].append_one(source, target, slot)
         self._linked(type, 1)
 
+    def attached(self, nodes: IntArray, top: int) -> IntArray:
+        """Return the ids of all relationships that the nodes with these ids ever had, among the first ``top`` slots."""
+        slots, table = self.nodes.slots_of(nodes), self.relationships
+        return table.ids_of(np.flatnonzero(np.isin(table.source[:top], slots) | np.isin(table.target[:top], slots)))
+
     def type_code(self, type: str) -> int:
         """Return the code of a relationship type, assigning one on first use."""
         code = self.type_codes.get(type)

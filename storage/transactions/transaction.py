@@ -54,7 +54,9 @@ def check_begin(isolation: str, timeout_ms: int | None) -> None:
 
 def store_replaced() -> WriteConflict:
     """Build the error for a transaction that began before ``Engine.replace_store``."""
-    return WriteConflict("The state that the transaction read was replaced by the cluster's.", hint="Run it again.")
+    return WriteConflict(
+        "The state that the transaction read was replaced, by a cluster or a purge.", hint="Run it again."
+    )
 
 
 def _guarded(snapshot: Snapshot) -> Overlay:

@@ -1,0 +1,140 @@
+"""``db.erase``, and the receipts of erasures. ``storage.erasure`` does the work."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any, Final
+
+import numpy as np
+
+from memoradb.core.caller import Action
+from memoradb.core.columns import IntArray
+from memoradb.core.errors import ArgumentError, ConfigurationError, DeadlineExceeded
+from memoradb.core.origin import Origin
+from memoradb.core.spaces import ALL, Spaces
+from memoradb.storage.erasure import receipts
+from memoradb.storage.view import Element
+
+from ..changes import element_id
+from ..past import time_of
+from .history import named_element, past_of
+from .registry import Rows, procedure
+
+if TYPE_CHECKING:
+    from ..exec.runtime.context import Context
+
+WAIT_SECONDS: Final = 300
+_SLICE_SECONDS: Final = 0.05
+
+
+@procedure(
+    "db.erase",
+    inputs=[("elements", "ANY"), ("reason", "STRING?")],
+    outputs=[("erasure", "INTEGER?"), ("nodes", "INTEGER"), ("relationships", "INTEGER")],
+    optional=1,
+    mode="WRITE",
+    action=Action.ERASE,
+)
+def erase(context: Context, elements: Any, reason: str | None = None) -> Rows:
+    """Erase nodes and relationships from all times and all files. It cannot be undone.
+
+    Pass one element or a list; an element id also works for a deleted element. A node takes all relationships that it
+    ever had with it. `erasure` is null if the elements are unknown or erased already. The reason stays in the receipt.
+    """
+    past = past_of(context)
+    if not past.is_finalized():
+        raise ConfigurationError("Erasing needs all members upgraded.", hint="Then run `memoradb cluster finalize`.")
+    listed = [one for one in (elements if isinstance(elements, list) else [elements]) if one is not None]
+    if not listed:
+        raise ArgumentError("There is nothing to erase: the selection is empty.")
+    named = [named_element(one, context, past, "db.erase") for one in listed]
+    nodes, relationships = (
+        _delete(context, element, np.unique(np.array([id for kind, id in named if kind is element], np.int64)))
+        for element in Element
+    )
+    who = Origin(context.writer.principal(), reason=reason)  # which checks the reason's length
+    wanted = receipts.Erasure(0, context.now_ns // 1_000, who.principal, who.reason, nodes, relationships)
+    erasure = context.writer.record_erasure(wanted)
+    if erasure is None:
+        yield {"erasure": None, "nodes": 0, "relationships": 0}
+    else:
+        yield {"erasure": erasure.number, "nodes": len(erasure.nodes), "relationships": len(erasure.relationships)}
+
+
+def _delete(context: Context, element: Element, ids: IntArray) -> IntArray:
+    """Delete the live elements. Return their ids, and those of the deleted ones that the caller could have written."""
+    slots, writer = context.view.slots_of_ids(element, ids), context.writer
+    here, earlier = writer.deleted_ids(element, ids)  # the commit checks the spaces of what it deletes
+    if element is Element.NODE:
+        writer.delete_nodes(slots[slots >= 0], detach=True)
+    else:
+        writer.delete_relationships(slots[slots >= 0])
+    if (spaces := context.view.spaces) is not None and spaces.write != ALL:
+        earlier = np.array([id for id in earlier.tolist() if _was_in(context, spaces, element, id)], np.int64)
+    return np.concatenate([ids[slots >= 0], here, earlier])
+
+
+def _was_in(context: Context, spaces: Spaces, element: Element, id: int) -> bool:
+    """Return whether an element was deleted from the spaces that the caller may write."""
+    from ..visible_changes import visible_versions
+
+    past = past_of(context)
+    versions = past.history.element_history(element, id, context.position, context.check)
+    return any(v.kind == "deleted" for v in visible_versions(past, Spaces(spaces.write, spaces.write), versions, id))
+
+
+def _visible(context: Context) -> list[receipts.Erasure]:
+    """Return the committed erasures; for a restricted caller its own, since a reason is free text."""
+    found, origin = receipts.erasures(past_of(context).snapshot().notes), context.options and context.options.origin
+    principal = origin.principal if origin else None
+    return [one for one in found if not context.caller.is_restricted or one.principal == principal]
+
+
+@procedure(
+    "db.erasures",
+    outputs=[
+        ("erasure", "INTEGER"),
+        ("time", "DATETIME"),
+        ("principal", "STRING?"),
+        ("reason", "STRING?"),
+        ("elements", "LIST"),
+        ("state", "STRING"),
+        ("waiting_for", "LIST"),
+    ],
+)
+def erasures(context: Context) -> Rows:
+    """List the receipts of all erasures, oldest first.
+
+    `state` is `pending` while `waiting_for` names copies that still hold the elements, and then `purged`.
+    """
+    past = past_of(context)
+    for one in _visible(context):
+        waiting = past.purger.waiting_for(one.number)
+        ids = (Element.NODE, one.nodes), (Element.RELATIONSHIP, one.relationships)
+        yield {
+            "erasure": one.number,
+            "time": time_of(one.time_us),
+            "principal": one.principal,
+            "reason": one.reason,
+            "elements": [element_id(element, id, past.uuid) for element, some in ids for id in some.tolist()],
+            "state": "pending" if waiting else "purged",
+            "waiting_for": [*waiting],
+        }
+
+
+@procedure("db.awaitErasures", inputs=[("timeOutSeconds", "NUMBER?")], optional=1)
+def await_erasures(context: Context, seconds: float | None = None) -> Rows:
+    """Wait until no member or backup holds erased elements. The default timeout is 300 seconds."""
+    left, past = WAIT_SECONDS if seconds is None else seconds, past_of(context)
+    if not left >= 0:
+        raise ArgumentError(f"The time to wait is 0 seconds or more, not {seconds}.")
+    if context.overlay is not None:  # the purge needs the writer lock, and an erasure here is not committed yet
+        raise ArgumentError("A statement that waits for erasures cannot write or be part of a transaction.")
+    number = receipts.latest(past.snapshot().notes)
+    while number and (waiting := past.purger.waiting_for(number)):
+        if left <= 0:
+            message = f"Erased data is still held by {'; '.join(waiting).rstrip('.')}."
+            raise DeadlineExceeded(message, hint="The purge goes on. CALL db.erasures() tells how far it is.")
+        past.purger.pause(_SLICE_SECONDS)
+        context.check()
+        left -= _SLICE_SECONDS
+    yield from ()

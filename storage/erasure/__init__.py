@@ -1,0 +1,6 @@
+"""Erasure: removing elements from every time and every file, while all other history stays.
+
+An erasure is an ordinary commit that deletes elements and records their ids (``receipts``). Each copy of the database
+then cleans its own files: ``purger`` schedules that, ``scrub`` rebuilds checkpoints, and ``redaction`` rewrites the
+log.
+"""

@@ -1,0 +1,233 @@
+"""The purge, which removes erased elements from the files of one copy of the database.
+
+    scrub     rebuild a private store from the live values, catch it up, and continue with it
+    forget    write a checkpoint of it, and remove the earlier ones
+    redact    begin a log segment, and rewrite the earlier ones
+    finish    blank the recorded questions, drop the caches, and write ``purged.json``
+
+One purge serves all pending erasures. Every step may be repeated, so after a crash it simply begins again.
+"""
+
+from __future__ import annotations
+
+import logging
+import threading
+from collections.abc import Callable
+from typing import TYPE_CHECKING, Final, Protocol
+
+import msgspec
+
+from memoradb.core.cancellation import uninterrupted
+from memoradb.core.errors import MemoraDBError, ReadOnlyDatabase, StorageError
+
+from ..checkpoint.manifest import manifest_numbers
+from ..disk.purged import forget_purged, read_purged, write_purged
+from .receipts import Erased, latest
+
+if TYPE_CHECKING:
+    from ..engine import Engine
+    from ..log.place import LogPlace
+    from ..log.record import Record
+    from ..log.rewrite import Change
+
+RETRY_SECONDS: Final = (0.5, 300.0)
+"""The first and the longest pause after a purge has failed."""
+PATIENCE_SECONDS: Final = 3.0
+"""How long a purge waits for open transactions, which end with WriteConflict when the store is replaced."""
+_SLICE_SECONDS: Final = 0.01
+
+_log: Final = logging.getLogger("memoradb.storage")
+
+
+class PurgedLog(Protocol):
+    """What a purge needs of the log."""
+
+    def begin_segment(self) -> LogPlace: ...
+
+    def rewrite(self, before_segment: int, change: Change) -> None: ...
+
+
+class _Scrubbed(msgspec.Struct, frozen=True):
+    """The outcome of a purge's first and longest step, which a retry in the same process need not repeat."""
+
+    number: int
+    erased: Erased
+    checkpoint: int
+    segment: int
+
+
+class Purger:
+    """Purges one open database, in a thread that exists only while an erasure is pending."""
+
+    def __init__(self, engine: Engine, log: PurgedLog | None) -> None:
+        self._engine, self._log = engine, log
+        self._working = threading.Lock()
+        self._starting = threading.Lock()
+        self._stopping = threading.Event()
+        self._thread: threading.Thread | None = None
+        self._is_started = False
+        self._purged: int | None = None
+        self._scrubbed: _Scrubbed | None = None
+        self.failure: str | None = None
+        """Why the latest purge did not finish."""
+        self.blank_questions: Callable[[], None] = self._remove_questions
+        self.listeners: list[Callable[[], None]] = []
+        """Called when the files are clean, to drop what was cached from them."""
+        self.copies: list[Callable[[int], list[str]]] = []
+        """Each is given the number of an erasure, and names the members or backups that still hold its elements."""
+
+    @property
+    def purged(self) -> int:
+        """The number of the latest erasure of which the local files are clean."""
+        if self._purged is None:
+            engine = self._engine
+            found = 0 if engine.path is None else read_purged(engine.vfs, engine.path)
+            # Beyond the log, the file is of a state that a damaged end or an older copy has replaced.
+            self._purged = found if found <= latest(engine.store.snapshot().notes) else 0
+        return self._purged
+
+    @property
+    def is_due(self) -> bool:
+        """Whether a committed erasure has not been purged here."""
+        number = latest(self._engine.store.snapshot().notes)
+        return number > 0 and number > self.purged
+
+    def waiting_for(self, number: int) -> list[str]:
+        """Name the copies that still hold the elements of an erasure."""
+        here = [f"this store: {self.failure}" if self.failure else "this store"] if number > self.purged else []
+        return here + [name for copy in self.copies for name in copy(number)]
+
+    def start(self) -> None:
+        """Purge in the background from now on."""
+        self._is_started = True
+        self.touch()
+
+    def touch(self) -> None:
+        """Start the thread if a purge is due. Call this when notes were published."""
+        if self._is_started and self.is_due:
+            with self._starting:
+                if self._thread is None and not self._stopping.is_set():
+                    self._thread = threading.Thread(target=self._run_until_clean, name="memoradb-purge", daemon=True)
+                    self._thread.start()
+
+    def again(self) -> None:
+        """Purge all erasures once more, because files are about to arrive from another copy."""
+        with self._working:
+            if (path := self._engine.path) is not None:
+                forget_purged(self._engine.vfs, path)
+            self._purged, self._scrubbed = 0, None
+        self.touch()
+
+    def pause(self, seconds: float) -> None:
+        """Let the purge advance. Without a thread, the caller runs it."""
+        if not self._is_started:
+            self.attempt()
+        self._stopping.wait(seconds)
+
+    def finish(self) -> None:
+        """Stop the thread and run a pending purge. One that fails is left to the next opening."""
+        with self._starting:
+            if self._stopping.is_set():
+                return
+            self._stopping.set()
+            thread = self._thread
+        if thread is not None:
+            thread.join()
+        self.attempt()
+
+    def _run_until_clean(self) -> None:
+        pause, pause_max = RETRY_SECONDS
+        while True:
+            if not self.attempt():
+                self._stopping.wait(pause)
+                pause = min(2 * pause, pause_max)
+            with self._starting:
+                if self._stopping.is_set() or not self.is_due:
+                    self._thread = None
+                    return
+
+    def attempt(self) -> bool:
+        """Like ``run``, but keep the reason of a failure and return False."""
+        try:
+            self.run()
+        except MemoraDBError as error:
+            if self.failure != error.message:
+                _log.warning("Erased data is still on the disk: %s", error.message)
+            self.failure = error.message
+            return False
+        return True
+
+    def run(self) -> None:
+        """Purge the pending erasures now.
+
+        Raises:
+            MemoraDBError: the disk is full or failed, or a file is damaged or in use. Nothing else is lost.
+        """
+        with uninterrupted(), self._working:
+            while self.is_due:
+                engine = self._engine
+                number = self._purge_memory() if engine.path is None else self._purge_files(engine.path)
+                self.blank_questions()
+                engine.history.forget()
+                for listener in self.listeners.copy():
+                    listener()
+                if engine.path is not None:
+                    write_purged(engine.vfs, engine.path, number)
+                self._purged, self._scrubbed, self.failure = number, None, None
+
+    def _purge_memory(self) -> int:
+        from .redaction import redacted
+        from .scrub import erased
+
+        with self._engine.writer_lock:
+            number, gone = latest(self._engine.store.notes), erased(self._engine.store, self.purged)
+        assert self._engine.memory_records is not None
+        self._engine.memory_records.rewrite(lambda payload: redacted(payload, gone))
+        return number
+
+    def _purge_files(self, path: str) -> int:
+        from .redaction import redacted
+        from .scrub import remove_checkpoints, scrub_beginning
+
+        engine, log, checkpointer = self._engine, self._log, self._engine.checkpointer
+        if log is None or checkpointer is None or engine.failure is not None:
+            raise ReadOnlyDatabase(engine.failure or "The database is open for reading only.")
+        done = self._scrubbed = self._scrubbed or self._scrub(log)
+        with checkpointer.paused():
+            base = scrub_beginning(engine.vfs, path, done.erased, engine.cipher, done.checkpoint)
+            engine.history.forget()
+            clean = {number for number in manifest_numbers(engine.vfs, path) if number >= done.checkpoint}
+            remove_checkpoints(engine.vfs, path, clean if base is None else clean | {base})
+
+        def change(record: Record) -> bytes | None:
+            new = redacted(record.payload, done.erased)
+            return new if new is None or engine.cipher is None else engine.cipher.seal(new)
+
+        log.rewrite(done.segment, change)
+        return done.number
+
+    def _scrub(self, log: PurgedLog) -> _Scrubbed:
+        from .scrub import erased, scrub
+
+        engine = self._engine
+        assert engine.checkpointer is not None
+        store = engine.private_store()
+        number, gone = latest(store.notes), erased(store, self.purged)
+        scrub(store, engine.checkpointer.give_way)
+        for _ in range(int(PATIENCE_SECONDS / _SLICE_SECONDS) if self._is_started else 0):
+            if not engine.open_transactions() or self._stopping.wait(_SLICE_SECONDS):
+                break
+        engine.adopt(store)
+        segment = log.begin_segment().segment
+        manifest = engine.checkpointer.checkpoint(is_forced=True)
+        if manifest is None:
+            raise StorageError("No checkpoint can be written at the moment.")
+        return _Scrubbed(number, gone, manifest.number, segment)
+
+    def _remove_questions(self) -> None:
+        """Without the memory layer, which can blank only their texts, remove the recorded questions."""
+        vfs, folder = self._engine.vfs, f"{self._engine.path}/questions"
+        if self._engine.path is not None and vfs.exists(folder):
+            for name in vfs.list(folder):
+                vfs.remove(f"{folder}/{name}")
+            vfs.sync_directory(folder)

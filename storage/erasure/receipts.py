@@ -1,0 +1,76 @@
+"""The record of erasures, in the graph's notes: ids, time, principal and reason, and never how they were selected."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping
+from typing import Any, Final
+
+import numpy as np
+from msgspec import Struct
+from msgspec.structs import replace
+
+from memoradb.core.columns import IntArray
+from memoradb.core.errors import WriteConflict
+from memoradb.core.values import Value
+
+LATEST: Final = "erasures"
+"""The note with the number of the latest erasure."""
+_PREFIX: Final = "erasure."
+
+
+class Erasure(Struct, frozen=True):
+    """One erasure. They are numbered from 1."""
+
+    number: int
+    time_us: int
+    principal: str | None
+    reason: str | None
+    nodes: IntArray
+    relationships: IntArray
+
+
+class Erased(Struct, frozen=True):
+    """The ids of erased elements."""
+
+    nodes: frozenset[int]
+    relationships: frozenset[int]
+
+
+def latest(notes: Mapping[str, Any]) -> int:
+    """Return the number of the latest erasure, or 0."""
+    return notes.get(LATEST, 0)
+
+
+def erasures(notes: Mapping[str, Any], after: int = 0) -> list[Erasure]:
+    """Return the erasures after a number, oldest first."""
+    found: list[Erasure] = []
+    for number in range(after + 1, latest(notes) + 1):
+        time_us, principal, reason, nodes, relationships = notes[f"{_PREFIX}{number}"]
+        ids = np.frombuffer(nodes, "<i8"), np.frombuffer(relationships, "<i8")
+        found.append(Erasure(number, time_us, principal, reason, *ids))
+    return found
+
+
+def receipt(notes: Mapping[str, Value], new: Erasure) -> tuple[Erasure, dict[str, Value]] | None:
+    """Give an erasure its number, without what is erased already. Return it and its notes, or None if it is empty."""
+    earlier, number = ids_of(erasures(notes)), latest(notes) + 1
+    nodes, relationships = np.setdiff1d(new.nodes, earlier[0]), np.setdiff1d(new.relationships, earlier[1])
+    if not len(nodes) and not len(relationships):
+        return None
+    note = [new.time_us, new.principal, new.reason, *(ids.astype("<i8").tobytes() for ids in (nodes, relationships))]
+    return replace(new, number=number, nodes=nodes, relationships=relationships), {
+        f"{_PREFIX}{number}": note,
+        LATEST: number,
+    }
+
+
+def check_numbers(notes: Mapping[str, Value], changed: Iterable[tuple[str, Value]]) -> None:
+    """Raise WriteConflict if a concurrent erasure has taken the number of a new one."""
+    if any(name.startswith(_PREFIX) and name in notes for name, _ in changed):
+        raise WriteConflict("Another erasure committed first.", hint="Run it again.")
+
+
+def ids_of(some: list[Erasure]) -> tuple[IntArray, IntArray]:
+    """Return the ids of the nodes and of the relationships that some erasures cover."""
+    none = np.zeros(0, np.int64)
+    return np.concatenate([none, *(e.nodes for e in some)]), np.concatenate([none, *(e.relationships for e in some)])

@@ -1,0 +1,105 @@
+"""Checkpoints without erased elements.
+
+Dictionaries, heaps and indexes keep values after their last use. They are rebuilt from the live values rather than
+patched, so that no structure needs to know of erasure.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import TYPE_CHECKING, Final
+
+import numpy as np
+
+from memoradb.core.columns import Column, IntArray, TypedColumn, lift, take_or_null
+from memoradb.core.errors import StorageError
+from memoradb.core.vector_columns import VectorColumn
+
+from ..checkpoint.beginning import beginning
+from ..checkpoint.contents import Pin, dump
+from ..checkpoint.files import write_checkpoint
+from ..checkpoint.manifest import FOLDERS, collect, manifest_numbers, orphans, readable_manifests
+from ..checkpoint.opener import open_store
+from ..disk.vfs import Vfs
+from ..graph.bitmaps import mask_of
+from ..log.segment import segment_numbers
+from ..properties.column import PropertyColumn
+from ..store.apply import bury_nodes, bury_relationships
+from ..store.graph_store import GraphStore
+from .receipts import Erased, erasures, ids_of
+
+if TYPE_CHECKING:
+    from ..disk.cipher import Cipher
+
+ROWS_A_STEP: Final = 4_096
+
+
+def erased(store: GraphStore, after: int = 0) -> Erased:
+    """Return what the erasures after a number cover. Writer only, or for a private store."""
+    nodes, relationships = ids_of(erasures(store.notes, after))
+    # A concurrent transaction may have added and deleted a relationship that the erasing one never saw.
+    relationships = np.union1d(relationships, store.attached(nodes, store.relationships.count))
+    return Erased(frozenset(nodes.tolist()), frozenset(relationships.tolist()))
+
+
+def scrub(store: GraphStore, rest: Callable[[], None] = lambda: None) -> GraphStore:
+    """Rebuild the columns and indexes of a private store from its live values. ``rest`` is called between steps."""
+    for element, columns in store.columns.items():
+        table = store.table(element)
+        live = np.flatnonzero(~mask_of(table.dead, table.count))
+        for key, old in columns.items():
+            columns[key] = new = PropertyColumn(store.undo)
+            for start in range(0, len(live), ROWS_A_STEP):
+                slots = live[start : start + ROWS_A_STEP]
+                _append(new, slots, old.gather(slots, store.position))
+                rest()
+    store.indexes = {name: store.filled_index(old.definition, store.position) for name, old in store.indexes.items()}
+    store.refresh()
+    return store
+
+
+def _append(column: PropertyColumn, slots: IntArray, values: Column) -> None:
+    """Append only the values themselves: a null may hide another row's number, and strings bring their dictionary."""
+    if (nulls := values.nulls()) is not None:
+        slots, values = slots[~nulls], values.take(np.flatnonzero(~nulls))
+    if len(slots):
+        rows = np.full(slots[-1] - slots[0] + 1, -1)
+        rows[slots - slots[0]] = np.arange(len(slots))
+        plain = values if isinstance(values, TypedColumn | VectorColumn) else lift(list(values.values()))
+        column.append(int(slots[0]), take_or_null(plain, rows))
+
+
+def scrub_beginning(
+    vfs: Vfs, path: str, erased: Erased, cipher: Cipher | None, clean_from: int | None = None
+) -> int | None:
+    """Rewrite the checkpoint at which a limited history begins, and return its number; None if the log is whole.
+
+    Checkpoints from the number ``clean_from`` on are known to be clean.
+    """
+    base = beginning(readable_manifests(vfs, path), min(segment_numbers(vfs.list(f"{path}/log")), default=1))
+    if base is None or (clean_from is not None and base.number >= clean_from):
+        return base and base.number
+    store = open_store(vfs, path, base)
+    relationships = store.relationships.slots_of(np.fromiter(erased.relationships, np.int64))
+    bury_relationships(store, relationships[relationships >= 0])
+    nodes = store.nodes.slots_of(np.fromiter(erased.nodes, np.int64))
+    bury_nodes(store, nodes[nodes >= 0])
+    write_checkpoint(vfs, path, dump(Pin(scrub(store))), store.uuid, base.place, cipher=cipher, replaces=base)
+    return base.number
+
+
+def remove_checkpoints(vfs: Vfs, path: str, keep: set[int]) -> None:
+    """Durably remove all other checkpoints.
+
+    Raises:
+        StorageError: one of their files is held or in use.
+    """
+    collect(vfs, path, keep)
+    for name in vfs.list(f"{path}/metadata"):
+        if name.startswith("snapshot-") and name.endswith(".tmp"):
+            vfs.remove(f"{path}/metadata/{name}")
+    if set(manifest_numbers(vfs, path)) - keep or orphans(vfs, path, set()):
+        raise StorageError("Another process, such as a backup, still reads an earlier checkpoint.")
+    for folder in ("metadata", *FOLDERS):
+        if vfs.exists(f"{path}/{folder}"):
+            vfs.sync_directory(f"{path}/{folder}")

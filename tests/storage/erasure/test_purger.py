@@ -1,0 +1,206 @@
+"""After a purge no file holds an erased element, and everything else is as before."""
+
+import random
+import struct
+import threading
+from concurrent.futures import ThreadPoolExecutor
+from itertools import count
+
+import numpy as np
+import pytest
+
+import memoradb
+from memoradb.core.clock import ManualClock
+from memoradb.core.errors import DeadlineExceeded, DuplicateRequest
+from memoradb.core.origin import FINGERPRINT, Origin
+from memoradb.memql.options import Options
+from memoradb.memql.session import QueryEngine
+from memoradb.storage.disk.disk_image import Filler
+from memoradb.storage.disk.holds import Hold
+from memoradb.storage.disk.vfs_memory import Crashed, Fault, MemoryVfs
+from memoradb.storage.engine import Engine
+from memoradb.storage.opening.check import check
+from tests.campaigns import SOAK_SEED, seeds
+from tests.traces import traces
+
+NUMBER, VECTOR = 0x5A5B_5C5D_5E5F_1234, [0.123456, -7.654321, 3.141592] * 6
+MARKERS = ["zanzib", "quixot", "heliotrop", str(NUMBER), struct.pack("<q", NUMBER)]
+MARKERS += [np.array(VECTOR[:3], kind).tobytes() for kind in ("<f4", "<f8")]
+NODES = "{} MATCH (n) RETURN id(n), labels(n), properties(n) ORDER BY id(n)"
+LINKS = "{} MATCH (a)-[r]->(b) RETURN id(a), id(b), id(r), properties(r) ORDER BY id(r)"
+
+
+class Graph:
+    def __init__(self, vfs, **options):
+        self.vfs = vfs
+        self.engine = Engine.open("/db", vfs=vfs, clock=ManualClock(), background=False, **options)
+        self.queries = QueryEngine(self.engine)
+
+    def __call__(self, text, origin=None, /, **parameters):
+        return [tuple(row) for row in self.queries.execute(text, parameters, options=Options(origin=origin)).rows()]
+
+    def past(self, since=0):
+        """Return every retained state, without the secret nodes."""
+        moments = [f"AS OF TRANSACTION {number}" for number in range(max(since, 1), self.engine.position + 1)]
+        return [(self(NODES.format(at)), self(LINKS.format(at))) for at in moments]
+
+
+def filled(seed=0, steps=25, **options):
+    """Return a graph with a random history, and the ids of the nodes that have held markers."""
+    graph, rng, secret = Graph(MemoryVfs(seed), **options), random.Random(seed), []
+    graph("CREATE FULLTEXT INDEX words FOR (n:N) ON EACH [n.text]")
+    graph("CREATE INDEX FOR (n:N) ON (n.number)")
+    graph("CREATE CONSTRAINT FOR (n:N) REQUIRE n.key IS UNIQUE")
+    graph("CREATE VECTOR INDEX near FOR (n:N) ON n.vector OPTIONS {indexConfig: {`vector.dimensions`: 18}}")
+    for step in range(steps):
+        kind = rng.randrange(8) if step else 0
+        if kind < 3:
+            rows = [
+                {"key": f"{step}.{i}", "text": f"plain {i}", "number": i, "tags": ["a"]}
+                for i in range(rng.choice([1, 3, 90]))
+            ]
+            rows = [row | {"vector": [rng.random() for _ in VECTOR]} for row in rows]
+            at = rng.randrange(len(rows)) if kind == 0 else None
+            if at is not None:
+                rows[at] |= {"text": "Zanzibars", "number": NUMBER, "vector": VECTOR, "tags": ["a", "quixotic"]}
+            why = Origin("ada", reason=None if at is None else "heliotrope")
+            made = graph("UNWIND $rows AS row CREATE (n:N) SET n = row RETURN id(n)", why, rows=rows)
+            secret += made[at] if at is not None else ()
+            continue
+        ids = [id for (id,) in graph("MATCH (n) RETURN id(n)")]
+        a, b = (rng.choice(rng.choice([ids, secret]) or secret) for _ in "ab")
+        text = "quixotic" if a in secret else f"other {step}"
+        change = rng.choice(
+            ["SET a.text = $text", "SET a:Seen", "REMOVE a.tags", "DETACH DELETE a", "SET b.n = 1, a.n = 2"]
+        )
+        change = rng.choice([change, "CREATE (a)-[:R {text: $text}]->(b)", "MATCH (a)-[r]-() DELETE r"])
+        graph(f"MATCH (a), (b) WHERE id(a) = $a AND id(b) = $b {change}", a=a, b=b, text=text)
+        if kind == 7:
+            graph.engine.checkpoint()
+    graph.engine._log.begin_segment()  # so that a limited history begins at the next checkpoint
+    graph("CREATE (:Late)")
+    graph.engine.checkpoint()
+    graph("MATCH (n:N) SET n.late = true")
+    return graph, secret
+
+
+def erase(graph, ids):
+    return graph("CALL db.erase($ids, 'asked')", ids=[f"n:{graph.engine.uuid}:{id}" for id in ids])
+
+
+def less(states, ids):
+    return [
+        ([n for n in nodes if n[0] not in ids], [r for r in links if not {*r[:2]} & {*ids}]) for nodes, links in states
+    ]
+
+
+@seeds(quick=1, long=4, soak=100)
+@pytest.mark.parametrize("history", ["all", "1B"])
+def test_a_purge_leaves_no_trace_and_all_other_history(history, seeds):
+    for seed in seeds:
+        graph, secret = filled(seed, history=history)
+        erase(graph, secret)
+        before, audit = graph.past(first := graph.engine.history.horizon), graph.engine._log.place.audit
+        assert traces(graph.vfs, MARKERS) and (first > 0) == (history != "all")
+        graph.engine.checkpointer.retention = type(graph.engine.checkpointer.retention)()  # so that the horizon stays
+        graph("CALL db.awaitErasures(5)")
+        assert not traces(graph.vfs, MARKERS) and graph.past(first) == less(before, secret), seed
+        assert not {f"n:{graph.engine.uuid}:{id}" for id in secret} & {
+            e for (e,) in graph("CALL db.changes(null) YIELD element")
+        }
+        graph.engine.close()
+        report = check("/db", vfs=graph.vfs)
+        assert not report.problems and report.audit == audit.hex() and not traces(graph.vfs, MARKERS), seed
+        assert Graph(graph.vfs).past(first) == less(before, secret), seed
+
+
+@seeds(quick=0, long=1, soak=3)
+@pytest.mark.parametrize("history", ["all", "1B"])
+@pytest.mark.parametrize("fault", [Fault.CRASH, Fault.EIO, Fault.ENOSPC])
+def test_a_purge_goes_on_after_a_fault_at_each_file_operation(fault, history, seeds):
+    for seed in seeds:
+        graph, secret = filled(seed, 6, history=history)
+        erase(graph, secret)
+        expected, disk, stride = graph(NODES.format("")), graph.vfs.copy(), 1 if SOAK_SEED else 7
+        for step in count(list(Fault).index(fault) % stride, stride):
+            graph = Graph(disk.copy())
+            graph.vfs.fail_at(number := graph.vfs.operations + step, fault)
+            try:
+                graph.engine.purger.attempt()
+                is_over = graph.vfs.operations <= number and not graph.engine.purger.failure
+                graph.vfs.faults.at.clear()
+                is_reported = graph.engine.purger.attempt()
+                assert is_reported or graph.engine.failure, (seed, step)
+                assert not is_reported or not traces(graph.vfs, MARKERS), (seed, step)
+            except Crashed:
+                is_over = False
+            graph = Graph(graph.vfs.crash(filler=Filler.ZEROS))
+            assert graph(NODES.format("")) == expected, (seed, step)
+            graph.engine.close()
+            assert not traces(graph.vfs, MARKERS) and not check("/db", vfs=graph.vfs).problems, (seed, step)
+            if is_over:
+                break
+        assert step > 50
+
+
+def test_a_full_disk_and_a_hold_leave_the_erasure_pending_and_say_why():
+    graph, secret = filled(1, 4)
+    erase(graph, secret)
+    states = "CALL db.erasures() YIELD state, waiting_for"
+    graph.vfs.faults.capacity_bytes = graph.vfs.used_bytes()
+    with pytest.raises(DeadlineExceeded, match=r"this store: .*(full|space)"):
+        graph("CALL db.awaitErasures(0.01)")
+    graph.vfs.faults.capacity_bytes = None
+    with Hold(graph.vfs, "/db", [path.removeprefix("/db/") for path in traces(graph.vfs, MARKERS)]):
+        assert not graph.engine.purger.attempt()
+        assert graph(states) == [
+            ("pending", ["this store: Another process, such as a backup, still reads an earlier checkpoint."])
+        ]
+    graph("CALL db.awaitErasures()")
+    assert graph(states) == [("purged", [])] and not traces(graph.vfs, MARKERS)
+
+
+def test_a_request_that_is_retried_after_a_purge_does_not_run_twice():
+    graph = Graph(MemoryVfs())
+    origin = Origin("ada", request=f"first{FINGERPRINT}quixotic")
+    [(id,)] = graph("CREATE (n {text: 'Zanzibar'}) RETURN id(n)", origin)
+    graph("CREATE (:Other)", other := Origin("ada", request="second", answer=b"similar to Zanzibar"))
+    erase(graph, [id])
+    graph.engine.close()
+    for checkpoint in [path for path in graph.vfs.files() if "/snapshot-" in path]:
+        graph.vfs.remove(checkpoint)  # so that only the redacted log knows the requests
+    graph = Graph(graph.vfs)
+    for again in (origin, other):
+        with pytest.raises(DuplicateRequest):
+            graph("CREATE (:Other)", again)
+    assert graph("MATCH (n) RETURN count(n)") == [(1,)] and not traces(graph.vfs, MARKERS)
+
+
+def test_writers_and_other_erasures_go_on_beside_a_purge(tmp_path):
+    with memoradb.open(tmp_path) as db:
+        db.execute(
+            "UNWIND range(1, 2000) AS i CREATE (:N {i: i, text: CASE WHEN i < 7 THEN 'Zanzibar' ELSE 'n' + i END})"
+        )
+        is_done, written = threading.Event(), []
+
+        def write():
+            while not is_done.is_set():
+                written.append(db.execute("CREATE (n:W) RETURN id(n)").rows[0][0])
+
+        def erase_one(i):
+            db.execute("MATCH (n:N {i: $i}) CALL db.erase(n) YIELD erasure RETURN erasure", {"i": i})
+            db.execute("CALL db.awaitErasures(60)")
+
+        with ThreadPoolExecutor(5) as pool:
+            writers = [pool.submit(write) for _ in range(2)]
+            try:
+                list(pool.map(erase_one, range(1, 7)))
+            finally:
+                is_done.set()
+            assert [writer.result() for writer in writers] == [None, None]
+        assert sorted(written) == [id for (id,) in db.execute("MATCH (n:W) RETURN id(n) ORDER BY id(n)").rows]
+        assert [tuple(row) for row in db.execute("CALL db.erasures() YIELD erasure, state").rows] == [
+            (i, "purged") for i in range(1, 7)
+        ]
+        assert not traces(tmp_path, MARKERS)
+    assert not check(str(tmp_path)).problems
