@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import hashlib
 import os
-import subprocess
 from typing import Final
 
 from msgspec import Struct
@@ -46,8 +45,10 @@ class KeySource(Struct, frozen=True, omit_defaults=True):
     def __repr__(self) -> str:
         return "KeySource(...)"
 
-    def read(self, stdin: int | None = subprocess.DEVNULL) -> bytes | None:
-        """Return the key without final line breaks, or None if there is no source. ``stdin`` is a command's input.
+    def read(self, may_read_input: bool = False) -> bytes | None:
+        """Return the key without final line breaks, or None if there is no source.
+
+        A command gets no standard input unless ``may_read_input``, since hooks and MCP are using that.
 
         Raises:
             ConfigurationError: there are several sources, or the source fails or is empty.
@@ -58,7 +59,7 @@ class KeySource(Struct, frozen=True, omit_defaults=True):
         if self.file is not None:
             key = _from_file(self.file)
         elif self.command is not None:
-            key = _from_command(self.command, stdin)
+            key = _from_command(self.command, may_read_input)
         elif self.keyring is not None:
             key = from_keyring(self.keyring)
         if key is None:
@@ -77,7 +78,10 @@ def _from_file(path: str) -> bytes:
         raise ConfigurationError(f"The key file cannot be read: {error.strerror}.") from None
 
 
-def _from_command(command: str, stdin: int | None) -> bytes:
+def _from_command(command: str, may_read_input: bool) -> bytes:
+    import subprocess  # takes as long as the rest of unlocking
+
+    stdin = None if may_read_input else subprocess.DEVNULL
     try:
         done = subprocess.run(
             command, shell=True, stdin=stdin, capture_output=True, check=True, timeout=COMMAND_SECONDS

@@ -15,4 +15,4 @@ def read_key(
 ) -> bytes | None:
     """Return the key from the given source, else from the environment, else None. Raises like ``KeySource.read``."""
     given = KeySource.of(key, None if file is None else os.fspath(file), command)
-    return (given or KeySource.in_environment(VARIABLE)).read(stdin=None)
+    return (given or KeySource.in_environment(VARIABLE)).read(may_read_input=True)
