@@ -118,9 +118,9 @@ def _convert(vfs: Vfs, path: str, uuid: str, ciphers: list[Cipher], key: bytes, 
     _seal_history(vfs, path, uuid, recover(vfs, path, uuid, postpones=True)[1], cipher)
     if vfs.list(f"{past}/log"):
         reader = LogReader(vfs, f"{past}/log", uuid, read_superblock(vfs, past))
-        for _ in reader.records():
+        for _ in reader.stream():
             pass
-        _seal_history(vfs, past, uuid, reader, cipher)
+        _seal_history(vfs, past, uuid, reader, cipher, is_past=True)
     _remove_temporary(vfs, questions := f"{path}/questions")
     for file in (f"{questions}/{name}" for name in vfs.list(questions) if name.endswith(".jsonl")):
         vfs.write_atomically(file, cipher.seal_lines(unsealed_lines(vfs.read(file))))
@@ -129,14 +129,15 @@ def _convert(vfs: Vfs, path: str, uuid: str, ciphers: list[Cipher], key: bytes, 
     write_slot(vfs, path, KeySlot.wrapping([cipher], key, salt))
 
 
-def _seal_history(vfs: Vfs, path: str, uuid: str, reader: LogReader, cipher: Cipher) -> None:
+def _seal_history(vfs: Vfs, path: str, uuid: str, reader: LogReader, cipher: Cipher, is_past: bool = False) -> None:
     """Seal the log that ``reader`` has read to its end, and the checkpoints."""
 
     def sealed(record: Record) -> bytes | None:
         payload = contents(record.payload)
         return None if payload.startswith(PAYLOAD_MARK + cipher.id) else cipher.seal(unsealed(payload))
 
-    with closing(LogWriter(vfs, f"{path}/log", uuid, reader, superblock=path)) as writer:
+    superblock = None if is_past else path  # that of a past says how far it is verified, and must stay
+    with closing(LogWriter(vfs, f"{path}/log", uuid, reader, superblock=superblock)) as writer:
         end = writer.begin_segment()
         writer.mark()
         writer.rewrite(end.segment, sealed)
