@@ -2,6 +2,8 @@
 
 import gc
 import json
+import os
+import shutil
 import subprocess
 import sys
 from contextlib import closing, suppress
@@ -15,15 +17,18 @@ import memoradb
 from memoradb.cluster.local import LocalCluster, wait_for
 from memoradb.core.errors import ConfigurationError, CorruptionError, MemoryLimitExceeded, MissingExtra, StorageError
 from memoradb.core.keys import KeySource
+from memoradb.core.payloads import contents
 from memoradb.database import open_here
 from memoradb.memory.activity.question_log import Asked, QuestionLog
 from memoradb.server.app import running
 from memoradb.server.config import ServerConfig
 from memoradb.sharing.leaving import dismiss
-from memoradb.storage.disk.cipher import PIECE_BYTES, Cipher, SealedBytes, SealedFile
+from memoradb.storage.disk.cipher import PIECE_BYTES, Cipher, SealedBytes, SealedFile, unsealed, unsealed_lines
 from memoradb.storage.disk.vfs import RealVfs
 from memoradb.storage.disk.vfs_memory import Crashed, Fault, MemoryVfs
 from memoradb.storage.engine import Engine
+from memoradb.storage.log.place import place_of, segments
+from memoradb.storage.log.reader import LogReader
 from memoradb.storage.opening.check import check
 from memoradb.storage.opening.directory import unlock
 from memoradb.storage.opening.encrypting import encrypt, rekey
@@ -340,3 +345,58 @@ def test_a_reader_process_gets_the_data_key_from_its_server(tmp_path, monkeypatc
         wait_for(lambda: server.endpoint.readers.ready, "a reader")
         with memoradb.connect(config.wire_url()) as client:
             assert len(client.execute(READ).rows) == 2 and server.endpoint.readers.answered == 1
+
+
+def decrypted(path, uuid):
+    """Return a disk with all that the key reveals of a store."""
+    disk = MemoryVfs()
+    files = list(files_of(path).items())
+    found = [bytes(SealedBytes(memoryview(data), name)[:]) for name, data in files if name.endswith(".bin")]
+    found += [unsealed_lines(data) for name, data in files if name.endswith(".jsonl")]
+    first = min(segments(RealVfs(), f"{path}/log"), key=lambda found: found[0].number)[0]
+    reader = LogReader(RealVfs(), f"{path}/log", uuid, None, place_of(first))
+    found += [unsealed(contents(record.payload)) for record in reader.records()]
+    for number, data in enumerate(found):
+        disk.write_atomically(f"/{number}", data)
+    return disk
+
+
+@pytest.mark.parametrize("is_converted", [False, True])
+def test_erasure_removes_what_the_key_would_reveal_and_writes_no_plain_text(is_converted, tmp_path):
+    with memoradb.open(path := tmp_path / "db", key=None if is_converted else KEY) as db:
+        db.execute("CREATE (:Note {text: 'a wombat digs'}), (:Quokka {quokka: 'a quokka sings'})")
+        db.checkpoint()
+        with closing(QuestionLog(db.storage)) as log:
+            log.add(Asked(1, "quokka", "recall", {"query": "wombat?"}))
+    if is_converted:
+        encrypt(RealVfs(), str(path), KeySource.of(KEY))
+    with memoradb.open(path, key=KEY) as db:
+        assert len(traces(decrypted(path, db.storage.uuid), ["wombat"])) >= 3
+        db.execute("MATCH (n:Note) CALL db.erase(n) YIELD erasure RETURN erasure")
+    with memoradb.open(path, key=KEY) as db:
+        revealed = decrypted(path, db.storage.uuid)
+        assert traces(revealed, ["a quokka sings"]) and not traces(revealed, ["wombat"])
+    assert check(str(path)).ok and not traces(path, [*MARKERS, "wombat"])
+
+
+def test_a_history_that_begins_at_a_checkpoint_can_be_encrypted(tmp_path):
+    with memoradb.open(path := tmp_path / "db", history="1B") as db:
+        for _ in range(4):
+            db.execute(WRITE)
+            db.storage._log.begin_segment()
+            db.checkpoint()
+        db.storage._log.tend()
+    before = check(str(path))
+    assert segments(RealVfs(), f"{path}/log")[0][0].number > 1
+    run("encrypt", "--data", path, "--key-file", tmp_path / "key")
+    after = check(str(path))
+    assert after.ok and after.state_hash == before.state_hash and not traces(path, MARKERS)
+
+
+def test_the_past_that_a_member_had_fetched_is_encrypted_too(tmp_path):
+    fill(path := tmp_path / "db")
+    shutil.copytree(path / "log", path / "past" / "log")
+    shutil.copy(path / "superblock-0.json", path / "past")
+    run("encrypt", "--data", path, "--key-file", tmp_path / "key")
+    assert check(str(path)).ok and not traces(path, MARKERS)
+    assert sorted(os.listdir(path / "past")) == ["log", "superblock-0.json"]
