@@ -1,6 +1,6 @@
 """Measures commits, bulk loads, startup, checkpoint pauses, historical reads and memory use.
 
-    make bench-storage [ONLY=commit,bulk,open,pause,past,memory]
+    make bench-storage [ONLY=commit,bulk,open,pause,past,purge,memory]
 
 Every section runs in its own processes. The peers are Python's SQLite and Ladybug, which is installed into
 ``.cache/peers`` on first use. The main database has 1M nodes and 10M relationships and is built once per run.
@@ -547,6 +547,51 @@ def as_of(folder: str, distance: int) -> dict[str, float]:
         present = median_us(lambda: database.execute(query).rows, 50) / 1e3
     shutil.rmtree(folder)
     return {"first": first, "again": again, "present": present}
+
+
+# --- erasure
+
+
+@section
+def purge(setup: Setup) -> list[Row]:
+    """Measure the purge of one erased memory against a check of the same store, in processor time."""
+    purged, checked = setup.run("purge_and_check", str(home("purge")), setup.size(50_000))
+    return [Row("purge of one of 50,000 memories, without the vector graph", purged, checked, "memoradb check", "s")]
+
+
+@part
+def purge_and_check(folder: str, count: int) -> tuple[float, float]:
+    import numpy as np
+
+    import memoradb
+    from memoradb.storage.engine import Engine
+    from memoradb.storage.opening.check import check
+
+    rng: Any = np.random.default_rng(5)
+    with memoradb.open(folder, durability="relaxed") as database:
+        for _ in range(count // 10):
+            database.memory.store_all([" ".join(f"w{word}" for word in row) for row in rng.zipf(1.3, (10, 16))])
+        embed = (
+            "UNWIND range(0, size($vectors) - 1) AS i MATCH (m:Memory) WHERE id(m) = $first + i SET m.v = $vectors[i]"
+        )
+        for first in range(0, count, 1_000):
+            database.execute(embed, {"first": first, "vectors": rng.random((1_000, 384), np.float32)})
+        database.execute("MATCH (m:Memory) WITH m LIMIT 1 CALL db.erase(m) YIELD nodes RETURN nodes")
+    times: list[tuple[float, float]] = []
+    for _ in range(ROUNDS):
+        shutil.copytree(folder, copy := f"{folder}-copy")
+        engine = Engine.open(copy, background=False)
+        engine.purger.again()
+        began = time.process_time()
+        engine.purger.run()
+        purged = time.process_time() - began
+        engine.close()
+        began = time.process_time()
+        assert check(copy).ok
+        times.append((purged, time.process_time() - began))
+        shutil.rmtree(copy)
+    shutil.rmtree(folder)
+    return statistics.median(one for one, _ in times), statistics.median(other for _, other in times)
 
 
 # --- memory

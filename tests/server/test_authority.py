@@ -118,6 +118,16 @@ def test_roles_and_tokens_are_limited_to_their_spaces(team: Served, url: str, tm
             assert client.execute(seen).column("space") == spaces
 
 
+def test_erasing_needs_its_own_privilege(team: Served, url: str) -> None:
+    erase = "CREATE (n) WITH n CALL db.erase(n) YIELD nodes RETURN nodes"
+    with signed_in(url, "ada") as ada:
+        with pytest.raises(MemoraDBError, match="privilege ERASE"):
+            ada.execute(erase)
+        team.database.execute("GRANT ERASE ON GRAPH * TO PUBLIC")
+        assert ada.execute(erase).value() == 1
+        assert ada.execute("CALL db.erasures() YIELD principal").value() == "ada"
+
+
 def test_a_new_password_must_be_changed_first(team: Served, url: str) -> None:
     team.database.execute("ALTER USER ada SET PASSWORD 'provisional'")
     with signed_in(url, "ada", "provisional") as ada:

@@ -18,6 +18,7 @@ from tests.ports import free_port
 from tests.storage.stored import sample_users
 from tests.storage.stored.sample_database import dump
 from tests.storage.stored.sample_memories import KEY, answers
+from tests.traces import traces
 
 STORED = Path(__file__).parent / "stored"
 
@@ -54,6 +55,33 @@ def test_an_encrypted_database_opens_with_its_key(tmp_path, monkeypatch):
     monkeypatch.setenv("MEMORADB_KEY", "the key of the sample")
     assert list(map(json.loads, dump(str(tmp_path / "sample")))) == expected
     assert check(str(tmp_path / "sample")).ok
+
+
+def test_a_database_with_redacted_records_and_a_pending_erasure_is_purged(tmp_path):
+    expected = unpack("erased-killed", tmp_path)
+    assert traces(tmp_path, ["zanzib"]) and not traces(tmp_path, ["quixot"])
+    assert list(map(json.loads, dump(str(tmp_path / "sample")))) == expected
+    assert not traces(tmp_path, ["zanzib"]) and check(str(tmp_path / "sample")).ok
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("name", ["67932ab-killed", "14e83bd-closed"])
+def test_a_database_of_an_earlier_version_can_be_erased_from(name, tmp_path):
+    unpack(name, tmp_path)
+    (directory,) = {path.parent for path in tmp_path.rglob("log") if path.is_dir()}
+    with memoradb.open(directory) as db:
+        nodes = dict(db.execute("MATCH (n) RETURN elementId(n), properties(n)").rows)
+        texts = {
+            id: max((v for v in held.values() if type(v) is str), key=len, default="") for id, held in nodes.items()
+        }
+        text = max(texts.values(), key=len)[:40]
+        gone = [id for id, held in nodes.items() if any(type(v) is str and text in v for v in held.values())]
+        assert traces(directory, [text])
+        db.execute("CALL db.erase($ids)", {"ids": gone})
+    assert not traces(directory, [text]) and check(str(directory)).ok
+    with memoradb.open(directory) as db:
+        left = dict(db.execute("MATCH (n) RETURN elementId(n), properties(n)").rows)
+    assert repr(left) == repr({id: held for id, held in nodes.items() if id not in gone})
 
 
 def is_allowed(port, token, query):
