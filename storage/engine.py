@@ -20,7 +20,7 @@ from collections.abc import Callable, Generator, Iterable
 from contextlib import contextmanager, nullcontext, suppress
 from functools import partial
 from itertools import count
-from typing import Final, TypeVar
+from typing import TYPE_CHECKING, Final, TypeVar
 from weakref import ref
 
 from memoradb.core import signals
@@ -47,8 +47,6 @@ from .changeset.origin import SALT_BYTES, salted
 from .checkpoint.checkpointer import Checkpointer, CheckpointLog
 from .checkpoint.retention import Retention
 from .disk.vfs import Lock, RealVfs, Vfs
-from .erasure.purger import Purger
-from .erasure.receipts import check_numbers
 from .history import Answered, History
 from .history.joined_records import JoinedRecords
 from .history.memory_records import MemoryRecords
@@ -81,7 +79,10 @@ from .transactions.transaction import (
 )
 from .transactions.validation import check_commit
 from .transactions.writer_lock import WriterLock
-from .view import Statistics
+from .view import ERASURES, Statistics
+
+if TYPE_CHECKING:
+    from .erasure.purger import Purger
 
 PACED_BYTES_MIN = 64 << 10
 """Log bytes from which a commit lets a server answer reads while it is applied."""
@@ -196,7 +197,9 @@ class Engine:
                 members=members,
             )
             self.checkpointer.cipher = self.cipher
-        self.purger = Purger(self, self._log)
+        self._purger: Purger | None = None
+        self._making_purger = threading.RLock()
+        self._set_up_purger: Callable[[Purger], None] = lambda _: None
         if self._log is not None:
             self._log.expect(self.writer_lock.present)
             self._idle = IdleWatch(self._log, self._clock)
@@ -618,7 +621,9 @@ class Engine:
             raise store_replaced()
         if (origin := changeset.origin) is not None:
             self._check_new(origin)
-        if changeset.notes:
+        if changeset.notes and ERASURES in dict(changeset.notes):
+            from .erasure.receipts import check_numbers
+
             check_numbers(self.store.notes, changeset.notes)
         check_commit(self.store, transaction, changeset if indexes is None else indexes.catch_up())
         past, sequencer = self.memory_records, self._sequencer
@@ -714,7 +719,7 @@ class Engine:
 
     def _published(self) -> None:
         self.history.published()
-        if self.store.notes:
+        if ERASURES in self.store.notes:
             self.purger.touch()
 
     def follow(self, changes: Iterable[tuple[int, int, int, bytes]]) -> None:
@@ -766,6 +771,30 @@ class Engine:
             with self._timing:
                 self.store, self._appended = store, store.position
             self.memory.measure(store)
+
+    @property
+    def purger(self) -> Purger:
+        """What removes erased elements from the files. Most databases never need it, so it is made on first use."""
+        with self._making_purger:
+            if self._purger is None:
+                from .erasure.purger import Purger
+
+                self._purger = Purger(self, self._log)
+                self._set_up_purger(self._purger)
+            return self._purger
+
+    def set_up_purger(self, set_up: Callable[[Purger], None]) -> None:
+        """Call ``set_up`` with the purger, as soon as there is one or anything has been erased."""
+        with self._making_purger:
+            self._set_up_purger = set_up
+            if self._purger is not None:
+                set_up(self._purger)
+        self._published()
+
+    def finish_purge(self) -> None:
+        """Run a pending purge, and start no more."""
+        if not self._closed and ERASURES in self.store.notes:
+            self.purger.finish()
 
     def private_store(self) -> GraphStore:
         """Rebuild the published state from the files."""
@@ -896,8 +925,7 @@ class Engine:
                 self._close()
 
     def _close(self) -> None:
-        if not self._closed:
-            self.purger.finish()
+        self.finish_purge()
         if self.store.builder is not None:
             self.store.builder.stop()
         if self._idle is not None:

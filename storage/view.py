@@ -11,7 +11,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping, Sequence
 from contextlib import AbstractContextManager
 from enum import Enum, IntEnum
-from typing import TYPE_CHECKING, Any, Literal, Protocol, TypeAlias, TypeVar
+from typing import TYPE_CHECKING, Any, Final, Literal, Protocol, TypeAlias, TypeVar
 from zlib import crc32
 
 import numpy as np
@@ -37,6 +37,9 @@ if TYPE_CHECKING:
 
 Number = TypeVar("Number", np.int64, np.float64)
 """The numeric types that ``neighbour_sums`` supports."""
+
+ERASURES: Final = "erasures"
+"""The note with the number of the latest erasure; see ``erasure.receipts``."""
 
 
 class Direction(IntEnum):

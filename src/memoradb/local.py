@@ -32,6 +32,7 @@ if TYPE_CHECKING:
     from memoradb.memory.layer import MemoryLayer
     from memoradb.memql.changes import CommittedChanges
     from memoradb.memql.procedures.registry import Procedure
+    from memoradb.storage.erasure.purger import Purger
 
 
 class LocalBackend:
@@ -77,9 +78,7 @@ class LocalBackend:
         self.query_engine.procedures.further["backup"] = partial(
             _backup_procedures, engine, self.question_log, self.backup_offers
         )
-        engine.purger.blank_questions = self.question_log.blank
-        if engine.store.builder is not None:  # otherwise the engine runs no threads
-            engine.purger.start()
+        engine.set_up_purger(partial(_set_up_purger, engine, self.question_log))
 
     def resume_models(self) -> None:
         """Start the models that the graph's notes name. A member calls this when the notes change."""
@@ -170,7 +169,7 @@ class LocalBackend:
             if not self._closed:
                 with self.closing:
                     self._closed = True
-                    self.storage.purger.finish()  # it needs the recorded questions
+                    self.storage.finish_purge()  # it needs the recorded questions
                     self.question_log.close()
                     self.storage.close()
 
@@ -192,6 +191,12 @@ def _memory_layer(
     from memoradb.memory.layer import MemoryLayer
 
     return MemoryLayer(embedder(), log, engine)
+
+
+def _set_up_purger(engine: Engine, log: QuestionLog, purger: Purger) -> None:
+    purger.blank_questions = log.blank
+    if engine.store.builder is not None:  # otherwise the engine runs no threads
+        purger.start()
 
 
 def _access_procedures() -> Iterable[Procedure]:

@@ -13,8 +13,8 @@ from memoradb.core.columns import IntArray
 from memoradb.core.errors import WriteConflict
 from memoradb.core.values import Value
 
-LATEST: Final = "erasures"
-"""The note with the number of the latest erasure."""
+from ..view import ERASURES
+
 _PREFIX: Final = "erasure."
 
 
@@ -38,7 +38,7 @@ class Erased(Struct, frozen=True):
 
 def latest(notes: Mapping[str, Any]) -> int:
     """Return the number of the latest erasure, or 0."""
-    return notes.get(LATEST, 0)
+    return notes.get(ERASURES, 0)
 
 
 def erasures(notes: Mapping[str, Any], after: int = 0) -> list[Erasure]:
@@ -60,7 +60,7 @@ def receipt(notes: Mapping[str, Value], new: Erasure) -> tuple[Erasure, dict[str
     note = [new.time_us, new.principal, new.reason, *(ids.astype("<i8").tobytes() for ids in (nodes, relationships))]
     return replace(new, number=number, nodes=nodes, relationships=relationships), {
         f"{_PREFIX}{number}": note,
-        LATEST: number,
+        ERASURES: number,
     }
 
 

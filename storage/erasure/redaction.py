@@ -18,8 +18,8 @@ from memoradb.core.payloads import contents
 
 from ..changeset import Changeset, NewNodes, NewRelationships, decode, encode
 from ..changeset.origin import decode_origin, encode_origin, join, split
-from ..view import Element
-from .receipts import LATEST, Erased
+from ..view import ERASURES, Element
+from .receipts import Erased
 
 
 def redacted(payload: bytes, erased: Erased) -> bytes | None:
@@ -52,7 +52,7 @@ def _touches(changeset: Changeset, erased: Erased) -> bool:
     named += [(_of(erased, put.element), put.ids.tolist()) for put in changeset.properties]
     named += [(nodes, ids.tolist()) for ids in (changeset.delete_nodes, *(put.ids for put in changeset.labels))]
     named.append((relationships, changeset.delete_relationships.tolist()))
-    return any(not gone.isdisjoint(ids) for gone, ids in named) or any(name == LATEST for name, _ in changeset.notes)
+    return any(not gone.isdisjoint(ids) for gone, ids in named) or any(name == ERASURES for name, _ in changeset.notes)
 
 
 def without(changeset: Changeset, erased: Erased) -> Changeset:

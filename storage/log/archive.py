@@ -9,7 +9,7 @@ from __future__ import annotations
 import threading
 from collections.abc import Callable, Mapping
 from itertools import pairwise
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
 from memoradb.core.errors import CorruptionError, ForeignDirectory
 
@@ -17,8 +17,10 @@ from ..disk.holds import remove_unless_held
 from ..disk.vfs import Vfs, unless_in_use
 from .place import segments
 from .record import decode
-from .rewrite import Change, rewrite_segment
 from .segment import SegmentHeader, compress, decode_header, segment_name, segment_numbers
+
+if TYPE_CHECKING:
+    from .rewrite import Change
 
 RECORDS_AT_ONCE: Final = 64
 """Records verified between pauses that let other threads acquire the GIL."""
@@ -109,6 +111,8 @@ class Archive:
 
     def rewrite(self, before_segment: int, change: Change) -> None:
         """Rewrite the segments before a number, oldest first; see ``rewrite_segment``."""
+        from .rewrite import rewrite_segment
+
         for number in range(self.oldest, before_segment):
             with self._lock:
                 path = f"{self._directory}/{segment_name(number)}"

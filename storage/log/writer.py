@@ -10,7 +10,7 @@ from __future__ import annotations
 import threading
 import time
 from collections.abc import Callable
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
 from memoradb.core.errors import ConfigurationError, ReadOnlyDatabase, StorageError
 from memoradb.core.limits import RECORD_BYTES_MAX, SEGMENT_BYTES_FIRST
@@ -25,8 +25,10 @@ from .open_segment import OpenSegment
 from .place import LogPlace, segments
 from .reader import LogReader
 from .record import ALIGNMENT, ENTRIES, HEADER_BYTES, RecordKind, encode, payload_digest
-from .rewrite import Change
 from .superblock import NAMES, Superblock, replace_damaged, write_superblock
+
+if TYPE_CHECKING:
+    from .rewrite import Change
 
 REST_SECONDS: Final = 0.0005
 """Seconds that background work sleeps between steps, so that committers can acquire the GIL."""

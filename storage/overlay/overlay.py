@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
 import numpy as np
 from msgspec.structs import replace
@@ -33,7 +33,6 @@ from memoradb.core.values import Value
 from memoradb.core.vector_columns import VectorColumn
 
 from ..changeset import Changeset
-from ..erasure.receipts import Erasure, receipt
 from ..graph.bitmaps import bitmap_of
 from ..memory_limit import NODE_BYTES, PATCH_BYTES, RELATIONSHIP_BYTES, VALUE_BYTES, MemoryShare
 from ..store.constraints import check_view
@@ -42,6 +41,9 @@ from .changes import NodeChunk, RelationshipChunk, Savepoint
 from .resolve import changeset_of, write_set_of
 from .view import OverlayView
 from .write_set import WriteSet
+
+if TYPE_CHECKING:
+    from ..erasure.receipts import Erasure
 
 
 class Overlay(OverlayView):
@@ -244,6 +246,8 @@ class Overlay(OverlayView):
 
     def record_erasure(self, erasure: Erasure) -> Erasure | None:
         """See ``GraphWriter.record_erasure``."""
+        from ..erasure.receipts import receipt
+
         attached = self.base.store.attached(erasure.nodes, self.base.relationships_top)
         erasure = replace(erasure, relationships=np.union1d(erasure.relationships, attached))
         if (found := receipt(self.base.notes | self.changes.notes, erasure)) is None:

@@ -144,7 +144,7 @@ FUTURE_MANIFEST = FUTURE.replace(b'"crc32c":0', b'"crc32c":%d' % crc32c(FUTURE))
 @pytest.mark.parametrize(
     ("path", "data"),
     [
-        ("/db/memoradb.json", b'{"format": 3, "uuid": "%s"}' % UUID.encode()),
+        ("/db/memoradb.json", b'{"format": 99, "uuid": "%s"}' % UUID.encode()),
         ("/db/metadata/snapshot-000099.json", FUTURE_MANIFEST),
     ],
 )

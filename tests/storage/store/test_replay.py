@@ -34,9 +34,11 @@ SCRIPT = """
 import sys
 from tests.storage import workload
 from memoradb.core.clock import ManualClock
+from memoradb.core.rng import SeededRandom
 from memoradb.storage.engine import Engine
 if sys.argv[2] == "write":
     engine = Engine.open(sys.argv[1], new_uuid=lambda: workload.UUID, clock=ManualClock(), background=False)
+    engine.random = SeededRandom(1)
     for step in workload.STEPS:
         if callable(step):
             workload.commit(engine, step)
