@@ -29,8 +29,9 @@ async def following(
         yield None
         return
     path = on_disk(directory)
-    connect = partial(Backup(config.backup, key=config.backup_key).connect, path, gentle=True)
-    follower = Follower(path, connect, committed, keep=config.backup_keep)
+    backup = Backup(config.backup, key=config.backup_key)
+    connect = partial(backup.connect, path, gentle=True)
+    follower = Follower(path, connect, committed, location=backup.location, keep=config.backup_keep)
     with suppress(TargetUnavailable, DiskFull):
         await asyncio.to_thread(connect, retries=False)
     follower.start()

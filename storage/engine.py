@@ -273,6 +273,7 @@ class Engine:
             with signals.allowed():  # a key's command can take long
                 _cipher = unlock(vfs, path, key, creates=True)
             vfs.make_directory(f"{path}/log")
+            vfs.make_directory(f"{path}/metadata")  # for the records of backups, which another user may run
             clock = clock or SystemClock()
             began = clock.monotonic_ns()
             with fence(vfs, path, lock), signals.allowed():  # it can take long, and only reads

@@ -10,6 +10,8 @@ from ..log.superblock import read_superblocks
 from .manifest import Manifest
 
 PAST: Final = "past"
+UNPURGED: Final = "unpurged"
+"""An empty file in ``past/``: it has received something since it was last purged of erased data."""
 
 
 def past_end(vfs: Vfs, path: str) -> int:

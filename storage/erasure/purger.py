@@ -13,6 +13,7 @@ from __future__ import annotations
 import logging
 import threading
 from collections.abc import Callable
+from contextlib import AbstractContextManager, nullcontext
 from typing import TYPE_CHECKING, Final, Protocol
 
 import msgspec
@@ -20,6 +21,7 @@ import msgspec
 from memoradb.core.cancellation import uninterrupted
 from memoradb.core.errors import MemoraDBError, ReadOnlyDatabase, StorageError
 
+from ..checkpoint.beginning import PAST, UNPURGED
 from ..checkpoint.manifest import manifest_numbers
 from ..disk.purged import forget_purged, read_purged, write_purged
 from .receipts import Erased, latest
@@ -42,6 +44,8 @@ _log: Final = logging.getLogger("memoradb.storage")
 class PurgedLog(Protocol):
     """What a purge needs of the log."""
 
+    takes_checkpoints: bool
+
     def begin_segment(self) -> LogPlace: ...
 
     def rewrite(self, before_segment: int, change: Change) -> None: ...
@@ -52,15 +56,20 @@ class _Scrubbed(msgspec.Struct, frozen=True):
 
     number: int
     erased: Erased
+    ever_erased: Erased
     checkpoint: int
-    segment: int
+    place: LogPlace
 
 
 class Purger:
     """Purges one open database, in a thread that exists only while an erasure is pending."""
 
     def __init__(self, engine: Engine, log: PurgedLog | None) -> None:
-        self._engine, self._log = engine, log
+        self._engine, self.log = engine, log
+        self.borrow: Callable[[], AbstractContextManager[object]] = nullcontext
+        """Keeps a member's voter away from the full segments and ``past/``."""
+        self._is_outdated = False
+        """Whether ``again`` was called since the latest purge began."""
         self._working = threading.Lock()
         self._starting = threading.Lock()
         self._stopping = threading.Event()
@@ -73,12 +82,14 @@ class Purger:
         self.blank_questions: Callable[[], None] = self._remove_questions
         self.listeners: list[Callable[[], None]] = []
         """Called when the files are clean, to drop what was cached from them."""
-        self.copies: list[Callable[[int], list[str]]] = []
+        self.copies: list[Callable[[int], list[str]]] = [self._backups]
         """Each is given the number of an erasure, and names the members or backups that still hold its elements."""
 
     @property
     def purged(self) -> int:
         """The number of the latest erasure of which the local files are clean."""
+        if self._is_outdated:
+            return 0
         if self._purged is None:
             engine = self._engine
             found = 0 if engine.path is None else read_purged(engine.vfs, engine.path)
@@ -97,6 +108,12 @@ class Purger:
         here = [f"this store: {self.failure}" if self.failure else "this store"] if number > self.purged else []
         return here + [name for copy in self.copies for name in copy(number)]
 
+    def _backups(self, number: int) -> list[str]:
+        from ..disk.backup_targets import known_targets, pending_targets
+
+        path = self._engine.path
+        return [] if path is None else pending_targets(known_targets(self._engine.vfs, path), number)
+
     def start(self) -> None:
         """Purge in the background from now on."""
         self._is_started = True
@@ -111,11 +128,8 @@ class Purger:
                     self._thread.start()
 
     def again(self) -> None:
-        """Purge all erasures once more, because files are about to arrive from another copy."""
-        with self._working:
-            if (path := self._engine.path) is not None:
-                forget_purged(self._engine.vfs, path)
-            self._purged, self._scrubbed = 0, None
+        """Purge all erasures once more, because files have arrived from another copy. This does not wait."""
+        self._is_outdated = True
         self.touch()
 
     def pause(self, seconds: float) -> None:
@@ -166,12 +180,15 @@ class Purger:
         with uninterrupted(), self._working:
             while self.is_due:
                 engine = self._engine
+                if self._is_outdated and engine.path is not None:
+                    forget_purged(engine.vfs, engine.path)
+                    self._purged, self._scrubbed, self._is_outdated = 0, None, False
                 number = self._purge_memory() if engine.path is None else self._purge_files(engine.path)
                 self.blank_questions()
                 engine.history.forget()
                 for listener in self.listeners.copy():
                     listener()
-                if engine.path is not None:
+                if engine.path is not None and not self._is_outdated:
                     write_purged(engine.vfs, engine.path, number)
                 self._purged, self._scrubbed, self.failure = number, None, None
 
@@ -186,25 +203,50 @@ class Purger:
         return number
 
     def _purge_files(self, path: str) -> int:
-        from .redaction import redacted
+        from ..log.cut import blanking_cut
         from .scrub import remove_checkpoints, scrub_beginning
 
-        engine, log, checkpointer = self._engine, self._log, self._engine.checkpointer
+        engine, log, checkpointer = self._engine, self.log, self._engine.checkpointer
         if log is None or checkpointer is None or engine.failure is not None:
             raise ReadOnlyDatabase(engine.failure or "The database is open for reading only.")
         done = self._scrubbed = self._scrubbed or self._scrub(log)
         with checkpointer.paused():
+            if not log.takes_checkpoints:  # its files would be taken for those of a removed checkpoint
+                raise StorageError("This member is receiving a checkpoint.")
             base = scrub_beginning(engine.vfs, path, done.erased, engine.cipher, done.checkpoint)
             engine.history.forget()
             clean = {number for number in manifest_numbers(engine.vfs, path) if number >= done.checkpoint}
             remove_checkpoints(engine.vfs, path, clean if base is None else clean | {base})
+        with self.borrow():
+            change, state = self._redacting(done.erased), done.place.group(0)
+            if state.term or state.hard_state:  # the log is a member's, or was restored from one
+                change = blanking_cut(engine.vfs, f"{path}/log", engine.uuid, engine.position, change)
+            log.rewrite(done.place.segment, change)
+            if engine.vfs.exists(f"{path}/{PAST}"):
+                self._purge_past(path, done.ever_erased)  # it may have grown since the last purge
+        return done.number
+
+    def _redacting(self, gone: Erased) -> Change:
+        from .redaction import redacted
 
         def change(record: Record) -> bytes | None:
-            new = redacted(record.payload, done.erased)
-            return new if new is None or engine.cipher is None else engine.cipher.seal(new)
+            new, cipher = redacted(record.payload, gone), self._engine.cipher
+            return new if new is None or cipher is None else cipher.seal(new)
 
-        log.rewrite(done.segment, change)
-        return done.number
+        return change
+
+    def _purge_past(self, path: str, gone: Erased) -> None:
+        from ..opening.past import Past
+        from .scrub import remove_checkpoints, scrub_beginning
+
+        engine, vfs, folder = self._engine, self._engine.vfs, f"{path}/{PAST}"
+        if vfs.exists(f"{folder}/metadata") or vfs.exists(f"{folder}/{UNPURGED}"):
+            base = scrub_beginning(vfs, folder, gone, engine.cipher)
+            vfs.make_directory(f"{folder}/metadata")
+            remove_checkpoints(vfs, folder, set() if base is None else {base})
+        Past(vfs, path, engine.uuid).rewrite(self._redacting(gone))
+        vfs.remove(f"{folder}/{UNPURGED}")
+        vfs.sync_directory(folder)
 
     def _scrub(self, log: PurgedLog) -> _Scrubbed:
         from .scrub import erased, scrub
@@ -212,17 +254,17 @@ class Purger:
         engine = self._engine
         assert engine.checkpointer is not None
         store = engine.private_store()
-        number, gone = latest(store.notes), erased(store, self.purged)
+        number, gone, ever_gone = latest(store.notes), erased(store, self.purged), erased(store)
         scrub(store, engine.checkpointer.give_way)
         for _ in range(int(PATIENCE_SECONDS / _SLICE_SECONDS) if self._is_started else 0):
             if not engine.open_transactions() or self._stopping.wait(_SLICE_SECONDS):
                 break
         engine.adopt(store)
-        segment = log.begin_segment().segment
+        place = log.begin_segment()
         manifest = engine.checkpointer.checkpoint(is_forced=True)
         if manifest is None:
             raise StorageError("No checkpoint can be written at the moment.")
-        return _Scrubbed(number, gone, manifest.number, segment)
+        return _Scrubbed(number, gone, ever_gone, manifest.number, place)
 
     def _remove_questions(self) -> None:
         """Without the memory layer, which can blank only their texts, remove the recorded questions."""

@@ -49,6 +49,15 @@ def boundaries(data: memoryview, path: str, start: int = 0) -> Iterator[Boundary
         start = found.offset
 
 
+def is_rewritten(data: memoryview, path: str) -> bool:
+    """Return whether an uncompressed segment has a record whose payload was replaced."""
+    header = decode_header(data, path)
+    offset = header.size
+    while (record := decode(data, offset, header.seed)) is not None and not record.is_replaced:
+        offset += record.size
+    return record is not None
+
+
 def _after(record: Record, segment: int, start: int) -> Boundary:
     entry = record.index, record.transaction, record.time_us, record.committed
     restarts = record.kind is RecordKind.CHECKPOINT

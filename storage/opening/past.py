@@ -8,13 +8,14 @@ Neither recovery nor consensus uses it.
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
-from contextlib import suppress
+from contextlib import closing, suppress
+from typing import Final
 
 from msgspec.structs import replace
 
 from memoradb.core.errors import CorruptionError, StorageError
 
-from ..checkpoint.beginning import PAST, beginning, past_end
+from ..checkpoint.beginning import PAST, UNPURGED, beginning, past_end
 from ..checkpoint.manifest import Manifest, collect, map_data, newest_manifests, readable_manifests
 from ..checkpoint.packed import cold_cache
 from ..disk.vfs import Vfs
@@ -22,10 +23,13 @@ from ..log.groups import GroupState
 from ..log.place import place_before
 from ..log.reader import LogReader
 from ..log.record import Record
+from ..log.rewrite import Change
 from ..log.segment import segment_numbers
 from ..log.superblock import NAMES, Superblock, read_superblock, write_superblock
 from ..log.writer import LogWriter
 from .replicated import begin_anew, keep_piece, missing_files, sync_files
+
+_FAR: Final = 1 << 62
 
 
 class Past:
@@ -84,7 +88,13 @@ class Past:
     def keep_piece(self, manifest: Manifest, part: str, offset: int, data: bytes, is_last: bool) -> None:
         """Durably write the next piece of such a file."""
         hashed = next(file.hash for file in manifest.files if f"{PAST}/{file.path}" == part)
+        self._mark_unpurged()
         keep_piece(self._vfs, f"{self._path}/{part}", offset, data, hashed if is_last else None)
+
+    def _mark_unpurged(self) -> None:
+        if not self._vfs.exists(mark := f"{self._folder}/{UNPURGED}"):
+            self._vfs.make_directory(self._folder)
+            self._vfs.write_atomically(mark, b"")
 
     def begin_at(self, manifest: Manifest) -> range:
         """Start again from that checkpoint, whose files have arrived. Return the entries to fetch."""
@@ -108,7 +118,9 @@ class Past:
         """Append the first entries of those that are missing, and return the rest."""
         writer, goal = self._writer or self._open(), self._goal
         log = writer.group()
-        for record in records:
+        for count, record in enumerate(records):
+            if not count:
+                self._mark_unpurged()
             if record.index == log.index + 1 <= goal.index:
                 writer.commit(writer.append(record.payload, record.kind, term=record.term, time_us=record.time_us))
         writer.sync()
@@ -135,12 +147,21 @@ class Past:
             self._writer.restart(base.state)
         return self._writer
 
+    def rewrite(self, change: Change) -> None:
+        """Replace payloads in what has been fetched so far. See ``LogWriter.rewrite``."""
+        if segment_numbers(self._vfs.list(f"{self._folder}/log")):
+            self._goal = GroupState(0, _FAR)
+            with closing(self):
+                if (writer := self._open()).appended:
+                    writer.rewrite(writer.begin_segment().segment, change)
+
     def discard(self) -> None:
         """Remove what was fetched."""
         self._drop_log()
         if self._vfs.exists(self._folder):
             self._vfs.make_directory(f"{self._folder}/metadata")
             collect(self._vfs, self._folder, ())
+            self._vfs.remove(f"{self._folder}/{UNPURGED}")
 
     def _drop_log(self) -> None:
         self.close()

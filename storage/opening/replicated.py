@@ -26,6 +26,7 @@ from ..checkpoint.manifest import (
     verify_checkpoint,
     write_manifest,
 )
+from ..disk.purged import forget_purged
 from ..disk.vfs import Vfs
 from ..log.groups import GroupState, states_of
 from ..log.place import START
@@ -189,6 +190,7 @@ def mend(vfs: Vfs, path: str, uuid: str, loss: int) -> None:
         CorruptionError: the superblocks are damaged too, so this member's term and vote are unknown.
     """
     known = read_superblock(vfs, path)
+    forget_purged(vfs, path)  # other members may send the entries again as they were before an erasure
     whole = newest_intact(vfs, path)
     place = START if whole is None else whole.place
     reader = LogReader(vfs, f"{path}/log", uuid, start=place, verify=True)
@@ -281,6 +283,7 @@ def adopt(vfs: Vfs, path: str, manifest: Manifest, writer: LogWriter) -> Manifes
     """
     at = manifest.state
     sync_files(vfs, path, manifest)
+    forget_purged(vfs, path)  # the sender may not have purged it
     if writer.group().entry(at.index - 1) is not None:
         writer.cut(at.index - 1)  # the rest conflicts with the checkpoint, and would mislead a search by index
     number = max(manifest_numbers(vfs, path), default=0) + 1

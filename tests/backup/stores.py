@@ -133,9 +133,11 @@ class _Handler(BaseHTTPRequestHandler):
             objects[name] = sent
             return 200, b""
         if self.command == "POST":
-            name = ElementTree.fromstring(sent).findtext(".//{*}Key", "")
-            objects.pop(name, None)
-            return 200, f"<DeleteResult><Deleted><Key>{name}</Key></Deleted></DeleteResult>".encode()
+            names = [key.text for key in ElementTree.fromstring(sent).iterfind(".//{*}Key")]
+            for name in names:
+                objects.pop(name, None)
+            deleted = "".join(f"<Deleted><Key>{name}</Key></Deleted>" for name in names)
+            return 200, f"<DeleteResult>{deleted}</DeleteResult>".encode()
         if name:
             return (200, objects[name]) if name in objects else (404, b"")
         prefix = dict(parse_qsl(url.query)).get("prefix", "")

@@ -24,6 +24,7 @@ from memoradb.core.clock import ManualClock
 from memoradb.core.codec import compress
 from memoradb.core.errors import BackupError, Cancelled, ConfigurationError, DiskFull, MissingExtra, TargetUnavailable
 from tests.backup.stores import FaultyStore, environment, moto, private_tls, running
+from tests.backup.test_erasure import ERASE, MARKER, holds, waiting
 
 
 @pytest.fixture
@@ -83,6 +84,17 @@ def test_an_encrypted_backup_in_moto_is_restored(tmp_path):
         backup.restore(tmp_path / "copy")
     with memoradb.open(tmp_path / "copy") as copy:
         assert copy.execute("MATCH (n) RETURN n.text").value() == "kept"
+
+
+def test_an_object_store_follows_an_erasure(store, tmp_path):
+    with memoradb.open(tmp_path / "db") as db:
+        db.execute("CREATE (:Secret {text: $text})", {"text": MARKER})
+        db.backup("s3://bucket/notes")
+        assert holds(store)
+        db.execute(ERASE)
+    with memoradb.open(tmp_path / "db") as db:
+        db.backup("s3://bucket/notes")
+        assert not holds(store) and not waiting(db)
 
 
 def test_passing_faults_are_retried(store):

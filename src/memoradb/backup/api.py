@@ -11,8 +11,10 @@ from typing import Any, TypeAlias
 import msgspec
 
 from memoradb.core.clock import SystemClock
-from memoradb.core.errors import BackupError, ForeignDirectory, TargetUnavailable
+from memoradb.core.errors import BackupError, ForeignDirectory, MemoraDBError, TargetUnavailable
 from memoradb.memql.past import time_of
+from memoradb.storage.disk.backup_targets import forget_target, record_problem
+from memoradb.storage.disk.vfs import RealVfs
 from memoradb.storage.opening.directory import IDENTITY, refuse_inside
 
 from .encryption import change_key, unlock
@@ -99,8 +101,19 @@ class Backup:
         path = on_disk(directory)
         if keep is not None:
             Keep(keep, SystemClock())  # reject a bad value before the target is created
-        target = self.connect(path, gentle=gentle)
-        return back_up(path, target, keep=keep, progress=progress, committed=committed, gentle=gentle, repair=repair)
+        try:
+            to = self.connect(path, gentle=gentle)
+            return back_up(path, to, keep=keep, progress=progress, committed=committed, gentle=gentle, repair=repair)
+        except MemoraDBError as error:
+            record_problem(RealVfs(), path, self.location, error.message)
+            raise
+
+    def forget(self, directory: PathLike | None) -> None:
+        """Stop a database's erasures from waiting for this target, until its next backup. The target is not touched."""
+        if not forget_target(RealVfs(), on_disk(directory), self.location):
+            raise BackupError(
+                f"This database knows no backup at {self.location}.", hint="`db.erasures` names the pending targets."
+            )
 
     def restore(
         self,

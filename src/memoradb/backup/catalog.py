@@ -72,10 +72,18 @@ class Catalog(Struct, omit_defaults=True):
     """Data files by path, and others by ``STRETCH/path``. In a change, a file without pieces is removed."""
     runs: list[int] = field(default_factory=list)
     """The positions that recent single backups reached."""
+    begun_ns: int = 0
+    """The time of the first backup, which tells this one from others that were at its location. 0 if unknown."""
+    purged: int = 0
+    """The last erasure that no listed file has a trace of."""
+    rewritten: list[str] = field(default_factory=list)
+    """The values of ``Source.rewritten`` that the backup has followed."""
 
     def apply(self, change: Catalog) -> None:
         """Add a change. Its pieces extend a file, or replace it if they start at offset 0."""
         self.database, self.timeline = change.database or self.database, change.timeline or self.timeline
+        self.begun_ns, self.purged = change.begun_ns or self.begun_ns, change.purged or self.purged
+        self.rewritten = self.rewritten + change.rewritten
         self.stretches |= change.stretches
         self.runs = (self.runs + change.runs)[-RUNS_MAX:]
         for name, file in change.files.items():

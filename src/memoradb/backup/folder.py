@@ -14,7 +14,7 @@ from typing import Any, Final
 from memoradb.core.errors import DatabaseLocked, ForeignDirectory, TargetUnavailable
 from memoradb.storage.disk.vfs import RealVfs, replace_file, translate
 
-from .repository import DAMAGE_HINT, Damaged
+from .repository import DAMAGE_HINT, Damaged, Overtaken
 from .target import Stat
 from .work import rest
 
@@ -94,11 +94,14 @@ class Folder:
             self._vfs.make_directory(self.location)
             with suppress(OSError):
                 os.chmod(self.location, 0o700)
-        for name in iglob(f"*/.{'[0-9a-f]' * 32}.tmp", root_dir=self.location):
-            with suppress(OSError):
-                if os.path.getmtime(path := f"{self.location}/{name}") < time.time() - STALE_SECONDS:
-                    os.remove(path)
+        self._remove_temporary("*", time.time() - STALE_SECONDS)
         self._is_prepared = True
+
+    def _remove_temporary(self, folder: str, until: float) -> None:
+        for name in iglob(f"{folder}/.{'[0-9a-f]' * 32}.tmp", root_dir=self.location):
+            with suppress(OSError):
+                if os.path.getmtime(path := f"{self.location}/{name}") <= until:
+                    os.remove(path)
 
     def _store(self, name: str, data: bytes | memoryview, publish: Callable[[str, str], None]) -> bool:
         if not self._is_prepared:
@@ -121,6 +124,8 @@ class Folder:
             publish(temporary, path)
         except FileExistsError:
             return False
+        except FileNotFoundError:
+            raise Overtaken from None  # see ``delete``
         except OSError as error:
             raise translate(error, path) from error
         finally:
@@ -144,8 +149,14 @@ class Folder:
         return found
 
     def delete(self, names: Sequence[str]) -> None:
+        """Also remove the temporary objects from before this epoch, which a killed backup may have left."""
+        if kept := set(self.list("manifests")).difference(names):
+            with suppress(OSError):
+                self._remove_temporary("objects", os.path.getmtime(f"{self.location}/{min(kept)}"))
         for name in names:
             self._vfs.remove(f"{self.location}/{name}")
+        for folder in sorted({name.partition("/")[0] for name in names}):
+            self._vfs.sync_directory(f"{self.location}/{folder}")  # an erasure counts on their being gone
 
     def conceal(self, digest: str) -> str:
         return digest

@@ -12,7 +12,9 @@ from msgspec import Struct
 
 from memoradb.core.clock import Clock, SystemClock
 from memoradb.core.errors import BackupError, ConfigurationError, MemoraDBError, StorageError
+from memoradb.storage.disk.backup_targets import record_problem
 from memoradb.storage.disk.holds import Hold
+from memoradb.storage.disk.purged import read_purged
 from memoradb.storage.disk.vfs import RealVfs, Vfs
 from memoradb.storage.log.segment import segment_numbers
 
@@ -59,12 +61,15 @@ class Follower:
         connect: Callable[[], Target],
         committed: Callable[[], int] | None = None,
         *,
+        location: str = "",
         keep: str | int | None = None,
         vfs: Vfs | None = None,
         clock: Clock | None = None,
     ) -> None:
         """Prepare to follow ``path``. ``connect`` is called again after a failure; see ``back_up`` for the rest."""
         self._path, self._connect, self._committed = path, connect, committed or int
+        self._location = location
+        """The target's location, under which erasures learn of failures."""
         self._polls = committed is None
         """Whether only a round can tell that there are new commits."""
         self._vfs, self._clock = vfs or RealVfs(), clock or SystemClock()
@@ -120,7 +125,8 @@ class Follower:
         try:
             if self._sender and not self._polls and self._committed() <= self._position:
                 self._level_ns = now
-                if not (self._stopping.is_set() or now - self._round_ns >= IDLE_NS):
+                is_purged = read_purged(self._vfs, self._path) > self._sender.purged
+                if not (is_purged or self._stopping.is_set() or now - self._round_ns >= IDLE_NS):
                     return
             self._round()
         except Exception as error:  # a thread that died would leave the status healthy
@@ -153,6 +159,7 @@ class Follower:
         if self._error is None:
             _log.warning("The backup failed, and is retried: %s", message)
         self._error, self._failures = message, self._failures + 1
+        record_problem(self._vfs, self._path, self._location, message)
         if sender := self._sender:  # connect again: an emptied target has also lost its keys
             self._sender, self._sent_before = None, self._sent_before + sender.repository.sent_bytes
         with suppress(StorageError):

@@ -42,6 +42,8 @@ class Plan:
         self._source, self._catalog, self._keep, self._location = source, catalog, keep, location
         self.parts: dict[str, Part] = {}
         self.change = Catalog()
+        self.base = catalog
+        """The catalog to change: the target's, or an empty one if the source has rewritten files that were sent."""
         if catalog.database not in ("", source.database):
             raise BackupError(
                 f"{location} holds the backup of another database ({catalog.database}).",
@@ -50,21 +52,33 @@ class Plan:
         # A single database that has only an older stretch is an old copy, with a history of its own from there on.
         ours = [stretch for stretch in catalog.stretches.values() if source.is_member or stretch is catalog.newest]
         known = next((stretch for stretch in reversed(ours) if source.has(stretch.end)), None)
-        if catalog.timeline not in ("", source.timeline) and known != catalog.newest:
+        self._shared = known or next((stretch for stretch in reversed(ours) if source.had(stretch.end)), None)
+        """The stretch whose last record the source has, even if a purge has moved it."""
+        if catalog.timeline not in ("", source.timeline) and self._shared != catalog.newest:
             if not source.timeline.startswith(timeline_prefix(catalog.newest.end)):
                 raise diverged(self._location)
+        unseen = [source.rewritten] if source.rewritten not in ("", *catalog.rewritten) else []
+        if source.purged > catalog.purged or unseen or self._shared != known:
+            known, rewritten = None, catalog.rewritten + unseen
+            self.base = Catalog(begun_ns=catalog.begun_ns, purged=source.purged, rewritten=rewritten)
         stretch = (known and self._extend(known)) or self._begin()
         self.segment = stretch and stretch.end.segment
         if stretch is None:
+            self.base = catalog
             return
+        if source.purged < catalog.purged:
+            raise BackupError(
+                f"The backup at {location} has followed erasure {catalog.purged}, which this database has not purged.",
+                hint="Let the database run until `db.awaitErasures` no longer waits for it, and back up again.",
+            )
         self._mirror(stretch.number, "questions", source.questions())
         self._mirror(stretch.number, "keys", source.keys())
-        if not catalog.names(stretch.number, PAST):
+        if not self.base.names(stretch.number, PAST):
             past = source.past(stretch.first.position)
             self.parts |= {f"{stretch.number}/{path}": Part(data) for path, data in past.items()}
         if stretch != known:
             self.change.stretches[stretch.number] = stretch
-            if catalog.timeline != source.timeline:
+            if self.base.timeline != source.timeline:
                 self.change.database, self.change.timeline = source.database, source.timeline
 
     def _extend(self, known: Stretch) -> Stretch | None:
@@ -126,9 +140,11 @@ class Plan:
     def _leads_on(self, stretch: Stretch, known: Boundary) -> bool:
         """Return whether a new stretch goes beyond ``known``; raise if it is seen to have another history."""
         source = self._source
+        if self.base is not self._catalog and self._shared == self._catalog.newest:
+            return stretch.end.position >= known.position
         if stretch.end.position <= known.position:
             if source.is_member and stretch.end.time_us <= known.time_us:
-                return False
+                return self.base is not self._catalog and stretch.end.position == known.position
             raise diverged(self._location)
         if stretch.first.position < known.position:
             same = source.boundary_at(known.position) if source.is_member else None
@@ -146,7 +162,7 @@ class Plan:
                 self.parts[name] = Part(data, known.offset)
 
     def _is_copied(self, path: str) -> bool:
-        return any(name in self.parts or name in self._catalog.files for name in (path, path + PACKED))
+        return any(name in self.parts or name in self.base.files for name in (path, path + PACKED))
 
     def _add_checkpoint(self, stretch: int, manifest: Manifest) -> None:
         *files, (path, data) = self._source.checkpoint(manifest, self._is_copied).items()

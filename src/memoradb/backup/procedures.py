@@ -102,6 +102,11 @@ def procedures(engine: Engine, questions: QuestionLog, offers: Sequence[Offer]) 
     def spans(context: Context, target: str | None = None, given: object = None) -> Rows:
         return map(fields_of, choose(context, target, _options(given)).backup.list())
 
+    def forget(context: Context, target: str) -> Rows:
+        _check_chooses(context, "not make erasures give up on a backup")
+        (backup := Backup(target)).forget(engine.path)
+        yield {"target": backup.location}
+
     make = partial(make_procedure, wants_context=True, optional=2, action=Action.BACK_UP)
     inputs = target, options = ("target", "STRING?"), ("options", "MAP?")
     yield make(
@@ -110,6 +115,14 @@ def procedures(engine: Engine, questions: QuestionLog, offers: Sequence[Offer]) 
         _CREATED,
         create,
         description="Send what is new. Options: `keep`, `repair`, `key_file`.",
+    )
+    yield make(
+        "backup.forget",
+        [("target", "STRING")],
+        [("target", "STRING")],
+        forget,
+        description="Stop erasures from waiting for a target that is gone for good.",
+        optional=0,
     )
     yield make("backup.verify", inputs, _VERIFIED, verify, description="Check a backup against this database.")
     yield make("backup.list", inputs, _SPAN, spans, description="List the spans of the log that a backup can restore.")

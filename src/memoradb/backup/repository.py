@@ -261,13 +261,17 @@ class Repository:
         """Return the file and the piece of each object that the catalog needs."""
         return {self._object(name, p): (name, p) for name, file in self.catalog.files.items() for p in file.pieces}
 
-    def collect(self) -> None:
-        """Remove what earlier epochs have left behind."""
+    def leftovers(self) -> list[str]:
+        """List what earlier epochs have left behind."""
         unlisted = map(_OBJECT.fullmatch, sorted(self.target.list("objects") - self.objects().keys()))
         names = [match[0] for match in unlisted if match and int(match[1]) < self._epoch]
         manifests = map(_MANIFEST.fullmatch, sorted(self.target.list("manifests")))
         names += (match[0] for match in manifests if match and int(match[1]) < self._epoch)
-        if names:
+        return names
+
+    def collect(self) -> None:
+        """Remove the ``leftovers``."""
+        if names := self.leftovers():
             with unless_in_use():  # by a restore from a folder
                 self.target.delete(names)
                 self.removed_objects += len(names)

@@ -18,9 +18,9 @@ from memoradb.core.codec import crc32c
 from memoradb.core.errors import ConfigurationError, CorruptionError, ForeignDirectory
 from memoradb.memql.administration.catalogue import Catalogue
 from memoradb.storage.disk.vfs import RealVfs
-from memoradb.storage.log.boundaries import Boundary, boundaries, uncompressed
+from memoradb.storage.log.boundaries import Boundary, boundaries, is_rewritten, uncompressed
 from memoradb.storage.log.place import segments
-from memoradb.storage.log.segment import SegmentHeader, decode_header, encode_header, segment_name
+from memoradb.storage.log.segment import SegmentHeader, compress, decode_header, encode_header, segment_name
 from memoradb.storage.log.superblock import Superblock, write_superblock
 from memoradb.storage.opening.directory import write_identity
 from memoradb.storage.opening.recovery import recover
@@ -116,7 +116,10 @@ def _fetch(
         size = _download(repository, repository.needed(catalog, stretch.number, stretch.first, end), stage, progress)
     if end != stretch.end:
         last = f"{stage}/log/{segment_name(end.segment)}"
-        _vfs.write_parts(last, [uncompressed(memoryview(_vfs.read(last)), last)[: end.offset]])
+        data = uncompressed(memoryview(_vfs.read(last)), last)[: end.offset]
+        if is_rewritten(data, last):  # readers correct a checkpoint's offset only in a compressed segment
+            data = compress(data, decode_header(data, last), len(data))
+        _vfs.write_parts(last, [data])
     return end, size
 
 

@@ -31,7 +31,7 @@ class Scrub:
     """Checks one target, and remembers what was intact. ``rest`` runs after each read."""
 
     def __init__(self, clock: Clock, rest: Callable[[], None], threads: int) -> None:
-        self._clock, self.rest, self.threads = clock, rest, threads
+        self.clock, self.rest, self.threads = clock, rest, threads
         self._stats: dict[str, Stat] = {}
         """The last listing."""
         self.distrust()
@@ -39,21 +39,21 @@ class Scrub:
     def distrust(self) -> None:
         """Forget what was intact, and make the next check due."""
         self._intact: set[str] = set()
-        self._since_ns = self._due_ns = self._clock.monotonic_ns()
+        self._since_ns = self._due_ns = self.clock.monotonic_ns()
 
     @property
     def is_due(self) -> bool:
         """Whether a round of a continuous backup should check the target."""
-        return self._clock.monotonic_ns() >= self._due_ns
+        return self.clock.monotonic_ns() >= self._due_ns
 
     def damaged(self, repository: Repository, depth: Depth, progress: Progress | None = None) -> set[str]:
         """Return the names of the catalog's objects and manifests that are missing or damaged."""
-        if (started := self._clock.monotonic_ns()) - self._since_ns > TRUST_NS:
+        if (started := self.clock.monotonic_ns()) - self._since_ns > TRUST_NS:
             self.distrust()
         objects = repository.objects()
         manifests = {name: number for number in repository.chain for name in manifest_names(number)}
         stats = repository.target.stat("objects") | repository.target.stat("manifests")
-        now = self._clock.monotonic_ns()
+        now = self.clock.monotonic_ns()
         due_ns, deadline_ns = now + PAUSE_FACTOR * (now - started), now + SPARE_NS[depth]
         found = {name for name in (*objects, *manifests) if name not in stats}
         needed, others, intact = list[str](), list[str](), set[str]()
@@ -73,7 +73,7 @@ class Scrub:
                 latest = {name for name in others if name in manifests or objects[name][0] in files}
             needed += sorted(latest)
             others = [name for name in others if name not in latest]
-        salt = str(self._clock.now_ns()).encode()
+        salt = str(self.clock.now_ns()).encode()
         others.sort(key=lambda name: digest(salt, name.encode()))  # each run reads another sample
 
         def is_intact(name: str) -> bool:
@@ -90,7 +90,7 @@ class Scrub:
                 self.rest()
                 # After damage a run reads everything, since the latest state may then need older objects.
                 may_stop = count >= len(needed) and (depth == "round" or not found)
-                if may_stop and self._clock.monotonic_ns() > deadline_ns:
+                if may_stop and self.clock.monotonic_ns() > deadline_ns:
                     break
         self._intact, self._stats = intact, stats | dict.fromkeys(found, _DAMAGED)
         self._due_ns = now if found else due_ns

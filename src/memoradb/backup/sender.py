@@ -16,6 +16,7 @@ from memoradb.storage.checkpoint.beginning import PAST
 from memoradb.storage.checkpoint.container import decode_section
 from memoradb.storage.checkpoint.manifest import PACKED
 from memoradb.storage.checkpoint.packed import PackedBytes, cold_cache
+from memoradb.storage.disk.backup_targets import KnownTarget, known_target, record_target
 from memoradb.storage.disk.cipher import FILE_MAGIC, check_sealed
 from memoradb.storage.disk.vfs import RealVfs, Vfs
 from memoradb.storage.log.boundaries import Boundary, uncompressed
@@ -111,6 +112,8 @@ class Sender:
         """The position recorded for ``keep``, so that a retry does not count as another backup."""
         self._must_list = True
         """Whether the next round looks for objects that an interrupted backup has left."""
+        self.purged = 0
+        """The source's last purged erasure in the latest round."""
 
     def send(self, depth: Depth = "round") -> None:
         """Run one round, which counts as a backup for ``keep`` unless it is a "round". Do not reuse after a failure."""
@@ -119,16 +122,43 @@ class Sender:
         for _ in range(ATTEMPTS):
             with suppress(Overtaken):
                 plan, source = self._plan(self._refresh(depth))
+                self._announce(source)
+                lists = lists or plan.base is not repository.catalog
                 self._transfer(plan, set(repository.target.list("objects") if lists else ()), depth != "round")
                 if depth != "round" or self._scrub.is_due:  # after new commits are safe, before anything is dropped
                     self._mend(source, depth)
                 if not repository.is_replaced:
-                    self.segment = plan.segment
+                    self.segment, self.purged = plan.segment, source.purged
                     self._must_list = self._tidy(lists)
+                    self._confirm()
                     return
+            lists = True  # the lost attempt may have sent what the winner has erased
         raise BackupError(
             f"Another backup keeps writing to {repository.target.location}.", hint="Try again when it has finished."
         )
+
+    def _known(self) -> KnownTarget:
+        return known_target(self._vfs, self._path, self.repository.target.location)
+
+    def _announce(self, source: Source) -> None:
+        """Make erasures wait for this target, before anything is sent to it."""
+        known, catalog = self._known(), self.repository.catalog
+        purged = {catalog.begun_ns: 0 if catalog.stretches else source.purged} | known.purged
+        record_target(self._vfs, self._path, KnownTarget(known.location, purged, known.problem))
+
+    def _confirm(self) -> None:
+        """Record the erasure that the backup has followed, once all older objects are gone."""
+        repository, known = self.repository, self._known()
+        begun, purged = repository.catalog.begun_ns, repository.catalog.purged
+        if known.purged.get(begun, 0) < purged:
+            repository.collect()
+            if left := repository.leftovers():
+                raise BackupError(
+                    f"{known.location} does not let {len(left):,} older objects be deleted, which hold erased data.",
+                    hint="New commits were sent. Lift the target's lock against deletion, and back up again.",
+                )
+        others = {other: last for other, last in known.purged.items() if other}  # 0 stood for this first backup
+        record_target(self._vfs, self._path, KnownTarget(known.location, others | {begun: purged}))
 
     def _refresh(self, depth: Depth) -> Boundary | None:
         """Read the catalog. If a repair has to go back to an earlier one, return how far the backup had come."""
@@ -146,6 +176,7 @@ class Sender:
                 plan = Plan(source, self.repository.catalog, self._keep, self.repository.target.location)
                 if reached and not source.may_have_had(reached):
                     raise diverged(self.repository.target.location)
+                source.check_purged()
                 return plan, source
         except StorageError as error:
             if attempts == 1 or isinstance(error, BackupError):
@@ -183,13 +214,13 @@ class Sender:
         repository.replace(remainder)
 
     def _transfer(self, plan: Plan, present: Set[str], is_run: bool) -> None:
-        parts, change, catalog = plan.parts, plan.change, self.repository.catalog
+        parts, change, catalog = plan.parts, plan.change, plan.base
 
         def send(job: tuple[str, int]) -> tuple[str, Piece]:
             name, offset = job
             data = parts[name].data
             if not offset:
-                _check(name, data, f"{self._path}/{path_of(name)}", unpacks=bool(catalog.stretches))
+                _check(name, data, f"{self._path}/{path_of(name)}", unpacks=bool(self.repository.catalog.stretches))
             return name, self.repository.send(name, offset, data[offset : offset + PIECE_BYTES], present)
 
         jobs = [(name, at) for name, part in parts.items() for at in range(part.offset, len(part.data), PIECE_BYTES)]
@@ -203,6 +234,10 @@ class Sender:
         if is_run and {position, self._run}.isdisjoint(catalog.runs):
             self._run = position
             change.runs.append(position)
+        if not self.repository.catalog.stretches:
+            change.begun_ns = catalog.begun_ns or self._scrub.clock.now_ns()
+        if catalog is not self.repository.catalog:
+            self.repository.replace(catalog)
         if change != Catalog() or self.repository.is_replaced:
             self.repository.commit(change)
 

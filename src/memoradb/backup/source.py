@@ -7,18 +7,21 @@ from collections.abc import Callable, Iterator
 from contextlib import ExitStack, closing, suppress
 from typing import Final
 
+from msgspec.structs import replace
+
 from memoradb.core.errors import CorruptionError, DiskFull, ForeignDirectory, HistoryUnavailable, StorageError
-from memoradb.storage.checkpoint.beginning import PAST, past_end
+from memoradb.storage.checkpoint.beginning import PAST, UNPURGED, past_end
 from memoradb.storage.checkpoint.manifest import PACKED, Manifest, encode_manifest, map_data, newest_manifests
 from memoradb.storage.checkpoint.packed import cold_cache
 from memoradb.storage.disk.holds import Hold, first_safe_segment
+from memoradb.storage.disk.purged import read_purged
 from memoradb.storage.disk.vfs import Vfs, is_denied
-from memoradb.storage.log.boundaries import Boundary, boundaries, last_boundary, uncompressed
+from memoradb.storage.log.boundaries import Boundary, boundaries, is_rewritten, last_boundary, uncompressed
 from memoradb.storage.log.place import place_of, segments
-from memoradb.storage.log.segment import SegmentHeader, segment_name, segment_numbers
+from memoradb.storage.log.segment import SegmentHeader, decode_header, segment_name, segment_numbers
 from memoradb.storage.log.superblock import NAMES, read_superblock
 from memoradb.storage.opening.copies import checkpoint_parts, hold_checkpoint
-from memoradb.storage.opening.directory import IDENTITY, read_identity, read_seat
+from memoradb.storage.opening.directory import IDENTITY, REWRITTEN, read_identity, read_seat
 from memoradb.storage.opening.key_slots import slot_files
 
 from .catalog import TIMELINE, Mark
@@ -48,6 +51,10 @@ class Source(ExitStack):
         self.timeline = "original" if seat is None else seat.cluster
         if seat is None and vfs.exists(f"{path}/{TIMELINE}"):
             self.timeline = vfs.read(f"{path}/{TIMELINE}").decode(errors="replace")
+        self.purged = read_purged(vfs, path)
+        """The last erasure that was purged before any other file was read."""
+        self.rewritten = vfs.read(f"{path}/{REWRITTEN}").hex() if vfs.exists(f"{path}/{REWRITTEN}") else ""
+        """Changes when all files are encrypted with another key."""
         block = read_superblock(vfs, path)
         self._durable = block.durable
         self._committed = max([committed, *(state.index for state in block.groups)])
@@ -56,6 +63,7 @@ class Source(ExitStack):
         self.restarted = 0
         """The latest position that ``end`` has seen the log skip to."""
         self._ends: dict[int, int] = {}
+        self._mapped: dict[int, memoryview] = {}
 
     def _hold(self, take: Callable[[], Hold]) -> Hold | ExitStack:
         """Take a hold unless the directory is read-only or full. Without it, a removed file only fails the attempt."""
@@ -79,19 +87,38 @@ class Source(ExitStack):
         return f"{self._path}/log/{segment_name(number)}"
 
     def _records(self, number: int) -> memoryview:
-        return uncompressed(self._vfs.map(self._file(number)), self._file(number))
+        return uncompressed(self._mapping(number), self._file(number))
+
+    def _mapping(self, number: int) -> memoryview:
+        """Map a segment once for the whole round, because a purge may replace it by one with other offsets."""
+        if number not in self._mapped:
+            self._mapped[number] = self._vfs.map(self._file(number))
+        return self._mapped[number]
+
+    def _is_compressed(self, number: int) -> bool:
+        return decode_header(self._mapping(number), self._file(number)).compressed
 
     def has(self, end: Boundary) -> bool:
-        """Return whether the log has this very boundary, and with it the same chain of checksums."""
+        """Return whether the log has this very boundary, and with it the same chain of checksums and the same bytes."""
         file = self._file(end.segment)
         with suppress(ForeignDirectory):  # a segment that is not started yet
-            return self._vfs.exists(file) and next(boundaries(self._records(end.segment), file, end.start), 0) == end
+            data = self._records(end.segment) if self._vfs.exists(file) else None
+            if data is not None and next(boundaries(data, file, end.start), 0) == end:
+                return not (self._is_compressed(end.segment) and is_rewritten(data, file))
+        return False
+
+    def had(self, end: Boundary) -> bool:
+        """Return whether the log has a boundary at any offset: rewriting a segment moves its records."""
+        file = self._file(end.segment)
+        with suppress(ForeignDirectory):
+            found = boundaries(self._records(end.segment), file) if self._vfs.exists(file) else ()
+            return any(replace(boundary, start=end.start, offset=end.offset) == end for boundary in found)
         return False
 
     def may_have_had(self, end: Boundary) -> bool:
         """Return False if the log shows that it does not lead through a boundary. Members differ in their offsets."""
         oldest = min(segment_numbers(self._vfs.list(f"{self._path}/log")), default=1)
-        return self.is_member or end.segment < oldest or self.has(end)
+        return self.is_member or end.segment < oldest or self.had(end)
 
     def _read(self, number: int, start: int = 0) -> Iterator[Boundary]:
         file, sequence, offset = self._file(number), -1, start
@@ -148,8 +175,8 @@ class Source(ExitStack):
                 with closing(self._vfs.open(self._file(number))) as file:
                     file.sync()
             return self._records(number)[: end.offset], mark
-        if self.headers[number].compressed and known is None:
-            return self._vfs.map(self._file(number)), mark
+        if self._is_compressed(number) and known is None:
+            return self._mapping(number), mark
         if number not in self._ends:
             deque(self._read(number, known.start if known else 0), maxlen=0)
         return self._records(number)[: self._ends[number]], mark
@@ -193,7 +220,14 @@ class Source(ExitStack):
         paths = [NAMES[0], *(f"log/{segment_name(header.number)}" for header, _ in segments(vfs, f"{folder}/log"))]
         paths += (path for manifest in newest_manifests(vfs, folder) for path in checkpoint_parts(manifest))
         found = dict(self._stored(f"{PAST}/{path}") for path in paths)
+        if self.purged and vfs.exists(f"{folder}/{UNPURGED}"):
+            return {}
         return found if past_end(vfs, self._path) == position else {}  # discarding it removes its superblock first
+
+    def check_purged(self) -> None:
+        """Raise if a member has received another's files since this round began, which it must purge first."""
+        if read_purged(self._vfs, self._path) < self.purged:
+            raise StorageError(f"{self._path} is being purged again.")
 
     def questions(self) -> dict[str, memoryview]:
         """Map the record of questions, by path."""

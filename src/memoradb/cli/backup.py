@@ -125,6 +125,18 @@ def repair(target: Backup, data: str | None, as_json: bool) -> None:
     _show(done, as_json, "Every object is intact up to position {position}: sent {sent_bytes:,} bytes.")
 
 
+@backup.command()
+@click.argument("target")
+@store_option()
+def forget(target: str, data: str | None) -> None:
+    """Stop erasures from waiting for a TARGET that is gone for good. Nothing is deleted there."""
+    from memoradb.backup.api import Backup
+    from memoradb.sharing.store import directory
+
+    (gone := Backup(target)).forget(directory(data, make=False))
+    click.echo(printable(f"Erasures no longer wait for {gone.location}. What it holds stays there."))
+
+
 @backup.command("list")
 @_with_target
 @_json_option
