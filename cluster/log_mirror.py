@@ -7,26 +7,37 @@ Neither a commit nor a checkpoint has to ask the voter for them.
 from __future__ import annotations
 
 import threading
-from collections.abc import Callable
+from collections.abc import Callable, Generator
+from concurrent.futures import Future
+from contextlib import contextmanager
 
 from memoradb.consensus.raft.messages import Entry, EntryKind
-from memoradb.core.errors import OutcomeUnknown
+from memoradb.core.errors import OutcomeUnknown, StorageError
 from memoradb.storage.checkpoint.manifest import Manifest
 from memoradb.storage.disk.vfs import Vfs
+from memoradb.storage.log.archive import Archive
 from memoradb.storage.log.groups import GroupLog, GroupState
+from memoradb.storage.log.place import LogPlace
 from memoradb.storage.log.record import HEADER_BYTES, payload_digest
+from memoradb.storage.log.rewrite import Change
 from memoradb.storage.log.segment import segment_name
 
 from .roster import Membership
-from .words import Checkpointed, Word
+from .words import Borrow, Checkpointed, GiveBack, Lent, Word
 
 
 class LogMirror:
     """The end of the log and the membership, both guarded by ``lock``. It is the engine's ``CheckpointLog``."""
 
-    def __init__(self, vfs: Vfs, path: str, lock: threading.Lock, say: Callable[[Word], None]) -> None:
+    def __init__(
+        self, vfs: Vfs, path: str, lock: threading.Lock, say: Callable[[Word], None], patience_seconds: float
+    ) -> None:
         self._vfs = vfs
         self._path = path
+        self._patience_seconds = patience_seconds
+        self._loan: tuple[int, Future[LogPlace]] = 0, Future()
+        self.is_rewriting = False
+        """Whether this engine has borrowed the full segments and ``past/``, or has asked for them."""
         self._lock = lock
         self._say = say
         self.tail = GroupLog(GroupState(0))
@@ -89,3 +100,35 @@ class LogMirror:
 
     def trim(self) -> bool:
         return False
+
+    # --- as a PurgedLog
+
+    def begin_segment(self) -> LogPlace:
+        with self.borrowed(rolls=True) as place:
+            return place
+
+    def rewrite(self, before_segment: int, change: Change) -> None:
+        assert self.is_rewriting
+        Archive(self._vfs, f"{self._path}/log").rewrite(before_segment, change)
+
+    @contextmanager
+    def borrowed(self, rolls: bool = False) -> Generator[LogPlace]:
+        """Borrow the full segments and ``past/`` from the voter, and yield the log's end. Raises StorageError."""
+        self._loan = number, answer = self._loan[0] + 1, Future[LogPlace]()
+        self.is_rewriting = True
+        try:
+            self._say(Borrow(number, rolls))
+            try:
+                place = answer.result(self._patience_seconds)
+            except TimeoutError:
+                raise StorageError("The voter cannot lend its log now.") from None
+            yield place
+        finally:
+            self.is_rewriting = False
+            self._say(GiveBack())
+
+    def lent(self, word: Lent) -> None:
+        """Take the voter's answer, unless it is outdated."""
+        number, answer = self._loan
+        if word.number == number:
+            answer.set_result(word.place)

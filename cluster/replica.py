@@ -39,9 +39,11 @@ from memoradb.core.errors import (
     StorageError,
 )
 from memoradb.core.limits import HISTORY_VIEW_BYTES, RECORD_BYTES_MAX
+from memoradb.storage.checkpoint.beginning import PAST, UNPURGED
 from memoradb.storage.checkpoint.manifest import Manifest
 from memoradb.storage.checkpoint.opener import open_store
 from memoradb.storage.checkpoint.retention import Retention
+from memoradb.storage.disk.purged import read_purged
 from memoradb.storage.disk.vfs import Lock, Vfs
 from memoradb.storage.engine import Engine
 from memoradb.storage.history.log_records import LogRecords
@@ -57,6 +59,8 @@ from .words import Word
 
 DOUBT_SECONDS: Final = 5
 """How long a commit waits for its outcome on a member that has lost its leadership, its voter or its disk."""
+LOAN_SECONDS: Final = 10
+"""How long a purge waits for the voter to lend it the log, before it fails and is retried."""
 RENEWAL_NS: Final = 900_000_000
 """The value of ``age_ns`` from which a replica asks for a read index by itself."""
 _FAR: Final = 1 << 62
@@ -102,7 +106,7 @@ class Replica:
         """Done once the graph has what its voter knew to be committed when they first met."""
 
         self._lock = threading.Lock()
-        self._log = LogMirror(vfs, path, self._lock, self._say)
+        self._log = LogMirror(vfs, path, self._lock, self._say, LOAN_SECONDS if background else 0)
         self._words: list[Word] = []
         self._session: int | None = None
         self._is_welcome = self._is_closed = False
@@ -145,6 +149,7 @@ class Replica:
         )
         assert self.engine.checkpointer is not None and self.engine.space is not None
         self._checkpointer, self._space = self.engine.checkpointer, self.engine.space
+        self.engine.purger.log, self.engine.purger.borrow = self._log, self._log.borrowed
         if background:
             self.engine.start_background()
 
@@ -163,7 +168,7 @@ class Replica:
         self.disconnect()
         with self._lock:
             self._log.takes_checkpoints = False  # a restarted voter may have lost part of its log
-            hello = words.Hello(session, self.committed, self._checkpointer.retention.is_all)
+            hello = words.Hello(session, self.committed, self._checkpointer.retention.is_all, self._log.is_rewriting)
             self._session, self._words = session, [hello]
             self._asked, self._unasked = [], self._asked + self._unasked
             self._ask()
@@ -226,6 +231,9 @@ class Replica:
                 self._read_at(word)
             case words.Ping():
                 self._pong()
+                self._notice_received(word.is_fetching)
+            case words.Lent():
+                self._log.lent(word)
             case words.Status():
                 self.status = word
             case words.Lead():
@@ -266,6 +274,17 @@ class Replica:
             self._unasked = [read for read in self._unasked if not read.cancelled()]
         if self.age_ns >= RENEWAL_NS and not self._asked:
             self.read_index()
+
+    def _notice_received(self, is_fetching: bool) -> None:
+        """Purge again after the voter has received old data from a member that may not have purged it."""
+        purger = self.engine.purger
+        if purger.purged and (not read_purged(self._vfs, self._path) or (self.has_unpurged_past and not is_fetching)):
+            purger.again()
+
+    @property
+    def has_unpurged_past(self) -> bool:
+        """Whether ``past/`` has received something since the last purge."""
+        return self._vfs.exists(f"{self._path}/{PAST}/{UNPURGED}")
 
     # --- leading
 
@@ -472,6 +491,7 @@ class Replica:
         with self._lock:
             self._log.restart(manifest)
         self._advance(manifest.position)
+        self.engine.purger.again()  # the sender may not have purged it
 
     def _give_up(self, error: type[Exception], message: str) -> None:
         with self._lock:

@@ -53,6 +53,7 @@ from .voting.catch_up import Receiver, Sender, manifest_of
 from .voting.commit_notices import CommitNotices
 from .voting.comparison import Comparison
 from .voting.feed import Feed
+from .voting.loan import Loan
 from .voting.old_entries import OldEntries, entry_of
 from .voting.queued_log import QueuedLog
 from .words import Word
@@ -126,6 +127,7 @@ class Voter:
         self._past = Past(vfs, path, uuid)
         self._source = BackfillSource(self._past, self.member, self._start)
         self._backfill = Backfill(self._past, self.member, self._start, self._is_near)
+        self._loan = Loan(self.log, self._queue, self._past, self._backfill, self._source, self._start, self._say)
         self._comparison = Comparison(self.member, self._say)
         self.management = Management(self)
         self._notices = CommitNotices(self.core)
@@ -261,7 +263,8 @@ class Voter:
             case Ask() | AskPast():
                 self._source.serve(message)
             case Piece() | PastEntries() | PastBeginning():
-                self._backfill.take(message)
+                if not self._queue.is_lent:
+                    self._backfill.take(message)
             case Note():
                 self.management.receive(message)
             case StateHash():
@@ -285,6 +288,7 @@ class Voter:
                 self.engine_gone()
                 self._feed = Feed(self.core, self._say, word.session, word.applied)
                 self._backfill.keeps_all, self._backfill.must_look = word.keeps_all, True
+                self._loan.end(is_rewriting=word.is_rewriting)
                 self._say(words.Welcome(word.session, self.core.log.applied))
             elif self._feed is not None:
                 self._hear(word, self._feed)
@@ -317,6 +321,10 @@ class Voter:
                 self._compact()
             case words.Frozen():
                 self._files = words.Frozen
+            case words.Borrow():
+                self._loan.ask(word)
+            case words.GiveBack():
+                self._loan.end()
             case words.Describe():
                 self.management.condition = word.condition
             case words.Manage():
@@ -377,7 +385,9 @@ class Voter:
         """Carry out what the inputs of this turn call for."""
         core, member, feed = self.core, self.member, self._feed
         self._propose()
-        self._receiver.work(self._files is words.Frozen and not self._source.is_feeding(core.leader))
+        is_needed = self._queue.is_lent or self._source.is_feeding(core.leader)
+        self._receiver.work(self._files is words.Frozen and not is_needed)
+        self._loan.work(may_begin=not self._receiver.is_active)
         core.reluctance = self._reluctance()
         core.tick(0)
         if self._read is not None:
@@ -388,8 +398,9 @@ class Voter:
             self._doubts = False
             self._queue.queue(self.log.trust)
         if feed is not None:
+            feed.is_fetching = self._backfill.is_fetching
             self._tell(feed)
-            if not feed.is_disk_low:
+            if not (feed.is_disk_low or self._queue.is_lent):
                 self._backfill.work()
         self._queue.work()
         self._notices.sift(

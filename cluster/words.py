@@ -11,6 +11,7 @@ from typing import TypeAlias
 import msgspec
 
 from memoradb.consensus.raft.messages import Entry
+from memoradb.storage.log.place import LogPlace
 
 from .management import status as management
 from .management.messages import Command, Outcome
@@ -31,6 +32,8 @@ class Hello(_Word, frozen=True):
     applied: int
     keeps_all: bool = True
     """Whether it retains all history."""
+    is_rewriting: bool = False
+    """Whether it is still rewriting files that an earlier voter has lent it."""
 
 
 class Loaded(_Word, frozen=True):
@@ -83,6 +86,18 @@ class Checkpointed(_Word, frozen=True):
 
 class Frozen(_Word, frozen=True):
     """Answers ``Freeze``: no checkpoint is being written."""
+
+
+class Borrow(_Word, frozen=True):
+    """Asks the voter to leave the full log segments and ``past/`` alone, so that a purge can rewrite them."""
+
+    number: int
+    rolls: bool
+    """Whether it must begin a new segment first."""
+
+
+class GiveBack(_Word, frozen=True):
+    """Ends or withdraws a ``Borrow``."""
 
 
 class Compare(_Word, frozen=True):
@@ -170,6 +185,16 @@ class ReadAt(_Word, frozen=True):
 class Ping(_Word, frozen=True):
     """Asks whether the engine keeps up."""
 
+    is_fetching: bool = False
+    """Whether ``past/`` is about to receive more."""
+
+
+class Lent(_Word, frozen=True):
+    """Answers ``Borrow`` with the end of the log."""
+
+    number: int
+    place: LogPlace
+
 
 class Freeze(_Word, frozen=True):
     """Forbids checkpoints, because the voter is about to install another member's."""
@@ -204,10 +229,14 @@ EngineWord: TypeAlias = (
     | Cramped
     | Checkpointed
     | Frozen
+    | Borrow
+    | GiveBack
     | Compare
     | Hashed
     | Describe
     | Manage
 )
-VoterWord: TypeAlias = Welcome | Load | Apply | Lead | Pause | Status | ReadAt | Ping | Freeze | Thaw | Hashes | Managed
+VoterWord: TypeAlias = (
+    Welcome | Load | Apply | Lead | Pause | Status | ReadAt | Ping | Lent | Freeze | Thaw | Hashes | Managed
+)
 Word: TypeAlias = EngineWord | VoterWord

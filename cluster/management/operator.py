@@ -22,6 +22,7 @@ from .. import words
 from ..peers.authority import keep_salt
 from ..roster import Contact
 from .admission import Admission
+from .erasures import Followers
 from .leader import too_old
 from .messages import Command, Outcome
 from .procedures import procedures
@@ -51,6 +52,7 @@ class Operator:
         self._status, self._status_at = Status(member.number), 0.0
         self._waiting: dict[int, Future[Outcome]] = {}
         self._salt, self._keeping = "", threading.Lock()
+        self._followers = Followers(member.replica.engine.vfs, member.path, member.replica)
         member.replica.on_managed = self._hear
         member.on_join = self._admit
         member.database.query_engine.procedures.further["cluster"] = partial(procedures, self)
@@ -66,7 +68,9 @@ class Operator:
                 waiting.set_result(outcome)
         member, vitals = self._member, self._member.vitals
         times = (round(float(ms), 1) for ms in (vitals.sync_ms, vitals.late_ms, vitals.election_ms))
-        condition = Condition(self._contact, __version__, member.database.storage.failure or "", *times)
+        self._followers.hear(word.status)
+        failure = member.database.storage.failure or ""
+        condition = Condition(self._contact, __version__, failure, *times, copies=self._followers.own())
         if condition != word.status.reports[member.number].condition:
             member.replica.manage(words.Describe(condition))
 

@@ -7,10 +7,19 @@ from typing import Any, Final
 
 from msgspec import Struct
 
+from memoradb.storage.disk.backup_targets import KnownTarget
+
 from ..roster import Contact, Listing, Membership
 
 LAG_MAX: Final = 10_000
 """Committed entries that a member may lack and still count as caught up."""
+
+
+class Copies(Struct, frozen=True):
+    """How far a member and its backups have followed the erasures."""
+
+    purged: int = 0
+    targets: tuple[KnownTarget, ...] = ()
 
 
 class Condition(Struct, frozen=True):
@@ -23,6 +32,7 @@ class Condition(Struct, frozen=True):
     sync_ms: float = 0.0
     timer_late_ms: float = 0.0
     election_timeout_ms: float = 0.0
+    copies: Copies | None = None
 
 
 class Report(Struct, frozen=True, tag=True):

@@ -50,6 +50,16 @@ class Backfill:
         """The answers of the members that lack the first missing entry."""
         self._download: tuple[Manifest, Download] | None = None
 
+    @property
+    def is_fetching(self) -> bool:
+        """Whether something is missing, or may be."""
+        return bool(self._missing or self.must_look or self._has_job)
+
+    def interrupt(self) -> None:
+        """Ignore outstanding answers, and look again later: a purge is about to change ``past``."""
+        self._miss(range(0))
+        self.must_look = True
+
     def work(self) -> None:
         """Take the next step, if one is due."""
         core = self._member.core
@@ -152,6 +162,10 @@ class BackfillSource:
         """Return whether a member is fetching from this one, which may have the only copy."""
         since = self._member.core.clock - self._served_at.get(member, -PATIENCE_TICKS)
         return member in self._serving or since < PATIENCE_TICKS
+
+    def forget(self) -> None:
+        """Drop the cursors, whose segments a purge is about to replace. Only a job may call this."""
+        self._cursors.clear()
 
     def serve(self, ask: Ask | AskPast) -> None:
         """Send what is asked for, or its first part."""

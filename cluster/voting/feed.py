@@ -40,6 +40,8 @@ class Feed:
         self.wanted = 0
         """The highest index that somebody in the engine waits for."""
         self.is_loading = self.is_disk_low = False
+        self.is_fetching = True
+        """See ``Ping``."""
         self._own_term = self._own_first = 0
         """The commands of this term from this index on came from this session."""
         self._sent_at = self._pinged_at = core.clock - PING_TICKS
@@ -81,7 +83,7 @@ class Feed:
         if self._pinged_bytes is None:
             self._pinged_bytes, self._pinged_at = self._bytes, self._core.clock
             self._pinged_index = self.sent
-            self._say(Ping())
+            self._say(Ping(self.is_fetching))
 
     def pong(self, is_disk_low: bool) -> None:
         """Take the answer to ``ping``."""

@@ -35,6 +35,8 @@ class QueuedLog:
         self._seen = self._rested = 0
         """``appended`` at the latest call of ``rest``, and when the log was last found idle."""
         self._horizon = 0
+        self.is_lent = False
+        """Whether the engine may be rewriting full segments, which then must be neither compressed nor removed."""
         writer.gathers = True
         writer.on_due = self._tend_soon
 
@@ -85,7 +87,7 @@ class QueuedLog:
         """Start the jobs that are due."""
         if self.durable < self.appended and not self.is_full:
             self._begin_writing()
-        if self._needs_tending and not self._is_tending:
+        if self._needs_tending and not (self._is_tending or self.is_lent):
             self._needs_tending, self._is_tending = False, True
             self._start(Job(Lane.UPKEEP, self._tend, self._tended, self._tended))
 
