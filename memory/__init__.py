@@ -9,6 +9,7 @@ Each line below imports only from those after it; ``pyproject.toml`` has the exa
 - ``operations/`` declares what users and models can call.
 - ``reminding/`` chooses what hooks offer unasked, ``distilling/`` lets a language model turn sessions into facts, and
   ``transfer/`` imports.
+- ``erasing/`` removes memories for good.
 - ``editing/`` corrects, merges and forgets memories; ``history/`` reads their changes from the log, and undoes them.
 - ``storing/`` stores new ones.
 - ``search/`` finds them, with the ranking of ``recall/`` and the filters of ``selection``.

@@ -156,7 +156,7 @@ class MemoryLayer:
         from .operations.embedding import embedder, reembed
         from .operations.entities import changeEntities, readEntities
         from .operations.remind import remind
-        from .operations.transfer import adopt, adopted, end_documents, restore
+        from .operations.transfer import adopt, adopted, end_documents, erased_among, restore
 
         return map(
             self.procedure,
@@ -168,6 +168,7 @@ class MemoryLayer:
                 adopt,
                 adopted,
                 end_documents,
+                erased_among,
                 restore,
                 readEntities,
                 changeEntities,

@@ -14,6 +14,7 @@ from .operations.browse import concepts, explore, recent
 from .operations.change import approve, forget, undo, update
 from .operations.curate import lock, merge, pin, revive, split
 from .operations.distilling import distil, distilling, model, undo_run
+from .operations.erasing import erase
 from .operations.facts import declare, facts
 from .operations.insight import statistics
 from .operations.inspecting import get, history, inspect
@@ -110,6 +111,7 @@ class Memory:
     distilling = distilling
     undo_run = undo_run
     share = share
+    erase = erase
 
     # The spellings of version 0.1.0.
     storeAll = store_all

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import json
 import os
+import re
 import threading
 from collections import deque
 from collections.abc import Callable
@@ -36,6 +37,10 @@ PLAN_NS: Final = 250_000_000
 
 CLOSE_SECONDS: Final = 2.0
 """How long ``close`` waits for a destination that blocks."""
+
+_ERASING: Final = re.compile(r"(?i)\bmemory[`\s]*\.[`\s]*erase\b")
+_ERASED: Final = "CALL memory.erase(...)"
+"""Stands for a statement that may spell out what is to be erased."""
 
 
 class StatementLog:
@@ -72,6 +77,8 @@ class StatementLog:
         is_slow = duration_ns >= self._slow_ns
         if not (is_slow or self._logs_all):
             return
+        if is_erasing := _ERASING.search(statement):
+            statement = _ERASED
         entry = {
             "time": datetime.fromtimestamp(self._engine.clock.now_ns() / 1e9, UTC).isoformat(timespec="milliseconds"),
             "principal": principal,
@@ -80,7 +87,7 @@ class StatementLog:
             "duration_ms": round(duration_ns / 1e6, 3),
             "statement": statement if is_slow and len(self._waiting) < WHOLE_MAX else _shortened(statement),
             "rows": rows,
-            "error": None if error is None else _described(error),
+            "error": None if error is None else _described(error) | ({"message": None} if is_erasing else {}),
             "slow": is_slow,
             **({"database": database} if database else {}),
         }

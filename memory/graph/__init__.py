@@ -3,6 +3,6 @@
 - ``facts`` derives validity intervals and conflicts, and ``predicates`` says which facts end each other.
 - ``names`` says which names stand for one entity, and ``projects`` resolves the names of projects.
 - ``spaces`` chooses the spaces of an operation, and ``separating`` gives each its own sessions and entities.
-- ``metadata`` holds a program's own fields.
+- ``metadata`` holds a program's own fields, and ``erased`` where erased memories came from.
 - ``writes`` applies an operation's writes in a few batched statements.
 """

@@ -63,6 +63,10 @@ RETURN CASE WHEN m.status = 'conflict' OR id(m) IN $disputed THEN 'conflict' WHE
   WHEN m.reviewed = false THEN 'changed' ELSE 'new' END AS kind,
   {LISTED}"""
 _FIRST: Final = f"WITH m ORDER BY coalesce({_URGENT}, false) DESC, id(m) DESC LIMIT $limit\n{_SHOWN}"
+_HIDDEN: Final = f"MATCH (m:Memory) WHERE m.hidden = true AND {IS_MEMORY}"
+_FIRST_HIDDEN: Final = (
+    f"{_HIDDEN}\nWITH m ORDER BY coalesce(m.id = $id, false) DESC, id(m) DESC LIMIT $limit RETURN {LISTED}"
+)
 _ID: Final = "MATCH (m:Memory) WHERE id(m) = $node RETURN m.id"
 _EACH: Final = "UNWIND $ids AS one MATCH (m:Memory {id: one})"
 _SHORT: Final = f"""\
@@ -85,7 +89,7 @@ _KINDS: Final = ("conflict", "pending", "contradiction", "proposal", "due", "dup
 class Case(Struct):
     """One decision to make."""
 
-    kind: Annotated[str, "conflict, pending, contradiction (by text), proposal, due, duplicate, changed, new or faded."]
+    kind: Annotated[str, "hidden, conflict, pending, contradiction, proposal, due, duplicate, changed, new or faded."]
     memories: Annotated[list[Listed], "The memory, or both of a pair, older first."]
     why: Annotated[str | None, "The evidence, or what keeping it would do."] = None
 
@@ -108,7 +112,10 @@ def review(
     including: Annotated[str | None, "Id of a memory to list even beyond `limit`."] = None,
     expired: Annotated[bool, "List the expired proposals instead."] = False,
 ) -> Review:
-    """List conflicts, proposals, near-duplicates and new memories of all spaces that no person has decided on."""
+    """List conflicts, proposals, near-duplicates and new memories of all spaces that no person has decided on.
+
+    Hidden memories come first, and wait until they are erased or revived.
+    """
     since_ns = max(0, call.context.now_ns - policy_of(call.context.view).days * 86_400 * 10**9)
     disputed = [node for (node,) in call.rows(f"{_DISPUTED}\nRETURN DISTINCT id(m)")]
     parameters: dict[str, Any] = {
@@ -123,6 +130,10 @@ def review(
     if including:
         rows += call.rows(f"{_UNDECIDED} AND m.id = $id\n{_SHOWN}", id=including, **parameters)
     cases = sorted(_cases(call, [(kind, listed(row)) for kind, *row in rows]), key=lambda case: _KINDS.index(case.kind))
+    hidden = 0
+    if not (expired or call.is_by_model) and "hidden" in call.context.view.property_keys():
+        ((hidden,),) = call.rows(f"{_HIDDEN}\nRETURN count(*)")
+        cases[:0] = (Case("hidden", [listed(row)]) for row in call.rows(_FIRST_HIDDEN, id=including, limit=limit))
     taken = {memory.id for case in cases for memory in case.memories}
     if limit and not expired and (len(cases) < limit or (including and including not in taken)):
         cases += _faded(call, taken)
@@ -131,7 +142,7 @@ def review(
         _add_consequences(call, proposed)
     return Review(
         cases,
-        total,
+        total + hidden,
         call.rows(_ID, node=last)[0][0] if total else None,
         with_values(f"{match}\n{_FIRST}", parameters),
         call.rows(f"{_EXPIRED}\nRETURN count(*)", **parameters)[0][0],

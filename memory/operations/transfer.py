@@ -7,6 +7,7 @@ from typing import Annotated, Any, Final, TypedDict
 from msgspec import Struct
 
 from ..call import Call
+from ..graph.erased import Erased
 from ..graph.spaces import written
 from ..inputs import Item, Moment
 from ..operation import operation
@@ -78,6 +79,7 @@ class Imported(Struct):
     forgotten: Annotated[int, "Retracted or archived in the store, and left so."] = 0
     ended: Annotated[int, "No longer current in their source."] = 0
     masked: Masked = None
+    erased: Annotated[int, "Erased from the store, and left out."] = 0
 
 
 class Adopted(Struct):
@@ -96,6 +98,22 @@ def adopt(
     from ..transfer.importing import adopt_documents
 
     return adopt_documents(call, documents)
+
+
+class Among(Struct):
+    """The result of ``erased_among``."""
+
+    places: Annotated[list[int], "The positions of the erased items."]
+    has_erased: Annotated[bool, "Whether the store has erased any memory."]
+
+
+@operation(writes=False)
+def erased_among(call: Call, items: Annotated[list[Item], "Messages that are about to be captured."]) -> Among:
+    """Find the messages that were erased, by their times or sessions."""
+    erased, rights = Erased(call), call.context.caller.spaces
+    spaced = ({"space": rights and rights.home, **{k: v for k, v in item.items() if v is not None}} for item in items)
+    own = ((place, item) for place, item in enumerate(spaced) if not rights or item["space"] in rights.read)
+    return Among([place for place, item in own if erased.has(item)], bool(erased))
 
 
 @operation(writes=False)
@@ -130,6 +148,6 @@ def restore(
     """Add the exported nodes and relationships that the store lacks, keeping their ids and any secrets."""
     from ..transfer.restoring import restore_links, restore_nodes
 
-    counts = restore_nodes(call, nodes)
+    counts = restore_nodes(call, nodes, links)
     restore_links(call, links)
     return counts

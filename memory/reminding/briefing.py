@@ -22,6 +22,7 @@ NOTES_SHARE: Final = 0.4
 """The part of the budget that is kept for notes, if there are any."""
 
 _REMARK_BYTES: Final = 100
+_REVIEW: Final = "`memoradb memory review`"
 _HERE: Final = f"""\
 {IN_STATUSES} AND {IS_MEMORY} AND {IN_SPACES}
   AND (m.project IS NULL OR m.project IN $projects)"""
@@ -40,6 +41,7 @@ ORDER BY coalesce(m.importance, 3) DESC, is_imported, m.distilled IS NOT NULL,
 LIMIT $limit
 RETURN {HIT}"""
 """Imported rules come after what was said, and in the order of their file. Their own assistant reads that anyway."""
+_HIDDEN: Final = f"MATCH (m:Memory) WHERE m.hidden = true AND {IN_SPACES} RETURN count(*)"
 _PINNED: Final = f"MATCH (m:Memory) WHERE m.pinned AND {_HERE}\n"
 _PREFERENCES: Final = f"MATCH (m:Memory:Preference) WHERE {_HERE}\n  AND {_STANDING}\n{_BEST}"
 _CONVENTIONS: Final = f"""\
@@ -55,6 +57,9 @@ def brief(call: Call, space: Space, situation: Situation, offer: Offer, budget_b
     def chosen(statement: str, limit: int) -> list[Found]:
         return whole(call, call.rows(statement, **given, limit=limit), "")
 
+    if budget_bytes > 4 * _REMARK_BYTES and "hidden" in call.context.view.property_keys():
+        if hidden := call.rows(_HIDDEN, spaces=situation.spaces)[0][0]:
+            offer.remark(f"that hidden memories ({hidden}) wait for the user to erase or restore them: {_REVIEW}")
     notes = Notes(call, space, situation)
     reserved = int(budget_bytes * NOTES_SHARE) if next(notes.latest(), None) else 0
     until, about = budget_bytes - reserved, "these standing facts and preferences"

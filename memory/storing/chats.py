@@ -16,6 +16,7 @@ from memoradb.core.pieces import checked
 from memoradb.core.temporal import DateTime
 
 from ..call import Call
+from ..graph.erased import Erased, source_of
 from ..graph.projects import placed
 from ..graph.separating import log_id
 from ..local_time import moment_of
@@ -52,12 +53,15 @@ def add_messages(call: Call, messages: Sequence[Said], session: str, shared: Map
     keyed = (f"{log}\n{one.role}\n{one.speaker}\n{one.at}\n{for_key(text)}" for one, text, _ in checked(spoken))
     passed = [_digest(text, 6) for text in keyed]
     pages = call.rows(_READ, id=log) if "MessageLog" in view.labels() else ()
-    stored = " ".join(str(page) for (page,) in pages).split()
+    erased = Erased(call)
+    stored = " ".join(str(page) for (page,) in pages).split() or list(erased.positions(source_of(log)))
+    if erased:
+        _recognise_erased(stored, passed, [redaction.storable(text) for _, text, _ in spoken])
     places = new_places(stored, passed, [one.role == "user" and len(text) >= LONG for one, text, _ in spoken])
     added = Added([], len(spoken) - len(places), session_in(session, space))
     if not places:
         return added
-    keys = [_digest(f"{number} {passed[place]}", 12) for number, place in enumerate(places, len(stored))]
+    keys = [key_at(number, passed[place]) for number, place in enumerate(places, len(stored))]
     # An export has the memories and their keys, but not the log.
     restored = {key for (key,) in call.rows(_KNOWN, keys=possible_values(call, "key", keys))}
     items: list[Any] = []
@@ -69,7 +73,7 @@ def add_messages(call: Call, messages: Sequence[Said], session: str, shared: Map
             added.masked = (added.masked or 0) + secrets or None
     added.ids = [one.id for one in store_items(call, items, with_similar=False) if one.status != "rejected"]
     added.known = len(spoken) - len(added.ids)
-    first = len(stored) // PAGE * PAGE
+    first = len(stored) // PAGE * PAGE if pages else 0
     stored += map(passed.__getitem__, places)
     call.rows(_INDEX)
     call.rows(
@@ -79,6 +83,32 @@ def add_messages(call: Call, messages: Sequence[Said], session: str, shared: Map
         pages=[[n // PAGE, " ".join(stored[n : n + PAGE])] for n in range(first, len(stored), PAGE)],
     )
     return added
+
+
+def key_at(number: int, digest: str) -> str:
+    """Return the key of the memory for a message of a log."""
+    return _digest(f"{number} {digest}", 12)
+
+
+def placeholder(number: int, text: str) -> str:
+    """Return what a log has instead of the digest of an erased message."""
+    return f"{number}:{len(text)}"
+
+
+def _recognise_erased(stored: Sequence[str], passed: list[str], texts: Sequence[str]) -> None:
+    """Give its placeholder to each unknown message that has the length and a neighbour of an erased one."""
+    known, numbers = set(stored), dict[str, list[int]]()
+    for number, digest in enumerate(stored):
+        if ":" in digest:
+            numbers.setdefault(digest.partition(":")[2], []).append(number)
+    for place, text in enumerate(checked(texts)):
+        for number in numbers.get(str(len(text)), ()) if passed[place] not in known else ():
+            follows = number and place and stored[number - 1] == passed[place - 1]
+            after = stored[number + 1 : number + 2]
+            is_next_erased = after == [placeholder(number + 1, text) for text in texts[place + 1 : place + 2]]
+            if follows or (not place and (is_next_erased or after in ([], passed[1:2]))):
+                passed[place] = stored[number]
+                break
 
 
 def new_places(stored: Sequence[str], passed: Sequence[str], is_long: Sequence[bool]) -> Sequence[int]:

@@ -15,6 +15,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Iterable, Sequence
+from pathlib import PurePath
 from typing import Any, Final, TypeAlias
 from zlib import crc32
 
@@ -22,6 +23,7 @@ from memoradb.core.errors import ArgumentError
 
 from ..call import Call
 from ..editing.changes import Known, link_names
+from ..graph.erased import PLACEHOLDER, Erased, by_length, source_of
 from ..graph.facts import hold
 from ..graph.projects import placed
 from ..graph.spaces import around, stored, written
@@ -54,6 +56,7 @@ _ADOPTED: Final = f"""\
 {_IN_SPACE} WITH d, d.keys[0] AS key
 OPTIONAL MATCH (m:Memory {{key: key}})-[:IN_SESSION]->(s:Session) RETURN d.id, d.path, max(s.id)"""
 _EMPTY: Final = "UNWIND $nodes AS node MATCH (d) WHERE id(d) = node SET d.keys = []"
+_FROM_FILE: Final = "UNWIND $rows AS row MATCH (m:Memory {id: row[0]}) SET m.imported_from = row[1]"
 _TITLE: Final = """\
 UNWIND $rows AS row MATCH (s:Session {id: row[0]}) WHERE coalesce(s.space, '') = row[1] SET s.title = row[2]"""
 
@@ -66,8 +69,9 @@ def adopt_documents(call: Call, documents: Sequence[Any]) -> Imported:
     for item in (item for document in documents for item in document["items"]):
         item["space"] = written(call, item.get("space"))
     revisions = _Revisions(call, [document for document in documents if document["id"]])
+    _leave_out_erased(call, documents, revisions)
     accepted = [document for document in documents if not document["id"] or revisions.accept(document)]
-    items = {_key(item): item for document in accepted for item in document["items"]}
+    items = {_key(item): item for one in accepted for item in one["items"] if item["key"] != PLACEHOLDER}
     held = _held(call, (*items, *revisions.dropped, *revisions.former))
     staying, left_out = _staying(revisions.former, held)
     revisions.keep(staying)
@@ -96,13 +100,18 @@ def adopt_documents(call: Call, documents: Sequence[Any]) -> Imported:
             counts.ended += 1
         if key in revisions.retagged and key in items:
             retagged[id] = items[key]
-    counts.known = sum(len(document["items"]) for document in documents) - counts.added - counts.forgotten
+    keys = [item["key"] for document in documents for item in document["items"]]
+    counts.erased = keys.count(PLACEHOLDER)
+    counts.known = len(keys) - counts.added - counts.forgotten - counts.erased
 
     if new:
-        rejected = sum(
-            one.status == "rejected"
-            for one in store_items(call, [placed(call, item) for item in new], with_similar=False)
-        )
+        results = store_items(call, [placed(call, item) for item in new], with_similar=False)
+        rejected = sum(one.status == "rejected" for one in results)
+        files = {_key(item): file for one in accepted if (file := _file_of(one)) for item in one["items"]}
+        created = ((item, one.id) for item, one in zip(new, results, strict=True) if one.status != "rejected")
+        unplaced = ((item, id) for item, id in created if not (item.get("at") or item.get("session")))
+        if rows := [[id, files[_key(item)]] for item, id in unplaced if _key(item) in files]:
+            call.rows(_FROM_FILE, rows=rows)
         counts.added, counts.forgotten = counts.added - rejected, counts.forgotten + rejected
         grown = (one for one in accepted if one["title"] and any(_key(item) not in held for item in one["items"]))
         firsts = ((one["items"][0], one["title"]) for one in grown)
@@ -112,6 +121,30 @@ def adopt_documents(call: Call, documents: Sequence[Any]) -> Imported:
         link_names(call, Known(call, id), {"concepts": list(item.get("concepts") or ())})
     revisions.write()
     return counts
+
+
+def _file_of(document: Any) -> str | None:
+    """Return the source of the items that have no time, session or document: a hash of their file's name."""
+    path = not document["id"] and document.get("path")
+    return source_of(PurePath(path).name).rpartition(".")[2] if path else None
+
+
+def _leave_out_erased(call: Call, documents: Sequence[Any], revisions: _Revisions) -> None:
+    """Replace the keys of erased items with ``PLACEHOLDER``, and drop their documents' titles, which may quote them."""
+    if not (erased := Erased(call)):
+        return
+    held = _held(call, (_key(item) for document in documents for item in document["items"]))
+    for document in documents:
+        before = revisions.keys(document["id"])
+        for place, item in enumerate(document["items"]):
+            if _key(item) in held:
+                continue
+            is_edited_in_place = len(before) == len(document["items"]) and before[place] == PLACEHOLDER
+            is_in_document = document["id"] and by_length(item, document["id"]) in erased
+            if is_edited_in_place or is_in_document or erased.has(item, _file_of(document)):
+                if document.get("former"):  # these keys are hashes of texts too
+                    document["former"] = {old: new for old, new in document["former"].items() if item["key"] not in new}
+                item["key"], document["title"] = PLACEHOLDER, None
 
 
 def _credit_user(call: Call, ids: list[str]) -> None:
@@ -209,12 +242,18 @@ class _Revisions:
         self._pairs: dict[str, dict[str, set[str]]] = {}
         """The same by document, without spaces."""
 
+    def keys(self, id: str | None) -> list[str]:
+        """Return the keys of a document's last import."""
+        return self._stored.get(id or "", {}).get("keys", [])
+
     def accept(self, document: Any) -> bool:
         """Record a revision, or return False if a newer one was imported."""
         last, revised = self._latest.get(document["id"], {}), document["revised"]
         if revised and "revised" in last and revised.utc_ns() < last["revised"].utc_ns():
             return False
         keys = list(map(_key, document["items"]))
+        if not last and {key for key, _ in keys} == {PLACEHOLDER}:  # its path and its space were erased too
+            return False
         concepts = crc32(ascii([item.get("concepts") for item in document["items"]]).encode())
         if not keys or keys[0][1] == last.get("space"):
             self.dropped |= {(key, last.get("space")) for key in last.get("keys", ())}.difference(keys)

@@ -12,6 +12,7 @@ from typing import Any, Final, cast
 from memoradb.core.errors import ArgumentError
 
 from ..call import Call
+from ..graph.erased import Erased, by_id
 from ..graph.facts import Topic, hold, settle_again
 from ..graph.predicates import spellings
 from ..graph.separating import make_schema_of_spaces, separate
@@ -43,8 +44,9 @@ RETURN subject, m.predicate, m.space, m.project, m.ended_by"""
 _WITH_LINKS: Final = "UNWIND $ids AS id MATCH (m:Memory {id: id})-[:ABOUT|SUPERSEDES]->() RETURN DISTINCT id"
 
 
-def restore_nodes(call: Call, nodes: Sequence[Node]) -> Imported:
+def restore_nodes(call: Call, nodes: Sequence[Node], links: Sequence[Links]) -> Imported:
     """Create the missing nodes, and count the memories among ``nodes``."""
+    given, nodes = len(nodes), _not_erased(call, nodes, links)
     spaces = {space for node in nodes if isinstance(space := node["properties"].get("space"), str)}
     (make_schema_of_spaces if any(spaces) else make_schema)(call)
     for space in spaces:
@@ -57,7 +59,7 @@ def restore_nodes(call: Call, nodes: Sequence[Node]) -> Imported:
     for key, memory in call.rows(_BY_KEY, keys=[node["properties"].get("key") for node in nodes]):
         by_key[key].append(memory)
     rejections = Rejections(call, [node["properties"] for node in nodes])
-    counts, ended, sessions = Imported(), dict[str, Any](), list[Any]()
+    counts, ended, sessions = Imported(erased=0 if links else given - len(nodes)), dict[str, Any](), list[Any]()
     new: dict[tuple[str, ...], list[Any]] = defaultdict(list)
     for (label, value), node in named.items():
         theirs, ours = node["properties"], found.get((label, value))
@@ -81,6 +83,17 @@ def restore_nodes(call: Call, nodes: Sequence[Node]) -> Imported:
             call.rows(DOCUMENT_INDEX)
         call.rows(_CREATE, labels=list(labels), rows=rows)
     return counts
+
+
+def _not_erased(call: Call, nodes: Sequence[Node], links: Sequence[Links]) -> Sequence[Node]:
+    """Leave out the erased nodes, and the names and sessions that only erased ones among ``links`` lead to."""
+    if not (erased := Erased(call)):
+        return nodes
+    is_used: dict[tuple[str, Any], bool] = {}
+    for one in links:
+        for end in (_hashable(*link[1:3]) for link in one["links"]):
+            is_used[end] = is_used.get(end) or by_id(one["start"][1]) not in erased
+    return [node for node in nodes if is_used.get(name := _name(node), True) and by_id(name[1]) not in erased]
 
 
 def restore_links(call: Call, all_links: Sequence[Links]) -> None:

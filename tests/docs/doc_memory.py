@@ -205,6 +205,7 @@ RETURN id IN ids AS given""",
 CALL memory.store('Standups start at ten.', {space: 'ada'}) YIELD id AS original
 CALL memory.share(original, 'team') YIELD status
 RETURN status""",
+    "erase": "CALL memory.erase(null, {text: 'standups', dry_run: true}) YIELD total",
     "move": """\
 MATCH (m:Memory {project: 'ledger'})
 CALL memory.move(m.id, {everywhere: true}) YIELD moved

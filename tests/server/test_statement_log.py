@@ -43,3 +43,9 @@ def test_a_blocked_destination_drops_entries_instead_of_blocking_clients() -> No
         unblocked.set()
         log.close(None)
     assert log.dropped >= WAITING_MAX
+
+
+def test_what_is_to_be_erased_is_not_logged(tmp_path: Path) -> None:
+    statement = "CALL memory.erase(null, {text: 'zorblax'})"
+    (entry,) = logged(tmp_path / "log", {statement: 1_000}, DeadlineExceeded(statement))
+    assert "memory.erase" in entry["statement"] and "zorblax" not in str(entry)

@@ -82,3 +82,24 @@ def test_the_graph_of_topics_grows_by_nine(db, window, axe):
     page.get_by_role("searchbox").fill("FAR")
     page.get_by_role("link", name="far/#?").click()
     expect(circles).to_have_count(2)
+
+
+def test_a_hidden_memory_is_erased_or_restored_with_a_key(db, window, axe):
+    db.memory.forget([db.memory.store(text).id for text in ("Bo rows", "Ada is ill")], "hide")
+    page = window("review")
+    question, dialog = (
+        page.get_by_role("region", name="The question"),
+        page.get_by_role("dialog", name="Erase for good"),
+    )
+    expect(question).to_contain_text("Ada is ill")
+    page.keyboard.press("x")
+    expect(dialog).to_contain_text("Erase 1 memory for good?")
+    expect(dialog).to_contain_text("transcripts")
+    axe(page)
+    page.keyboard.press("Enter")
+    expect(dialog).to_contain_text("The files are purged.")
+    page.keyboard.press("Escape")
+    expect(question).to_contain_text("Bo rows")
+    page.keyboard.press("r")
+    expect(question).to_contain_text("Is this right?")
+    assert [memory.content for memory in db.memory.browse(state="all").memories] == ["Bo rows"]

@@ -6,6 +6,7 @@
   import { keys } from './lib/keys.svelte';
   import { live } from './lib/live.svelte';
   import { go, route } from './lib/route.svelte';
+  import Erase from './views/memories/Erase.svelte';
   import { views } from './views';
 
   const view = $derived(views.find(({ name }) => name === route.view) ?? views[0]);
@@ -40,6 +41,7 @@
   </main>
 </div>
 <Toast />
+<Erase />
 <Help bind:this={help} />
 
 <style>

@@ -20,6 +20,7 @@ WRITTEN: Final[dict[str, str]] = {
     "model": ".memory_model:model",
     "distil": ".memory_model:distil",
     "edit": ".memory_edit",
+    "erase": ".memory_erase",
     "review": ".memory_review",
     "import": ".memory_import",
     "export": ".memory_export",

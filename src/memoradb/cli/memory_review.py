@@ -8,16 +8,20 @@ from typing import Any, Final
 import click
 
 from memoradb.core.errors import ArgumentError, EntityNotFound
+from memoradb.memory.attribute import HasMemory
 from memoradb.memory.memory import Memory
 from memoradb.memory.operations.review import Case, review
 
 from .memory import command_of
+from .memory_erase import QUESTION, erase_and_wait, show_plan
 from .memory_output import say, say_memory, say_undo
 from .output import show
 from .target import opened
 
+_REASON: Final = "Decided in the terminal"
 _OF_ONE: Final = {"y": ("keep", "keep"), "n": ("wrong", "retract"), "a": ("put away", "archive")}
 """The label and verdict of each key."""
+_OF_HIDDEN: Final = {"x": ("erase for good", "erase"), "r": ("restore", "revive")}
 _OF_RIVALS: Final = {
     "1": ("is true", "prefer"),
     "2": ("is true", "prefer"),
@@ -35,7 +39,7 @@ def _run(data: str | None, url: str | None, token: str | None, form: str, ask: b
             show(database.execute(review.statement, review.statement_parameters(given)), form, hide_empty=True)
             return
         if ask or (ask is None and sys.stdin.isatty() and sys.stdout.isatty()):
-            _ask(memory, given)
+            _ask(database, given)
             found = memory.review(**given)
         else:
             for case in (found := memory.review(**given)).cases:
@@ -43,12 +47,13 @@ def _run(data: str | None, url: str | None, token: str | None, form: str, ask: b
         say(f"Waiting: {found.total:,}." + (f" Expired: {found.expired:,}; see --expired." if found.expired else ""))
 
 
-def _ask(memory: Memory, given: dict[str, Any]) -> None:
+def _ask(database: HasMemory, given: dict[str, Any]) -> None:
     """Ask case by case. The queue is read again each time, since any decision may settle other cases."""
-    skipped: list[Case] = []
+    memory, skipped = database.memory, list[Case]()
     while case := next((case for case in memory.review(**given).cases if case not in skipped), None):
         _show(memory, case)
         answers = _OF_ONE if len(case.memories) == 1 else _OF_DUPLICATES if case.kind == "duplicate" else _OF_RIVALS
+        answers = _OF_HIDDEN if case.kind == "hidden" else answers
         menu = "".join(f"[{key}] {label}  " for key, (label, _) in answers.items()) + "[s] skip  [q] quit"
         key = click.prompt(menu, type=click.Choice([*answers, "s", "q"], case_sensitive=False), show_choices=False)
         if key == "q":
@@ -59,8 +64,14 @@ def _ask(memory: Memory, given: dict[str, Any]) -> None:
             ordered = case.memories[:: -1 if key in "2r" else 1]
             ids, versions = [one.id for one in ordered], [one.version for one in ordered]
             try:
-                decided = memory.decide(ids, answers[key][1], expected=versions, reason="Decided in the terminal")
-                say_undo(decided.transaction or 0)
+                if case.kind != "hidden":
+                    say_undo(memory.decide(ids, answers[key][1], expected=versions, reason=_REASON).transaction or 0)
+                elif key == "r":
+                    say_undo(memory.revive(ids, reason=_REASON).transaction or 0)
+                else:
+                    show_plan(memory.erase(ids, dry_run=True))
+                    if click.confirm(QUESTION):
+                        erase_and_wait(database, {"ids": ids, "reason": _REASON})
             except (ArgumentError, EntityNotFound) as error:
                 say(f"Not decided: {error.message}")
         say("")

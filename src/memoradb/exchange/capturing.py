@@ -12,8 +12,10 @@ from functools import cache
 from hashlib import blake2b
 from typing import Any, Final, NamedTuple
 
+from memoradb.core.errors import MemQLError
 from memoradb.core.repository import Place, name_of_remote, place_of
 from memoradb.memory.attribute import HasMemory
+from memoradb.memory.operations.transfer import Among, erased_among
 from memoradb.memory.reminding import CAPTURED
 from memoradb.memory.selection import session_in
 from memoradb.memory.text.redacting import HIDDEN, Redaction
@@ -56,6 +58,16 @@ class _Entry(NamedTuple):
     """Its key, and the one that it has if it was stored without the id of its turn."""
     secrets: int
     note: dict[str, Any] | None
+
+
+def find_erased(database: HasMemory, items: list[dict[str, Any]]) -> Among:
+    """Run ``erased_among``. An earlier release, which lacks it, has erased nothing."""
+    try:
+        return database.memory.run(erased_among, {"items": items})
+    except MemQLError as error:
+        if not error.code.endswith("ProcedureNotFound"):
+            raise
+        return Among([], False)
 
 
 class Capture:
@@ -122,11 +134,16 @@ class Capture:
         hashes = (blake2b(f"{one}\n{message.speaker}\n{message.text}".encode(), digest_size=12) for one in within)
         return tuple(one.hexdigest() for one in hashes)
 
+    def _not_erased(self, entries: list[_Entry]) -> list[_Entry]:
+        items = [entry.item | {"session": self._session, "space": self._space} for entry in entries]
+        erased = set(find_erased(self._database, items).places if items else ())
+        return [entry for place, entry in enumerate(entries) if place not in erased]
+
     def _write(self, batch: list[_Entry], last: Turn) -> int:
         keys = [key for entry in batch for key in entry.keys]
         known = set(self._database.execute(_KNOWN, {"keys": keys}).rows[0][0]) if keys else set()
         new = list({entry.keys[0]: entry for entry in batch if known.isdisjoint(entry.keys)}.values())
-        if new:
+        if new := self._not_erased(new):
             self.masked += (secrets := sum(entry.secrets for entry in new))
             reason = f"Messages captured: {len(new)}. Secrets left out: {secrets}."
             if damaged := self._damaged:

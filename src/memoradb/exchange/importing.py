@@ -9,21 +9,22 @@ import re
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import ExitStack
 from copy import deepcopy
+from functools import cached_property
 from itertools import chain, groupby, islice
 from pathlib import Path
 from typing import Any, Final
 
-from msgspec import ValidationError
+from msgspec import ValidationError, json
 from msgspec.structs import asdict
 
 from memoradb.core.errors import ArgumentError, ArithmeticOverflow, ConstraintError, LimitError, TypeMismatch
 from memoradb.core.heap import give_back_freed_memory
 from memoradb.memory.attribute import HasMemory
-from memoradb.memory.operations.transfer import Document, adopt, restore
+from memoradb.memory.operations.transfer import IDENTITY, Document, Links, Node, adopt, identity, restore
 from memoradb.memory.text.secrets import mask_inputs
 
 from . import history, json_lines
-from .capturing import Capture
+from .capturing import Capture, find_erased
 from .decoding import decode
 from .files import READ_ERRORS, File, files_of
 from .formats import Format, chats, claude, mail, plain, recognise, slack, whatsapp
@@ -54,6 +55,7 @@ _LINKED: Final = "archives that Claude's manifest links to; download them into o
 _WORKING: Final = "transcripts of sub-agents, and other working files of assistants"
 _MASKED: Final = "secrets replaced by [secret]; if they are none, import with --keep-secrets"
 _MASKED_SESSIONS: Final = "secrets replaced by [secret] in assistants' sessions"
+_ERASED: Final = "things that were erased from this store"
 _REFUSED: Final = "records that the store refused"
 _REFUSALS: Final = (ArgumentError, ArithmeticOverflow, TypeMismatch, ConstraintError, LimitError)
 
@@ -63,10 +65,12 @@ class Import:
 
     def __init__(self, db: HasMemory, reading: Reading, progress: Callable[[str, float], None]) -> None:
         self._reading, self._report, self._progress = reading, reading.report, progress
-        self._db, self._batch = db, _Batch(db, reading)
+        self._db, self._batch = db, _Batch(db, reading, self._ends_of)
         self._read_bytes, self._total_bytes = 0, 1
         self._worked_in: set[str] = set()
         self._files: list[File] = []
+        self._names: dict[bytes, tuple[Node, bool]] = {}
+        """The sessions, entities and concepts of an export that are held back, and whether links lead to each."""
 
     def run(self, path: Path) -> None:
         """Import everything at a path."""
@@ -93,6 +97,9 @@ class Import:
                     report.failed.add("files that were not read", f"{file.name}: {error.message}")
                 for error in errors:
                     report.failed.add("unreadable files", f"{file.name}: {error}")
+        for node, is_linked in self._names.values():
+            if not is_linked:
+                self._batch.add("nodes", node, str(path), 1, 0)
         self._batch.flush()
         notes.finish(self._db)
         for speaker in () if any(speakers.values()) else speakers:
@@ -245,16 +252,47 @@ class Import:
 
     def _restore(self, line: dict[str, Any]) -> None:
         if line["memoradb"] == "node":
-            self._batch.add("nodes", json_lines.read_node(line), self._reading.place, 1, len(str(line)))
+            if not self._holds_back(node := json_lines.read_node(line)):
+                self._batch.add("nodes", node, self._reading.place, 1, len(str(line)))
         elif line["memoradb"] == "links":
-            self._batch.add("links", json_lines.read_links(line), self._reading.place, 1, len(str(line)))
+            links = json_lines.read_links(line)
+            for name in map(_spelled, (links["start"], *(link[1:3] for link in links["links"]))) if self._names else ():
+                if name in self._names:
+                    self._names[name] = self._names[name][0], True
+            self._batch.add("links", links, self._reading.place, 1, len(str(line)))
         self._report.read["MemoraDB lines"] += 1
+
+    def _holds_back(self, node: Node) -> bool:
+        """Keep a name until its links come, since only they tell whether it belongs to erased memories alone."""
+        label = next((one for one in IDENTITY if one in node["labels"]), None)
+        if label not in ("Session", "Entity", "Concept") or not self._has_erased:
+            return False
+        values = node["properties"]
+        self._names[_spelled((label, identity(label, values.get(IDENTITY[label]), values.get("space"))))] = node, False
+        return True
+
+    @cached_property
+    def _has_erased(self) -> bool:
+        return find_erased(self._db, []).has_erased
+
+    def _ends_of(self, all_links: list[Links]) -> list[Node]:
+        """Return the nodes that were held back for these links."""
+        ends = (end for one in all_links for end in (one["start"], *(link[1:3] for link in one["links"])))
+        names = dict.fromkeys(map(_spelled, ends)) if self._names else ()
+        return [self._names[name][0] for name in names if name in self._names]
 
     def _add(self, documents: Iterable[Document]) -> None:
         for document in documents:
             if items := document["items"]:  # an emptied document, like a missing one, ends nothing
+                if not document["id"]:
+                    document.setdefault("path", self._reading.origin)
                 characters = sum(len(item["content"]) for item in items)
                 self._batch.add("documents", document, self._reading.place, len(items), characters)
+
+
+def _spelled(name: Any) -> bytes:
+    """Return a node's label and identity in one form, whether they are in lists or tuples."""
+    return json.encode(name)
 
 
 def _may_be_history(file: File) -> bool:
@@ -280,7 +318,8 @@ def _whole(head: str, pieces: Iterator[str]) -> str:
 class _Batch:
     """Collects values for one argument of ``adopt`` or ``restore``, each with its place in the input."""
 
-    def __init__(self, db: HasMemory, reading: Reading) -> None:
+    def __init__(self, db: HasMemory, reading: Reading, ends_of: Callable[[list[Links]], list[Node]]) -> None:
+        self._ends_of = ends_of
         self._db, self._report, self._keeps_secrets = db, reading.report, reading.keep_secrets
         self._argument = ""
         self._waiting: list[tuple[Any, str]] = []
@@ -305,12 +344,15 @@ class _Batch:
     def _store(self, some: list[tuple[Any, str]]) -> None:
         """Store values in one transaction. If it is refused, bisect to find the values at fault."""
         operation, others = restore, {"nodes": [], "links": []}
-        if self._argument == "documents":
+        if self._argument == "links":
+            others["nodes"] = self._ends_of([value for value, _ in some])
+        elif self._argument == "documents":
             operation, others = adopt, {"keep_secrets": self._keeps_secrets}
         try:
             counts = asdict(self._db.memory.run(operation, others | {self._argument: [value for value, _ in some]}))
             for value, place in some if counts.pop("masked") else ():  # the store gives only the sum
                 self._report.warnings.add(_MASKED, place, sum(mask_inputs({"documents": [deepcopy(value)]})))
+            self._report.skipped.add(_ERASED, count=counts.pop("erased"))
             self._report.memories.update(counts)
         except _REFUSALS as error:
             if len(some) == 1:

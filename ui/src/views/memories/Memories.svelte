@@ -13,6 +13,7 @@
   import Query from '../../lib/Query.svelte';
   import { address, go, route } from '../../lib/route.svelte';
   import { count, figure, group, moment } from '../../lib/words';
+  import { askToErase } from './erasing.svelte';
   import Filters, { inputs } from './Filters.svelte';
   import type { Listed, Page } from './memory';
   import Memory from './Memory.svelte';
@@ -30,6 +31,12 @@
   const waiting = $derived((states.proposed ?? 0) + (states.conflict ?? 0));
   const position = $derived(rows.findIndex(({ id }) => id === route.id));
   const isFiltered = $derived(Object.keys(route.params).some((name) => name !== 'order' && name !== 'page'));
+  /** The filters that erasing knows. It is offered only if no other one narrows the list. */
+  const erasable = $derived.by(() => {
+    const { q: text, about, session, space, order, page, state = 'all', ...others } = route.params;
+    const isPlain = state === 'all' && !Object.keys(others).length;
+    return isPlain && (text || about || session || space) ? { text, about, session, space } : undefined;
+  });
   const isByTime = $derived(route.params.order ? ['newest', 'oldest'].includes(route.params.order) : !route.params.q);
   const headings = $derived(isByTime ? rows.map(({ at }) => group(at) || 'Without a date') : []);
 
@@ -158,6 +165,7 @@
       {#if rows.length}<span>{figure(skip + 1)} to {figure(skip + rows.length)} of {figure(total)}</span>{/if}
       <Pages next={skip + LIMIT < total ? number + 1 : undefined} />
       <span class="space"></span>
+      {#if erasable}<button class="quiet" onclick={() => askToErase(erasable)}>Erase all of this…</button>{/if}
       <Query text={page.value?.memql} />
     </footer>
   </section>

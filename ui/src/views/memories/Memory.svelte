@@ -13,6 +13,7 @@
   import Conversation from './Conversation.svelte';
   import { drafts } from './drafts.svelte';
   import Editor from './Editor.svelte';
+  import { askToErase } from './erasing.svelte';
   import Given from './Given.svelte';
   import History from './History.svelte';
   import {
@@ -70,6 +71,7 @@
   const wrong = () => memory && (memory.status === 'retracted' ? revive : retract)([memory]);
   const away = () =>
     memory && memory.status !== 'retracted' && (memory.status === 'archived' ? revive : archive)([memory]);
+  const erase = () => askToErase({ ids: [id] }, close);
   const pin = () => memory && togglePin([memory]);
   const lock = () => memory && toggleLock([memory]);
 
@@ -180,6 +182,7 @@
           <button onclick={() => (isMoving = !isMoving)} aria-pressed={isMoving} title="Move it to a project">
             Move…
           </button>
+          <button onclick={erase} title="Remove it from the store and its history">Erase…</button>
         </p>
         {#if isMoving}
           <ProjectForm

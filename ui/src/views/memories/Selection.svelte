@@ -2,6 +2,7 @@
 <script lang="ts">
   import Icon from '../../lib/Icon.svelte';
   import { figure } from '../../lib/words';
+  import { askToErase } from './erasing.svelte';
   import { archive, isCurrent, merge, moveTo, retract, revive, toggleLock, togglePin, type Listed } from './memory';
   import ProjectForm from './ProjectForm.svelte';
 
@@ -35,6 +36,7 @@
       <Icon name="lock" />
       {memories.every(({ locked }) => locked) ? 'Unlock' : 'Lock'}
     </button>
+    <button onclick={() => askToErase({ ids: memories.map(({ id }) => id) }, clear)}>Erase…</button>
   </p>
   {#if isMoving}
     <ProjectForm

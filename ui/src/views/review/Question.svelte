@@ -4,7 +4,8 @@
   import { say } from '../../lib/changes.svelte';
   import { keys, type Bindings } from '../../lib/keys.svelte';
   import { drafts } from '../memories/drafts.svelte';
-  import type { Inspected, Listed } from '../memories/memory';
+  import { askToErase } from '../memories/erasing.svelte';
+  import { revive, type Inspected, type Listed } from '../memories/memory';
   import Card from './Card.svelte';
   import { KINDS, type Case, type DONE } from './cases';
 
@@ -16,9 +17,15 @@
   const [first, second] = $derived(memories);
   const isEditing = $derived(memories.some(({ id }) => drafts[id]));
   const isTwice = $derived(kind === 'duplicate');
-  const [main, others] = $derived(kind === 'faded' ? ['ya', 'ens'] : ['yn', 'eas']);
+  const [main, others] = $derived(kind === 'hidden' ? ['xr', 's'] : kind === 'faded' ? ['ya', 'ens'] : ['yn', 'eas']);
 
   const answers = $derived.by((): Bindings => {
+    if (kind === 'hidden')
+      return {
+        x: ['Erase it', () => askToErase({ ids: [first.id] })],
+        r: ['Restore it', () => revive(memories)],
+        s: ['Later', skip],
+      };
     if (!second)
       return {
         y: ['Yes, keep it', () => decide('keep', memories)],
@@ -68,7 +75,7 @@
 {@render buttons(second ? 'rbns' : others)}
 <p class="none">
   {#if second}If you choose one, the other is {isTwice ? 'merged into it' : 'marked wrong'}.{/if}
-  You can undo every decision.
+  {kind === 'hidden' ? 'Erasing first shows what will go. It cannot be undone.' : 'You can undo every decision.'}
 </p>
 
 <style>

@@ -80,7 +80,11 @@
       {@render links()}
     </header>
     <section aria-label="The question" aria-live="polite">
-      {#key current.memories.length}<Question {...current} {decide} skip={() => show(beside(1))} />{/key}
+      {#key current.kind === 'hidden' || current.memories.length}<Question
+          {...current}
+          {decide}
+          skip={() => show(beside(1))}
+        />{/key}
     </section>
     <ol aria-label="The next questions">
       {#each cases as one (newer(one).id)}

@@ -17,6 +17,11 @@ export interface Review {
 }
 
 export const KINDS = {
+  hidden: {
+    label: 'Not to be kept',
+    question: 'Erase this for good?',
+    why: 'No assistant can read it, but it is still on the disk.',
+  },
   conflict: {
     label: 'Contradiction',
     question: 'Which one is true?',

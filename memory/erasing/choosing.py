@@ -1,0 +1,201 @@
+"""Find the nodes that an erasure selects, all that came of them, and the memories that a person should look at too."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
+from typing import Final
+from unicodedata import normalize
+
+from memoradb.core.pieces import checked
+
+from ..call import Call
+from ..graph.names import key_of
+from ..graph.separating import log_id
+from ..graph.writes import no_memory
+from ..schema import RESTS_ON
+from ..selection import session_in
+from ..text.contact_details import details_in
+from .past import Node, Past
+
+QUOTE_MIN: Final = 16
+"""The fewest characters of a text that others do not repeat by chance."""
+SELECTED: Final = "selected"
+RENEWABLE: Final = {"Session": ("title",), "Entity": ("aliases",), "ImportedDocument": ("path",)}
+"""The properties that a node can lose and still serve the memories that stay."""
+
+_TRACE: Final = ("Trace", "Step", "ToolCall")
+
+
+def plain(text: str) -> str:
+    """Return the form in which texts are compared: case, accents' encoding and white space do not count."""
+    return " ".join(normalize("NFKC", text).casefold().split())
+
+
+class Choice:
+    """What one erasure removes. ``going`` has the reason for each node."""
+
+    def __init__(self, past: Past, text: str | None) -> None:
+        self.past, self.going = past, dict[Node, str]()
+        self._text = text and plain(text)
+        self.stripped: dict[Node, list[str]] = {}
+        """The nodes that stay, with the properties of theirs that have held the text."""
+
+    def matches(self, texts: Iterable[str]) -> bool:
+        """Return whether one of some texts contains the selected one."""
+        return bool(self._text) and any(self._text in plain(one) for one in texts)
+
+    def select(
+        self, call: Call, ids: list[str] | None, about: str | None, session: str | None, space: str | None
+    ) -> None:
+        """Add the nodes that satisfy all given conditions, and what came of them."""
+        if space is None and (about or session):  # the same name means something else in another space
+            space = rights.home if (rights := call.context.caller.spaces) else ""
+        nodes = [node for node in self.past.of() if space in (None, node.space)]
+        memories = [node for node in nodes if node.kind == "Memory"]
+        if ids:
+            if unknown := {*ids}.difference(*(node.texts("id") for node in memories)):
+                raise no_memory(min(unknown))
+            wanted = {*ids}
+            nodes = [node for node in memories if not wanted.isdisjoint(node.texts("id"))]
+        else:  # other programs give their `Memory` no key
+            nodes = [node for node in nodes if node.kind != "Memory" or "key" in node.values]
+        if about:
+            nodes = _about(nodes, about, self.past)
+        if session:
+            nodes = _in_session(nodes, session, space or "")
+        for node in checked(nodes):
+            if not self._text:
+                self.going[node] = SELECTED
+            elif self.matches(node.texts()):
+                spare = RENEWABLE.get(node.kind, ())
+                if node.is_deleted or not spare or self.matches(node.texts("id", "name", "space")):
+                    self.going[node] = SELECTED
+                else:
+                    self.stripped[node] = list(spare)
+        self._follow(list(self.going))
+        self._follow(self._add(self._quoting(), "quotes it"))
+        self._add(self._unused(), "nothing else uses it")
+
+    def memories(self) -> list[Node]:
+        """Return the memories that go."""
+        return [node for node in self.going if node.kind == "Memory"]
+
+    def _add(self, nodes: Iterable[Node], why: str) -> list[Node]:
+        new = [node for node in dict.fromkeys(nodes) if node not in self.going]
+        self.going |= dict.fromkeys(new, why)
+        return new
+
+    def _follow(self, waiting: list[Node]) -> None:
+        for node in waiting:
+            if node.kind in _TRACE:
+                waiting += self._add((end for *_, end in node.links if end.kind in _TRACE), "its trace")
+            if node.kind != "Memory":
+                continue
+            resting = node.ends(*RESTS_ON, outgoing=False)
+            merged = (old for old in node.ends("SUPERSEDES", outgoing=True) if _is_merged(old, node))
+            for why, some in (
+                ("a summary of it", (one for one in resting if "Summary" in one.labels)),
+                ("distilled from it", (one for one in resting if "distilled" in one.values)),
+                ("the answer to it", node.ends("ANSWERS", outgoing=False)),
+                ("a shared copy", node.ends("COPIED_FROM", outgoing=False)),
+                ("merged into it", merged),
+                ("its wording", (one for one in node.ends("FROM", outgoing=True) if one.kind == "Episode")),
+                ("its trace", node.ends("DECIDED", outgoing=False)),
+            ):
+                waiting += self._add(some, why)
+
+    def _quoting(self) -> Iterator[Node]:
+        """Yield the summaries, findings, episodes and steps that repeat a whole text without a link to it."""
+        others = self.past.of("Episode", *_TRACE)
+        others += (node for node in self.past.of("Memory") if "Summary" in node.labels or "branch" in node.values)
+        return self._repeating(others)
+
+    def _repeating(self, nodes: list[Node]) -> Iterator[Node]:
+        # A quote is filed under its longest inner word, so that a large erasure need not try each one on each text.
+        quotes: dict[str, dict[str, set[str]]] = {}
+        for node in self.memories():
+            for text in (plain(text).rstrip(".!") for text in node.texts("content")):
+                if len(text) >= QUOTE_MIN:
+                    word = max(text.split()[1:-1], key=len, default="")
+                    quotes.setdefault(node.space, {}).setdefault(word, set()).add(text)
+        for node in checked(nodes):
+            if node not in self.going and (own := quotes.get(node.space)):
+                said = plain("\n".join(node.texts()))
+                if any(quote in said for word in own.keys() & {"", *said.split()} for quote in own[word]):
+                    yield node
+
+    def _unused(self) -> Iterator[Node]:
+        going, past = self.going, self.past
+        memories = self.memories()
+        left = [node for node in past.of("Memory") if node not in going]
+        ends = dict.fromkeys(end for node in memories for *_, end in node.links)
+        unused = [
+            end
+            for end in ends
+            if end.kind in ("Session", "Entity", "Concept") and not end.is_shared
+            if all(other in going for *_, other in end.links)
+        ]
+        yield from unused
+        names = [node for node in (*unused, *going) if node.kind == "Entity"]
+        aliases = {(key_of(name), node.space) for node in names for name in node.texts("aliases")}
+        yield from (one for one in past.of("Entity") if not one.links and (one.last("key"), one.space) in aliases)
+        for kind, key, names in (("Predicate", "predicate", ("name",)), ("MemoryProject", "project", ("project",))):
+            lost = {name for node in memories for name in node.texts(key)}
+            lost.difference_update(*(node.texts(key) for node in left))
+            yield from (node for node in past.of(kind) if not lost.isdisjoint(node.texts(*names)))
+        ids = {id for node in memories for id in node.texts("id")}
+        sessions = {(node.last("id"), node.space) for node in unused if node.kind == "Session"}
+        for run in past.of("Distillation"):  # the other runs stay, so that their messages are not distilled again
+            if not ids.isdisjoint(run.texts("judged")) or (run.last("session"), run.space) in sessions:
+                yield run
+
+    def related(self) -> dict[Node, str]:
+        """Return the memories that stay although they rest on an erased one or may say the same, each with a reason."""
+        memories = self.memories()
+        left = [node for node in self.past.of("Memory") if node not in self.going and not node.is_deleted]
+        details = {(one, node.space) for node in memories for text in node.texts("content") for one in details_in(text)}
+        found = dict.fromkeys(self._repeating(left), "quotes it")
+        for node in checked(left) if details else ():
+            if any((one, node.space) in details for one in details_in(str(node.last("content")))):
+                found[node] = "has the same number or address"
+        for node in memories:
+            found |= dict.fromkeys(node.ends(*RESTS_ON, outgoing=False), "rests on it")
+            found |= dict.fromkeys(node.ends("COPIED_FROM", outgoing=True), "the original of this copy")
+            if "distilled" in node.values or "Summary" in node.labels:
+                found |= dict.fromkeys(node.ends(*RESTS_ON, outgoing=True), "its source")
+            merged = (kept for kept in node.ends("SUPERSEDES", outgoing=False) if _is_merged(node, kept))
+            found |= dict.fromkeys(merged, "it was merged into this")
+        return {node: found[node] for node in left if node in found}
+
+
+def _is_merged(old: Node, kept: Node) -> bool:
+    return old.last("status") == "archived" and old.last("ended_by") == kept.last("id") and not old.last("withheld")
+
+
+def _about(nodes: list[Node], name: str, past: Past) -> list[Node]:
+    """Return the entity or concept of a name, under all its names, and the memories about it."""
+    names, keys = past.of("Entity", "Concept"), {key_of(name)}
+    spaces = {node.space for node in nodes}
+    for node in names:
+        if node.last("key") == key_of(name) and node.space in spaces:
+            keys.update(map(key_of, node.last("aliases") or ()))
+    named = {node for node in names if node.last("key") in keys}
+    return [
+        node
+        for node in nodes
+        if not named.isdisjoint(node.ends("ABOUT", outgoing=True))
+        or (node in named and all(end.space == node.space for *_, end in node.links))
+    ]
+
+
+def _in_session(nodes: list[Node], session: str, space: str) -> list[Node]:
+    """Return the memories of a session, its repetitions of other memories, and its log of messages."""
+    names = {session, session_in(session, space)}
+    logs = {log_id(name.removesuffix(session_in("", space)), space or None) for name in names}
+    return [
+        node
+        for node in nodes
+        if any(one.last("id") in names for one in node.ends("IN_SESSION", outgoing=True))
+        or not names.isdisjoint(node.texts("session"))
+        or (node.kind == "MessageLog" and node.last("id") in logs)
+    ]

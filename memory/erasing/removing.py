@@ -1,0 +1,128 @@
+"""Erase the chosen nodes, and repair those that stay.
+
+Erasure removes whole elements. So a node that stays, but whose earlier versions tell of what goes, is *renewed*: it is
+erased too, and created again with its present relationships and without those values.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Any, Final
+
+from memoradb.core.temporal import DateTime
+
+from ..call import Call
+from ..editing.hiding import FIX_ENDS
+from ..graph.erased import PLACEHOLDER, Erased, Mark, by_id, by_length, by_time, source_of
+from ..graph.facts import settle_again
+from ..graph.names import key_of
+from ..storing.chats import PAGE, key_at, placeholder
+from .choosing import Choice
+from .past import Node
+
+_ERASE: Final = "CALL db.erase($elements, $reason) YIELD erasure RETURN erasure"
+_READ: Final = """\
+UNWIND $nodes AS node MATCH (n) WHERE id(n) = node
+RETURN node, labels(n), properties(n),
+  [(n)-[r]-() | [id(r), type(r), id(startNode(r)), id(endNode(r)), properties(r)]]"""
+_CREATE: Final = "CREATE (n:$($labels)) SET n = $values RETURN id(n)"
+_LINK: Final = """\
+UNWIND $rows AS row MATCH (a) WHERE id(a) = row[1] MATCH (b) WHERE id(b) = row[2]
+CREATE (a)-[r:$(row[0])]->(b) SET r = row[3]"""
+_NEXT: Final = "UNWIND $nodes AS node MATCH (m)-[r:NEXT]-() WHERE id(m) = node RETURN id(startNode(r)), id(endNode(r))"
+_LAST: Final = """\
+MATCH (s:Session) WHERE s.last IN $ids
+SET s.last = COLLECT { MATCH (s)<-[:IN_SESSION]-(m:Memory) RETURN max(m.id) }[0]"""
+
+
+def remove(call: Call, choice: Choice, reason: str | None) -> int:
+    """Erase a choice in the caller's transaction, and return the number of the erasure."""
+    assert call.context.past is not None, "memories are in a database"
+    memories, marks = choice.memories(), list(_marks(choice))
+    changes: dict[Node, dict[str, Any]] = {node: dict.fromkeys(keys) for node, keys in choice.stripped.items()}
+    for node, values in (*_aliases(choice), *_documents(choice, marks), *_logs(choice, marks)):
+        changes[node] = changes.get(node, {}) | values
+    going = {node.id for node in choice.going}
+    renewed = {node.id: values for node, values in changes.items() if node.id not in going}
+    old: list[Any] = call.rows(_READ, nodes=list(renewed))
+    following: dict[Any, Any] = {row[0]: row[1] for row in call.rows(_NEXT, nodes=[node.id for node in memories])}
+
+    elements = [f"n:{call.context.past.uuid}:{id}" for id in sorted(going | renewed.keys())]
+    ((number,),) = call.rows(_ERASE, elements=elements, reason=reason)
+    new = {id: call.rows(_CREATE, labels=labels, values=values | renewed[id])[0][0] for id, labels, values, _ in old}
+    links = [*{id: link for *_, some in old for id, *link in some if going.isdisjoint(link[1:3])}.values()]
+    for start in sorted(following.keys() - going):
+        end = following[start]
+        while end in going:
+            end = following.pop(end, None)
+        links += [["NEXT", start, end, {}]] * (end is not None)
+    call.rows(_LINK, rows=[[type, new.get(a, a), new.get(b, b), values] for type, a, b, values in links])
+
+    ids = [node.last("id") for node in memories]
+    call.rows(_LAST, ids=ids)
+    call.rows(FIX_ENDS, ids=ids)
+    facts = (node for node in memories if node.last("predicate") and not node.is_deleted)
+    settle_again(call, [(n.last("subject"), n.last("predicate"), n.last("space"), n.last("project")) for n in facts])
+    Erased(call).add(marks)
+    return number
+
+
+def _as_stored(node: Node) -> dict[str, Any]:
+    """Return a memory as its source gave it, before any correction."""
+    return {key: node.first(key) for key in ("content", "speaker", "space")}
+
+
+def _marks(choice: Choice) -> Iterator[Mark]:
+    yield by_id(PLACEHOLDER)  # tells that the store has marks
+    for node in choice.going:
+        if node.kind in ("Memory", "Episode", "Trace", "Step", "ToolCall", "Distillation"):
+            yield from (by_id(id) for id in node.texts("id") if id.split() == [id])
+        if node.kind == "Memory":
+            if isinstance(at := node.first("at"), DateTime):
+                yield by_time(_as_stored(node), at)
+            sessions = (session.first("id") for session in node.ends("IN_SESSION", outgoing=True))
+            yield from (by_length(_as_stored(node), source) for source in (*sessions, *node.texts("imported_from")))
+
+
+def _aliases(choice: Choice) -> Iterator[tuple[Node, dict[str, Any]]]:
+    """Yield the entities that have had an erased name among their aliases, with the aliases that they keep."""
+    names = {(node.last("key"), node.space) for node in choice.going if node.kind == "Entity"}
+    for node in choice.past.of("Entity"):
+        lost = {one for one in node.texts("aliases") if (key_of(one), node.space) in names or choice.matches([one])}
+        if lost:
+            yield node, {"aliases": [one for one in node.last("aliases") or () if one not in lost] or None}
+
+
+def _by_key(choice: Choice) -> dict[tuple[str, str], Node]:
+    return {(key, node.space): node for node in choice.memories() for key in node.texts("key")}
+
+
+def _documents(choice: Choice, marks: list[Mark]) -> Iterator[tuple[Node, dict[str, Any]]]:
+    """Yield the imported documents that have listed an erased key, which is a hash of its text. Add their marks."""
+    erased = _by_key(choice)
+    for node in choice.past.of("ImportedDocument"):
+        keys = {key for text in node.texts("keys", "left_out") for key in text.split() if (key, node.space) in erased}
+        if keys:
+            marks += (by_length(_as_stored(erased[key, node.space]), node.last("id")) for key in sorted(keys))
+            pairs = [pair for pair in node.last("left_out") or () if keys.isdisjoint(pair.split())]
+            kept = [PLACEHOLDER if key in keys else key for key in node.last("keys")]
+            yield node, {"keys": kept, "left_out": pairs or None}
+            if {*kept} <= {PLACEHOLDER}:
+                choice.going[node] = "nothing else uses it"
+
+
+def _logs(choice: Choice, marks: list[Mark]) -> Iterator[tuple[Node, dict[str, Any]]]:
+    """Yield the pages of message logs with placeholders for the digests of erased messages. Add marks for those."""
+    erased = _by_key(choice)
+    for node in sorted(choice.past.of("MessageLog"), key=lambda node: node.last("page")):
+        digests = str(node.last("digests")).split()
+        for place, digest in enumerate(digests):
+            number = node.last("page") * PAGE + place
+            if memory := erased.get((key_at(number, digest), node.space)):
+                digests[place] = placeholder(number, str(memory.first("content")))
+            elif node in choice.going and ":" not in digest:
+                digests[place] = placeholder(number, "")
+        if node in choice.going:
+            marks += ((source_of(node.last("id")), digest) for digest in digests)
+        elif " ".join(digests) != node.last("digests"):
+            yield node, {"digests": " ".join(digests)}

@@ -1,0 +1,80 @@
+"""Remember where erased memories came from, so that they are not captured or imported again.
+
+A graph note for each source lists positions in it: ids, times, or lengths where the source has neither. Nothing here is
+computed from the words of a text, so it cannot confirm a guess. The notes' names are hashes of the sources' names.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping
+from hashlib import blake2b
+from typing import Any, Final, TypeAlias
+
+from memoradb.core.calendar import SECOND_NS
+from memoradb.core.temporal import DateTime
+
+from ..call import Call
+
+Mark: TypeAlias = tuple[str, str]
+"""The name of a source's note, and a position in the source."""
+
+PLACEHOLDER: Final = "erased"
+"""Stands for an erased item among the keys of an ``ImportedDocument``."""
+_PREFIX: Final = "memory.erased."
+_ANY: Final = f"{_PREFIX}ids"
+
+
+def source_of(*names: object) -> str:
+    """Return the name of a source's note."""
+    return _PREFIX + blake2b(ascii(names).encode(), digest_size=12).hexdigest()
+
+
+def by_id(id: object) -> Mark:
+    """Return the mark of a node that an export would bring back."""
+    return _ANY, str(id)
+
+
+def by_time(item: Mapping[str, Any], at: DateTime) -> Mark:
+    """Return the mark of what was said at a time. Forks of a session have the same times, so the session is omitted."""
+    is_exact = at.utc_ns() % SECOND_NS
+    detail = item.get("speaker") == "user" if is_exact else len(str(item["content"]))
+    return source_of("times", item.get("space") or ""), f"{at.utc_ns()}/{detail}"
+
+
+def by_length(item: Mapping[str, Any], source: object) -> Mark:
+    """Return the mark of a text in a session, file or document that gives no times."""
+    return source_of(source, item.get("space") or "", item.get("speaker")), str(len(str(item["content"])))
+
+
+class Erased:
+    """The marks of a store."""
+
+    def __init__(self, call: Call) -> None:
+        self._call, self._notes = call, call.layer.engine.storage.store.notes
+        self._positions: dict[str, dict[str, None]] = {}
+
+    def __bool__(self) -> bool:
+        return _ANY in self._notes
+
+    def __contains__(self, mark: Mark) -> bool:
+        return mark[1] in self.positions(mark[0])
+
+    def positions(self, source: str) -> dict[str, None]:
+        """Return the erased positions of a source, in the order in which they were added."""
+        if source not in self._positions:
+            self._positions[source] = dict.fromkeys(str(self._notes.get(source, "")).split())
+        return self._positions[source]
+
+    def has(self, item: Mapping[str, Any], file: str | None = None) -> bool:
+        """Return whether a captured or imported item was erased."""
+        at = item.get("at")
+        return (by_time(item, at) if isinstance(at, DateTime) else by_length(item, item.get("session") or file)) in self
+
+    def add(self, marks: Iterable[Mark]) -> None:
+        """Store marks in the caller's transaction."""
+        sources: set[str] = set()
+        for source, position in marks:
+            self.positions(source)[position] = None
+            sources.add(source)
+        for source in sources:
+            self._call.context.writer.put_note(source, " ".join(self._positions[source]))

@@ -1,0 +1,103 @@
+"""``memoradb memory erase``: show what will go, ask, erase, and wait until the copies have followed."""
+
+from __future__ import annotations
+
+import sys
+from typing import Any, Final
+
+import click
+
+from memoradb.core.errors import DeadlineExceeded
+from memoradb.memory.attribute import HasMemory
+from memoradb.memory.operations.erasing import Affected, Erasure, erase
+
+from .memory import command_of
+from .memory_output import say, say_memory
+from .output import show
+from .target import opened
+
+WAIT_SECONDS: Final = 60.0
+QUESTION: Final = "Erase this for good? It cannot be undone."
+_AWAIT: Final = "CALL db.awaitErasures($seconds)"
+_STATE: Final = "CALL db.erasures() YIELD erasure, state, waiting_for WHERE erasure = $number RETURN state, waiting_for"
+
+
+def _run(data: str | None, url: str | None, token: str | None, form: str, yes: bool, wait: float, **given: Any) -> None:
+    given["ids"] = list(given["ids"]) or None
+    with opened(data, url, token) as database:
+        if form != "table":
+            if not (yes or given["dry_run"]):
+                raise click.UsageError("With --format, give --yes or --dry-run.")
+            show(database.execute(erase.statement, erase.statement_parameters(given)), form, hide_empty=True)
+            if not (given["dry_run"] or _has_waited(database, wait)):
+                sys.exit(3)
+            return
+        found = database.memory.run(erase, given | {"dry_run": True})
+        if not (found.total or found.others):
+            raise click.ClickException(" ".join(("Nothing matches the selection.", *found.notes[1:])))
+        show_plan(found)
+        if given["dry_run"]:
+            return
+        if not yes:
+            click.confirm(QUESTION, abort=True)
+        if not erase_and_wait(database, given, wait):
+            sys.exit(3)
+
+
+def show_plan(found: Erasure) -> None:
+    """Print the result of a dry run."""
+    say(f"Memories to erase: {found.total:,}", bold=True)
+    _show_all(found.memories)
+    if found.total > len(found.memories):
+        say(f"... and {found.total - len(found.memories):,} more")
+    if found.others:
+        say(f"With them go: {', '.join(f'{kind} ({count:,})' for kind, count in found.others.items())}.")
+    if found.related:
+        say("\nThese stay, unless you erase them too:", bold=True)
+        _show_all(found.related)
+    say("\n" + "\n".join(found.notes))
+
+
+def _show_all(memories: list[Affected]) -> None:
+    for one in memories:
+        say_memory((one.id, one.space and f"in {one.space}", one.why), one.content or "")
+
+
+def _has_waited(database: HasMemory, seconds: float) -> bool:
+    try:
+        database.execute(_AWAIT, {"seconds": seconds})
+    except DeadlineExceeded:
+        return False
+    return True
+
+
+def erase_and_wait(database: HasMemory, given: dict[str, Any], seconds: float = WAIT_SECONDS) -> bool:
+    """Erase a selection and print the outcome. Return whether no copy is pending."""
+    number = database.memory.erase(**given).erasure
+    if number is None:
+        say("The recorded questions have lost their texts.")
+        return True
+    say(f"Erasure {number}: the memories are gone. Purging the files...")
+    _has_waited(database, seconds)
+    ((state, waiting),) = database.execute(_STATE, {"number": number}).rows
+    if state == "purged":
+        say("The files are purged.")
+    else:
+        say(f"Still pending: {'; '.join(waiting) or 'this store'}. `CALL db.erasures()` shows when that ends.")
+    return state == "purged"
+
+
+command = command_of(erase)
+command.callback = _run
+command.params = [
+    click.Argument(["ids"], nargs=-1),
+    *(one for one in command.params if one.name != "ids"),
+    click.Option(["--yes", "-y"], is_flag=True, help="Do not ask."),
+    click.Option(
+        ["--wait"],
+        type=click.FloatRange(0),
+        default=WAIT_SECONDS,
+        show_default=True,
+        help="Seconds to wait for members and backups. If one is still pending, the exit status is 3.",
+    ),
+]

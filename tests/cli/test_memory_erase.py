@@ -1,0 +1,48 @@
+"""``memoradb memory erase``, and erasing in the review."""
+
+from pathlib import Path
+
+import pytest
+
+from memoradb import open as open_database
+from tests.cli.command import memoradb
+from tests.cli.test_memory_import import bring, current
+
+
+@pytest.fixture(autouse=True)
+def db(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    with open_database(tmp_path / "data", durability="relaxed") as db:
+        yield db
+
+
+def run(*arguments, stdin=None):
+    return memoradb("memory", *arguments, "--data", "data", stdin=stdin)
+
+
+def test_it_shows_what_will_go_asks_and_waits(db):
+    id = db.memory.store("Ada is ill", about="Ada").id
+    for refused in (run("erase", id, "--dry-run"), run("erase", id, stdin="n\n"), run("erase", id, stdin="")):
+        assert "Ada is ill" in refused.output and "names (1)" in refused.output and "exports" in refused.output
+    assert "Nothing matches" in run("erase", "--text", "well").output and current(db)
+    assert "selection is empty" in str(run("erase", "--yes").exception)
+    done = run("erase", "--text", "ILL", stdin="y\n")
+    assert (done.exit_code, current(db)) == (0, {}) and "The files are purged" in done.output
+
+
+def test_the_review_erases_or_restores_a_hidden_memory(db):
+    db.memory.forget([db.memory.store(text).id for text in ("Bo rows", "Ada is ill")], "hide")
+    assert "The files are purged" in run("review", "--ask", stdin="x\ny\nr\nq\n").output
+    assert (list(current(db)), db.memory.browse(state="all").total) == (["Bo rows"], 1)
+
+
+@pytest.mark.parametrize(
+    "edited", ["# A\nTea\n# New\nOak floats\n# B\nAda is ill\n", "# A\nTea\n# B\nAda is very ill\n"]
+)
+def test_an_erased_paragraph_stays_out_when_its_note_is_edited(db, edited):
+    Path("note.md").write_text("# A\nTea\n# B\nAda is ill\n")
+    bring("note.md")
+    db.memory.erase(text="is ill")
+    Path("note.md").write_text(edited)
+    assert "erased from this store" in bring("note.md")
+    assert "ill" not in str(list(current(db))) and ("Oak" in str(current(db))) == ("Oak" in edited)

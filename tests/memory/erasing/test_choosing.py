@@ -1,0 +1,173 @@
+"""What ``memory.erase`` takes, what it leaves, and what it refuses."""
+
+from datetime import UTC, datetime
+
+import pytest
+
+import memoradb
+from memoradb.core.caller import Caller
+from memoradb.core.errors import ArgumentError, EntityNotFound, MemQLError
+from memoradb.exchange.capturing import Capture
+from memoradb.exchange.transcripts import Message, Turn
+from memoradb.memql.options import Options
+
+NUMBER = "The user's phone number is 555-0199"
+
+
+@pytest.fixture
+def db():
+    with memoradb.open() as db:
+        yield db
+
+
+def values(db, statement):
+    return sorted(value for (value,) in db.execute(statement).rows)
+
+
+def texts(db):
+    return values(db, "MATCH (m:Memory) RETURN m.content")
+
+
+@pytest.mark.parametrize(
+    "given", [{}, {"ids": []}, {"text": " "}, {"space": ""}, {"ids": [], "space": "a"}, {"about": "", "space": "a"}]
+)
+def test_an_empty_selection_is_refused(db, given):
+    db.memory.store_all([{"content": "Tea"}, {"content": "Oak", "space": "a"}])
+    with pytest.raises(ArgumentError, match="selection is empty"):
+        db.memory.erase(**given)
+
+
+def test_a_refusal_and_a_dry_run_change_nothing(db):
+    id = db.memory.store(NUMBER).id
+    (copy,) = db.memory.share(id, "team")
+    found = db.memory.erase(id, dry_run=True)
+    assert [(one.why, one.content) for one in found.memories] == [("selected", NUMBER), ("a shared copy", NUMBER)]
+    db.memory.hold(copy.id)
+    for given, problem in (
+        ({"ids": id}, "on hold"),
+        ({"text": "555", "reason": "It had 555"}, "receipt would keep"),
+        ({"text": "nowhere"}, "Nothing matches"),
+        ({"ids": [id, "typo"]}, "no memory `typo`"),
+    ):
+        with pytest.raises((ArgumentError, EntityNotFound), match=problem):
+            db.memory.erase(**given)
+    assert (len(texts(db)), len(db.execute("CALL db.erasures()").rows)) == (2, 0)
+
+
+def test_a_model_cannot_erase(db):
+    db.memory.store(NUMBER)
+    with pytest.raises(MemQLError, match="A model cannot"):
+        db.query_engine.execute("CALL memory.erase(null, {text: '555'})", options=Options(caller=Caller(is_model=True)))
+
+
+def test_what_came_of_it_goes_and_what_rests_on_it_is_listed(db):
+    first, id, twin, last = (db.memory.store(t, session="s", about="Ada").id for t in ("Hi", NUMBER, "Call me", "Bye"))
+    db.memory.update(id, about=["Ada", "Phone"])
+    db.memory.summarise(session="s")
+    db.memory.merge([id, twin])
+    decision = db.memory.store("Use the phone", type="decision", based_on=id).id
+    same = db.memory.store("Ring 5550199").id
+    found = db.memory.erase(id)
+    assert [one.why for one in found.memories] == ["selected", "a summary of it", "merged into it"]
+    assert [(one.id, one.content) for one in found.related] == [(decision, None), (same, None)]
+    assert texts(db) == ["Bye", "Hi", "Ring 5550199", "Use the phone"]
+    assert values(db, "MATCH (a)-[:NEXT]->(b) RETURN [a.id, b.id]") == [[first, last]]
+    assert values(db, "MATCH (e:Entity) RETURN e.name") == ["Ada"]
+    db.memory.erase(last)
+    db.memory.store("Again", session="s")
+    assert values(db, "MATCH (a)-[:NEXT]->(b) RETURN [a.content, b.content]") == [["Hi", "Again"]]
+
+
+@pytest.mark.parametrize("given", [{"about": "bob"}, {"session": "s"}, {"text": "SAILS"}, {}])
+def test_other_spaces_and_other_programs_are_left_alone(db, given):
+    for space in ("a", "b", None):
+        db.memory.store("Robert sails", about="Robert", session="s", space=space)
+    db.memory.join_names("Robert", "Bob")
+    db.execute("CREATE (:Memory {id: 1, content: 'sails', space: 'a'}), (:Session {id: 'sails', space: 'a'})")
+    db.execute("CREATE (:Entity {name: 'sails', space: 'a'})")
+    assert db.memory.erase(space="a", **given).total == 1
+    assert values(db, "MATCH (n {space: 'a'}) RETURN coalesce(n.content, n.name, n.id)") == ["sails"] * 3
+    assert texts(db) == ["Robert sails", "Robert sails", "sails"]
+
+
+@pytest.mark.parametrize("is_fact", [True, False])
+def test_the_value_before_does_not_return(db, is_fact):
+    triple = {"subject": "Ada", "predicate": "lives_in"} if is_fact else {}
+    old = db.memory.store("Ada lives in Rome", at="2020-01-01", object="Rome" if is_fact else None, **triple).id
+    given = triple | {"object": "Oslo"} if is_fact else {"supersedes": old}
+    db.memory.erase(db.memory.store("Ada lives in Oslo", at="2021-01-01", **given).id)
+    db.memory.declare("lives_in", functional=True)
+    assert (db.memory.recall("Where does Ada live?"), texts(db)) == ([], ["Ada lives in Rome"])
+
+
+def test_a_session_keeps_its_memories_when_its_title_is_erased(db):
+    db.memory.store_all([{"content": text, "session": "s"} for text in ("Hi", "Bye")])
+    db.execute("MATCH (s:Session) SET s.title = 'Divorce'")
+    assert db.memory.erase(text="divorce").others == {"titles, aliases and paths": 1}
+    assert values(db, "MATCH (m)-[:IN_SESSION]->(s) WHERE s.title IS NULL RETURN m.content") == ["Bye", "Hi"]
+
+
+@pytest.mark.parametrize("given", [{"text": "555"}, {"session": "chat"}, {"space": "a"}])
+def test_a_chat_goes_on_without_its_erased_messages(db, given):
+    messages = [{"role": "user", "content": text} for text in ("Hello", NUMBER, "Thanks", NUMBER.replace("5", "6"))]
+    db.memory.add(messages[:3], space="a")
+    db.memory.erase(**given | {"space": "a"})
+    left = texts(db)
+    for _ in range(2):
+        db.memory.add(messages, space="a")
+        assert texts(db) == sorted([*left, messages[3]["content"]])
+
+
+def test_a_fork_does_not_bring_back_an_erased_message(db):
+    def turn(text, second):
+        return Turn(messages=[Message("user", text, datetime(2026, 3, 1, 9, 0, second, 5_000, UTC))])
+
+    Capture(db, "s").store([turn(NUMBER, 1)])
+    db.memory.erase(session="captured:s")
+    assert Capture(db, "fork").store([turn(NUMBER, 1), turn("Hello", 2)]).added == 1
+    assert texts(db) == ["Hello"]
+
+
+def test_the_review_and_the_briefing_ask_about_a_hidden_memory_until_it_is_erased(db):
+    id = db.memory.forget(db.memory.store(NUMBER).id, "hide")[0].id
+    review, briefing = db.memory.review(), db.memory.briefing().text
+    assert (review.total, review.cases[0].kind, review.cases[0].memories[0].id) == (1, "hidden", id)
+    assert "erase or restore" in briefing and "555" not in briefing
+    db.memory.erase(id)
+    assert (db.memory.review().total, db.memory.briefing().text) == (0, "")
+
+
+def test_a_finding_that_quotes_it_goes_and_another_memory_is_listed(db):
+    answer = "Noted. " * 30 + "You said: Ada has left her husband."
+    Capture(db, "s").store([Turn(messages=[Message("user", "Hi"), Message("assistant", answer)], is_answered=True)])
+    other = db.memory.store("Bo knows that Ada has left her husband").id
+    found = db.memory.erase(db.memory.store("Ada has left her husband.").id)
+    assert ([one.why for one in found.memories], found.related[0].id) == (["selected", "quotes it"], other)
+
+
+def test_a_restricted_caller_erases_and_learns_only_within_its_spaces(db):
+    hers, his = (db.memory.store(NUMBER, space=name, session="s", about="Cy").id for name in ("ada", "bo"))
+    ada = db.restricted("ada")
+    assert [one.id for one in ada.memory.erase(text="555", dry_run=True).memories] == [hers]
+    with pytest.raises(EntityNotFound):
+        ada.memory.erase(his)
+    ada.memory.erase(text="555")
+    assert values(db, "MATCH (n) RETURN n.space") == ["bo"] * 3
+
+
+def test_it_works_where_the_history_has_expired():
+    with memoradb.open(None, history="2KB") as db:
+        db.memory.store_all([{"content": text, "session": "s", "about": text[:3]} for text in ("Hello", NUMBER, "Bye")])
+        for _ in range(40):
+            db.execute("CREATE (:Filler {text: $text})", {"text": "x" * 100})
+        assert db.query_engine.storage.history.horizon > 1
+        assert db.memory.erase(text="555").others == {"names": 1}
+        assert values(db, "MATCH (a)-[:NEXT]->(b) RETURN [a.content, b.content]") == [["Hello", "Bye"]]
+
+
+def test_a_memory_that_was_stored_in_the_same_transaction_is_not_overlooked(db):
+    db.memory.store(NUMBER)
+    with db.transaction() as transaction:
+        transaction.memory.store("Ring 555-0199")
+        with pytest.raises(ArgumentError, match="before"):
+            transaction.memory.erase(text="555")

@@ -1,0 +1,133 @@
+<!-- @component Shows what an erasure removes, asks, and waits until the copies have followed. -->
+<script lang="ts">
+  import { call, post, type Failure } from '../../lib/api';
+  import { live } from '../../lib/live.svelte';
+  import { count, figure } from '../../lib/words';
+  import { erasing } from './erasing.svelte';
+
+  interface Affected {
+    id: string;
+    why: string;
+    content?: string;
+    space?: string;
+  }
+  interface Erasure {
+    erasure?: number;
+    total: number;
+    memories?: Affected[];
+    others?: Record<string, number>;
+    related?: Affected[];
+    notes: string[];
+  }
+
+  const WAIT_SECONDS = 20;
+  let dialog: HTMLDialogElement;
+  let plan = $state.raw<Erasure>();
+  let step: 'asking' | 'erasing' | 'purging' | 'pending' | 'purged' = $state('asking');
+  let problem = $state('');
+  let waiting: string[] = $state.raw([]);
+  const others = $derived(Object.entries(plan?.others ?? {}).map(([kind, number]) => `${kind} (${figure(number)})`));
+  const fail = (error: Failure) => (problem = error.message);
+
+  $effect(() => {
+    const { selected } = erasing;
+    if (!selected) return;
+    [plan, step, problem] = [undefined, 'asking', ''];
+    dialog.showModal();
+    const show = (found: Erasure) => erasing.selected === selected && (plan = found);
+    call<Erasure>('erase', { ...selected, dry_run: true }).then(show, fail);
+  });
+
+  async function erase() {
+    const { selected, done } = erasing;
+    step = 'erasing';
+    const { erasure } = await call<Erasure>('erase', { ...selected, reason: 'Erased in the window' });
+    step = erasure ? 'purging' : 'purged';
+    done();
+    live.edits++;
+    if (!erasure) return;
+    const run = async (text: string) => JSON.parse(await post('console/run', JSON.stringify({ text })));
+    await run(`CALL db.awaitErasures(${WAIT_SECONDS})`); // if the time runs out, the receipt says why
+    const text = `CALL db.erasures() YIELD erasure, state, waiting_for WHERE erasure = ${erasure}
+      UNWIND [state] + waiting_for AS line RETURN line`;
+    const { results, problems } = await run(text);
+    if (erasing.selected !== selected) return;
+    if (results[0]) [step, ...waiting] = results[0].rows.flat();
+    else problem = problems[0].message;
+  }
+
+  const focus = (button: HTMLElement) => button.focus();
+</script>
+
+{#snippet list(memories: Affected[] = [])}
+  <ul>
+    {#each memories as { content, why, space }}
+      <li>
+        <bdi class="said">{content}</bdi>
+        <small>
+          {why}{#if space}, in the space <bdi>{space}</bdi>{/if}
+        </small>
+      </li>
+    {/each}
+  </ul>
+{/snippet}
+
+<dialog bind:this={dialog} aria-label="Erase for good" onclose={() => (erasing.selected = plan = undefined)}>
+  {#if plan}
+    {#if step !== 'asking'}
+      <h2>{step === 'erasing' ? 'Erasing' : 'Erased'}</h2>
+      <p role="status">
+        {#if step === 'purged'}The files are purged.
+        {:else if step === 'pending'}Still pending: {waiting.join('; ') || 'this store'}. MemoraDB keeps trying.
+        {:else if !problem}Purging the files…{/if}
+      </p>
+    {:else if plan.total || plan.others}
+      <h2>Erase {count(plan.total, 'memory', 'memories')} for good?</h2>
+      {@render list(plan.memories)}
+      {#if plan.total > (plan.memories?.length ?? 0)}<p>These are the first of {figure(plan.total)}.</p>{/if}
+      {#if plan.others}
+        <p>With them go: {others.join(', ')}.</p>
+      {/if}
+      {#if plan.related}
+        <h3>These stay, unless you erase them too</h3>
+        {@render list(plan.related)}
+      {/if}
+    {:else}<h2>Nothing matches</h2>{/if}
+    {#each plan.notes as note}<p class="lead">{note}</p>{/each}
+  {:else if erasing.selected && !problem}<p role="status">Searching the history…</p>{/if}
+  {#if problem}<p class="error" role="alert">{problem}</p>{/if}
+  <footer>
+    {#if step === 'asking' && (plan?.total || plan?.others)}
+      <button class="main" {@attach focus} onclick={() => erase().catch(fail)}>Erase, with no undo</button>
+    {/if}
+    <button onclick={() => dialog.close()}>{step === 'asking' ? 'Cancel' : 'Close'}</button>
+  </footer>
+</dialog>
+
+<style>
+  dialog {
+    width: min(680px, 92vw);
+    padding: 18px 24px;
+    border: 1px solid var(--edge);
+    border-radius: 12px;
+    background: var(--paper);
+    color: var(--ink);
+  }
+  dialog::backdrop {
+    background: rgb(0 0 0 / 0.35);
+  }
+  p,
+  h3,
+  footer {
+    margin-top: 12px;
+  }
+  li {
+    display: grid;
+    padding: 8px 0;
+    border-bottom: 1px solid var(--line);
+  }
+  footer {
+    display: flex;
+    gap: 8px;
+  }
+</style>
