@@ -10,6 +10,7 @@ import numpy as np
 from msgspec import Struct
 
 from memoradb.core.columns import Column, IntArray
+from memoradb.core.errors import HistoryUnavailable
 from memoradb.core.pieces import checked
 from memoradb.storage.changeset import Changeset
 from memoradb.storage.erasure.receipts import erasures
@@ -91,13 +92,19 @@ class Past:
         self._links: list[tuple[str, int, int]] = []
         self.reasons: list[tuple[int, str, set[int]]] = []
         """The number, the reason and the written nodes of each transaction that has a reason."""
+        present = None
         if horizon := history.horizon:
-            self._start(history.at(horizon))
+            try:
+                self._read(history.at(horizon))
+            except HistoryUnavailable:  # a database in memory keeps the latest changes, but no state before them
+                self._read(present := history.at(call.context.position))
         for commit in history.changes(horizon, call.context.position):
             call.context.check()
             written = self._apply(commit.changeset)
             if (origin := commit.changeset.origin) and origin.reason:
                 self.reasons.append((commit.transaction, origin.reason, written))
+        if present is not None:  # again, so that these values are the last
+            self._read(present)
         gone = {id for one in erasures(call.layer.engine.storage.store.notes) for id in one.nodes.tolist()}
         self.reasons = [one for one in self.reasons if not any(id in gone for id in one[2])]
         self._nodes = {
@@ -122,14 +129,13 @@ class Past:
         """Return the nodes of some kinds, or all."""
         return [node for kind in kinds or _REQUIRED for node in self._kinds[kind]]
 
-    def _start(self, view: GraphView) -> None:
+    def _read(self, view: GraphView) -> None:
         for label in _REQUIRED:
             slots = np.array(view.nodes_with_label(label).to_array(), np.int64)
             ids = view.ids(Element.NODE, slots)
-            rows = np.flatnonzero([id not in self._nodes for id in ids.tolist()])
-            for slot, id in zip(slots[rows].tolist(), ids[rows].tolist(), strict=True):
-                self._nodes[id] = Node(id, view.node_labels(slot), label)
-            self._put(ids[rows], view.all_properties(Element.NODE, slots[rows]))
+            for slot, id in zip(slots.tolist(), ids.tolist(), strict=True):
+                self._nodes.setdefault(id, Node(id, view.node_labels(slot), label))
+            self._put(ids, view.all_properties(Element.NODE, slots))
         slots = view.relationships()
         sources, targets = (view.ids(Element.NODE, ends).tolist() for ends in view.endpoints(slots))
         self._link(view.relationship_type(slots), sources, targets)
