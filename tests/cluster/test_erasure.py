@@ -11,6 +11,7 @@ from memoradb.consensus.raft.membership import Change
 from memoradb.core.arrays import slots_of
 from memoradb.core.columns import lift
 from memoradb.core.errors import BackupError, MemoraDBError, StorageError
+from memoradb.memql.session import QueryEngine
 from memoradb.storage.erasure.receipts import Erasure
 from memoradb.storage.opening.check import check
 from memoradb.storage.opening.directory import Seat, write_identity
@@ -143,6 +144,39 @@ def test_a_checkpoint_and_history_from_members_that_have_not_purged_are_purged()
     for pair in group.up.values():
         purge(pair)
     check_clean(group)
+
+
+def test_a_fetched_past_that_begins_at_a_checkpoint_is_purged_also_in_a_restored_backup(tmp_path: Path) -> None:
+    group, store = Replicas(1), Store()
+    group[1].start_engine(history="1B")
+    founder = group.elect(1)
+    founder.write(secret)
+    for first in range(0, 60, 10):
+        group.write(1, *range(first, first + 10))
+        founder.engine.checkpoint()
+        group.wait(10)
+        if first == 30:
+            founder.start_engine()
+            group.wait(10)
+    horizon = founder.engine.history.horizon
+    expected = values(founder.engine.history.at(horizon + 1))
+    founder.voter.change(Change((learner(2),)))
+    joiner = group.start(2)
+    group.wait(300)
+    assert any("/past/nodes/" in path for path in traces(group.disks[2], [MARKER]))
+    write_identity(group.disks[2], PATH, GRAPH, Seat("cluster", 2))
+    back_up(PATH, store, vfs=group.disks[2], committed=lambda: joiner.engine.position)
+    erase(group, 1)
+    for id, pair in group.up.items():
+        purge(pair)
+        assert not traces(group.disks[id], [MARKER])
+        assert values(pair.engine.history.at(horizon + 1)) == expected
+    with store.restored(tmp_path) as engine:
+        QueryEngine(engine).execute(ERASE)
+        engine.purger.run()
+        assert values(engine.history.at(horizon + 1)) == expected
+    assert not traces(tmp_path, [MARKER])
+    assert not check(engine.path).problems
 
 
 def test_a_member_purges_again_what_it_receives_after_damage() -> None:
