@@ -257,6 +257,8 @@ def test_a_store_of_an_earlier_release_can_be_encrypted(name, tmp_path):
 
 def test_backups_need_no_key_and_keep_no_plain_text_once_continued(tmp_path):
     fill(path := tmp_path / "db")
+    run("backup", tmp_path / "backup", "--data", path)
+    assert traces(tmp_path / "backup", MARKERS)
     run("encrypt", "--data", path, "--key-file", tmp_path / "key")
     run("backup", tmp_path / "backup", "--data", path)
     assert not traces(tmp_path / "backup", MARKERS)
