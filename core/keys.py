@@ -4,8 +4,10 @@ from __future__ import annotations
 
 import hashlib
 import os
+from contextlib import suppress
 from typing import Final
 
+import msgspec
 from msgspec import Struct
 
 from .errors import ConfigurationError
@@ -18,6 +20,9 @@ KEY_BYTES_MAX: Final = 64 << 10
 NONCE_BYTES: Final = 12
 TAG_BYTES: Final = 16
 KEYRING_SERVICE: Final = "memoradb"
+
+random_bytes: Final = os.urandom
+"""The source of keys, salts and nonces, which must be unpredictable also under a seed."""
 
 
 class KeySource(Struct, frozen=True, omit_defaults=True):
@@ -38,6 +43,28 @@ class KeySource(Struct, frozen=True, omit_defaults=True):
     def in_environment(variable: str) -> KeySource:
         """Read a variable, and those that add ``_FILE``, ``_COMMAND`` and ``RING`` to its name."""
         return KeySource.of(*(os.environ.get(variable + suffix) for suffix in ("", "_FILE", "_COMMAND", "RING")))
+
+    @staticmethod
+    def remembered(name: bytes) -> KeySource:
+        """Return the source that ``remember`` has noted under a name, or an empty one."""
+        if note := _note(name):
+            with suppress(OSError, msgspec.MsgspecError), open(note, "rb") as file:
+                return msgspec.json.decode(file.read(), type=KeySource)
+        return KeySource()
+
+    def remember(self, name: bytes) -> None:
+        """Note this source in the user's home, or raise ``ConfigurationError``. A key itself is never stored."""
+        if self and self.key is None and (note := _note(name)):
+            source = msgspec.structs.replace(self, file=self.file and os.path.abspath(self.file))
+            try:
+                os.makedirs(os.path.dirname(note), mode=0o700, exist_ok=True)
+                with open(f"{note}.tmp", "wb") as file:
+                    file.write(msgspec.json.encode(source))
+                    file.flush()
+                    os.fsync(file.fileno())
+                os.replace(f"{note}.tmp", note)
+            except OSError as error:
+                raise ConfigurationError(f"{note} cannot be written: {error.strerror}.") from None
 
     def __bool__(self) -> bool:
         return self != KeySource()
@@ -68,6 +95,12 @@ class KeySource(Struct, frozen=True, omit_defaults=True):
         if not 0 < len(found) <= KEY_BYTES_MAX:  # an empty variable must not turn encryption off
             raise ConfigurationError(f"The key is {'too long' if found else 'empty'}.")
         return found
+
+
+def _note(name: bytes) -> str | None:
+    # XDG variables are ignored, because MCP clients drop them.
+    note = os.path.expanduser(f"~/.config/memoradb/key-sources/{name[:16].hex()}.json")
+    return note if os.path.isabs(note) else None  # without a home, the working directory would supply it
 
 
 def _from_file(path: str) -> bytes:

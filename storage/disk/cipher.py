@@ -11,7 +11,6 @@ from __future__ import annotations
 
 import hashlib
 import hmac
-import os
 from binascii import a2b_base64, b2a_base64
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import suppress
@@ -23,7 +22,7 @@ from numpy.typing import NDArray
 
 from memoradb.core.codec import compress, crc32c, decompress
 from memoradb.core.errors import ConfigurationError, CorruptionError
-from memoradb.core.keys import NONCE_BYTES, TAG_BYTES
+from memoradb.core.keys import NONCE_BYTES, TAG_BYTES, random_bytes
 
 PAYLOAD_MARK: Final = b"E"
 FILE_MAGIC: Final = b"MEMORENC"
@@ -75,7 +74,7 @@ class Cipher:
     def seal(self, payload: bytes) -> bytes:
         """Encrypt a payload. A large one is compressed first, which the log cannot do afterwards."""
         plain = b"\1" + compress(payload, 1) if len(payload) >= COMPRESSED_BYTES_MIN else b"\0" + payload
-        nonce = os.urandom(NONCE_BYTES)
+        nonce = random_bytes(NONCE_BYTES)
         return b"".join((PAYLOAD_MARK, self.id, nonce, self._payloads.encrypt(nonce, plain, None)))
 
     def unseal(self, sealed: bytes) -> bytes:

@@ -169,6 +169,11 @@ def sync_descriptor(descriptor: int, *, data_only: bool = False) -> None:
     (os.fdatasync if data_only and hasattr(os, "fdatasync") else os.fsync)(descriptor)
 
 
+def has_variable(name: str) -> bool:
+    """Return whether an environment variable is set."""
+    return name in os.environ
+
+
 def is_denied(error: StorageError) -> bool:
     """Return whether an error was caused by missing permissions or a read-only mount."""
     cause, denials = error.__cause__, (errno.EACCES, errno.EPERM, errno.EROFS)

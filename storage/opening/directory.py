@@ -22,7 +22,6 @@ files and those that operating systems create.
 
 from __future__ import annotations
 
-import os
 import re
 import uuid as uuids
 from collections.abc import Callable, Iterator
@@ -37,7 +36,7 @@ from memoradb.core.lock_file import DirectoryFlock, LockHeld
 
 from ..checkpoint.manifest import FOLDERS
 from ..disk.file_format import other_format
-from ..disk.vfs import Lock, RealVfs, Vfs, is_denied
+from ..disk.vfs import Lock, RealVfs, Vfs, has_variable, is_denied
 from ..log.segment import is_segment
 from ..log.superblock import NAMES as SUPERBLOCKS
 
@@ -229,7 +228,7 @@ def unlock(vfs: Vfs, path: str, key: str | bytes | None = None, creates: bool = 
     Raises:
         ConfigurationError: the key is wrong, missing, or given for a plain store.
     """
-    is_in_environment = any(f"MEMORADB_KEY{suffix}" in os.environ for suffix in ("", "_FILE", "_COMMAND", "RING"))
+    is_in_environment = any(has_variable(f"MEMORADB_KEY{suffix}") for suffix in ("", "_FILE", "_COMMAND", "RING"))
     if key is None and not is_in_environment and not vfs.exists(f"{path}/keys"):
         return None
     from . import key_slots

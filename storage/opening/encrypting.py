@@ -6,7 +6,6 @@ atomically. Any mixture of old and new files can be read with that slot, so a se
 
 from __future__ import annotations
 
-import os
 from collections.abc import Generator
 from contextlib import closing, contextmanager, suppress
 from uuid import uuid4
@@ -14,7 +13,7 @@ from uuid import uuid4
 from msgspec.structs import replace
 
 from memoradb.core.errors import ConfigurationError, CorruptionError
-from memoradb.core.keys import KeySource
+from memoradb.core.keys import KeySource, random_bytes
 from memoradb.core.payloads import contents
 
 from ..checkpoint.beginning import PAST
@@ -45,7 +44,7 @@ from ..log.superblock import read_superblock
 from ..log.writer import LogWriter
 from .check import Check
 from .directory import REWRITTEN, open_directory, read_seat, upgrade_directory
-from .key_slots import VARIABLE, KeySlot, read_slot, remember, write_slot
+from .key_slots import VARIABLE, KeySlot, read_slot, write_slot
 from .recovery import recover
 from .sole_writer import fence
 
@@ -62,8 +61,8 @@ def encrypt(vfs: Vfs, path: str, source: KeySource) -> bool:
         raise ConfigurationError("No key was given.", hint="Give --keyring, --key-file or --key-command.")
     with _locked(vfs, path, create=True) as uuid:
         slot = read_slot(vfs, path)
-        ciphers = slot.unwrap(key, path) if slot else [Cipher.of(os.urandom(32))]
-        remember(salt := slot.salt if slot else os.urandom(16), source)
+        ciphers = slot.unwrap(key, path) if slot else [Cipher.of(random_bytes(32))]
+        source.remember(salt := slot.salt if slot else random_bytes(16))
         if slot and not slot.unfinished:
             return False
         _convert(vfs, path, uuid, ciphers, key, salt, "encrypt")
@@ -81,11 +80,11 @@ def rekey(vfs: Vfs, path: str, old: KeySource, new: KeySource, data_key: bool = 
             ciphers = key and slot.unwrap(key, path)
         if not ciphers:
             ciphers = slot.unwrap(former := slot.find_key(old, path), path)
-            key, salt = (key, os.urandom(16)) if key else (former, salt)
+            key, salt = (key, random_bytes(16)) if key else (former, salt)
         assert key is not None
-        remember(salt, new)
+        new.remember(salt)
         if data_key and not slot.unfinished:
-            ciphers.insert(0, Cipher.of(os.urandom(32)))
+            ciphers.insert(0, Cipher.of(random_bytes(32)))
         if data_key or slot.unfinished:
             _convert(vfs, path, uuid, ciphers, key, salt, "rekey --data-key")
         else:

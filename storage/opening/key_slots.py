@@ -8,7 +8,6 @@ under the slot's salt, so that hooks and assistants find it without options.
 from __future__ import annotations
 
 import hmac
-import os
 import re
 from contextlib import suppress
 from typing import Final
@@ -16,11 +15,11 @@ from typing import Final
 import msgspec
 
 from memoradb.core.codec import crc32c
-from memoradb.core.errors import ConfigurationError, CorruptionError, StorageError
-from memoradb.core.keys import KeySource, seal, stretched, unseal
+from memoradb.core.errors import ConfigurationError, CorruptionError
+from memoradb.core.keys import KeySource, random_bytes, seal, stretched, unseal
 
 from ..disk.cipher import Cipher
-from ..disk.vfs import RealVfs, Vfs
+from ..disk.vfs import Vfs
 
 VARIABLE: Final = "MEMORADB_KEY"
 _NAME: Final = re.compile(r"(\d{8})\.(json|copy)")
@@ -57,7 +56,7 @@ class KeySlot(msgspec.Struct, frozen=True):
 
     def find_key(self, given: KeySource, path: str) -> bytes:
         """Read the given key, else the environment's, else the remembered one, or raise ``ConfigurationError``."""
-        if (key := (given or KeySource.in_environment(VARIABLE) or _remembered(self.salt)).read()) is None:
+        if (key := (given or KeySource.in_environment(VARIABLE) or KeySource.remembered(self.salt)).read()) is None:
             raise ConfigurationError(
                 f"{path} is encrypted, and no key was given.",
                 hint=f"Set {VARIABLE}_FILE, or run once `memoradb encrypt --data {path} --key-file FILE`.",
@@ -112,26 +111,6 @@ def unlock(vfs: Vfs, path: str, key: str | bytes | None, is_new: bool) -> Cipher
     if not is_new:
         hint = f"Run `memoradb encrypt --data {path}`, or leave out the key."
         raise ConfigurationError(f"A key was given, but {path} is not encrypted.", hint=hint)
-    cipher = Cipher.of(os.urandom(32))
-    write_slot(vfs, path, KeySlot.wrapping([cipher], found, os.urandom(16)))
+    cipher = Cipher.of(random_bytes(32))
+    write_slot(vfs, path, KeySlot.wrapping([cipher], found, random_bytes(16)))
     return cipher
-
-
-def _note(salt: bytes) -> str:
-    # XDG variables are ignored, because MCP clients drop them.
-    return os.path.expanduser(f"~/.config/memoradb/key-sources/{salt[:16].hex()}.json")
-
-
-def _remembered(salt: bytes) -> KeySource:
-    if os.path.isabs(note := _note(salt)):  # without a home, the working directory would supply it
-        with suppress(StorageError, msgspec.MsgspecError):
-            return msgspec.json.decode(RealVfs().read(note), type=KeySource)
-    return KeySource()
-
-
-def remember(salt: bytes, source: KeySource) -> None:
-    """Note in the user's home where a slot's key comes from. A key itself is never stored."""
-    if source and source.key is None and os.path.isabs(note := _note(salt)):
-        source = msgspec.structs.replace(source, file=source.file and os.path.abspath(source.file))
-        RealVfs().make_directory(os.path.dirname(note))
-        RealVfs().write_atomically(note, msgspec.json.encode(source))
