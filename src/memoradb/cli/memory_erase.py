@@ -16,7 +16,7 @@ from .memory_output import say, say_memory
 from .output import show
 from .target import opened
 
-WAIT_SECONDS: Final = 60.0
+WAIT_SECONDS: Final = 20.0
 QUESTION: Final = "Erase this for good? It cannot be undone."
 _AWAIT: Final = "CALL db.awaitErasures($seconds)"
 _STATE: Final = "CALL db.erasures() YIELD erasure, state, waiting_for WHERE erasure = $number RETURN state, waiting_for"
@@ -77,7 +77,7 @@ def erase_and_wait(database: HasMemory, given: dict[str, Any], seconds: float = 
     if number is None:
         say("The recorded questions have lost their texts.")
         return True
-    say(f"Erasure {number}: the memories are gone. Purging the files...")
+    say(f"Erasure {number}: the memories are gone. Waiting up to {seconds:g} seconds for the files and backups...")
     _has_waited(database, seconds)
     ((state, waiting),) = database.execute(_STATE, {"number": number}).rows
     if state == "purged":

@@ -406,3 +406,13 @@ def test_a_correction_in_the_window_is_the_persons_within_the_trust_of_its_sourc
     assert corrected("The user lives near Lisbon", MODEL_TOOL) == ("llm_inference", 2)
     assert corrected("The user lives near Lisbon.", WINDOW_TOOL) == ("llm_inference", 2)
     assert corrected("The user lives in Sintra", WINDOW_TOOL) == ("human_curation", trust)
+
+
+def test_an_erased_fact_is_not_distilled_again(db, model):
+    (moved,) = said(db, MOVED)
+    model.answers = [[LISBON], [LISBON]]
+    work(db)
+    assert [(one.id, one.why) for one in db.memory.erase(text="lives in").related] == [(moved, "its source")]
+    db.memory.distil()
+    work(db)
+    assert (distilled(db), len(model.requests)) == ([], 1)
