@@ -121,9 +121,12 @@ def erasures(context: Context) -> Rows:
         }
 
 
-@procedure("db.awaitErasures", inputs=[("timeOutSeconds", "NUMBER?")], optional=1)
-def await_erasures(context: Context, seconds: float | None = None) -> Rows:
-    """Wait until no member or backup holds erased elements. The default timeout is 300 seconds."""
+@procedure("db.awaitErasures", inputs=[("timeOutSeconds", "NUMBER?"), ("backupSeconds", "NUMBER?")], optional=2)
+def await_erasures(context: Context, seconds: float | None = None, for_backups: float | None = None) -> Rows:
+    """Wait until no member or backup holds erased elements. The default timeout is 300 seconds.
+
+    `backupSeconds` is a shorter timeout for when only backups are left, which follow only when they next run.
+    """
     left, past = WAIT_SECONDS if seconds is None else seconds, past_of(context)
     if not left >= 0:
         raise ArgumentError(f"The time to wait is 0 seconds or more, not {seconds}.")
@@ -131,6 +134,8 @@ def await_erasures(context: Context, seconds: float | None = None) -> Rows:
         raise ArgumentError("A statement that waits for erasures cannot write or be part of a transaction.")
     number = receipts.latest(past.snapshot().notes)
     while number and (waiting := past.purger.waiting_for(number)):
+        if for_backups is not None and all(name.startswith("backup ") for name in waiting):
+            left = min(left, for_backups)
         if left <= 0:
             message = f"Erased data is still held by {'; '.join(waiting).rstrip('.')}."
             raise DeadlineExceeded(message, hint="The purge goes on. CALL db.erasures() tells how far it is.")

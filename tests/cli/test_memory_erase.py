@@ -51,5 +51,5 @@ def test_an_erased_paragraph_stays_out_when_its_note_is_edited(db, edited):
 def test_it_names_a_backup_that_is_pending(db):
     id = db.memory.store("Ada is ill").id
     assert memoradb("backup", "copies", "--data", "data").exit_code == 0
-    done = run("erase", id, "--yes", "--wait", "0")
+    done = run("erase", id, "--yes", "--wait", "9999")
     assert done.exit_code == 3 and "copies" in done.output.partition("Still pending")[2]

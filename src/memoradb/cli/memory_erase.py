@@ -18,7 +18,7 @@ from .target import opened
 
 WAIT_SECONDS: Final = 20.0
 QUESTION: Final = "Erase this for good? It cannot be undone."
-_AWAIT: Final = "CALL db.awaitErasures($seconds)"
+_AWAIT: Final = "CALL db.awaitErasures($seconds, 3)"
 _STATE: Final = "CALL db.erasures() YIELD erasure, state, waiting_for WHERE erasure = $number RETURN state, waiting_for"
 
 
@@ -84,6 +84,8 @@ def erase_and_wait(database: HasMemory, given: dict[str, Any], seconds: float = 
         say("The files are purged.")
     else:
         say(f"Still pending: {'; '.join(waiting) or 'this store'}. `CALL db.erasures()` shows when that ends.")
+        if any(name.startswith("backup ") for name in waiting):
+            say("A backup follows when it next runs: `memoradb backup TARGET`.")
     return state == "purged"
 
 
@@ -98,6 +100,6 @@ command.params = [
         type=click.FloatRange(0),
         default=WAIT_SECONDS,
         show_default=True,
-        help="Seconds to wait for members and backups. If one is still pending, the exit status is 3.",
+        help="Seconds to wait for members. If a member or a backup is still pending, the exit status is 3.",
     ),
 ]

@@ -47,7 +47,7 @@
     live.edits++;
     if (!erasure) return;
     const run = async (text: string) => JSON.parse(await post('console/run', JSON.stringify({ text })));
-    await run(`CALL db.awaitErasures(${WAIT_SECONDS})`); // if the time runs out, the receipt says why
+    await run(`CALL db.awaitErasures(${WAIT_SECONDS}, 3)`); // if the time runs out, the receipt says why
     const text = `CALL db.erasures() YIELD erasure, state, waiting_for WHERE erasure = ${erasure}
       UNWIND [state] + waiting_for AS line RETURN line`;
     const { results, problems } = await run(text);
@@ -78,7 +78,8 @@
       <h2>{step === 'erasing' ? 'Erasing' : 'Erased'}</h2>
       <p role="status">
         {#if step === 'purged'}The files are purged.
-        {:else if step === 'pending'}Still pending: {waiting.join('; ') || 'this store'}. MemoraDB keeps trying.
+        {:else if step === 'pending'}Still pending: {waiting.join('; ') || 'this store'}. A backup follows when you next
+          run <code>memoradb backup</code> with its target; the others follow by themselves.
         {:else if !problem}Purging the files…{/if}
       </p>
     {:else if plan.total || plan.others}
