@@ -555,8 +555,8 @@ def as_of(folder: str, distance: int) -> dict[str, float]:
 @section
 def purge(setup: Setup) -> list[Row]:
     """Measure the purge of one erased memory against a check of the same store, in processor time."""
-    purged, checked = setup.run("purge_and_check", str(home("purge")), setup.size(50_000))
-    return [Row("purge of one of 50,000 memories, without the vector graph", purged, checked, "memoradb check", "s")]
+    purged, checked = setup.run("purge_and_check", str(home("purge")), setup.size(20_000))
+    return [Row("purge of one of 20,000 memories, without the vector graph", purged, checked, "memoradb check", "s")]
 
 
 @part
@@ -570,7 +570,8 @@ def purge_and_check(folder: str, count: int) -> tuple[float, float]:
     rng: Any = np.random.default_rng(5)
     with memoradb.open(folder, durability="relaxed") as database:
         for _ in range(count // 10):
-            database.memory.store_all([" ".join(f"w{word}" for word in row) for row in rng.zipf(1.3, (10, 16))])
+            texts = (" ".join(f"w{word}" for word in row) for row in rng.zipf(1.3, (10, 16)))
+            database.memory.store_all([{"content": text} for text in texts])
         embed = (
             "UNWIND range(0, size($vectors) - 1) AS i MATCH (m:Memory) WHERE id(m) = $first + i SET m.v = $vectors[i]"
         )
