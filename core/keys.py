@@ -107,8 +107,10 @@ def _from_file(path: str) -> bytes:
     try:
         with open(path, "rb") as file:
             return file.read(2 * KEY_BYTES_MAX)
-    except OSError as error:  # the path is not shown, since it may be the key by mistake
-        raise ConfigurationError(f"The key file cannot be read: {error.strerror}.") from None
+    except OSError as error:
+        shown = f" {path}" if os.path.isdir(os.path.dirname(path)) else ""  # otherwise it may be the key, by mistake
+        hint = "`openssl rand -hex 32 > FILE` makes a new key; an encrypted store needs its own."
+        raise ConfigurationError(f"The key file{shown} cannot be read: {error.strerror}.", hint=hint) from None
 
 
 def _from_command(command: str, may_read_input: bool) -> bytes:

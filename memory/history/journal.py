@@ -12,7 +12,7 @@ from msgspec import Struct
 from memoradb.core.cache import Cache, LruPolicy
 from memoradb.core.origin import Origin
 from memoradb.memql.changes import seen_changes
-from memoradb.storage.view import Element, GraphView
+from memoradb.storage.view import ERASURES, Element, GraphView
 
 from ..activity.question_log import ITEMS_MAX, excerpt
 from ..schema import BOOKKEEPING
@@ -108,6 +108,9 @@ def _digest(view: GraphView, commit: Commit, seen: Seen) -> Digest:
         return np.ones(len(ids), np.bool_) if seen is None else np.isin(ids, list(seen))
 
     changes, origin = commit.changeset, commit.changeset.origin or Origin()
+    if ERASURES in dict(changes.notes):  # its other writes only repair what stays, and nothing can be undone
+        about = Origin(origin.principal, origin.tool)
+        return Digest(commit.position, commit.transaction, commit.time_us, about, "changed", [], 0, ["erased"], [])
     texts: dict[Any, Any] = {}
     effects: list[str] = []
     for new in changes.new_nodes:
@@ -131,12 +134,15 @@ def _digest(view: GraphView, commit: Commit, seen: Seen) -> Digest:
     for label in changes.labels:
         touch(label.ids, "type")
     for links in changes.new_relationships:
+        if links.first_id in changes.delete_relationships:  # a purge has emptied them
+            continue
         if links.type == "FROM":
             ends = view.slots_of_ids(Element.NODE, links.targets).tolist()
             touch(links.sources[[end < 0 or not view.item(Element.NODE, end, "raw") for end in ends]], "repeated")
         elif not texts:
             touch(links.sources, "relationships")
-    if are_seen(changes.delete_nodes).any():
+    emptied = [np.arange(new.first_id, new.first_id + new.count) for new in changes.new_nodes if not new.labels]
+    if are_seen(np.setdiff1d(changes.delete_nodes, np.concatenate(emptied)) if emptied else changes.delete_nodes).any():
         effects.append("deleted")
     is_operation = (origin.tool or "").startswith("memory.") and (changes.size or changes.notes)
     return Digest(

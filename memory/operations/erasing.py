@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 
 LISTED_MAX: Final = 100
 UNREACHED: Final = (
-    "Erasing cannot reach exports, backups that are no longer continued, the files that were imported, the "
+    "Erasing cannot reach exports, backups until they next run, the files that were imported, the "
     "assistants' own transcripts, statement logs, or what was sent to a model."
 )
 

@@ -103,3 +103,17 @@ def test_a_hidden_memory_is_erased_or_restored_with_a_key(db, window, axe):
     page.keyboard.press("r")
     expect(question).to_contain_text("Is this right?")
     assert [memory.content for memory in db.memory.browse(state="all").memories] == ["Bo rows"]
+
+
+def test_the_memories_that_say_the_same_can_be_erased_in_one_step(db, window):
+    db.memory.store("Call me on 415-555-0173")
+    db.memory.forget(db.memory.store("My number is 415-555-0173").id, "hide")
+    page = window("review")
+    expect(page.get_by_role("region", name="The question")).to_contain_text("My number")
+    page.keyboard.press("x")
+    dialog = page.get_by_role("dialog", name="Erase for good")
+    dialog.get_by_role("button", name="Erase these too").click()
+    expect(dialog).to_contain_text("Erase 2 memories for good?")
+    dialog.get_by_role("button", name="Erase, with no undo").click()
+    expect(dialog).to_contain_text("The files are purged.")
+    assert db.memory.browse(state="all").memories == []

@@ -171,3 +171,12 @@ def test_a_memory_that_was_stored_in_the_same_transaction_is_not_overlooked(db):
         transaction.memory.store("Ring 555-0199")
         with pytest.raises(ArgumentError, match="before"):
             transaction.memory.erase(text="555")
+
+
+def test_the_activity_blames_no_other_memory_for_an_erasure(db):
+    ids = [db.memory.store(text, session="talk").id for text in ("What number?", NUMBER, "Thank you")]
+    db.memory.erase(ids[1])
+    db.execute("CALL db.awaitErasures(60)")
+    erasure, *earlier = (entry.change for entry in db.memory.activity().entries)
+    assert (erasure.effects, erasure.total) == (["erased"], 0)
+    assert [one.id for entry in earlier for one in entry.memories] == [ids[2], ids[0]]

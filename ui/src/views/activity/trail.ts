@@ -81,6 +81,7 @@ const BY_OPERATION = new Map(
   }),
 );
 const BY_EFFECT = Object.entries({
+  erased: 'erased something for good',
   content: 'corrected',
   retracted: 'marked wrong',
   archived: 'put away',

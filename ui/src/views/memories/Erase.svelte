@@ -33,7 +33,7 @@
     const { selected } = erasing;
     if (!selected) return;
     [plan, step, problem] = [undefined, 'asking', ''];
-    dialog.showModal();
+    if (!dialog.open) dialog.showModal();
     const show = (found: Erasure) => erasing.selected === selected && (plan = found);
     call<Erasure>('erase', { ...selected, dry_run: true }).then(show, fail);
   });
@@ -41,6 +41,7 @@
   async function erase() {
     const { selected, done } = erasing;
     step = 'erasing';
+    dialog.focus(); // the focused button is about to go, and keys would reach the page behind
     const { erasure } = await call<Erasure>('erase', { ...selected, reason: 'Erased in the window' });
     step = erasure ? 'purging' : 'purged';
     done();
@@ -54,6 +55,11 @@
     if (erasing.selected !== selected) return;
     if (results[0]) [step, ...waiting] = results[0].rows.flat();
     else problem = problems[0].message;
+  }
+
+  function addRelated() {
+    const ids = [...(erasing.selected?.ids ?? []), ...(plan?.related ?? []).map(({ id }) => id)];
+    erasing.selected = { ids };
   }
 
   const focus = (button: HTMLElement) => button.focus();
@@ -92,6 +98,7 @@
       {#if plan.related}
         <h3>These stay, unless you erase them too</h3>
         {@render list(plan.related)}
+        {#if erasing.selected?.ids}<button onclick={addRelated}>Erase these too</button>{/if}
       {/if}
     {:else}<h2>Nothing matches</h2>{/if}
     {#each plan.notes as note}<p class="lead">{note}</p>{/each}

@@ -20,7 +20,7 @@ export const KINDS = {
   hidden: {
     label: 'Not to be kept',
     question: 'Erase this for good?',
-    why: 'No assistant can read it, but it is still on the disk.',
+    why: 'No assistant is given this memory, but it is still on the disk. Others may say the same: Erase lists them.',
   },
   conflict: {
     label: 'Contradiction',
