@@ -104,7 +104,7 @@ def make_application(endpoint: Endpoint) -> Application:
             (r"/api/v1/snapshot", SnapshotHandler, base),
             (r"/window/\w+/api/feed", FeedHandler, base),
             (r"/window/\w+/api/memory/(\w+)", OperationHandler, base),
-            (r"/window/\w+/api/console/(run|complete|schema|csv|json)", ConsoleHandler, base),
+            (r"/window/\w+/api/console/(run|complete|schema|diagram|csv|json)", ConsoleHandler, base),
             (r"/window/\w+/(|(?:assets/)?\w[\w.-]*)", FileHandler, base),
         ],
         default_handler_class=NotFoundHandler,

@@ -97,3 +97,19 @@ def test_a_mistake_has_a_short_traceback(db, query):
     with pytest.raises(memoradb.MemoraDBError) as caught:
         db.execute(query)
     assert "".join(traceback.format_exception(caught.value)).count('  File "') == 2
+
+
+@pytest.mark.parametrize(
+    ("node", "shown"),
+    [
+        (":Customer {City: 'Lund', `Company Name`: 'Acme', `Customer ID`: 7}", "Acme"),
+        (":Products {brand_name: 'Acme', productName: 'Tea'}", "Tea"),
+        (":Order {Status: 'open', OrderID: 10248}", "10248"),
+        (":Stadt {einwohner: 9, ort: 'Ulm', name: ''}", "Ulm"),
+        (":Point {x: 1}", "Point"),
+    ],
+)
+def test_a_caption_is_guessed_or_chosen(db, node, shown):
+    result = db.execute(f"CREATE (n{node}) SET n.size = 55 RETURN n")
+    assert f">{shown}</text>" in result._repr_html_()
+    assert ">55</text>" in result.draw({result.value().labels[0]: "size"})._repr_html_()

@@ -111,6 +111,21 @@ def _outline(context: Context) -> Rows:
 
 
 @procedure(
+    "db.schema.patterns", outputs=[("source", "STRING"), ("type", "STRING"), ("target", "STRING"), ("count", "INTEGER")]
+)
+def _patterns(context: Context) -> Rows:
+    """List which labels each relationship type connects, and how often."""
+    from .outline import label_pairs
+
+    statistics, labels = context.view.statistics, list(context.view.labels())
+    for type in context.view.relationship_types():
+        for source, target in label_pairs(statistics, type, labels):
+            context.check()
+            count = statistics.relationships_between(source, type, target)
+            yield {"source": source, "type": type, "target": target, "count": count}
+
+
+@procedure(
     "db.schema.nodeTypeProperties",
     outputs=[
         ("nodeType", "STRING"),

@@ -32,7 +32,7 @@ def schema_lines(view: GraphView, node_types: Iterable[Mapping[str, Any]]) -> It
     yield "\n# Relationships"
     for type in view.relationship_types():
         shown = _shown(print_map_key(type))
-        pairs = islice(_ends(view.statistics, type, list(labels)), ENDS_MAX)
+        pairs = islice(label_pairs(view.statistics, type, list(labels)), ENDS_MAX)
         ends = (f"(:{labels[source]})-[:{shown}]->(:{labels[target]})" for source, target in pairs)
         yield f"[:{shown}] {view.statistics.relationships(type)}: {', '.join(ends)}"
     yield "\n# Indexes"
@@ -49,7 +49,7 @@ def _shown(name: str) -> str:
     return "".join(c if c.isprintable() else f"\\u{ord(c):04x}" if c <= "\uffff" else f"\\U{ord(c):08x}" for c in name)
 
 
-def _ends(statistics: Statistics, type: str, labels: list[str]) -> Iterator[tuple[str, str]]:
+def label_pairs(statistics: Statistics, type: str, labels: list[str]) -> Iterator[tuple[str, str]]:
     """Yield the (source, target) label pairs connected by relationships of ``type``."""
     sources = [label for label in labels if statistics.relationships_between(label, type, None)]
     targets = [label for label in labels if statistics.relationships_between(None, type, label)]

@@ -1,4 +1,4 @@
-"""The console's requests: run a script, complete a word, export a result, and list the graph's names."""
+"""The console's requests: run a script, complete a word, export a result, and describe the graph's schema."""
 
 from __future__ import annotations
 
@@ -12,6 +12,7 @@ import msgspec
 from memoradb.core.errors import ArgumentError, MemoraDBError, RemoteProtocolError
 from memoradb.core.origin import Origin
 from memoradb.core.values import Value
+from memoradb.display.picture import NODES_MAX, RELATIONSHIPS_MAX
 from memoradb.memql.syntax.completion import KEYWORDS, complete, read_names
 from memoradb.memql.syntax.print_expressions import print_map_key
 from memoradb.memql.syntax.script import split_statements
@@ -57,9 +58,9 @@ class ConsoleHandler(WindowHandler):
             await self.send_json(await self._run(request))
         elif action == "complete":
             await self.send_json(await self.session.perform(partial(_completions, request)))
-        elif action == "schema":
+        elif action in ("schema", "diagram"):
             self.session.is_background = True
-            await self.send_json(await self.session.perform(_schema))
+            await self.send_json(await self.session.perform(_schema if action == "schema" else _diagram))
         else:
             encode, media_type = _FILES[action]
             given = await self._parameters(request.parameters)
@@ -144,3 +145,21 @@ def _schema(access: Access) -> dict[str, Any]:
     labels, types = ([(print_map_key(name), count) for count, name in names] for _, _, names in contents(access))
     keys = list(map(print_map_key, access.execute("CALL db.propertyKeys()").column("propertyKey")))
     return {"labels": labels, "types": types, "keys": keys, "keywords": [*KEYWORDS, *map(str.lower, RESERVED)]}
+
+
+def _diagram(access: Access) -> dict[str, Any]:
+    """Return the largest labels with their properties, and the relationship types between them."""
+    (_, _, counted), _ = contents(access)
+    labels: dict[str, dict[str, Any]] = {
+        name: {"name": name, "written": print_map_key(name), "total": total, "properties": []}
+        for total, name in sorted(counted, reverse=True)[:NODES_MAX]
+    }
+    for _, (label,), key, types, _ in access.execute("CALL db.schema.nodeTypeProperties()"):
+        if key is not None and label in labels:
+            labels[label]["properties"].append([key, " or ".join(types)])
+    patterns = access.execute(
+        "CALL db.schema.patterns() YIELD source, type, target, count RETURN source, type, target ORDER BY count DESC"
+    )
+    edges = [{"from": a, "label": type, "to": b} for a, type, b in patterns if a in labels and b in labels]
+    is_partial = len(labels) < len(counted) or len(edges) > RELATIONSHIPS_MAX
+    return {"labels": list(labels.values()), "edges": edges[:RELATIONSHIPS_MAX], "partial": is_partial}

@@ -14,9 +14,10 @@ from memoradb.core.cancellation import check_cancelled
 from memoradb.core.printable import printable
 from memoradb.core.spans import truncated
 from memoradb.core.values import Node, Path, Relationship, Value
+from memoradb.display.captions import caption
 from memoradb.display.graphs import Graph
 from memoradb.display.notation import cell, property_notation
-from memoradb.display.picture import caption, drawable
+from memoradb.display.picture import drawable
 from memoradb.display.tables import PREVIEW_CHARACTERS
 from memoradb.memql.result import StatementResult
 
@@ -77,7 +78,9 @@ def _node(node: Node) -> dict[str, Any]:
         "id": str(node.id),
         "label": truncated(caption(node), PREVIEW_CHARACTERS),
         "group": ":".join(node.labels) or "No label",
-        "properties": [[key, printable(text)] for key, text in texts.items()],
+        "properties": [
+            [key, printable(text), truncated(caption(node, key), PREVIEW_CHARACTERS)] for key, text in texts.items()
+        ],
     }
 
 

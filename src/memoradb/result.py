@@ -147,14 +147,22 @@ class Result(Sequence[Record]):
     def _repr_html_(self) -> str:
         from html import escape
 
-        from .display.graphs import Graph
-        from .display.picture import RELATIONSHIPS_MAX, picture
         from .display.tables import html_table, preview
 
         plan = "" if self.summary.plan is None else f"<pre>{escape(printable(self.summary.plan))}</pre>"
-        graph = Graph(islice(self, RELATIONSHIPS_MAX + 1))
         table = html_table(self.columns, preview(islice(self, PREVIEW_ROWS))) if self.columns else ""
-        return f"{plan}{picture(graph) if graph.nodes else ''}{table}<p>{self._caption()}</p>"
+        return f"{plan}{self.draw()}{table}<p>{self._caption()}</p>"
+
+    def draw(self, captions: dict[str, str] | None = None) -> str:
+        """Return the first nodes and relationships as SVG, which a notebook shows. Without nodes, it is empty.
+
+        ``captions`` maps labels to the property that names their nodes. For other labels, one is guessed.
+        """
+        from .display.graphs import Graph
+        from .display.picture import RELATIONSHIPS_MAX, Picture, picture
+
+        graph = Graph(islice(self, RELATIONSHIPS_MAX + 1))
+        return Picture(picture(graph, captions or {}) if graph.nodes else "")
 
     def _caption(self) -> str:
         return counted(self) + (f"; the first {PREVIEW_ROWS} are shown." if len(self) > PREVIEW_ROWS else ".")

@@ -123,3 +123,46 @@ def test_a_table_is_bounded_and_an_export_is_whole_and_holds_no_formula(ask) -> 
     fields = [field for (field,) in csv.reader(lines, quoting=csv.QUOTE_NONNUMERIC)]
     assert fields[:6] == ["'+v", "'=1+1", "' @x", *texts[2:], -1]
     assert fields[7:] == ["2020-01-02", *range(1, 2001)]
+
+
+SHOP = """
+UNWIND range(1, 6) AS i
+CREATE (:Customer {`Company Name`: 'Firm ' + i, City: '<b>' + i})-[:PLACED]->
+    (:`<i>Order` {day: date({year: 2025, month: i}), amount: i * i - 4.5, items: i})
+"""
+
+
+@pytest.mark.parametrize("width", [390, 1440])
+def test_an_ordinary_graph_has_a_diagram_captions_a_full_screen_and_charts(db, window, axe, width) -> None:
+    db.execute(SHOP)
+    page = window("console")
+    page.set_viewport_size({"width": width, "height": 900})
+    expect(page.get_by_role("group", name="The schema as a diagram")).to_contain_text("PLACED")
+    button(page, "<i>Order, 6 nodes").click()
+    expect(page.get_by_role("definition")).to_have_text(["FLOAT", "DATE", "INTEGER"])
+    axe(page)
+    button(page, "Show examples").click()
+    expect(button(page, "Firm 1")).to_be_visible()
+    button(page, "Full screen").click()
+    page.get_by_role("combobox", name="Customer").select_option("City")
+    expect(button(page, "<b>1")).to_be_visible()
+    box = page.get_by_role("group", name="The result as a graph").bounding_box()
+    assert box["width"] * box["height"] > 0.7 * width * 900
+    axe(page)
+    page.keyboard.press("Escape")
+    expect(button(page, "Full screen")).to_be_focused()
+    page.reload()
+    editor(page).press("Control+Enter")
+    expect(button(page, "<b>1")).to_be_visible()
+
+    run(page, "MATCH (c)-->(o) RETURN c.City, o.amount, o.items ORDER BY o.items LIMIT 3")
+    button(page, "Chart").click()
+    expect(page.get_by_role("figure").get_by_role("listitem")).to_have_text(["<b>1 -3.5", "<b>2 -0.5", "<b>3 4.5"])
+    axe(page)
+    run(page, "MATCH ()-->(o) RETURN o.day, o.amount, o.items ORDER BY o.day")
+    expect(page.get_by_role("figure")).to_have_count(0)
+    button(page, "Chart").click()
+    page.get_by_role("combobox", name="Column to draw").select_option("o.items")
+    expect(page.get_by_role("img", name="o.items by o.day").locator("circle")).to_have_count(6)
+    axe(page)
+    assert page.evaluate("document.documentElement.scrollWidth") <= width

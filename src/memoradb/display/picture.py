@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import cmath
 from collections import Counter
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from html import escape
 from itertools import cycle, islice
 from typing import Final
@@ -14,6 +14,7 @@ import numpy as np
 from memoradb.core.spans import truncated
 from memoradb.core.values import Node, Relationship
 
+from .captions import caption
 from .graphs import Graph
 from .notation import cell
 from .tables import PREVIEW_CHARACTERS
@@ -37,7 +38,14 @@ def drawable(graph: Graph) -> tuple[dict[int, Node], list[Relationship]]:
     return nodes, [e for e in graph.relationships.values() if e.start in nodes and e.end in nodes][:RELATIONSHIPS_MAX]
 
 
-def picture(graph: Graph) -> str:
+class Picture(str):
+    """SVG text that a notebook shows as a picture."""
+
+    def _repr_html_(self) -> str:
+        return str(self)
+
+
+def picture(graph: Graph, captions: Mapping[str, str]) -> str:
     """Return a picture of the first elements of a graph. Colours stand for labels, and tooltips show properties."""
     nodes, edges = drawable(graph)
     places = _layout(list(nodes), edges)
@@ -48,7 +56,8 @@ def picture(graph: Graph) -> str:
         shapes.append(
             f'<circle cx="{at.real:.0f}" cy="{at.imag:.0f}" r="{_RADIUS}" fill="{fill}">{_tip(node)}</circle>'
         )
-        shapes.append(_text(at + (_RADIUS + 14) * 1j, caption(node), 12))
+        key = next((captions[label] for label in node.labels if label in captions), None)
+        shapes.append(_text(at + (_RADIUS + 14) * 1j, caption(node, key), 12))
     width = round(max(at.real for at in places.values())) + _MARGIN
     height = round(max(at.imag for at in places.values())) + _MARGIN
     if len(nodes) < len(graph.nodes) or len(edges) < len(graph.relationships):
@@ -94,12 +103,6 @@ def _arrows(edges: list[Relationship], places: dict[int, complex]) -> Iterator[s
         yield f'<path d="{curve}" fill="none" stroke="#888" marker-end="url(#memoradb-arrow)">{_tip(edge)}</path>'
         if len(edges) <= CAPTIONED_MAX:
             yield _text((start + end + 3 * (first + second)) / 8 - 3j, edge.type, 9)
-
-
-def caption(node: Node) -> str:
-    """Return the text that names a node in a picture."""
-    named = (node.get(key) for key in ("name", "title", "content", "text", "id"))
-    return cell(next((value for value in (*named, *node.labels) if value is not None), node.id))
 
 
 def _tip(element: Node | Relationship) -> str:

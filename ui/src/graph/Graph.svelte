@@ -40,7 +40,10 @@
   }
 
   const circles = $derived.by(() => {
-    const [x, y] = [fit('x', width - labelLength * CHARACTER_PIXELS, 190), fit('y', height - 110, 130)];
+    const [x, y] = [
+      fit('x', width - labelLength * CHARACTER_PIXELS, Math.max(190, width / 3)),
+      fit('y', height - 110, Math.max(130, height / 3)),
+    ];
     return new Map(
       nodes.map((node) => [
         node.id,

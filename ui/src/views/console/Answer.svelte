@@ -1,7 +1,9 @@
-<!-- @component One statement's result, as a table, a graph or a plan. -->
+<!-- @component One statement's result, as a table, a graph, a chart or a plan. -->
 <script lang="ts">
   import { say } from '../../lib/changes.svelte';
   import { count, figure } from '../../lib/words';
+  import { measures } from './chart';
+  import Chart from './Chart.svelte';
   import Explorer from './Explorer.svelte';
   import Plan from './Plan.svelte';
   import { download, type Result } from './requests';
@@ -25,7 +27,10 @@
 </script>
 
 <div class="tabs">
-  {#each ['Table', 'Graph', 'Plan'] as name}<button aria-pressed={tab === name} onclick={() => (tab = name)}>
+  {#each ['Table', measures(result).length ? 'Chart' : 'Graph', 'Plan'] as name}<button
+      aria-pressed={tab === name}
+      onclick={() => (tab = name)}
+    >
       {name}
     </button>{/each}
   <span class="space"></span>
@@ -43,6 +48,8 @@
   <Plan {result} {parameters} />
 {:else if tab === 'Graph'}
   <Explorer {graph} />
+{:else if tab === 'Chart'}
+  <Chart {result} />
 {:else if rows.length}
   <Table label="Rows" {columns} {rows} />
   {#if rows.length < summary.rows}

@@ -1,11 +1,12 @@
 <!-- @component Write and run MemQL. A query from the address is only shown, so that following a link changes nothing. -->
 <script lang="ts">
-  import { getAbortSignal, onMount, untrack } from 'svelte';
+  import { getAbortSignal, onMount, tick, untrack } from 'svelte';
   import { inBackground, type Failure } from '../../lib/api';
   import { keys } from '../../lib/keys.svelte';
   import { load } from '../../lib/load.svelte';
   import { go, route } from '../../lib/route.svelte';
   import Answer from './Answer.svelte';
+  import Diagram from './Diagram.svelte';
   import { Editor } from './editor';
   import { draft, history, isSame, saved } from './kept.svelte';
   import Library from './Library.svelte';
@@ -21,6 +22,7 @@
   let checked = $state.raw<Query & { problems: Problem[] }>();
   let running = $state.raw<AbortController>();
   let editor = $state.raw<Editor>();
+  let diagram = $state<HTMLElement>();
   let host: HTMLElement;
 
   const names = load(schema);
@@ -83,6 +85,17 @@
     running = undefined;
   }
 
+  function onrun(text: string) {
+    open({ text, parameters });
+    start();
+  }
+
+  async function ondiagram() {
+    answer = undefined;
+    await tick();
+    diagram?.scrollIntoView({ block: 'nearest' });
+  }
+
   function onkeydown(event: KeyboardEvent) {
     if (event.key === 'Enter' && (event.ctrlKey || event.metaKey)) {
       event.preventDefault();
@@ -143,18 +156,11 @@
           <Answer {result} parameters={answer.parameters} />
         </div>
       {/each}
-    {:else if !text}
-      <p class="empty">Write a query, or choose something in the schema to see examples of it.</p>
+    {:else}
+      <div class="answer" bind:this={diagram}><Diagram {onrun} /></div>
     {/if}
   </div>
-  <Library
-    names={names.value}
-    onopen={open}
-    onrun={(text) => {
-      open({ text, parameters });
-      start();
-    }}
-  />
+  <Library names={names.value} onopen={open} {onrun} {ondiagram} />
 </div>
 
 <style>

@@ -2,6 +2,8 @@
 <script lang="ts">
   import Graph from '../../graph/Graph.svelte';
   import { count } from '../../lib/words';
+  import Frame from './Frame.svelte';
+  import { captionKey, setCaptionKey } from './kept.svelte';
   import { results, type Elements } from './requests';
 
   let { graph }: { graph: Elements } = $props();
@@ -23,6 +25,20 @@
   const nodes = $derived(distinct([graph, ...added].flatMap((part) => part.nodes)));
   const edges = $derived(distinct([graph, ...added].flatMap((part) => part.edges)));
   const node = $derived(nodes.find(({ id }) => id === chosen));
+  const captioned = $derived(
+    nodes.map((node) => {
+      const wanted = captionKey(node.group);
+      return { ...node, label: node.properties.find(([key]) => key === wanted)?.[2] ?? node.label };
+    }),
+  );
+  /** The property keys of each group's nodes. */
+  const groups = $derived.by(() => {
+    const found = new Map<string, Set<string>>();
+    for (const { group, properties } of nodes) {
+      for (const [key] of properties) found.set(group, (found.get(group) ?? new Set<string>()).add(key));
+    }
+    return found;
+  });
   const edgesOf = (id: string) => edges.filter(({ from, to }) => from === id || to === id).map((edge) => edge.id);
   const isOpen = (id: string) => added.some(({ by }) => by === id);
 
@@ -47,10 +63,26 @@
 </script>
 
 {#if nodes.length}
-  <div class="explorer">
-    <Graph label="The result as a graph" {nodes} {edges} {chosen} directed onchoose={choose} />
-    <!-- svelte-ignore a11y_no_noninteractive_tabindex (the keyboard must be able to scroll it) -->
-    <div class="about" role="group" aria-label="Chosen node" tabindex="0">
+  <Frame label="Chosen node">
+    {#snippet picture()}
+      <Graph label="The result as a graph" nodes={captioned} {edges} {chosen} directed onchoose={choose} />
+    {/snippet}
+    {#snippet panel()}
+      <details open={!node}>
+        <summary>Captions</summary>
+        {#each groups as [group, keys] (group)}
+          <label>
+            {group}
+            <select
+              value={captionKey(group)}
+              onchange={({ currentTarget }) => setCaptionKey(group, currentTarget.value)}
+            >
+              <option value="">Automatic</option>
+              {#each keys as key}<option value={key}>{key}</option>{/each}
+            </select>
+          </label>
+        {/each}
+      </details>
       {#if node}
         {const shown = $derived(edgesOf(node.id).length)}
         <b>{node.group}</b>
@@ -69,47 +101,27 @@
         <p>Choose a node to see its properties and neighbours.</p>
         {#if graph.partial}<p>Only the first part of the result is drawn.</p>{/if}
       {/if}
-    </div>
-  </div>
+    {/snippet}
+  </Frame>
 {:else}
   <p>These rows hold no nodes. To see a graph, return nodes, relationships or paths.</p>
 {/if}
 
 <style>
-  .explorer {
-    display: grid;
-    grid-template: max(380px, 100vh - 360px) / 1fr 220px;
-    border: 1px solid var(--line);
-    border-radius: 10px;
-  }
-  .about {
-    padding: 12px;
-    border-left: 1px solid var(--line);
-    overflow: auto;
-    overflow-wrap: anywhere;
-  }
-  p,
   button {
     margin: 4px 0;
   }
-  p {
-    color: var(--soft);
+  details {
+    margin-bottom: 10px;
   }
-  dt {
-    margin-top: 8px;
-    color: var(--faint);
+  label {
+    display: grid;
+    margin-top: 6px;
+    color: var(--soft);
     font-size: 12px;
   }
-  dd {
-    font: 12px/1.5 var(--mono);
-  }
-  @container (width < 640px) {
-    .explorer {
-      grid-template: 380px auto / 1fr;
-    }
-    .about {
-      border-left: 0;
-      border-top: 1px solid var(--line);
-    }
+  select {
+    width: 100%;
+    min-width: 0;
   }
 </style>

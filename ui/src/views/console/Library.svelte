@@ -5,8 +5,13 @@
   import { history, saved, type Kept } from './kept.svelte';
   import type { Names, Query } from './requests';
 
-  let { names, onopen, onrun }: { names?: Names; onopen: (query: Query) => void; onrun: (text: string) => void } =
-    $props();
+  interface Props {
+    names?: Names;
+    onopen: (query: Query) => void;
+    onrun: (text: string) => void;
+    ondiagram: () => void;
+  }
+  let { names, onopen, onrun, ondiagram }: Props = $props();
 
   const NAMES_MAX = 200;
   let tab = $state('Schema');
@@ -52,6 +57,7 @@
     {@render group('Nodes', names.labels, (label) => `MATCH (n:${label}) RETURN n`)}
     {@render group('Relationships', names.types, (type) => `MATCH p = ()-[:${type}]->() RETURN p`)}
     <h2>Details</h2>
+    <button class="quiet row" onclick={ondiagram}>Diagram</button>
     <button class="quiet row" onclick={() => onrun('CALL db.schema.outline()')}>Outline with types</button>
     <button class="quiet row" onclick={() => onrun('SHOW INDEXES')}>Indexes</button>
     <button class="quiet row" onclick={() => onrun('SHOW CONSTRAINTS')}>Constraints</button>

@@ -1,4 +1,4 @@
-// What the browser keeps for each store: history and saved queries, and each tab's draft.
+// What the browser keeps for each store: history, saved queries and captions, and each tab's draft.
 
 import { say } from '../../lib/changes.svelte';
 import type { Query } from './requests';
@@ -43,3 +43,14 @@ export class Kept {
 export const history = new Kept(localStorage, 'history', 100);
 export const saved = new Kept(localStorage, 'saved');
 export const draft = new Kept(sessionStorage, 'draft', 1);
+
+const CAPTIONS = `${location.pathname}captions`;
+let captions = $state.raw(new Map<string, string>(JSON.parse(localStorage.getItem(CAPTIONS) ?? '[]')));
+
+/** Return the property chosen to name a group's nodes, or '' for the server's guess. */
+export const captionKey = (group: string) => captions.get(group) ?? '';
+
+export function setCaptionKey(group: string, key: string) {
+  captions = new Map(captions).set(group, key);
+  localStorage.setItem(CAPTIONS, JSON.stringify([...captions]));
+}

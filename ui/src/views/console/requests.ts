@@ -22,7 +22,7 @@ export interface Problem {
 }
 
 export interface Elements {
-  nodes: (GraphNode & { properties: [string, string][] })[];
+  nodes: (GraphNode & { group: string; properties: [key: string, literal: string, caption: string][] })[];
   edges: (GraphEdge & { id: string })[];
   partial: boolean;
 }
@@ -60,6 +60,13 @@ export interface Names {
   keywords: string[];
 }
 
+interface Diagram {
+  /** `written` is the name as a statement writes it. */
+  labels: { name: string; written: string; total: number; properties: [key: string, types: string][] }[];
+  edges: GraphEdge[];
+  partial: boolean;
+}
+
 const action =
   <Answer>(name: string) =>
   async (query?: Query, signal?: AbortSignal): Promise<Answer> =>
@@ -67,6 +74,7 @@ const action =
 
 export const run = action<{ results: Result[]; problems: Problem[] }>('run');
 export const complete = action<{ from: number; words: string[] }>('complete');
+export const diagram = action<Diagram>('diagram');
 export const schema = action<Names>('schema');
 
 /** Run a script like `run`, but throw if a statement fails. */

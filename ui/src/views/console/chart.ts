@@ -1,0 +1,21 @@
+// Which results suit a chart: a first column that names the rows, and another with numbers.
+
+import type { Result } from './requests';
+
+export const BARS_MAX = 50;
+
+/** Return the positions of the columns that can be drawn against the first. */
+export function measures({ columns, rows, graph }: Result): number[] {
+  if (rows.length < 2 || graph.nodes.length) return [];
+  const hasNumber = (i: number) => rows.some((row) => Number.isFinite(Number(row[i] ?? NaN)));
+  return columns.flatMap(({ numeric }, i) => (i && numeric && hasNumber(i) ? [i] : []));
+}
+
+/** Return each row's place along a line, if the first column holds dates or numbers in order. */
+export function positions({ columns, rows }: Result): number[] | undefined {
+  const time = (text: string) => (/^\d{4}-\d\d(-\d\d|$)/.test(text) ? Date.parse(text.replace(/\[.*/, '')) : NaN);
+  const places = rows.map(([text]) => (columns[0].numeric ? Number(text ?? NaN) : time(text ?? '')));
+  const steps = new Set(places.slice(1).map((place, i) => Math.sign(place - places[i])));
+  const isOrdered = places.every(Number.isFinite) && steps.size === 1 && !steps.has(0);
+  return isOrdered && rows.length > (columns[0].numeric ? 12 : 2) ? places : undefined;
+}
