@@ -98,7 +98,7 @@ def prometheus_text(metrics: Metrics) -> bytes:
     lines: list[str] = []
     for name, value in metrics.items():
         lines.append(f"# HELP memoradb_{name} {HELP.get(name) or name.replace('_', ' ').capitalize()}.")
-        lines.append(f"# TYPE memoradb_{name} {'counter' if _COUNTER.fullmatch(name) else 'gauge'}")
+        lines.append(f"# TYPE memoradb_{name} {kind_of(name)}")
         if isinstance(value, dict):
             counts: Counter[str] = Counter()  # two names may look alike once escaped, and a series must be unique
             for key, count in value.items():
@@ -119,3 +119,8 @@ def latency_text(latencies: Mapping[str, list[int]]) -> bytes:
         lines += [f'{name}_bucket{{{label},le="{le}"}} {n}' for le, n in zip(bounds, accumulate(counts), strict=True)]
         lines += [f"{name}_sum{{{label}}} {total_ns / 1e9}", f"{name}_count{{{label}}} {sum(counts)}"]
     return "".join(f"{line}\n" for line in lines).encode()
+
+
+def kind_of(name: str) -> str:
+    """Return a metric's type in the Prometheus format."""
+    return "counter" if _COUNTER.fullmatch(name) else "gauge"

@@ -1,10 +1,12 @@
 """Runs the queries of two public benchmarks on MemoraDB, Ladybug, DuckDB and lance-graph, and compares the answers.
 
     make bench-public LDBC=clone LSQB=clone [ONLY=ldbc7,lsqb]
-    python -m bench public --render
 
 ``queries.py`` names the repositories. Every round reopens the databases. *Cold* is a query's first run after that,
 with planning and any loading it causes; *warm* is the median of the runs that follow. Only a full run is saved.
+
+The data comes from our own generator, at about a tenth of LDBC's scale factor 1, so these are not official results.
+MemoraDB was tuned on these queries at this size. lance-graph 0.5 needs glibc 2.39; 0.4 rejects most queries.
 """
 
 from __future__ import annotations
@@ -13,7 +15,6 @@ import argparse
 import json
 import multiprocessing
 import os
-import re
 import shutil
 import sys
 import time
@@ -24,7 +25,7 @@ from pathlib import Path
 from statistics import geometric_mean, median
 from typing import Any
 
-from bench.parts import CACHE, ROOT, require_peers
+from bench.parts import CACHE, require_peers
 from bench.report import RESULTS, ROUNDS, machine
 
 from . import queries as public_queries
@@ -189,15 +190,6 @@ def table(figures: Figures) -> str:
     return "\n".join(lines)
 
 
-def render() -> None:
-    saved, page = json.loads((RESULTS / "public.json").read_text("utf-8")), ROOT / "docs" / "performance.md"
-    versions = ", ".join(f"{ENGINES[name]} {version}" for name, version in saved["versions"].items())
-    setting = "Measured on {taken} on {machine} with {cores} cores and Python {python}".format(**saved)
-    body = f"\n{table(saved['rows'])}\n\n{setting}:\n{versions}.\n"
-    marked = r"(?s)(?<=<!-- public: begin -->).*(?=<!-- public: end -->)"
-    page.write_text(re.sub(marked, body, page.read_text("utf-8")), "utf-8")
-
-
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--ldbc", help="a clone of prrao87/graph-benchmark-ldbc")
@@ -207,11 +199,7 @@ def main() -> None:
     parser.add_argument("--rounds", type=int, default=ROUNDS)
     parser.add_argument("--limit", type=float, default=0.5, help="seconds for a peer's query, averaged over two runs")
     parser.add_argument("--clock", default="perf_counter", choices=("perf_counter", "process_time"))
-    parser.add_argument("--render", action="store_true", help="only copy the saved figures to docs/performance.md")
     options = parser.parse_args()
-    if options.render:
-        render()
-        return
     suites = [suite for suite in ("ldbc", "lsqb") if getattr(options, suite)]
     if not suites:
         parser.error("name a clone with --ldbc or --lsqb")

@@ -2,8 +2,12 @@
 
     python -m bench retrieval [--only recall,text] [--memories 10000] [--stores DIR]
 
-At the default size, each part replaces its own rows in ``bench/results/retrieval.json`` and ``docs/performance.md``,
-which describes the method.
+At the default size, each part replaces its own rows in ``bench/results/retrieval.json``.
+
+Memories have 30 invented words that follow Zipf's law, in sessions of 50, and vectors of 384 numbers that cluster by
+topic. A question has eight words of one memory. Times are median processor times of the calling thread, unless marked
+as elapsed. The peers get the same texts and vectors, search by plain BM25, and take turns with MemoraDB. Writes are
+durable. The analyzers were tuned on the generated sentences of each language, so real text will score lower.
 """
 
 from __future__ import annotations
@@ -11,7 +15,6 @@ from __future__ import annotations
 import argparse
 import json
 import os
-import re
 import tempfile
 import time
 from collections.abc import Callable, Iterable, Iterator, Sequence
@@ -25,7 +28,7 @@ from typing import Any, Final
 import numpy as np
 
 import memoradb
-from bench.parts import CACHE, ROOT, alone
+from bench.parts import CACHE, alone
 from bench.report import RESULTS, Row, machine
 from memoradb.memory.schema import TEXT_INDEX, VECTOR_INDEX
 
@@ -267,18 +270,13 @@ def _line(figure: Figure) -> str:
 
 
 def save(name: str, figures: list[Figure], skipped: set[str]) -> None:
-    """Replace one part of the saved results, and render them all into the documentation."""
-    file, page = RESULTS / "retrieval.json", ROOT / "docs" / "performance.md"
+    """Replace one part of the saved results."""
+    file = RESULTS / "retrieval.json"
     saved = json.loads(file.read_text("utf-8")) if file.exists() else {}
     rows = json.loads(json.dumps([*map(asdict, figures)]), parse_float=lambda text: float(f"{float(text):.3g}"))
     saved[name] = {**machine(), "skipped": sorted(skipped), "rows": rows}
     saved = {part: saved[part] for part in PARTS if part in saved}
     file.write_text(json.dumps(saved, indent=1) + "\n", "utf-8")
-    lines = ["", HEADER, *(_line(Figure(**row)) for part in saved.values() for row in part["rows"]), ""]
-    if absent := sorted({peer for part in saved.values() for peer in part["skipped"]}):
-        lines.append(f"Skipped, because not installed: {', '.join(absent)}.\n")
-    marked = r"(?s)(?<=<!-- retrieval: begin -->).*(?=<!-- retrieval: end -->)"
-    page.write_text(re.sub(marked, "\n".join(lines), page.read_text("utf-8")), "utf-8")
 
 
 def main() -> None:

@@ -3,7 +3,14 @@
     python -m bench served [--only statements,load,texts,uploads,workers]
 
 ``--only`` also takes the beginning of statement names, such as ``sort``. Only a full run writes
-``bench/results/served.json``. ``docs/performance.md`` describes the method.
+``bench/results/served.json``.
+
+- ``statements`` runs hostile or heavy statements, each with a limit of 1 s, and reports the longest wait of three
+  *bystanders*, which repeat a point read, a health check and a small write.
+- ``load`` compares the bystanders' 99th percentile on a quiet server, beside eight heavy readers, and beside an import.
+- ``texts`` reports the time per token of long list literals, and the time to plan 1,000 conditions.
+- ``uploads`` reports the growth of resident memory after uploads that break off.
+- ``workers`` compares ``serve --workers 2`` with a server without reader processes.
 """
 
 from __future__ import annotations

@@ -74,6 +74,6 @@ def test_a_log_file_inside_the_database_is_refused(tmp_path: Path) -> None:
 
 
 def test_the_page_lists_every_setting_with_its_default() -> None:
-    listed = re.findall(r"^\| `(\w+)` \| (.*?) ?\|", (ROOT / "docs/operations/settings.md").read_text(), re.MULTILINE)
+    listed = re.findall(r"^\| `(\w+)` \| (.*?) ?\|", (ROOT / "docs/reference/settings.md").read_text(), re.MULTILINE)
     words = {"None": "", "True": "true", "False": "false"}
     assert listed == [(s.name, words.get(str(s.default), str(s.default))) for s in SETTINGS.values()]

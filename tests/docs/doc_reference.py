@@ -15,6 +15,9 @@ from memoradb.core import errors, limits
 from memoradb.core.error_table import FAULTS
 from memoradb.memql.functions.registry import FunctionDefinition
 from memoradb.memql.syntax.tokens import RESERVED
+from memoradb.server.metrics import kind_of
+from memoradb.server.metrics_help import HELP
+from memoradb.server.settings import SETTINGS
 from tests.docs.doc_blocks import read_page
 from tests.docs.doc_function_examples import EXAMPLES
 from tests.docs.doc_memory import memory_page
@@ -295,6 +298,27 @@ def _word_table(words: list[tuple[str, str]]) -> list[str]:
     return ["| Word | Where |", "|---|---|", *rows, ""]
 
 
+# --- the server ----------------------------------------------------------------
+
+
+def _table_page(title: str, lead: str, head: str, rows: list[str]) -> str:
+    return "\n".join([f"# {title}", "", NOTE, "", lead, "", head, "|---|---|---|", *rows, ""])
+
+
+def settings_page() -> str:
+    words = {"None": "", "True": "true", "False": "false"}
+    rows = [f"| `{s.name}` | {words.get(str(s.default), s.default)} | {s.help} |" for s in SETTINGS.values()]
+    lead = "`memoradb serve` takes these from [a flag, the environment or a file](../operations/settings.md)."
+    return _table_page("Settings", lead, "| Setting | Default | Meaning |", rows)
+
+
+def metrics_page() -> str:
+    rows = [f"| `{name}` | {kind_of(name)} | {HELP[name]} |" for name in sorted(HELP)]
+    lead = "A server has [those that apply to it](../operations/monitoring.md#metrics). In the Prometheus format, the "
+    lead += "histogram `statement_seconds`\nalso has the time of statements by protocol, from 0.5 ms to 60 s."
+    return _table_page("Metrics", lead, "| Name | Kind | Meaning |", rows)
+
+
 # --- all of them -------------------------------------------------------------
 
 
@@ -310,6 +334,8 @@ def pages() -> dict[Path, Callable[[], str]]:
         folder / "errors.md": errors_page,
         folder / "limits.md": limits_page,
         folder / "keywords.md": keywords_page,
+        ROOT / "docs" / "reference" / "settings.md": settings_page,
+        ROOT / "docs" / "reference" / "metrics.md": metrics_page,
         ROOT / "docs" / "optimizer.md": lambda: optimizer_page(NOTE),
         ROOT / "docs" / "memory" / "operations.md": lambda: memory_page(NOTE),
     }

@@ -4,6 +4,7 @@ import re
 from pathlib import Path
 
 import memoradb
+from memoradb.server.metrics_help import HELP
 from tests.server.served import Served, serve
 
 
@@ -62,11 +63,11 @@ def test_a_snapshot_on_disk_is_there_at_the_next_start(tmp_path: Path) -> None:
         assert database.execute("MATCH (n:Kept) RETURN count(n)").value() == 1
 
 
-def test_the_monitoring_page_names_exactly_the_metrics_that_exist(tmp_path: Path) -> None:
-    page = (Path(__file__).parents[3] / "docs/operations/monitoring.md").read_text()
-    names = re.findall(r"\w+", " ".join(re.findall(r"^\|(.*)\| (?:counter|gauge) \|", page, re.MULTILINE)))
+def test_the_reference_names_each_metric_with_its_kind(tmp_path: Path) -> None:
+    page = (Path(__file__).parents[3] / "docs/reference/metrics.md").read_text()
     with serve(path=tmp_path) as served:
-        assert sorted(served.request("GET", "/api/v1/metrics").json()) == sorted(names)
+        names = served.request("GET", "/api/v1/metrics").json()
         text = served.request("GET", "/metrics", headers={"Accept": "text/plain"}).body.decode()
     kinds = dict(re.findall(r"# TYPE memoradb_(\w+) (\w+)", text))
+    assert all(name.startswith(("database", "cluster_", "backup_")) for name in HELP.keys() - names.keys())
     assert [name for name in names if not re.search(rf"`{name}`[^|]*\| {kinds[name]} ", page)] == []

@@ -1,0 +1,98 @@
+"""Build the manual into ``build/site``, a site that needs neither a server nor a network.
+
+The navigation is the outline of ``docs/index.md``, so the pages read the same in a repository's browser.
+"""
+
+from __future__ import annotations
+
+import json
+import os
+import re
+import shutil
+import subprocess
+import sys
+from pathlib import Path
+from typing import Any, Final
+
+ROOT: Final = Path(__file__).parents[1]
+SHIM: Final = "iframe-worker.js"
+"""Lets the search run in pages that are opened as files. The generator would fetch it from another host."""
+_LINK: Final = re.compile(r"\[([^]\[]+)\]\(([^)#\s]+)[^)\s]*\)")
+_PALETTE: Final = (("light", "default"), ("dark", "slate"))
+_CONFIG: Final[dict[str, Any]] = {
+    "site_name": "MemoraDB",
+    "docs_dir": "source",
+    "plugins": ["search", "offline"],
+    "extra": {"polyfills": [SHIM], "generator": False},
+    "theme": {
+        "font": False,
+        "features": ["navigation.tabs", "navigation.sections", "navigation.footer", "content.code.copy"],
+        "palette": [{"media": f"(prefers-color-scheme: {name})", "scheme": scheme} for name, scheme in _PALETTE],
+    },
+    "markdown_extensions": ["tables", "pymdownx.superfences", "pymdownx.highlight", {"toc": {"permalink": True}}],
+}
+
+
+def outline(page: Path) -> list[Any]:
+    """Return a page's headings as sections, with the pages that their lists and tables link to."""
+    levels: list[list[Any]] = [[]]
+    for line in page.read_text("utf-8").splitlines():
+        if heading := re.match(r"(##+) (.+)", line):
+            del levels[len(heading[1]) - 1 :]
+            levels[-1].append({heading[2]: (section := [])})
+            levels.append(section)
+        elif len(levels) > 1 and line.startswith(("- ", "| ", "  ")):
+            for title, target in _LINK.findall(line):
+                path = (page.parent / target).resolve()
+                levels[-1].append({title[0].upper() + title[1:] if " " in title else title: _name(path)})
+    return levels[0]
+
+
+def _name(path: Path) -> str:
+    return path.relative_to(ROOT).as_posix()
+
+
+def navigation() -> list[Any]:
+    """Return the manual's outline, with that of MemQL's reference as a further section."""
+    (start, *sections), memql = outline(ROOT / "docs/index.md"), ROOT / "docs/memql/index.md"
+    start["Start"][:0] = [{"MemoraDB": "README.md"}, {"All pages": "docs/index.md"}]
+    language = [{"Overview": _name(memql)}, {"The people graph": "docs/memql/people.md"}, *outline(memql)]
+    for section in sections[1]["Reference"]:
+        for pages in section.values():
+            pages[:] = [{"MemQL": language} if page == {"MemQL": _name(memql)} else page for page in pages]
+    return [start, *sections]
+
+
+def gather(source: Path) -> None:
+    """Copy the pages and the files that they link to, as they lie in the repository."""
+    waiting, seen = [ROOT / "README.md"], set[Path]()
+    for file in waiting:
+        if file in seen:
+            continue
+        seen.add(file)
+        (copy := source / _name(file)).parent.mkdir(parents=True, exist_ok=True)
+        if file.suffix != ".md":
+            shutil.copy(file, copy)
+            continue
+        text = file.read_text("utf-8")
+        copy.write_text(re.sub(r"(?m)^```memql.*", "```cypher", text), "utf-8")  # Pygments knows no MemQL
+        linked = ((file.parent / target).resolve() for _, target in _LINK.findall(text) if ":" not in target)
+        waiting += filter(Path.is_file, linked)
+
+
+def build(folder: Path) -> Path:
+    """Build the site in a folder, and return its first page. A broken link fails the build."""
+    sys.path.insert(0, str(ROOT))
+    from ui.build import UI, install
+
+    install()
+    shutil.rmtree(folder / "source", ignore_errors=True)
+    gather(folder / "source")
+    shutil.copy(UI / "node_modules/iframe-worker/shim/index.js", folder / "source" / SHIM)
+    (folder / "mkdocs.yml").write_text(json.dumps(_CONFIG | {"nav": navigation()}), "utf-8")
+    subprocess.run([sys.executable, "-m", "zensical", "build", "--strict", "--clean"], cwd=folder, check=True)
+    return folder / "site" / "index.html"
+
+
+if __name__ == "__main__":
+    print("Open", os.path.relpath(build(ROOT / "build")))
