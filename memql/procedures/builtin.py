@@ -117,11 +117,11 @@ def _patterns(context: Context) -> Rows:
     """List which labels each relationship type connects, and how often."""
     from .outline import label_pairs
 
-    statistics, labels = context.view.statistics, list(context.view.labels())
+    counts, labels = context.view.statistics, list(context.view.labels())
     for type in context.view.relationship_types():
-        for source, target in label_pairs(statistics, type, labels):
+        for source, target in label_pairs(counts, type, labels):
             context.check()
-            count = statistics.relationships_between(source, type, target)
+            count = counts.relationships_between(source, type, target)
             yield {"source": source, "type": type, "target": target, "count": count}
 
 
