@@ -9,6 +9,7 @@ from typing import Any
 
 from memoradb.core import limits
 from memoradb.core.errors import ArithmeticOverflow, LimitError, TypeMismatch
+from memoradb.core.extras import import_extra
 from memoradb.core.pieces import ITEMS, fair_step, paced, slices, spend, text_pieces
 from memoradb.core.temporal import DateTime, from_python
 from memoradb.core.values import INTEGER_MAX, INTEGER_MIN, Node, NodeRef, Path, PathRef, Relationship, Value
@@ -212,6 +213,8 @@ def normalise(value: Any, where: str = "value", depth: int = 0) -> Value:
         from memoradb.core.semantics import order_key
 
         return sorted((normalise(v, where, depth + 1) for v in value), key=order_key)
+    if (rows := _frame_rows(value, where)) is not None:
+        return normalise(rows, where, depth)
     raise TypeMismatch(
         f"{where} is a Python {kind.__name__}, which MemQL has no type for.",
         hint=f"Convert it first: {_CONVERSIONS.get(kind.__name__, 'str(value)')}.",
@@ -219,4 +222,43 @@ def normalise(value: Any, where: str = "value", depth: int = 0) -> Value:
     )
 
 
-_CONVERSIONS = {"Decimal": "float(value)", "Fraction": "float(value)", "complex": "[value.real, value.imag]"}
+def _frame_rows(value: Any, where: str) -> list[Any] | None:
+    """Return a data frame as a list of maps and a column as a list, or None for any other value.
+
+    As in an import, decimals become floats, and a pandas index becomes a column unless it only numbers the rows.
+    """
+    libraries = {kind.__module__.partition(".")[0] for kind in type(value).__mro__}
+    if "pandas" in libraries and hasattr(value, "notna"):
+        if not hasattr(value, "columns"):
+            return [_cell(item) if is_set else None for item, is_set in zip(value, value.notna(), strict=True)]
+        levels = [i for i, name in enumerate(value.index.names) if name not in value.columns]
+        if levels and not (value.index.names == [None] and value.index.dtype.kind in "iu"):
+            value = value.reset_index(levels)
+        names, columns = list(map(str, value.columns)), [column for _, column in value.items()]
+    elif "polars" in libraries and hasattr(value, "get_columns"):
+        names, columns = value.columns, value.get_columns()
+    elif "pyarrow" in libraries and hasattr(value, "column_names"):
+        names, columns = value.column_names, value.columns
+    elif libraries & {"polars", "pyarrow"} and (read := getattr(value, "to_pylist", getattr(value, "to_list", None))):
+        return list(map(_cell, read()))
+    elif hasattr(value, "__arrow_c_stream__"):
+        return _frame_rows(import_extra("pyarrow", "arrow", "Reading a data frame").table(value), where)
+    else:
+        return None
+    if len(set(names)) < len(names):
+        raise TypeMismatch(f"{where} has two columns of the same name.", detail="InvalidParameterType")
+    lists = [_frame_rows(column, where) or [] for column in columns]
+    return [dict(zip(names, row, strict=True)) for row in zip(*lists, strict=True)]
+
+
+def _cell(value: Any) -> Any:
+    name = type(value).__name__
+    return float(value) if name == "Decimal" else str(value) if name in ("UUID", "Period") else value
+
+
+_CONVERSIONS = {
+    "Decimal": "float(value)",
+    "Fraction": "float(value)",
+    "complex": "[value.real, value.imag]",
+    "LazyFrame": "value.collect()",
+}

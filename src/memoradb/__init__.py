@@ -60,3 +60,7 @@ def __getattr__(name: str) -> "Any":
         globals()[name] = value
         return value
     raise AttributeError(f"module 'memoradb' has no attribute {name!r}")
+
+
+def __dir__() -> list[str]:
+    return sorted({*globals(), *__all__} - {"TYPE_CHECKING"})
