@@ -58,10 +58,10 @@ def test_a_variant_gives_the_same_graph_and_is_named(db, reader, content, said):
         ("name\nМосква\n".encode("cp1251"), "cp1251 gives 'Москва'"),  # noqa: RUF001
         ("name\nWałęsa\n".encode("cp1250"), "cp1250 gives 'Wałęsa'"),
         (CLEAN.encode("mac-roman"), "mac-roman gives 'prénom'"),
-        (CLEAN.encode() + b"3,Zo\xeb,\n", "not UTF-8; --encoding"),
+        (CLEAN.encode() + b"3,Zo\xeb,\n", "not UTF-8; `encoding`"),
         (b"PK\x03\x04", "spreadsheet"),
-        ("Staff,,\n" + CLEAN, "--skip-lines 1"),
-        ("Staff\n" + CLEAN.replace(",", ";"), "--skip-lines 1"),
+        ("Staff,,\n" + CLEAN, "skip_lines=1"),
+        ("Staff\n" + CLEAN.replace(",", ";"), "skip_lines=1"),
         ('a,b\n1,"x \\"y\\""\n', "backslash"),
     ],
 )
@@ -90,7 +90,7 @@ def test_points_that_may_group_thousands_are_not_guessed(db):
 
 
 def test_options_win_over_detection(db):
-    assert "--delimiter" in load(db, "a;b\n1;2\n", delimiter=",")
+    assert "`delimiter`" in load(db, "a;b\n1;2\n", delimiter=",")
     load(db, 'a:int[];b\n"1;2";3\n', delimiter=";", guess_types=True)
     load(db, "x,y\na, b\n1, 2\n", guess_types=False, trim=False, skip_lines=1)
     assert properties(db) == [{"a;b": "1;2"}, {"a": [1, 2], "b": 3}, {"a": "1", "b": " 2"}]
@@ -129,6 +129,33 @@ def test_asking_for_guesses_settles_points_and_still_reads_decimal_commas(db):
             [datetime(2024, 8, 15, 9, 5), datetime(2999, 1, 1, 0, 0, 1)],
             "",
         ),
+        (
+            ",",
+            ["7", "$692.16", "$1,015.08", "-$5", "($2.50)", " $ -  "],
+            [7.0, 692.16, 1015.08, -5.0, -2.5, 0.0],
+            "of $",
+        ),
+        (",", ["$1,234", "$5"], [1234.0, 5.0], "amounts of $, with decimal points"),
+        (";", ["5 €", "1.234,50\xa0€"], [5.0, 1234.5], "amounts of €, with decimal commas"),
+        (",", ["EUR 5", "EUR 12"], [5.0, 12.0], "amounts of EUR"),
+        (",", ["12%", "-0.7 %", "+100%"], [0.12, -0.007, 1.0], "fractions"),
+        (";", ["12,5%"], [0.125], "fractions"),
+        (",", ["21 Mar 2019", "1-SEPT-2020"], [date(2019, 3, 21), date(2020, 9, 1)], "names of months"),
+        (",", ["Monday, March 3rd, 2025", "Dec. 1 2020"], [date(2025, 3, 3), date(2020, 12, 1)], "names of months"),
+        (
+            ",",
+            ["3/21/2025 2:30 PM", "3/4/2025 12:05 am"],
+            [datetime(2025, 3, 21, 14, 30), datetime(2025, 3, 4, 0, 5)],
+            "",
+        ),
+        (",", ["1.234", "12"], [1.234, 12.0], "if the point in 1.234 separates thousands"),
+        (",", ["$5", "€6"], None, "mixes $ and €"),
+        (",", ["1.234 €"], None, "stays text"),
+        (",", ["0.5", "12%"], None, "stays text"),
+        (",", ["$5", "n/a"], None, "because of 'n/a'"),
+        (",", ["30 Feb 2019"], None, "stays text"),
+        (",", ["21-Mar-19"], None, "stays text"),
+        (",", ["3/4/2025 2:30 PM"], None, 'dates="day-first" or dates="month-first"'),
         (";", ["1,234", "2,500"], None, "stays text"),
         (";", ["555 123 456", "12"], None, "stays text"),
         (";", ["1,5", "2.5"], None, "stays text"),
@@ -173,3 +200,22 @@ def test_a_part_with_another_header_is_not_read_as_data(db):
 def test_a_second_import_of_the_same_content_says_so(db):
     assert "already imported" not in load(db, CLEAN)
     assert "already imported" in db.import_csv(nodes={"Q": Path("n.csv").rename("copy.csv")}).notes[-1]
+
+
+@pytest.mark.parametrize(("dates", "day"), [("day-first", date(2025, 4, 3)), ("month-first", date(2025, 3, 4))])
+def test_an_option_settles_unclear_dates(db, dates, day):
+    load(db, "a,b\n3/4/2025,13/4/2025\n", dates=dates)
+    assert properties(db) == [{"a": day, "b": date(2025, 4, 13)}]
+
+
+def test_a_file_alone_is_enough_and_messages_name_arguments(db):
+    Path("order_lines.csv").write_text(CLEAN, "utf-8")
+    notes = "\n".join(db.import_csv("order_lines.csv").notes)
+    assert db.execute("MATCH (n:OrderLines) RETURN count(n)").value() == 2
+    assert 'nodes={"LABEL": "FILE"}' in notes and "--" not in notes
+    with pytest.raises(ArgumentError, match=r"There is no file missing\.csv"):
+        db.import_csv("missing.csv")
+
+
+def test_serial_days_get_a_note(db):
+    assert "`Order Date` is read as numbers" in load(db, "Order Date,n\n43545,43545\n")

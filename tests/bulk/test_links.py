@@ -52,7 +52,7 @@ def test_the_ends_of_plain_relationships(db, load, text, options):
 
 def test_unknown_or_ambiguous_ends_are_refused_before_anything_is_loaded(db, load):
     nodes, lives = {"Person": PEOPLE, "City": CITIES}, {"IN": "a,b\n1,2\n"}
-    with pytest.raises(ArgumentError, match=r'found `a`, `b`.\n.*--from "a" --to "b"'):
+    with pytest.raises(ArgumentError, match=r'found `a`, `b`.\n.*source="a" and target="b"'):
         load(nodes, lives)
     with pytest.raises(ArgumentError, match="Person or City"):
         load(nodes, lives, source="a", target="b")

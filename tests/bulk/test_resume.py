@@ -116,7 +116,7 @@ def test_an_interrupted_import_is_not_begun_anew_by_mistake(tmp_path, small_part
         before = db.execute("MATCH (n) RETURN count(*)").value()
         with pytest.raises(ConfigurationError, match=r"interrupted after \d+ nodes") as caught:
             load(db)
-        assert "--resume" in (caught.value.hint or "")
+        assert "resume=True" in (caught.value.hint or "")
         done = load(db, resume=False)
         assert db.execute("MATCH (n) RETURN count(*)").value() == before + done.nodes
         # Without resume, a finished import runs again.

@@ -17,7 +17,7 @@ def _in_scratch(tmp_path, monkeypatch):
 @pytest.mark.parametrize(
     ("file", "arguments", "way"),
     [
-        ("in/a.XLSX", "--nodes P=in/a.XLSX", "Save each sheet as CSV"),
+        ("in/a.XLSX", "--nodes P=in/a.XLSX", "cannot be read as a workbook"),
         ("in/a.gexf", "in/a.gexf", "read_gexf"),
         ("in/a.xml", "in/a.xml", "read_gexf"),
         ("in/a.gml", "--format graphml in/a.gml", "read_gml"),
@@ -58,3 +58,16 @@ def test_json_takes_an_encoding():
     memoradb("import", "--data", "d", "--label", "P", "--encoding", "cp1251", "a.json")
     with package.open("d") as db:
         assert db.execute("MATCH (p) RETURN p.name").value() == "Наташа"
+
+
+def test_a_file_alone_goes_beside_it_and_never_into_the_own_store(monkeypatch):
+    monkeypatch.setenv("MEMORADB_DATA", "own")
+    Path("customers.csv").write_text("name,since\nAna,3/4/2025\n")
+    said = memoradb("import", "customers.csv").output
+    assert "memoradb window --data graph.memoradb" in said and "--dates day-first" in said
+    memoradb("import", "customers.csv", "--label", "Person", "--dates", "day-first")
+    with package.open("graph.memoradb") as db:
+        found = db.execute("MATCH (n) RETURN labels(n)[0], toString(n.since) ORDER BY id(n)").rows
+    assert found == [("Customers", "3/4/2025"), ("Person", "2025-04-03")] and not Path("own").exists()
+    monkeypatch.setenv("MEMORADB_DATA", "graph.memoradb")
+    assert "your own store" in memoradb("import", "customers.csv").output

@@ -117,7 +117,7 @@ def test_nodes_that_are_there_already_are_matched(files):
     [
         (["import", "--data", "d"], "Give files or a directory"),
         (["import", "--data", "d", "n.csv", "--nodes", "n.csv"], "Give files or a directory"),
-        (["import", "--data", "d", "n.csv"], "--nodes and --relationships"),
+        (["import", "--data", "d", "--nodes", "n.csv", "--label", "A"], "--nodes LABEL=FILE"),
         (["import", "--data", "d", "--nodes", "n.what"], "tell no format"),
         (["import", "--data", "d", "--nodes", "a.csv", "--nodes", "b.parquet"], "several formats: csv, parquet"),
         (["import", "--data", "d", "--nodes", "A=", "--format", "csv"], "names no file"),

@@ -8,8 +8,9 @@ Imports work in *parts*: columnar batches of rows, each committed as one transac
   ``graphml``. ``ids`` maps external ids to nodes, ``storable`` and ``bad_rows`` handle invalid rows, and ``identity``
   fingerprints files for resuming.
 - Parsing: ``blocks`` reads text files, ``csv_arrow`` parses CSV, and ``assembly`` builds the parts.
-- Other tools' data: ``json_files`` (over ``json_scanner``) finds JSON records, ``flattening`` handles nested values,
-  ``frames`` data frames, ``partitions`` Spark's folders and ``kuzu`` Kuzu's exports. ``foreign`` explains the rest.
+- Other tools' data: ``json_files`` (over ``json_scanner``) finds JSON records, ``json_shapes`` whole tables and
+  graphs, ``workbooks`` sheets, ``flattening`` nested values, ``frames`` data frames, ``partitions`` Spark's folders and
+  ``kuzu`` Kuzu's exports. ``foreign`` explains the rest, and ``wording`` adapts messages to Python.
 - Detection: ``charsets`` finds the encoding, ``csv_layout`` the dialect and header, ``guessing`` the types and their
   ``spellings``, and ``links`` the keys of tables. ``csv_options`` override it, and ``archives`` opens zip files.
 - Export: ``graph_export`` reads a snapshot in batches for the other ``*_export`` modules.

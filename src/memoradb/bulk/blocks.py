@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import codecs
 import gzip
+import io
 import os
 import zipfile
 import zlib
@@ -15,6 +16,7 @@ from memoradb.core import limits
 from memoradb.core.errors import ArgumentError, LimitError
 
 from .archives import open_archive, split_archive
+from .workbooks import sheet_at
 
 BLOCK_BYTES = 16 << 20
 """Bytes read per block. Each block is one transaction, so a resumed import must use the same size."""
@@ -115,6 +117,8 @@ def _decoder(path: str, encoding: str) -> Callable[[bytes, bool], bytes]:
 
 def open_file(path: str) -> IO[bytes]:
     """Open a file for binary reading, or raise ``ArgumentError``."""
+    if sheet := sheet_at(path):
+        return io.BytesIO(sheet.text)
     if member := split_archive(path):
         with open_archive(member[0]) as archive:
             return archive.open(member[1])
@@ -128,6 +132,8 @@ def open_file(path: str) -> IO[bytes]:
 
 def size_of(path: str) -> int:
     """Return a file's size in bytes, or raise ``ArgumentError``."""
+    if sheet := sheet_at(path):
+        return len(sheet.text)
     if member := split_archive(path):
         with open_archive(member[0]) as archive:
             return archive.getinfo(member[1]).file_size

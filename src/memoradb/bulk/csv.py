@@ -67,8 +67,9 @@ def _guess_types(headers: Sequence[Header]) -> None:
     guesses: dict[str, Guess] = {}
     places = {header: _guessed_columns(header) for header in headers}
     for header, columns in places.items():
-        is_european, is_asked = header.origin.dialect.delimiter == ";", bool(header.origin.options.guess_types)
-        undecided = {i: guesses.setdefault(header.fields[i].name, Guess(is_european, is_asked)) for i in columns}
+        options = header.origin.options
+        settings = header.origin.dialect.delimiter == ";", bool(options.guess_types), options.dates
+        undecided = {i: guesses.setdefault(header.fields[i].name, Guess(*settings)) for i in columns}
         unread = header.origin.blocks()
         while undecided and (block := next(unread, None)):
             fields = [Field(str(i)) if i in undecided else IGNORED for i in range(len(header.fields))]
@@ -89,15 +90,8 @@ def _guess_types(headers: Sequence[Header]) -> None:
     if types:
         note(f"guessed {', '.join(map(':'.join, types.items()))} (--no-guess-types keeps text)")
     for name, guess in guesses.items():
-        if guess.spelling and types[name] != "string":
-            note(f"`{name}` is read with {guess.spelling.name}")
-        elif guess.obstacle:
-            way = (
-                "write them as 1234.5 or 2024-01-31, or declare a type"
-                if any(map(str.isdigit, guess.obstacle))
-                else "see --null"
-            )
-            note(f"`{name}` stays text because of {guess.obstacle[:40]!r}; if it holds numbers or dates, {way}")
+        if remark := guess.remark(name, types[name] != "string"):
+            note(f"`{name}` {remark}")
 
 
 def _guessed_columns(header: Header) -> list[int]:

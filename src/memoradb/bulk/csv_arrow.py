@@ -123,7 +123,11 @@ class ArrowBlocks:
         if field.array:
             return self._lists(field, array, data)
         if field.spelling:
-            for pattern, replacement in field.spelling.steps:
+            if convert := field.spelling.convert:
+                distinct = compute.unique(array)
+                texts = [convert(text) if text and text.strip() else None for text in distinct.to_pylist()]
+                array = pyarrow.array(texts, pyarrow.string()).take(compute.index_in(array, distinct))
+            for pattern, replacement in () if convert else field.spelling.steps:
                 array = compute.replace_substring_regex(array, pattern, replacement)
             try:
                 array = array.cast(_TYPES[field.spelling.type])

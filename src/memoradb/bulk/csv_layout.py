@@ -17,6 +17,7 @@ from .blocks import Block, read_blocks
 from .charsets import detect_encoding
 from .csv_options import AUTO, CsvOptions
 from .header import is_annotated, is_apoc
+from .workbooks import sheet_at, split_workbook
 
 _DELIMITERS: Final = ",;\t|"
 _SAMPLE_BYTES: Final = 1 << 16
@@ -44,11 +45,16 @@ class CsvFile:
         Raises:
             ArgumentError: the file is not text, or its header is missing or unreadable.
         """
+        if sheet := sheet_at(path):
+            options = replace(options, delimiter=",", quote='"', encoding="utf-8", multiline=True)
         self.path, self.options = path, options
         self.note: Callable[[str], None] = lambda text: note(f"{path}: {text}")
         self._encoding = options.encoding or detect_encoding(path, self.note)
         lines = self._sample()
-        self._skipped = _preamble(lines) if options.skip_lines is None else options.skip_lines
+        detected = sheet.header if sheet else _preamble(lines)
+        self._skipped = detected if options.skip_lines is None else options.skip_lines
+        for remark in sheet.notes if sheet else ():
+            self.note(remark)
         above, text = lines[: self._skipped], "\n".join(lines[self._skipped :])
         self.dialect: Dialect = _dialect(text, options, lines[0])
         header = next(records(text, self.dialect), None)
@@ -72,7 +78,7 @@ class CsvFile:
         if first is not None and [c.lower() for c in self.columns] == [c.lower() for c in first.columns]:
             self.columns = first.columns
         self._skipped = sample[0].line + sample[0].text.count("\n")
-        if any(above):
+        if any(map(str.strip, above)):
             self.note(f"the header is line {sample[0].line}; the lines above it are skipped (--skip-lines sets this)")
         if options.delimiter is None and self.dialect.delimiter != ",":
             self.note(f"the delimiter is {self.dialect.delimiter!r}")
@@ -99,7 +105,7 @@ class CsvFile:
     def _check_header(self, raw: str, rows: dict[int, list[str | None]]) -> None:
         """Refuse or note a header that seems to be a title, a row of data, or split at the wrong character."""
         columns, is_plain = self.columns, not is_annotated(self.columns)
-        if len(columns) == 1:
+        if len(columns) == 1 and not split_workbook(self.path):
             texts = [row[0] or "" for row in rows.values() if row]
             for mark in _DELIMITERS + " ":
                 if mark in raw or (is_plain and mark != " " and texts and all(mark in text for text in texts)):

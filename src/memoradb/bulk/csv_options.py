@@ -27,6 +27,7 @@ class CsvOptions:
     trim: bool | None = None
     skip_lines: int | None = None
     nulls: tuple[str, ...] = ()
+    dates: str | None = None
 
     def __post_init__(self) -> None:
         marks = {"delimiter": self.delimiter, "quote": self._quote, "array delimiter": self.array_delimiter}
@@ -39,6 +40,8 @@ class CsvOptions:
             raise ConfigurationError("The quote and the delimiters must be different characters.")
         if self.id_type not in ID_TYPES:
             raise ConfigurationError(f"The id type is one of {', '.join(ID_TYPES)}, not {self.id_type!r}.")
+        if self.dates not in (None, "day-first", "month-first"):
+            raise ConfigurationError(f"Dates are day-first or month-first, not {self.dates!r}.")
         if (self.skip_lines or 0) < 0:
             raise ConfigurationError("The number of lines to skip cannot be negative.")
 
@@ -48,7 +51,7 @@ class CsvOptions:
 
     def identity(self) -> str:
         """Describe the options for resuming. Databases store a hash of this text, so its form must not change."""
-        more = (self.guess_types, self.trim, self.skip_lines, *self.nulls)
+        more = (self.guess_types, self.trim, self.skip_lines, *self.nulls, *filter(None, [self.dates]))
         return (
             f"CsvOptions(delimiter={self.delimiter or ','!r}, quote={self._quote!r}, "
             f"array_delimiter={self.array_delimiter!r}, multiline={bool(self.multiline)}, "

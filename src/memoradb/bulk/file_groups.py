@@ -13,9 +13,10 @@ from typing import Any, Final
 from memoradb.core.errors import ArgumentError, ConfigurationError
 
 from .archives import open_archive, split_archive
-from .blocks import size_of
+from .blocks import read_blocks, size_of
 from .foreign import refuse_ending, refuse_folder
 from .frames import is_frame
+from .workbooks import ENDINGS, sheet_paths, skipped_sheets, split_workbook
 
 FileGroups = Mapping[str, Any] | Sequence[Any] | str | os.PathLike[str] | None
 """One path, a sequence of groups, or a mapping from labels or type to the files of a group."""
@@ -24,14 +25,14 @@ NODES: Final = "nodes-"
 RELATIONSHIPS: Final = "relationships-"
 """File name prefixes in an exported directory."""
 FORMATS: Final = {
-    **dict.fromkeys((".csv", ".tsv", ".tab", ".psv"), "csv"),
+    **dict.fromkeys((".csv", ".tsv", ".tab", ".psv", *ENDINGS), "csv"),
     ".parquet": "parquet",
     **dict.fromkeys((".arrow", ".feather"), "arrow"),
     **dict.fromkeys((".jsonl", ".ndjson", ".json"), "jsonl"),
     **dict.fromkeys((".graphml", ".xml"), "graphml"),
 }
 """The format of each file ending."""
-_BY_NAME: Final = "Pass anything but an export as --nodes LABEL=PATH and --relationships TYPE=PATH."
+_BY_NAME: Final = "Name each file, or pass them as --nodes LABEL=PATH and --relationships TYPE=PATH."
 
 
 def file_groups(given: FileGroups, frames: bool = False) -> list[tuple[tuple[str, ...], list[str]]]:
@@ -76,16 +77,19 @@ def paths_of(given: object, frames: bool = False) -> list[Any]:
 
 
 def ending_of(path: str) -> str:
-    """Return a file's ending in lower case, ignoring ``.gz``."""
+    """Return a file's ending in lower case, ignoring ``.gz``. A sheet has that of its workbook."""
+    path = (split_workbook(path) or (path,))[0]
     return os.path.splitext(path.lower().removesuffix(".gz"))[1]
 
 
 def files_at(path: str) -> list[str]:
-    """Expand a folder, zip archive or pattern to its files: headers first, then in the order of their numbers.
+    """Expand a folder, archive, workbook or pattern to its files: headers first, then in the order of their numbers.
 
     Raises:
         ArgumentError: a folder or archive has no data, or the file needs another tool.
     """
+    if book := split_workbook(path):
+        return [path] if book[1] else sheet_paths(path)
     if member := split_archive(path):
         with open_archive(member[0]) as archive:
             names = [name for name in archive.namelist() if not name.endswith("/")]
@@ -106,13 +110,16 @@ def files_at(path: str) -> list[str]:
     refuse_folder(path, set(map(os.path.basename, found)))
     if len(endings := set(map(ending_of, found))) == 1:
         refuse_ending(path, endings.pop())
+    if book := next((file for file in found if file.lower().endswith(ENDINGS)), None):
+        raise ArgumentError(f"{path} holds the workbook {book}.", hint="Name each file, and unpack archives first.")
     return sorted(found, key=_order)
 
 
 def _data_files(folder: str, names: Sequence[str]) -> set[str]:
     """Drop markers such as ``_SUCCESS``, and files of no known format if there are others."""
     visible = [name for name in names if not re.search(r"(^|[/\\])[._][^=/\\]*([/\\]|$)", name)]
-    return {os.path.join(folder, name) for name in [n for n in visible if ending_of(n) in FORMATS] or visible}
+    known = [name for name in visible if ending_of(name) in FORMATS and ending_of(name) not in ENDINGS]
+    return {os.path.join(folder, name) for name in known or visible}
 
 
 def _matches(pattern: str) -> list[str]:
@@ -130,10 +137,47 @@ def _order(path: str) -> tuple[bool, bool, str, str]:
     return not size_of(path), "header" not in os.path.basename(path).lower(), numbered, path
 
 
+def label_of(path: str) -> str:
+    """Return the label for a file or sheet: its name, with each word capitalised.
+
+    >>> label_of("in/order_details (2).csv.gz")
+    'OrderDetails'
+    """
+    name = os.path.basename(path)
+    if (book := split_workbook(path)) is None:
+        name = re.sub(r"(?i)( \(\d+\))?\.\w+(\.gz)?$", "", name)
+    elif re.fullmatch(r"(Sheet|Tabelle|Feuil|Hoja|Blad|Foglio) ?1?", name):
+        name = os.path.splitext(os.path.basename(book[0]))[0]
+    return "".join(word[0].upper() + word[1:] for word in re.findall(r"[^\W_]+", name)) or "Row"
+
+
+def _named_groups(paths: Sequence[str], notes: list[str]) -> tuple[list[Any], list[Any]]:
+    """Make a group of each file or sheet, named after it unless its header or an export names the rows."""
+    nodes: list[Any] = []
+    relationships: list[Any] = []
+    for path in paths:
+        if (book := split_workbook(path)) and not book[1]:
+            notes += skipped_sheets(path)
+        for file in files_at(path):
+            header = b""
+            if FORMATS.get(ending_of(file), "csv") == "csv":
+                header = next((block.data for block in read_blocks(file, len, size=4096)), b"").partition(b"\n")[0]
+            name, label = os.path.basename(file), label_of(file)
+            is_named = name.startswith((NODES, RELATIONSHIPS)) or re.search(rb":LABEL|:TYPE|\b_labels|~label", header)
+            if name.startswith(RELATIONSHIPS) or re.search(rb":START_ID|~from", header):
+                relationships.append(file if is_named else {label.upper(): file})
+            elif is_named:
+                nodes.append(file)
+            else:
+                nodes.append({label: file})
+                notes.append(f"{file}: each row is a node with the label `{label}` (--nodes LABEL=FILE sets this)")
+    return nodes, relationships
+
+
 def groups_in(
-    directory: str | os.PathLike[str], endings: Sequence[str], nodes: FileGroups, relationships: FileGroups
-) -> tuple[list[str], list[str]]:
-    """Return the node files and the relationship files in an exported directory.
+    directory: Any, endings: Sequence[str], nodes: FileGroups, relationships: FileGroups, notes: list[str]
+) -> tuple[list[Any], list[Any]]:
+    """Return the groups of nodes and of relationships in an exported directory, or in one or more files.
 
     Raises:
         ArgumentError: the directory is unreadable or has no matching files.
@@ -141,7 +185,13 @@ def groups_in(
     """
     if nodes is not None or relationships is not None:
         raise ConfigurationError("Give a directory, or files of nodes and relationships, not both.")
-    place = os.fspath(directory)
+    if is_frame(directory):
+        raise ConfigurationError("A data frame has no name.", hint='Give it a label: nodes={"Person": frame}.')
+    places = [os.fspath(path) for path in ([directory] if isinstance(directory, (str, os.PathLike)) else directory)]
+    if len(places) != 1 or not is_folder(place := places[0]):
+        if folder := next(filter(is_folder, places), None):
+            raise ArgumentError(f"{folder} is a folder among other files.", hint=_BY_NAME)
+        return _named_groups(places, notes)
     try:
         files = files_at(place) if split_archive(place) else [os.path.join(place, n) for n in os.listdir(place)]
     except OSError as error:
@@ -154,3 +204,9 @@ def groups_in(
             hint=_BY_NAME,
         )
     return found[0], found[1]
+
+
+def is_folder(path: str) -> bool:
+    """Return whether a path names a directory, a zip archive or a folder in one."""
+    member = split_archive(path)
+    return os.path.isdir(path) or (member is not None and ending_of(member[1]) not in FORMATS)

@@ -8,10 +8,9 @@ from typing import Any, Final
 from memoradb.core.errors import ArgumentError
 
 _MEMORY: Final = "Import it as memories: memoradb memory import {quoted}"
-_SHEETS: Final = "Save each sheet as CSV, or pass pandas.read_excel({path!r}) to import_tables."
 _NETWORKX: Final = "Save it as GraphML, or convert it: networkx.write_graphml(networkx.read_%s({path!r}), 'g.graphml')"
 _ENDINGS: Final = {
-    **dict.fromkeys((".xlsx", ".xlsm", ".xls", ".ods"), ("a spreadsheet", _SHEETS)),
+    ".numbers": ("a spreadsheet of Numbers", "Export it as xlsx or CSV."),
     **dict.fromkeys((".md", ".markdown"), ("Markdown", _MEMORY)),
     ".af": ("an export of Letta", _MEMORY),
     ".gexf": ("GEXF", _NETWORKX % "gexf"),

@@ -131,7 +131,7 @@ class GraphImport:
             raise ConfigurationError(
                 f"An import of these files was interrupted after {done.nodes:,} nodes and {done.relationships:,} "
                 "relationships.",
-                hint="Resume it (resume=True, --resume), or begin anew beside what is there (False, --no-resume).",
+                hint="Continue it with --resume, or start over beside what is there with --no-resume.",
             )
 
     def run(self) -> Imported:

@@ -8,7 +8,7 @@ from datetime import datetime
 from itertools import filterfalse
 from typing import Final
 
-from .spellings import DECIMAL_COMMAS, DIGITS_MAX, SPELLINGS, Spelling
+from .spellings import DAY_FIRST, DECIMAL_COMMAS, DIGITS_MAX, MONTH_FIRST, SPELLINGS, Spelling
 
 
 def _lines(form: str) -> re.Pattern[str]:
@@ -30,8 +30,14 @@ _FORMS: Final = {
 }
 _LINES: Final = {type: _lines(form) for type, form in _FORMS.items()}
 _VALUE: Final = re.compile("|".join(_FORMS.values()), re.ASCII)
-_NUMERIC: Final = re.compile(r"\W*+\d[\d\W]*|\d\d?\W[A-Za-z]{3}\W\d+")
+_NUMERIC: Final = re.compile(
+    r"(?:[A-Z]{3} |[A-Z]{0,2}\$)?\W*+\d[\d\W]*(?:[AaPp][Mm]|[A-Z]{3}|[kKM])?"
+    r"|(?:\d\d?\W{1,2}[^\W\d]{3,9}|(?:Jan|Feb|Ma[ry]|Apr|Ju[nl]|Aug|Sep|Oct|Nov|Dec)[a-z]*)\W{1,2}\d[\d\W]*(?:[AP]M)?"
+)
 _GROUPED: Final = re.compile(r"(?:-?(?:\d{1,3}|[1-9]\d{0,2}\.\d{3})\n)*+")
+_DATE_NAME: Final = re.compile(r"(?i)(?<![a-z])(?:date|day|born|since)\b|date$|_(?:at|on)$")
+_SERIAL_DAYS: Final = range(10_000, 60_000)
+"""The years 1927 to 2064 as spreadsheets number their days."""
 _SAMPLE: Final = 1_000
 
 
@@ -43,12 +49,13 @@ class Guess:
     (None, 'double', None, 'string', '007')
     """
 
-    def __init__(self, is_european: bool = False, trusts_points: bool = False) -> None:
+    def __init__(self, is_european: bool = False, trusts_points: bool = False, dates: str | None = None) -> None:
         """Start with no value seen.
 
         Args:
             is_european: commas may be decimal, so a column with only numbers like 1.234 stays text.
             trusts_points: such a column has decimal points all the same.
+            dates: ``day-first`` or ``month-first``, for a column that allows both.
         """
         self._is_european = is_european
         self._doubts_points = is_european and not trusts_points
@@ -56,6 +63,10 @@ class Guess:
         """The type in the standard spelling; None until a value is seen."""
         self.obstacle: str | None = None
         """The value that makes strings of what otherwise looks like numbers or dates."""
+        self._unwanted = {"day-first": MONTH_FIRST, "month-first": DAY_FIRST}.get(dates or "")
+        self._units: set[str] = set()
+        self._grouped: str | None = None
+        """A value such as 1.234, as long as all points could separate thousands."""
         self._longest = ""
         self._spellings: dict[Spelling, bool] = {}
         """The other spellings that fit, and whether their clue was seen."""
@@ -73,10 +84,37 @@ class Guess:
         >>> guess.see(["01/02/2024"]), guess.spelling, guess.see(["13/02/2024"]), guess.spelling.name
         (None, None, None, 'the day first')
         """
-        if len(self._spellings) != 1:
+        fitting = self._fitting()
+        if len(fitting) != 1 or len(self._units) > 1:
             return None
-        ((spelling, has_clue),) = self._spellings.items()
-        return spelling if has_clue and (self._is_european or spelling is not DECIMAL_COMMAS) else None
+        (one,) = fitting
+        return one if self._spellings[one] and (self._is_european or one is not DECIMAL_COMMAS) else None
+
+    def _fitting(self) -> list[Spelling]:
+        found = [one for one, has_clue in self._spellings.items() if not one.unit or (has_clue and self._units)]
+        return [one for one in found if len(found) == 1 or one.name != self._unwanted]
+
+    def remark(self, name: str, is_converted: bool) -> str | None:
+        """Say how the column is read if that is not obvious, or why it stays text."""
+        if is_converted and (spelling := self.spelling):
+            if spelling.unit == "%":
+                return f"is read as fractions (12% is 0.12), with {spelling.name}"
+            return f"is read {f'as amounts of {min(self._units)}, ' if spelling.unit else ''}with {spelling.name}"
+        if is_converted and self._grouped:
+            return f"is read with decimal points; if the point in {self._grouped} separates thousands, remove it"
+        if self.type == "long" and _DATE_NAME.search(name) and int(self._longest) in _SERIAL_DAYS:
+            return "is read as numbers; if they are a spreadsheet's days, format the cells as dates and save again"
+        if len(self._units) > 1 and self._spellings:
+            return f"stays text because it mixes {' and '.join(sorted(self._units))}; give the currency its own column"
+        if not self.obstacle:
+            return None
+        if {one.name for one in self._fitting()} == {DAY_FIRST, MONTH_FIRST}:
+            way = "the day or the month could be first, so pass --dates day-first or --dates month-first"
+        elif any(map(str.isdigit, self.obstacle)):
+            way = "if it holds numbers or dates, write them as 1234.5 or 2024-01-31, or declare a type"
+        else:
+            way = "if it holds numbers or dates, see --null"
+        return f"stays text because of {self.obstacle[:40]!r}; {way}"
 
     def see(self, values: Iterable[str | None]) -> None:
         """Widen the type to fit more values."""
@@ -88,7 +126,13 @@ class Guess:
         if before != "string":
             self._widen(texts, lines)
             if self.type == "string" and before in (None, "long") and len(self._longest) <= DIGITS_MAX:
-                self._spellings = {one: False for one in SPELLINGS if before is None or one.type == "double"}
+                self._spellings = {
+                    one: False for one in SPELLINGS if before is None or (one.type == "double" and one.unit != "%")
+                }
+        if self.type != "double" or not _GROUPED.fullmatch(lines):
+            self._grouped = None
+        elif before != "double":
+            self._grouped = next(text for text in texts if "." in text)
         self._spellings = {
             one: has_clue or re.search(one.clue, lines) is not None
             for one, has_clue in self._spellings.items()
@@ -96,6 +140,10 @@ class Guess:
             and lines.count("\n") == len(texts)
             and (one.type == "double" or _impossible_date(map(one.standard, set(texts))) is None)
         }
+        if before == "string" and self.obstacle and not self._spellings:
+            self.obstacle = next(filterfalse(_NUMERIC.fullmatch, filter(str.strip, texts)), self.obstacle)
+        for unit in {one.unit for one in self._spellings if one.unit}:
+            self._units.update(re.findall(unit, lines))
 
     def _widen(self, texts: list[str], lines: str) -> None:
         before = self.type
@@ -113,7 +161,8 @@ class Guess:
         elif self.type == "string":
             sample = texts[:_SAMPLE]
             if before or 2 * sum(bool(_VALUE.fullmatch(t) or _NUMERIC.fullmatch(t)) for t in sample) >= len(sample):
-                self.obstacle = next(filterfalse(_VALUE.fullmatch, texts), None)
+                others = list(filterfalse(_VALUE.fullmatch, texts))
+                self.obstacle = next(filterfalse(_NUMERIC.fullmatch, others), others[0] if others else None)
 
 
 def _impossible_date(texts: Iterable[str]) -> str | None:

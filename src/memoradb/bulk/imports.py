@@ -7,7 +7,7 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from functools import wraps
 from typing import TYPE_CHECKING, Any, TypeAlias, TypeVar, cast
 
-from memoradb.core.errors import ConfigurationError
+from memoradb.core.errors import ConfigurationError, MemoraDBError
 from memoradb.core.values import Value
 
 if TYPE_CHECKING:
@@ -41,6 +41,35 @@ def forwarded(method: Method) -> Method:
                 return done
         return method(self, *arguments, **named)
 
+    return cast("Method", run)
+
+
+def _for_python(method: Method) -> Method:
+    """Decorate an import, so that its notes and errors name arguments. ``for_command`` keeps the command's options."""
+
+    def for_command(*arguments: Any, **named: Any) -> Imported:
+        from .workbooks import converted
+
+        try:
+            return method(*arguments, **named)
+        finally:
+            converted.cache_clear()
+
+    @wraps(method)
+    def run(*arguments: Any, **named: Any) -> Imported:
+        from dataclasses import replace
+
+        from .wording import in_python
+
+        try:
+            done = for_command(*arguments, **named)
+        except MemoraDBError as error:
+            error.message, error.hint = in_python(error.message), error.hint and in_python(error.hint)
+            error.args = (error.message, *error.args[1:])
+            raise
+        return replace(done, notes=tuple(map(in_python, done.notes)), reasons=tuple(map(in_python, done.reasons)))
+
+    run.__dict__["for_command"] = for_command
     return cast("Method", run)
 
 
@@ -178,10 +207,11 @@ class Imports:
 
     # --- whole graphs
 
+    @_for_python
     @forwarded
     def import_csv(
         self,
-        directory: PathLike | None = None,
+        directory: PathLike | Sequence[PathLike] | None = None,
         *,
         nodes: FileGroups = None,
         relationships: FileGroups = None,
@@ -198,6 +228,7 @@ class Imports:
         trim: bool | None = None,
         skip_lines: int | None = None,
         null: Texts = (),
+        dates: str | None = None,
         id_type: str = "string",
         id_property: str | None = None,
         match: Match = None,
@@ -206,15 +237,17 @@ class Imports:
         resume: bool | None = None,
         progress: Report = None,
     ) -> Imported:
-        """Load a graph from CSV files with plain headers, or those of Neo4j's import tool, APOC or Neptune.
+        """Load a graph from CSV files or workbooks, with plain headers or those of Neo4j, APOC or Neptune.
 
         How the files are written is detected unless an argument says it. The result's ``notes`` tell what was found.
 
         Args:
-            directory: a directory written by ``export_csv``, instead of ``nodes`` and ``relationships``.
+            directory: instead of ``nodes`` and ``relationships``, a directory written by ``export_csv``, or one or more
+                files. Each file or sheet then holds nodes, with its name as their label.
             nodes: a path, a list of paths, or a mapping from labels (``"Person:Actor"``) to paths. Paths under one
                 label form one table. Its header is the first line of the first file, which may contain nothing else.
-                A path may be a folder, a zip archive or a pattern. Data frames are passed on to ``import_tables``.
+                A path may be a folder, a zip archive, a pattern or a sheet (``shop.xlsx/Orders``).
+                Data frames are passed on to ``import_tables``.
             relationships: files in the same forms, keyed by type.
             key: ``[LABEL=]COLUMN``, the column that identifies the nodes of a plain table; one or a list.
             source: ``[TYPE=]COLUMN[:LABEL]``, the column with each relationship's start; one or a list.
@@ -229,6 +262,7 @@ class Imports:
             trim: whether to remove spaces around unquoted values. By default, only if the header has such spaces.
             skip_lines: the number of lines above the header.
             null: texts that stand for a missing value, such as ``NULL``.
+            dates: ``day-first`` or ``month-first``, for columns that have only dates like 3/4/2025.
             id_type: the type of ids stored as properties: ``string`` or ``integer``.
             id_property: the property in which to store node ids. By default only named id columns are stored.
             match: for each id space, the ``(label, property)`` by which relationships refer to existing nodes.
@@ -273,10 +307,11 @@ class Imports:
                 resume=resume,
                 progress=progress,
             )
+        notes: list[str] = []
         if directory is not None:
-            if is_export(directory) and nodes is relationships is None:
+            if isinstance(directory, (str, os.PathLike)) and is_export(directory) and nodes is relationships is None:
                 return self._import(kuzu_source(os.fspath(directory)), bad_rows, bad_tolerance, resume, progress, match)
-            nodes, relationships = groups_in(directory, (".csv", ".csv.gz"), nodes, relationships)
+            nodes, relationships = groups_in(directory, (".csv", ".csv.gz"), nodes, relationships, notes)
             multiline_fields = True
         options = CsvOptions(
             delimiter,
@@ -290,18 +325,20 @@ class Imports:
             trim,
             skip_lines,
             _texts(null),
+            dates,
         )
         tables = CsvSource(
             [CsvGroup(files, names, False, options) for names, files in file_groups(nodes)],
             [CsvGroup(files, names, True, options) for names, files in file_groups(relationships)],
             Links(*map(_texts, (key, source, target, foreign_keys, list(match or ())))),
         )
-        return self._import(tables, bad_rows, bad_tolerance, resume, progress, match)
+        return self._import(tables, bad_rows, bad_tolerance, resume, progress, match, notes)
 
+    @_for_python
     @forwarded
     def import_tables(
         self,
-        directory: PathLike | None = None,
+        directory: PathLike | Sequence[PathLike] | None = None,
         *,
         nodes: FileGroups = None,
         relationships: FileGroups = None,
@@ -334,17 +371,19 @@ class Imports:
         from .links import Links
         from .table_source import TableGroup, TableSource
 
+        notes: list[str] = []
         if directory is not None:
-            if is_export(directory) and nodes is relationships is None:
+            if isinstance(directory, (str, os.PathLike)) and is_export(directory) and nodes is relationships is None:
                 return self._import(kuzu_source(os.fspath(directory)), bad_rows, bad_tolerance, resume, progress, match)
-            nodes, relationships = groups_in(directory, (".parquet", ".arrow", ".feather"), nodes, relationships)
+            nodes, relationships = groups_in(directory, (".parquet", ".arrow", ".feather"), nodes, relationships, notes)
         tables = TableSource(
             [TableGroup(files, names, False, id_property) for names, files in file_groups(nodes, frames=True)],
             [TableGroup(files, names, True, None) for names, files in file_groups(relationships, frames=True)],
             Links(*map(_texts, (key, source, target, foreign_keys, list(match or ())))),
         )
-        return self._import(tables, bad_rows, bad_tolerance, resume, progress, match)
+        return self._import(tables, bad_rows, bad_tolerance, resume, progress, match, notes)
 
+    @_for_python
     @forwarded
     def import_jsonl(
         self,
@@ -358,10 +397,10 @@ class Imports:
         resume: bool | None = None,
         progress: Report = None,
     ) -> Imported:
-        """Load a graph from JSON lines, a JSON array or a JSON object, as exported by Neo4j's APOC.
+        """Load a graph from JSON lines, an array or an object, as APOC, D3, NetworkX or pandas write them.
 
-        ``path`` is one or more files, optionally gzipped. With ``label``, every object is instead a node with that
-        label, and its flattened members are the properties. The other arguments are those of ``import_csv``.
+        ``path`` is one or more files, optionally gzipped. A plain object is a node with ``label``, by default the
+        file's name, and its flattened members are the properties. The other arguments are those of ``import_csv``.
 
         Raises:
             ArgumentError, TooManyBadRows, ConstraintError: see ``import_csv``.
@@ -374,6 +413,7 @@ class Imports:
         source = JsonLines(paths_of(path), labels, id_property, encoding)
         return self._import(source, bad_rows, bad_tolerance, resume, progress)
 
+    @_for_python
     @forwarded
     def import_graphml(
         self,
@@ -407,7 +447,10 @@ class Imports:
         resume: bool | None,
         progress: Report,
         match: Match = None,
+        notes: Sequence[str] = (),
     ) -> Imported:
+        from dataclasses import replace
+
         from memoradb.storage.opening.directory import refuse_inside
 
         from .bad_rows import BadRows
@@ -415,7 +458,7 @@ class Imports:
 
         if bad_rows is not None and self.storage.path is not None:
             refuse_inside(self.storage.path, os.fspath(bad_rows), named=self.path)
-        return GraphImport(
+        done = GraphImport(
             self.storage,
             source,
             bad_rows=BadRows(bad_rows, bad_tolerance, source.files),
@@ -423,6 +466,7 @@ class Imports:
             match=match,
             report=progress,
         ).run()
+        return replace(done, notes=(*notes, *done.notes))
 
 
 def _texts(given: Texts) -> tuple[str, ...]:

@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
+import json
 import re
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
-from typing import Final
+from typing import Any, Final
 
 from memoradb.core import limits
 from memoradb.core.errors import ArgumentError, LimitError
@@ -14,6 +15,7 @@ from . import blocks
 from .blocks import read_blocks
 from .columns import named
 from .json_scanner import TWO_LINES, JsonScanner
+from .json_shapes import table_rows
 from .typed_json import loads
 
 _GRAPH: Final = frozenset(("nodes", "rels", "relationships"))
@@ -49,6 +51,24 @@ def read_records(path: str, encoding: str, is_graph: bool, note: Callable[[str],
             yield Records(path, texts, lines, block.bytes)
     else:
         yield from _Document(path, encoding, is_graph, note).parts(unwraps)
+
+
+def head_of(path: str, encoding: str) -> bytes:
+    """Return the beginning of a file."""
+    return next((block.data for block in read_blocks(path, len, encoding, size=1 << 20)), b"")
+
+
+def whole_value(path: str, encoding: str) -> Any:
+    """Parse a file as one value. Return None if it is none, or is larger than a record may be."""
+    data = bytearray()
+    for block in read_blocks(path, len, encoding):
+        data += block.data
+        if len(data) > limits.IMPORT_RECORD_BYTES_MAX:
+            return None
+    try:
+        return loads(bytes(data))
+    except (ValueError, RecursionError):
+        return None
 
 
 def _is_lines(head: str) -> bool:
@@ -99,7 +119,7 @@ class _Document:
         try:
             while first := scanner.peek():
                 if first == "[":
-                    yield from self._elements()
+                    yield from self._elements() if self._is_graph or scanner.at_array_of_objects() else self._lists()
                 elif first == "{" and unwraps:
                     yield from self._unwrapped()
                 else:
@@ -118,10 +138,22 @@ class _Document:
                 scanner.peek()
             yield scanner.line, scanner.source()
 
+    def _lists(self) -> Iterator[tuple[int, str]]:
+        """Yield the elements of an array, with lists turned into objects, as for pandas' orient ``values``."""
+        for line, text in self._elements():
+            if text.startswith("["):
+                self._note("the rows are lists without names, so their values are stored as `column_1` and so on")
+                values = JsonScanner(iter([text]))
+                values.peek()
+                members = (f'"column_{i}":{values.source()}' for i, _ in enumerate(values.elements("]"), 1))
+                text = f"{{{','.join(members)}}}"
+            yield line, text
+
     def _unwrapped(self) -> Iterator[tuple[int, str]]:
         """Yield the records that an object wraps, or the object itself if it wraps none."""
         scanner = self._scanner
-        line, wraps, size = scanner.line, False, 0
+        line, size = scanner.line, 0
+        wrapped: list[str] = []
         others: dict[str, str] = {}
         for number, _ in enumerate(scanner.elements("}")):
             key = scanner.source()
@@ -130,15 +162,23 @@ class _Document:
             if self._is_graph:
                 holds_records = name in _GRAPH and scanner.peek() in ("[", "{")
             else:
-                holds_records = not wraps and (not number or name in _WRAPPERS) and scanner.at_array_of_objects()
+                holds_records = not wrapped and (not number or name in _WRAPPERS) and scanner.at_array_of_objects()
             if holds_records:
-                wraps = True
+                wrapped.append(name)
                 self._note(f"records are read from `{name}`")
                 yield from self._elements()
             else:
                 others[name] = f"{key}:{scanner.source()}"
                 self._check_size(size := size + len(others[name]))
-        if not wraps:
-            yield line, f"{{{','.join(others.values())}}}"
+        if not wrapped:
+            text = f"{{{','.join(others.values())}}}"
+            is_table = not (self._is_graph or scanner.peek())
+            rows = table_rows(loads(text.encode("latin-1")), self._note) if is_table else None
+            yield from ((line, record) for record in ([text] if rows is None else map(json.dumps, rows)))
+        elif "nodes" in wrapped and others.keys() & {"links", "edges"}:
+            raise ArgumentError(
+                f"{self._path} has nodes and links, but cannot be read as a graph.",
+                hint="Both must be arrays of objects, in at most 64 MiB of JSON without NaN or trailing commas.",
+            )
         elif others:
             self._note(f"left out beside the records: {named(others)}")

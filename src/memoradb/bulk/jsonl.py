@@ -11,8 +11,11 @@ In APOC's export of a query, a record is a result row. Its nodes and relationshi
 
 from __future__ import annotations
 
+import json
+import re
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from functools import partial
+from itertools import islice
 from typing import Any, Final
 
 from memoradb.core.columns import Column, lift
@@ -25,11 +28,14 @@ from .bad_rows import BadRow
 from .blocks import size_of
 from .charsets import detect_encoding
 from .columns import check_name
+from .file_groups import label_of
 from .flattening import flat_object
 from .foreign import check_record
+from .guessing import Guess
 from .identity import file_identity
 from .ids import Keys
-from .json_files import Records, read_records
+from .json_files import Records, head_of, read_records, whole_value
+from .json_shapes import node_link_records
 from .rows import Choice, NodeRows, RelationshipRows, choice_of
 from .typed_json import from_json, loads
 
@@ -40,6 +46,10 @@ _SCALARS: Final = frozenset((bool, int, float, str))
 _NESTED: Final = frozenset((dict, list))
 _KINDS: Final = ("node", "relationship")
 _NO_ELEMENT: Final = 'neither "type": "node" nor "relationship" (plain objects need a label: --label)'
+_ELEMENT: Final = re.compile(rb'"type"\s*:\s*"(?:node|relationship)"|"rels"\s*:')
+_NODE_LINK: Final = re.compile(rb'"(?:nodes|links|edges)"\s*:\s*\[')
+_EPOCH_MS: Final = range(10**11, 4 * 10**12)
+"""The years 1973 to 2096 as pandas writes them."""
 _NOTES_MAX: Final = 100
 """Maximum notes per import; every record could otherwise add some."""
 
@@ -65,7 +75,7 @@ class JsonLines:
 
         Args:
             paths: the files, which share one id space.
-            labels: if not empty, every object is a node with these labels.
+            labels: if not empty, every object is a node with these labels. Plain objects default to their file's name.
             id_property: the property in which to store node ids.
             encoding: the character encoding, or None to detect it.
         """
@@ -76,7 +86,29 @@ class JsonLines:
         self._id_property = id_property
         self._encoding = encoding
         self.notes: list[str] = []
-        self.bytes = sum(map(size_of, paths)) * (1 if labels else 2)
+        self._plain: dict[str, tuple[str, ...]] = {}
+        """The labels for each file of plain objects."""
+        self._converted: dict[str, Records] = {}
+        """The files of nodes and links, as APOC's records."""
+        for number, path in enumerate(paths):
+            self._examine(path, f"{number}:" if len(paths) > 1 else "")
+        self.bytes = sum(size_of(path) * (1 if path in self._plain else 2) for path in paths)
+
+    def _examine(self, path: str, id_prefix: str) -> None:
+        """Find out whether a file holds APOC's records, nodes and links, or plain objects."""
+        note = partial(self._note, path)
+        encoding = self._encoding or detect_encoding(path, note)
+        head, labels = head_of(path, encoding), self._labels or (label_of(path),)
+        tree = whole_value(path, encoding) if head.lstrip().startswith(b"{") and _NODE_LINK.search(head) else None
+        if records := node_link_records(tree, labels, id_prefix, note):
+            texts = [json.dumps(record).encode() for record in records]
+            self._converted[path] = Records(path, texts, [1] * len(texts), size_of(path))
+        elif self._labels or ((b"{" in head or b"[" in head) and not _ELEMENT.search(head)):
+            self._plain[path] = labels
+        else:
+            return
+        if not self._labels:
+            note(f"the nodes have the label `{labels[0]}` (--label sets this)")
 
     def identity(self) -> list[object]:
         files = [file_identity(path) for path in self.files]
@@ -97,21 +129,28 @@ class JsonLines:
                 first = None if number else next((tree for _, _, tree in _objects(part)), None)
                 if type(first) is dict and (remark := check_record(path, first, bool(self._labels))):
                     note(remark)
-                records = _objects(part) if self._labels else results.elements(path, _objects(part), note)
+                if type(first) is dict and path in self._plain and (names := _untyped(first)):
+                    note(
+                        f"JSON has no dates or money, so {names} stay as written; convert them with date(), "
+                        "datetime({epochMillis: ...}) or toFloat(), or import the table as CSV"
+                    )
+                records = _objects(part) if path in self._plain else results.elements(path, _objects(part), note)
                 yield from self._nodes(path, records, part.bytes)
         for path, records in results.endpoints().items():
             yield from self._nodes(path, records, 0)
 
     def relationships(self) -> Iterator[RelationshipRows]:
         results = _ResultRows("relationship")
-        for path in () if self._labels else self.files:
-            for part in self._parts(path):
+        for path in self.files:
+            for part in () if path in self._plain else self._parts(path):
                 records = results.elements(path, _objects(part, _mentions_relationship), partial(self._note, path))
                 yield from self._relationships(path, records, part.bytes)
 
     def _parts(self, path: str) -> Iterator[Records]:
+        if path in self._converted:
+            return iter([self._converted[path]])
         note = partial(self._note, path)
-        return read_records(path, self._encoding or detect_encoding(path, note), not self._labels, note)
+        return read_records(path, self._encoding or detect_encoding(path, note), path not in self._plain, note)
 
     def _note(self, path: str, text: str) -> None:
         if len(self.notes) < _NOTES_MAX and (note := f"{path}: {text}") not in self.notes:
@@ -121,14 +160,14 @@ class JsonLines:
         lines: list[tuple[int, bytes]] = []
         rows: list[tuple[Any, tuple[str, ...], dict[str, Value]]] = []
         bad: list[BadRow] = []
-        note = partial(self._note, path)
+        note, plain = partial(self._note, path), self._plain.get(path)
         for line, raw, tree in records:
             try:
                 if isinstance(tree, _Bad):
                     raise tree
-                if self._labels:
+                if plain:
                     flat = tree if _NESTED.isdisjoint(map(type, tree.values())) else flat_object(tree, note)
-                    rows.append((None, self._labels, _properties(flat)))
+                    rows.append((None, plain, _properties(flat)))
                 else:
                     rows.append((_id(tree.get("id")), _names(tree.get("labels") or ()), _properties(_map(tree))))
                 lines.append((line, raw))
@@ -136,8 +175,8 @@ class JsonLines:
                 bad.append(BadRow(path, line, _reason(error), _text(raw)))
         for first, stop, columns in _runs([row[2] for row in rows], 0, len(rows)):
             part = rows[first:stop]
-            labels = Choice([self._labels]) if self._labels else choice_of([row[1] for row in part])
-            keys = None if self._labels else Keys.of_texts([row[0] for row in part])
+            labels = Choice([plain]) if plain else choice_of([row[1] for row in part])
+            keys = None if plain else Keys.of_texts([row[0] for row in part])
             describe = partial(_bad_row, path, lines[first:stop])
             last = stop == len(rows)
             found = NodeRows(len(part), labels, columns, "", keys, describe, size * last, bad * (not first))
@@ -208,6 +247,21 @@ class _ResultRows:
             if identity not in self._seen:
                 found.setdefault(path, []).append(record)
         return found
+
+
+def _untyped(record: dict[str, Any]) -> str:
+    """Name the members that look like dates, money or percentages."""
+    names: list[str] = []
+    for name, value in islice(record.items(), _NOTES_MAX):
+        guess = Guess(dates="day-first")
+        guess.see([value] if type(value) is str else [])
+        if (
+            guess.spelling
+            or "date" in (guess.type or "")
+            or (type(value) is int and value in _EPOCH_MS and not value % 1000)
+        ):
+            names.append(f"`{name}`")
+    return ", ".join(names)
 
 
 def _nested_elements(row: dict[str, Any]) -> list[dict[str, Any]]:

@@ -13,16 +13,20 @@ from memoradb.core.printable import printable
 
 FORMATS = ("csv", "parquet", "arrow", "jsonl", "graphml")
 _TABLES = ("parquet", "arrow")
+_DATA = "graph.memoradb"
+"""Where an import goes without ``--data``. MEMORADB_DATA is ignored, since it usually names a person's memories."""
 
 
 @click.command(name="import")
 @click.argument("sources", nargs=-1, type=click.Path())
-@click.option("--data", required=True, type=click.Path(file_okay=False), help="Database directory; created if missing.")
+@click.option(
+    "--data", type=click.Path(file_okay=False), help=f"Database directory, created if missing; ./{_DATA} by default."
+)
 @click.option(
     "--nodes",
     multiple=True,
     metavar="[LABELS=]FILE[,FILE...]",
-    help="Node files (CSV, Parquet, Arrow) or folders, zip archives or patterns. The first file has the header. "
+    help="Tables of nodes: files, sheets, folders, zip archives or patterns. The first file has the header. "
     "Write LABELS as Person:Actor. May be repeated.",
 )
 @click.option(
@@ -41,7 +45,7 @@ _TABLES = ("parquet", "arrow")
     help="Make relationships from a column of a node table. May be repeated, like --key, --from and --to.",
 )
 @click.option("--format", "form", type=click.Choice(FORMATS), help="File format; inferred from the names by default.")
-@click.option("--label", multiple=True, help="JSONL: every object is a node with this label. May be repeated.")
+@click.option("--label", multiple=True, help="The label of the nodes, instead of the file's name. May be repeated.")
 @click.option("--delimiter", help="CSV: field separator, detected by default; TAB means a tab.")
 @click.option("--quote", default="auto", show_default=True, help="CSV: quote character; NONE disables quoting.")
 @click.option("--array-delimiter", default=";", show_default=True, help="CSV: separator of list items and labels.")
@@ -53,6 +57,7 @@ _TABLES = ("parquet", "arrow")
 @click.option("--trim/--no-trim", default=None, help="CSV: remove spaces around values; default if the header has any.")
 @click.option("--skip-lines", type=click.IntRange(min=0), help="CSV: lines above the header, detected by default.")
 @click.option("--null", multiple=True, metavar="TEXT", help="CSV: text that means a missing value. May be repeated.")
+@click.option("--dates", type=click.Choice(["day-first", "month-first"]), help="CSV: how to read dates like 3/4/2025.")
 @click.option(
     "--id-type",
     type=click.Choice(["string", "integer"]),
@@ -82,7 +87,7 @@ _TABLES = ("parquet", "arrow")
 )
 def import_command(
     sources: tuple[str, ...],
-    data: str,
+    data: str | None,
     nodes: tuple[str, ...],
     relationships: tuple[str, ...],
     form: str | None,
@@ -96,10 +101,11 @@ def import_command(
     resume: bool | None,
     **options: Any,
 ) -> None:
-    """Load a graph from files.
+    """Load tables or a graph from files.
 
-    SOURCES are JSONL or GraphML files, or a directory that `memoradb export` wrote. For CSV, Parquet and Arrow, use
-    --nodes and --relationships instead.
+    SOURCES are CSV, Excel, ODS, Parquet, Arrow, JSON or GraphML files, or a directory that `memoradb export` wrote.
+    Each row becomes a node, labelled with the name of its file or sheet. For tables of relationships, use --nodes and
+    --relationships instead.
 
     An interrupted import keeps what it loaded, and --resume continues without losing or duplicating rows.
 
@@ -108,13 +114,16 @@ def import_command(
 
     \b
     Examples:
+      memoradb import customers.csv
+      memoradb import shop.xlsx --foreign-key PLACED_BY=Orders.customer_id:Customers
       memoradb import --data d --nodes Person=people.csv --relationships KNOWS=knows.csv --from a --to b
       memoradb import --data d --nodes Person=people.csv --foreign-key REPORTS_TO=Person.manager:Person
       memoradb import --data d --nodes "Person=header.csv,part-1.csv.gz,part-2.csv.gz" --bad-rows bad.csv
       memoradb import --data d graph.jsonl
     """  # noqa: D301
     from memoradb.bulk.archives import split_archive
-    from memoradb.bulk.file_groups import files_at
+    from memoradb.bulk.file_groups import files_at, is_folder
+    from memoradb.bulk.workbooks import split_workbook
     from memoradb.sharing import bulk
 
     from .progress import finished, progress
@@ -123,46 +132,54 @@ def import_command(
         raise click.UsageError("Give files or a directory, or else --nodes and --relationships.")
     paths = sources or [path for group in (*nodes, *relationships) for path in _split(group)[1]]
     files = [file for path in paths for file in files_at(path)]
-    if sources and (missing := [file for file in files if not (os.path.exists(file) or split_archive(file))]):
+    if sources and (
+        missing := [file for file in files if not (os.path.exists(file) or split_archive(file) or split_workbook(file))]
+    ):
         raise click.UsageError(f"{missing[0]} does not exist.")
-    found = form or _format_of(files, None if sources else "csv")
+    found = form or _format_of(files, None if any(map(is_folder, sources)) else "csv")
     links = {name: given for name in ("key", "source", "target", "foreign_keys") if (given := options.pop(name))}
     if found not in ("csv", *_TABLES) and (links or not sources):
         raise click.UsageError("Pass JSON and GraphML files as arguments; --nodes, --from and the like are for tables.")
-    if label and found != "jsonl":
-        raise click.UsageError("--label is for JSON lines; for tables write --nodes LABEL=FILE.")
+    if label and (found == "graphml" or not sources):
+        raise click.UsageError("--label is for tables and JSON given as arguments; or write --nodes LABEL=FILE.")
     common: dict[str, Any] = {"bad_rows": bad_rows and Path(bad_rows), "bad_tolerance": bad_tolerance, "resume": resume}
     if id_property is not None:
         common["id_property"] = id_property
     if found in ("csv", *_TABLES):
-        if sources:
-            directories = [source for source in sources if os.path.isdir(source) or split_archive(source)]
-            if len(sources) != 1 or not directories:
-                raise click.UsageError("Files of tables are given by --nodes and --relationships.")
-            common["directory"] = Path(directories[0])
+        if label:
+            common["nodes"] = [{":".join(label): Path(source)} for source in sources]
+        elif sources:
+            common["directory"] = list(map(Path, sources)) if sources[1:] else Path(sources[0])
         else:
             common |= {"nodes": _groups(nodes), "relationships": _groups(relationships)}
         common |= {"match": dict(map(_match, match)), **links}
     else:
         common["path"] = [Path(source) for source in sources]
-    if label:
-        common["label"] = label
+        if label:
+            common["label"] = label
     if found == "csv":
         common |= {
             "delimiter": "\t" if delimiter and delimiter.lower() in ("tab", "\\t") else delimiter,
             "quote": None if quote.upper() == "NONE" else quote,
-            **options,
+            **{name: value for name, value in options.items() if name != "dates" or value},  # older holders lack it
         }
     elif found == "jsonl":
         common["encoding"] = options["encoding"]
+    place = data or _default_place()
     with finished() as done:
         with progress("Importing") as report:
-            loaded = bulk.run(data, "import_tables" if found in _TABLES else f"import_{found}", common, report)
+            loaded = bulk.run(place, "import_tables" if found in _TABLES else f"import_{found}", common, report)
         for line in (*loaded.get("notes", ()), *(f"Left out {reason}" for reason in loaded.get("reasons", ()))):
             click.echo(printable(line, keep=""), err=True)
         left_out = f"; {_counted(loaded['bad_rows'], 'bad row')} left out" if loaded["bad_rows"] else ""
         where = f" (see {bad_rows})" if left_out and bad_rows else ""
         done(f"Imported {_elements(loaded)}{left_out}{where}")
+    if data is None and (loaded["nodes"] or loaded["relationships"]):
+        click.echo(
+            f"The data is in ./{place}. To look at it:\n  memoradb window --data {place}\n"
+            f'  memoradb query --data {place} "MATCH (n) RETURN n LIMIT 5"',
+            err=True,
+        )
     context = click.get_current_context()
     if left_out and not (loaded["nodes"] or loaded["relationships"]):
         context.exit(1)
@@ -219,6 +236,14 @@ def export_command(
         if replaces:
             click.echo(f"Replaced the existing {target}; --no-replace prevents that.", err=True)
         done(f"Exported {_elements(written)} to {target}")
+
+
+def _default_place() -> str:
+    from memoradb.sharing.store import VARIABLE
+
+    if os.path.realpath(os.environ.get(VARIABLE, "")) == os.path.realpath(_DATA):
+        raise click.UsageError(f"./{_DATA} is your own store. To import into it, pass --data {_DATA}.")
+    return _DATA
 
 
 def _counted(number: int, noun: str) -> str:

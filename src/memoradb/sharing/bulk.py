@@ -64,7 +64,8 @@ def _function(database: Database, operation: str) -> Callable[..., Any]:
 
         return partial(load, database)
     if operation.startswith(("import_", "export_")) and hasattr(database, operation):
-        return getattr(database, operation)
+        method = getattr(database, operation)
+        return partial(method.for_command, database) if hasattr(method, "for_command") else method
     raise ArgumentError(f"The process that has the database open does not know `{operation}`.", hint="Upgrade it.")
 
 

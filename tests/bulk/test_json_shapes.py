@@ -1,0 +1,63 @@
+"""JSON that is one whole table or graph."""
+
+import json
+
+import networkx
+import pandas
+import pytest
+
+from memoradb.core.errors import ArgumentError
+
+ROWS = [{"name": "Zoë", "age": 34}, {"name": "Bo", "age": 29}]
+
+
+def load(db, tmp_path, text):
+    (tmp_path / "my_people.json").write_text(text if isinstance(text, str) else json.dumps(text), "utf-8")
+    notes = "\n".join(db.import_jsonl(tmp_path / "my_people.json").notes)
+    return db.execute("MATCH (n:MyPeople) RETURN properties(n) AS p ORDER BY id(n)").column("p"), notes
+
+
+@pytest.mark.parametrize("index", [[0, 1], ["z", "b"]])
+@pytest.mark.parametrize("indent", [0, 2])
+@pytest.mark.parametrize("orient", ["columns", "index", "split", "table", "records", "values"])
+def test_each_orient_of_pandas_gives_a_node_per_row(db, tmp_path, orient, indent, index):
+    found, _ = load(db, tmp_path, pandas.DataFrame(ROWS, index).to_json(orient=orient, indent=indent))
+    if orient == "table" or (index[0] and orient not in ("records", "values")):
+        assert [row.pop("index") for row in found] == index
+    assert found == ([{"column_1": r["name"], "column_2": r["age"]} for r in ROWS] if orient == "values" else ROWS)
+
+
+@pytest.mark.parametrize(
+    ("tree", "said"),
+    [
+        ({"a": {"x": 1, "y": 2}, "b": {"x": 3, "y": 4}}, "could name columns or rows"),
+        ({"at": {"0": 1742515200000}, "sum": {"0": "$5"}}, "`at`, `sum` stay as written"),
+    ],
+)
+def test_what_is_unclear_or_untyped_is_said(db, tmp_path, tree, said):
+    assert said in load(db, tmp_path, tree)[1]
+
+
+@pytest.mark.parametrize(
+    "tree",
+    [
+        {"nodes": [{"id": "a"}, {"id": "b"}], "links": [{"source": "b", "target": "a", "value": 2}]},
+        {"links": [{"source": 1, "target": 0, "value": 2}], "nodes": [{"name": "a"}, {"name": "b"}]},
+        {"nodes": [{"id": 1, "name": "a"}, {"id": 0, "name": "b"}], "edges": [{"from": 0, "to": 1, "value": 2}]},
+        {"nodes": [{"id": "a"}, {"id": "b"}], "links": [{"source": {"id": "b"}, "target": {"id": "a"}, "value": 2}]},
+        networkx.node_link_data(networkx.DiGraph([("b", "a", {"value": 2})]), edges="edges"),
+    ],
+)
+def test_nodes_and_links_are_a_graph(db, tmp_path, tree):
+    assert len(load(db, tmp_path, tree)[0]) == 2
+    query = "MATCH (a)-[r:RELATED]->(b) RETURN coalesce(a.name, a.id), properties(r), coalesce(b.name, b.id)"
+    assert db.execute(query).rows == [("b", {"value": 2}, "a")]
+
+
+def test_an_empty_export_of_apoc_is_no_record(db, tmp_path):
+    assert load(db, tmp_path, {"nodes": [], "rels": []})[0] == []
+
+
+def test_links_are_never_left_out(db, tmp_path):
+    with pytest.raises(ArgumentError, match="without NaN"):
+        load(db, tmp_path, '{"nodes": [{"id": 1}], "links": [{"source": 1, "target": 1, "value": NaN}]}')
