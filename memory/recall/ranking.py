@@ -410,8 +410,9 @@ class Ranking:
                 shown = _fullest(place, np.flatnonzero(slots == slot), said, bounds)
                 passage = space.passage(rows.item(shown)) or passage
             words = list({word: None for word, holds in spelled if holds[shown]})
+            told = shares if sessions.item(place) >= 0 else shares | {"session": 0.0}  # negative: it has no session
             reason = why(
-                words, self.asked.speaker if "speaker" in shares else None, shares, self._links.way_to(rows.item(place))
+                words, self.asked.speaker if "speaker" in shares else None, told, self._links.way_to(rows.item(place))
             )
             reason = reason or (NEAR_IN_MEANING if self.meaning else "")
             adds = {name: weights[name] * share for name, share in shares.items()}
