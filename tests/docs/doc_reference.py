@@ -19,6 +19,7 @@ from memoradb.server.metrics import kind_of
 from memoradb.server.metrics_help import HELP
 from memoradb.server.settings import SETTINGS
 from tests.docs.doc_blocks import read_page
+from tests.docs.doc_commands import commands_page
 from tests.docs.doc_function_examples import EXAMPLES
 from tests.docs.doc_memory import memory_page
 from tests.docs.doc_optimizer import optimizer_page
@@ -336,6 +337,7 @@ def pages() -> dict[Path, Callable[[], str]]:
         folder / "keywords.md": keywords_page,
         ROOT / "docs" / "reference" / "settings.md": settings_page,
         ROOT / "docs" / "reference" / "metrics.md": metrics_page,
+        ROOT / "docs" / "reference" / "commands.md": lambda: commands_page(NOTE),
         ROOT / "docs" / "optimizer.md": lambda: optimizer_page(NOTE),
         ROOT / "docs" / "memory" / "operations.md": lambda: memory_page(NOTE),
     }

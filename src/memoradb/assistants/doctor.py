@@ -73,11 +73,9 @@ class Doctor(ExitStack):
         """Return None if an assistant is not set up. Raise ``Problem`` at the first that it has."""
         files = self.known[name].files
         first = files[0]
-        if NAME not in (_parsed(first, lambda text: text) or "") or not (entry := _parsed(first, first.server)):
+        if not (entry := _entry(first)):
             return None
-        program = entry.get("command") or entry.get("cmd")
-        server = list(map(str, program if isinstance(program, list) else [program, *(entry.get("args") or ())]))
-        if not program or "mcp" not in server:
+        if "mcp" not in (server := _command(entry)):
             raise Problem(f"Its entry in {shown(first.path)} does not run `memoradb mcp`. Remove it and install again.")
         hooks = sorted({tuple(one) for file in files for one in _parsed(file, file.hook_commands)})
         data = _option(server, "--data")
@@ -137,6 +135,25 @@ class Doctor(ExitStack):
         finally:
             watchdog.cancel()
         return len(tools)
+
+
+def installed_server() -> Remote | None:
+    """Return the server of the first assistant that is set up with one."""
+    for client in Doctor().known.values():
+        with suppress(Problem):
+            server = _command(_entry(client.files[0]) or {})
+            if (remote := Remote(*(_option(server, name) for name in REMOTE))).url:
+                return remote
+    return None
+
+
+def _entry(file: File) -> Any:
+    return NAME in (_parsed(file, lambda text: text) or "") and _parsed(file, file.server)
+
+
+def _command(entry: dict[str, Any]) -> list[str]:
+    program = entry.get("command") or entry.get("cmd") or []
+    return list(map(str, program if isinstance(program, list) else [program, *(entry.get("args") or ())]))
 
 
 def _request(server: subprocess.Popen[bytes], errors: IO[bytes], method: str, parameters: dict[str, Any]) -> Any:

@@ -15,7 +15,7 @@ import click
 import memoradb
 from memoradb.core.printable import printable
 
-from .options import data_option, store_option
+from .options import data_option, json_option, store_option
 
 if TYPE_CHECKING:
     from memoradb.backup.api import Backup
@@ -50,9 +50,6 @@ def _with_target(command: Callable[..., None]) -> Callable[..., None]:
     return run
 
 
-_json_option: Final = click.option("--json", "as_json", is_flag=True, help="Print JSON.")
-
-
 @click.group(cls=_CreateByDefault, subcommand_metavar="[COMMAND] TARGET")
 def backup() -> None:
     """Back up a database, even while it is in use.
@@ -71,7 +68,7 @@ def backup() -> None:
 @_with_target
 @store_option()
 @click.option("--keep", help="Drop what is older than a duration (36h, 7d) or a number of backups.")
-@_json_option
+@json_option
 def create(target: Backup, data: str | None, keep: str | None, as_json: bool) -> None:
     """Send what TARGET lacks or has lost. An interrupted backup continues."""
     from memoradb.sharing.holder import holder_of
@@ -95,7 +92,7 @@ def create(target: Backup, data: str | None, keep: str | None, as_json: bool) ->
 @backup.command()
 @_with_target
 @data_option(False, "Also compare the state hash with that of this database.")
-@_json_option
+@json_option
 def verify(target: Backup, data: str | None, as_json: bool) -> None:
     """Check a backup without restoring it. Exits with 1 on a problem."""
     with _progress("Verifying") as report:
@@ -112,7 +109,7 @@ def verify(target: Backup, data: str | None, as_json: bool) -> None:
 @backup.command()
 @_with_target
 @store_option()
-@_json_option
+@json_option
 def repair(target: Backup, data: str | None, as_json: bool) -> None:
     """Read every object, and send the damaged ones again with what is new.
 
@@ -139,7 +136,7 @@ def forget(target: str, data: str | None) -> None:
 
 @backup.command("list")
 @_with_target
-@_json_option
+@json_option
 def list_command(target: Backup, as_json: bool) -> None:
     """Show the positions and times that can be restored."""
     for span in target.list():
@@ -166,7 +163,7 @@ def rekey(target: Backup, new_key_file: str | None, new_key_command: str | None)
 @click.argument("directory", type=click.Path(file_okay=False))
 @click.option("--to", metavar="TIME|POSITION", help="A log position, or an ISO time (UTC unless it has an offset).")
 @click.option("--salvage", is_flag=True, help="For a damaged backup: do without older history and the questions.")
-@_json_option
+@json_option
 def restore(target: Backup, directory: str, to: str | None, salvage: bool, as_json: bool) -> None:
     """Restore a backup into DIRECTORY, which must be new or empty.
 

@@ -14,7 +14,7 @@ from memoradb.core.printable import printable
 from memoradb.server.settings import Settings
 
 from .config import with_settings
-from .options import data_option, store_option, target_options
+from .options import data_option, json_option, store_option, target_options
 
 if TYPE_CHECKING:
     from memoradb.storage.opening.directory import Seat
@@ -22,7 +22,6 @@ if TYPE_CHECKING:
 _NUMBER: Final = click.IntRange(1, 1 << 62)
 _COLUMNS: Final = "member role state address position lag sync_ms timer_late_ms election_timeout_ms format".split()
 
-_json_option = click.option("--json", "as_json", is_flag=True, help="Print JSON.")
 _save_option = click.option(
     "--token-file", type=click.Path(dir_okay=False), help="Write the join token to this file instead of printing it."
 )
@@ -152,7 +151,7 @@ def _join_line(address: str, token_file: str | None = None) -> str:
 
 @cluster.command()
 @target_options
-@_json_option
+@json_option
 @click.option("--wait", type=_NUMBER, metavar="VOTERS", help="First wait for a leader and this many working voters.")
 def status(as_json: bool, wait: int | None, **target: Any) -> None:
     """Show who leads and who lags. Without a leader, say why and exit with status 1."""
@@ -195,7 +194,7 @@ def _await_voters(count: int, target: dict[str, Any]) -> dict[str, Any]:
 
 @cluster.command()
 @target_options
-@_json_option
+@json_option
 def verify(as_json: bool, **target: Any) -> None:
     """Compare the members' state hashes at one position. Exit with status 1 unless all are equal."""
     found = _call("verify", **target)

@@ -13,6 +13,8 @@ from click.core import ParameterSource
 from memoradb.core.printable import printable
 from memoradb.server.settings import FILE_VARIABLE, SETTINGS, Setting, Settings
 
+from .options import json_option
+
 
 def with_settings(*names: str) -> Callable[[Callable[..., None]], Callable[..., None]]:
     """Give a command ``--config`` and the flags of the named settings, and pass it the resolved ``Settings``."""
@@ -47,7 +49,7 @@ def _option(setting: Setting) -> Any:
 
 @click.command()
 @with_settings(*SETTINGS)
-@click.option("--json", "as_json", is_flag=True, help="Print JSON.")
+@json_option
 def config(settings: Settings, as_json: bool) -> None:
     """Show the settings that `memoradb serve` would use, and where each comes from.
 
@@ -70,3 +72,20 @@ def config(settings: Settings, as_json: bool) -> None:
     for name, value in values.items():
         shown = "-" if value is None else value if isinstance(value, str) else json.dumps(value)
         click.echo(printable(f"{name:<18} {shown:<12}  {settings.sources[name]}", keep=""))
+
+
+@click.command()
+@with_settings(*SETTINGS)
+def serve(settings: Settings) -> None:
+    """Serve a database over HTTP, the wire protocol and MCP.
+
+    Without a token, authentication is off and only local programs can connect. Ctrl-C or SIGTERM stops the server.
+    Each option can also come from the environment or a file; see `memoradb config`.
+    """
+    from .serve import run_server
+
+    # MEMORADB_DATA usually names the user's own store, which a --sample flag must not fill.
+    data, sample = (settings.sources[name].split()[0] for name in ("data", "sample"))
+    if sample != "default" and data not in ("flag", "file", sample):
+        raise click.UsageError("--sample fills a database of its own: give --data DIRECTORY.")
+    run_server(settings)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 from datetime import datetime
 from pathlib import Path
 
@@ -10,6 +11,21 @@ import click
 from memoradb.assistants.doctor import Doctor, Health, Problem
 from memoradb.assistants.install.files import shown
 from memoradb.core.printable import printable
+
+
+def run_as_json() -> bool:
+    """Like ``run``, but print one JSON object for each assistant that is set up."""
+    works = list[bool]()
+    with Doctor() as doctor:
+        for name in doctor.known:
+            try:
+                found = (health := doctor.check(name)) and health._asdict() | {"problem": None}
+            except Problem as problem:
+                found = {"problem": str(problem)}
+            if found:
+                works.append(found["problem"] is None)
+                click.echo(json.dumps({"assistant": name} | found, default=datetime.isoformat))
+    return bool(works) and all(works)
 
 
 def run() -> bool:

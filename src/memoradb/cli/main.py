@@ -2,25 +2,23 @@
 
 from __future__ import annotations
 
+import os
 import sys
-from typing import Any
+from importlib import import_module
+from typing import Any, Final
 
 import click
 
 from memoradb.core.printable import printable
 from memoradb.core.version import __version__
-from memoradb.server.settings import SETTINGS, Settings
 
-from .backup import backup, restore
-from .cluster import cluster
-from .config import config, with_settings
-from .encryption import encrypt, rekey
-from .fuzz import fuzz
-from .memory import memory
+from .contents import ALIASES, MEMORY_SECTIONS, SECTIONS
+from .groups import SectionedGroup
 from .options import (
     data_option,
     format_option,
     import_option,
+    json_option,
     read_option,
     scope_options,
     server_options,
@@ -28,20 +26,59 @@ from .options import (
     store_option,
     target_options,
 )
-from .tokens import token as token_command
-from .transfer import export_command, import_command
+
+_ELSEWHERE: Final = {
+    "backup": ".backup:backup",
+    "restore": ".backup:restore",
+    "cluster": ".cluster:cluster",
+    "config": ".config:config",
+    "serve": ".config:serve",
+    "encrypt": ".encryption:encrypt",
+    "rekey": ".encryption:rekey",
+    "fuzz": ".fuzz:fuzz",
+    "memory": ".memory:memory",
+    "token": ".tokens:token",
+    "import": ".transfer:import_command",
+    "export": ".transfer:export_command",
+}
+"""The commands that other modules define, which are imported when they are used."""
+_COMPLETION: Final = {
+    "bash": "memoradb completion bash > ~/.memoradb.bash && echo '. ~/.memoradb.bash' >> ~/.bashrc",
+    "zsh": "memoradb completion zsh > ~/.memoradb.zsh && echo '. ~/.memoradb.zsh' >> ~/.zshrc",
+    "fish": "echo 'memoradb completion fish | source' >> ~/.config/fish/config.fish",
+}
 
 
-@click.group(context_settings={"help_option_names": ["-h", "--help"]})
+class _Commands(SectionedGroup):
+    sections = SECTIONS
+    aliases = ALIASES
+
+    def get_command(self, ctx: click.Context, cmd_name: str) -> click.Command | None:
+        if cmd_name not in _ELSEWHERE:
+            return super().get_command(ctx, cmd_name)
+        module, _, name = _ELSEWHERE[cmd_name].partition(":")
+        command = getattr(import_module(module, __package__), name)
+        for one in getattr(command, "commands", {}).values():
+            one.short_help = one.get_short_help_str(limit=200)  # wrapped in its group's list, instead of cut off
+        return command
+
+    def suggestion(self, ctx: click.Context, word: str) -> str:
+        if any(word in section for section in MEMORY_SECTIONS.values()):
+            return f"Did you mean `memoradb memory {word}`?"
+        return super().suggestion(ctx, word)
+
+
+@click.group(cls=_Commands, context_settings={"help_option_names": ["-h", "--help"]})
 @click.version_option(__version__, prog_name="memoradb")
 def commands() -> None:
     """MemoraDB: a graph, vector and text database that is an LLM's long-term memory.
 
     \b
     First steps:
-      memoradb serve --data ./memoradb-data --sample python
-      memoradb query --url memoradb://127.0.0.1:7688 "MATCH (n) RETURN count(n)"
-      memoradb shell --data ./other-data
+      memoradb install
+      memoradb memory store "Ada lives in Lisbon"
+      memoradb memory recall "Where does Ada live?"
+      memoradb window
     """  # noqa: D301 - click wants the backspace character itself
     context = click.get_current_context()
     if context.invoked_subcommand in ("query", "shell", "memory", "import", "export", "install", "doctor"):
@@ -49,23 +86,6 @@ def commands() -> None:
 
         previous = PROGRAM.set(f"memoradb {context.invoked_subcommand}")
         context.call_on_close(lambda: PROGRAM.reset(previous))
-
-
-@commands.command()
-@with_settings(*SETTINGS)
-def serve(settings: Settings) -> None:
-    """Serve a database over HTTP, the wire protocol and MCP.
-
-    Without a token, authentication is off and only local programs can connect. Ctrl-C or SIGTERM stops the server.
-    Each option can also come from the environment or a file; see `memoradb config`.
-    """
-    from .serve import run_server
-
-    # MEMORADB_DATA usually names the user's own store, which a --sample flag must not fill.
-    data, sample = (settings.sources[name].split()[0] for name in ("data", "sample"))
-    if sample != "default" and data not in ("flag", "file", sample):
-        raise click.UsageError("--sample fills a database of its own: give --data DIRECTORY.")
-    run_server(settings)
 
 
 @commands.command()
@@ -80,11 +100,14 @@ def window(data: str | None, port: int | None, no_browser: bool, remote: Any) ->
     """
     from memoradb.sharing.store import directory
 
+    from .target import confirm_new
     from .window import open_remote_window, run_window
 
     if remote:
         open_remote_window(remote, not no_browser)
     else:
+        if data is not None:
+            confirm_new(data, "To begin a new one there, make the directory first.")
         run_window(directory(data), port, not no_browser)
 
 
@@ -140,7 +163,7 @@ def query(
             text = sys.stdin.buffer.read().decode("utf-8")
         except UnicodeDecodeError as error:
             raise click.UsageError(f"Standard input is not UTF-8: {error}.") from None
-    with opened(data, url, token, import_directory, read) as database:
+    with opened(data, url, token, import_directory, read, "on writing") as database:
         result = database.execute(text, parameters)
         if plan_file is not None:
             write_plan(result, plan_file)
@@ -169,11 +192,12 @@ def shell(
     from .shell import run_shell
     from .target import confirm_new, opened
 
+    if directory is not None and data is not None:
+        raise click.UsageError("Give either DIRECTORY or --data.")
     if directory is not None:
-        if data is not None:
-            raise click.UsageError("Give either DIRECTORY or --data.")
-        confirm_new(directory)
-    with opened(directory or data, url, token, import_directory, read) as database:
+        confirm_new(directory, "With --data, it is created by the first write.")
+    is_confirmed = directory is not None and not os.path.exists(directory)
+    with opened(directory or data, url, token, import_directory, read, is_confirmed or "on writing") as database:
         went_well = run_shell(database, url or getattr(database, "path", ""))
     sys.exit(0 if went_well else 1)
 
@@ -196,7 +220,7 @@ def sample(name: str, data: str, tests: bool) -> None:
 
 @commands.command()
 @data_option(help="Database directory; must not be open.")
-@click.option("--json", "as_json", is_flag=True, help="Print JSON.")
+@json_option
 @click.option(
     "--salvage",
     "target",
@@ -250,22 +274,9 @@ def calibrate(data: str | None, out: str | None) -> None:
     calibrated(data, out)
 
 
-commands.add_command(backup)
-commands.add_command(restore)
-commands.add_command(encrypt)
-commands.add_command(rekey)
-commands.add_command(cluster)
-commands.add_command(config)
-commands.add_command(token_command)
-commands.add_command(fuzz)
-commands.add_command(memory)
-commands.add_command(import_command)
-commands.add_command(export_command)
-
-
 @commands.command()
 @store_option()
-@click.option("--json", "as_json", is_flag=True, help="Print JSON.")
+@json_option
 def status(data: str | None, as_json: bool) -> None:
     """Show which process has a store open, and how many have joined it."""
     from memoradb.sharing.store import directory
@@ -347,42 +358,71 @@ def install(clients: tuple[str, ...], only: tuple[str, ...], excepted: tuple[str
 
 
 @commands.command()
-def doctor() -> None:
+@json_option
+def doctor(as_json: bool) -> None:
     """Check that your assistants can reach their memory.
 
     Runs the server and the hook as each assistant's files say, stores no memory, and tells when the assistant last
     called. The exit status is 1 if there is a problem.
     """
-    from .doctor import run
+    from .doctor import run, run_as_json
 
-    if not run():
+    if not (run_as_json() if as_json else run()):
         sys.exit(1)
 
 
 @commands.command()
-def version() -> None:
+@click.argument("shell", required=False, type=click.Choice(list(_COMPLETION)))
+def completion(shell: str | None) -> None:
+    """Set up the Tab key for bash, zsh or fish.
+
+    Without SHELL, tells how to install completion. With it, prints the script for that shell.
+    """
+    from click.shell_completion import get_completion_class
+
+    if shell and (kind := get_completion_class(shell)):
+        click.echo(kind(commands, {}, "memoradb", "_MEMORADB_COMPLETE").source())
+        return
+    click.echo("Run the line for your shell, and open a new terminal. bash must be 4.4 or later; zsh needs compinit.")
+    for name, line in _COMPLETION.items():
+        click.echo(f"\n{name}:\n  {line}")
+
+
+@commands.command()
+@json_option
+def version(as_json: bool) -> None:
     """Print the version, and which optional libraries are installed."""
     from importlib.util import find_spec
 
-    click.echo(f"memoradb {__version__} on Python {sys.version.split()[0]}")
-    for name, present, absent in (
+    python = sys.version.split()[0]
+    libraries = (
         ("hnswlib", "used if MEMORADB_VECTOR_LIBRARY=hnswlib", "usearch builds the vector graphs"),
         ("pyarrow", "Arrow and Parquet", "no Arrow and Parquet"),
         ("hypothesis", "memoradb fuzz", "no memoradb fuzz"),
-    ):
+    )
+    if as_json:
+        import json
+
+        installed = {name: find_spec(name) is not None for name, _, _ in libraries}
+        click.echo(json.dumps({"memoradb": __version__, "python": python, "installed": installed}))
+        return
+    click.echo(f"memoradb {__version__} on Python {python}")
+    for name, present, absent in libraries:
         found = find_spec(name) is not None
         click.echo(f"  {name}: {f'installed ({present})' if found else f'not installed ({absent})'}")
 
 
 def main() -> None:
     """Run the command line, printing database errors without a traceback."""
-    from memoradb.core.errors import MemoraDBError
-
     from .ending import unwind_on_signals
 
     unwind_on_signals()
     try:
         commands(prog_name="memoradb")
-    except MemoraDBError as error:
+    except Exception as error:
+        from memoradb.core.errors import MemoraDBError  # only now, since help needs none of it
+
+        if not isinstance(error, MemoraDBError):
+            raise
         click.echo(str(error), err=True)
         sys.exit(1)

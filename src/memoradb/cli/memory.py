@@ -8,7 +8,8 @@ from typing import TYPE_CHECKING, Any, Final
 
 import click
 
-from .memory_inputs import Words, messages_in, option_of
+from .contents import MEMORY_ALIASES, MEMORY_SECTIONS
+from .groups import SectionedGroup
 from .options import format_option, project_named, target_options
 
 if TYPE_CHECKING:
@@ -28,15 +29,15 @@ WRITTEN: Final[dict[str, str]] = {
 """The module of each subcommand that is not generated. It defines ``command``, or the name after a colon."""
 PIPED: Final = {"store": "content", "recall": "question"}
 """The argument that an operation reads from standard input if it is omitted or ``-``."""
+_EXISTING: Final = frozenset(("id", "ids", "number", "newest", "session", "since", "runs"))
+"""An operation that requires one of these works on what is stored, and has no reason to create a store."""
 
 
-class _Operations(click.Group):
+class _Operations(SectionedGroup):
     """A command group that imports the operations on first use."""
 
-    def list_commands(self, ctx: click.Context) -> list[str]:
-        from memoradb.memory.memory import OPERATIONS
-
-        return list(dict.fromkeys((*(operation.command for operation in OPERATIONS.values()), *WRITTEN)))
+    sections = MEMORY_SECTIONS
+    aliases = MEMORY_ALIASES
 
     def get_command(self, ctx: click.Context, cmd_name: str) -> click.Command | None:
         if cmd_name in WRITTEN:
@@ -48,13 +49,6 @@ class _Operations(click.Group):
         operation = OPERATIONS.get(procedure_name(cmd_name))
         return None if operation is None else command_of(operation)
 
-    def resolve_command(self, ctx: click.Context, args: list[str]) -> tuple[Any, Any, list[str]]:
-        if not (ctx.resilient_parsing or args[0].startswith("-") or self.get_command(ctx, args[0])):
-            from memoradb.memql.syntax.suggest import did_you_mean
-
-            ctx.fail(f"No such command {args[0]!r}. {did_you_mean(args[0], self.list_commands(ctx)) or ''}".strip())
-        return super().resolve_command(ctx, args)
-
 
 @click.command(cls=_Operations)
 def memory() -> None:
@@ -64,33 +58,41 @@ def memory() -> None:
     Examples:
       memoradb memory store "Ada moved to Lisbon" --about Ada
       memoradb memory recall "Where does Ada live?"
+      memoradb memory recall --help
     """  # noqa: D301 - click wants the backspace character itself
+    click.get_current_context().meta["memoradb.is_memory"] = True  # for ``target.opened``
 
 
 def command_of(operation: Operation[..., Any]) -> click.Command:
     """Build the subcommand for an operation."""
+    from .memory_inputs import Words, option_of
+
     words = Words(operation)
+    creates = operation.writes and _EXISTING.isdisjoint(p.name for p in operation.parameters if p.is_required)
 
     def run(data: str | None, url: str | None, token: str | None, form: str, **given: Any) -> None:
         from .memory_output import LISTS, VIEWS, say_undo, show_memories
+        from .outline import show_outline
         from .output import show, show_notes
         from .target import opened
 
-        with opened(data, url, token) as database:
+        with opened(data, url, token, creates=creates) as database:
             inputs = _from_here(operation, words.assign(given, database.execute))
             searches = operation.stages or operation.name == "similar"
             if searches and (chosen := getattr(database.backend, "chosen_models", None)):
                 chosen.catch_up(seconds=10)  # this process has only just opened the store, and searches once
             result = database.execute(operation.statement, operation.statement_parameters(inputs))
-            if form == "table" and operation.name in LISTS:
+            if form != "table":
+                show(result, form)
+                return
+            if operation.name in LISTS:
                 show_memories(operation.answer(result.to_dicts()), inputs.get("space"), database.execute)
-                show_notes(result)
-            elif form == "table" and operation.name in VIEWS:
+            elif operation.name in VIEWS:
                 VIEWS[operation.name](operation.answer(result.to_dicts()))
-                show_notes(result)
             else:
-                show(result, form, hide_empty=True)
-            if operation.writes and form == "table" and result.summary.transaction:
+                show_outline(operation, result.to_dicts())
+            show_notes(result)
+            if operation.writes and result.summary.transaction:
                 say_undo(result.summary.transaction)
 
     options = [*words.arguments, *(option_of(p) for p in operation.parameters if p.is_option or not p.is_required)]
@@ -101,6 +103,7 @@ def command_of(operation: Operation[..., Any]) -> click.Command:
     elif operation.name == "add":
         options[0] = click.Argument(["messages"], required=False, callback=_messages)
         help += "\n\nMESSAGES is JSON, JSON Lines or a text, or a file with that. By default it is standard input."
+        help += " To remember one fact, use `store`."
     made = click.Command(operation.command, callback=run, help=help, params=options)
     return target_options(format_option(made))
 
@@ -118,6 +121,8 @@ def _from_here(operation: Operation[..., Any], inputs: dict[str, Any]) -> dict[s
 
 
 def _messages(ctx: click.Context, param: click.Parameter, given: str | None) -> Any:
+    from .memory_inputs import messages_in
+
     if ctx.resilient_parsing:
         return given
     if given is None and sys.stdin.isatty():

@@ -24,11 +24,11 @@ _STATE: Final = "CALL db.erasures() YIELD erasure, state, waiting_for WHERE eras
 
 def _run(data: str | None, url: str | None, token: str | None, form: str, yes: bool, wait: float, **given: Any) -> None:
     given["ids"] = list(given["ids"]) or None
-    with opened(data, url, token) as database:
+    with opened(data, url, token, creates=False) as database:
         if form != "table":
             if not (yes or given["dry_run"]):
                 raise click.UsageError("With --format, give --yes or --dry-run.")
-            show(database.execute(erase.statement, erase.statement_parameters(given)), form, hide_empty=True)
+            show(database.execute(erase.statement, erase.statement_parameters(given)), form)
             if not (given["dry_run"] or _has_waited(database, wait)):
                 sys.exit(3)
             return

@@ -57,7 +57,7 @@ def command(
     if key and (form == "markdown" or (path == "-" and sys.stdout.isatty())):
         raise click.UsageError("An encrypted export is a file for `memory import`. Give a PATH such as notes.sealed.")
     with (
-        opened(data, url, token) as db,
+        opened(data, url, token, creates=False) as db,
         (db.restricted(read_spaces=spaces) if spaces else db).begin(isolation="snapshot") as snapshot,
     ):
         if form == "markdown":

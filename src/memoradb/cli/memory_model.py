@@ -74,7 +74,7 @@ def model(model: str, form: str, data: str | None, url: str | None, token: str |
         raise click.UsageError("Choose a model with --data on the server's machine. The server can keep running.")
     if chooses and (model != "none" or given):
         _try(model, given.get("endpoint", ""), given.get("command"))
-    with opened(data, url, token) as database:
+    with opened(data, url, token, creates=chooses) as database:
         if "command" in given:
             allow_command(directory(data), given["command"])
         if chooses:
@@ -111,7 +111,7 @@ def distil(form: str, data: str | None, url: str | None, token: str | None) -> N
     """
     from rich.console import Console
 
-    with opened(data, url, token) as database, Console(stderr=True).status("Distilling") as progress:
+    with opened(data, url, token, creates=False) as database, Console(stderr=True).status("Distilling") as progress:
         database.memory.distil()
         pause = 0.1
         while (status := database.memory.distilling()).busy:

@@ -9,16 +9,17 @@ from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING, Any, Final
 
 import click
-from rich.console import Console
-from rich.text import Text
 
 from memoradb.core.printable import printable
 
 if TYPE_CHECKING:
+    from memoradb.memory.operations.activity import Activity
     from memoradb.memory.operations.distilling import Distilling, Run, UndoneRun
     from memoradb.memory.operations.messages import Added
+    from memoradb.memory.operations.names import Named
     from memoradb.memory.operations.projects import Moved, Project
     from memoradb.memory.operations.remind import Briefing
+    from memoradb.memory.search.context import Context
     from memoradb.memory.search.hits import Found
     from memoradb.memory.selection import Remembered
     from memoradb.memory.storing.items import Stored
@@ -28,6 +29,9 @@ SHOWN_CHARACTERS_MAX: Final = 600
 WEAK_FIT: Final = 0.3
 """The ``fit`` below which the store probably knows nothing about a question."""
 SPACES_MAX: Final = 10
+PIPE_WIDTH: Final = 120
+MENTIONED_MAX: Final = 3
+"""Memories that are listed for each entry of the activity."""
 
 _SPACES: Final = "MATCH (m:Memory) WHERE m.space IS NOT NULL RETURN DISTINCT toString(m.space) AS space ORDER BY space"
 _LENGTH: Final = "MATCH (m:Memory {id: $id}) RETURN size(rtrim(m.content))"
@@ -40,6 +44,9 @@ def say(text: str, prefix: str = "", **style: Any) -> None:
     text = text.encode(encoding, "backslashreplace").decode(encoding)
     lines = text.split("\n")
     if sys.stdout.isatty():
+        from rich.console import Console
+        from rich.text import Text
+
         width = max(shutil.get_terminal_size().columns - len(prefix), 10)
         lines = [line.plain for line in Text(text).wrap(Console(), width)]
     for line in lines:
@@ -49,10 +56,18 @@ def say(text: str, prefix: str = "", **style: Any) -> None:
 def say_memory(heading: Sequence[object], content: str) -> None:
     """Print a heading, and a text that is indented so that it cannot pass for another heading."""
     say(printable("  ".join(str(part) for part in heading if part), keep=""), dim=True)
-    more = len(content) - SHOWN_CHARACTERS_MAX
-    if more > 0 and sys.stdout.isatty():
-        content = f"{content[:SHOWN_CHARACTERS_MAX]}... ({more:,} more characters)"
-    say(content, "  ")
+    say(shortened(content), "  ")
+
+
+def shortened(text: str) -> str:
+    """Shorten a listed text, if it goes to a terminal."""
+    more = len(text) - SHOWN_CHARACTERS_MAX
+    return f"{text[:SHOWN_CHARACTERS_MAX]}... ({more:,} more characters)" if more > 0 and sys.stdout.isatty() else text
+
+
+def line_width() -> int:
+    """Return the width for lines that are not stored text."""
+    return shutil.get_terminal_size().columns if sys.stdout.isatty() else PIPE_WIDTH
 
 
 def say_undo(transaction: int) -> None:
@@ -131,6 +146,42 @@ def _show_stored(stored: Stored) -> None:
         say("")
 
 
+def _show_all_stored(all_stored: Sequence[Stored]) -> None:
+    for stored in all_stored:
+        _show_stored(stored)
+
+
+def _show_context(context: Context) -> None:
+    say(context.text or "Nothing is known about this.")
+
+
+def _show_named(named: Named) -> None:
+    say(printable(f"Names of this entity: {', '.join(named.names)}", keep=""))
+
+
+def _show_activity(activity: Activity) -> None:
+    from .outline import minute, say_parts
+
+    for entry in activity.entries:
+        if question := entry.question:
+            call, what = question, [f"question {question.number}", f"given: {question.total:,}"]
+        elif change := entry.change:
+            call, what = change, [f"transaction {change.transaction}", *change.effects, "undone" * change.undone]
+        else:
+            continue
+        say_parts([minute(call.at), call.client or "", call.operation, *what], bold=True)
+        if words := question.question if question else entry.change and entry.change.reason:
+            say(f'"{shortened(words)}"', "  ")
+        for one in call.memories[:MENTIONED_MAX]:
+            say_parts([one.id, " ".join(shortened(one.content or "").split())], "  ")
+        if call.total > MENTIONED_MAX:
+            say(f"... and {call.total - MENTIONED_MAX:,} more", "  ")
+    if activity.next:
+        say(f"Older entries: --cursor {activity.next}")
+    elif not activity.entries:
+        say("No activity is recorded.")
+
+
 def _show_added(added: Added) -> None:
     say(f"Messages added to the session {added.session}: {len(added.ids):,}. Already known: {added.known:,}.")
     if added.masked:
@@ -198,7 +249,13 @@ LISTS: Final = ("recall", "recent", "concepts")
 """The operations whose result ``show_memories`` prints."""
 VIEWS: Final[dict[str, Callable[[Any], None]]] = {
     "store": _show_stored,
+    "storeAll": _show_all_stored,
+    "share": _show_all_stored,
     "add": _show_added,
+    "context": _show_context,
+    "activity": _show_activity,
+    "joinNames": _show_named,
+    "splitName": _show_named,
     "briefing": _show_briefing,
     "projects": _show_projects,
     "renameProject": _show_moved,
@@ -206,4 +263,4 @@ VIEWS: Final[dict[str, Callable[[Any], None]]] = {
     "distilling": show_distilling,
     "undoRun": _show_undone_run,
 }
-"""The function that prints the result of an operation, for those that are not shown as a table."""
+"""The function that prints the result of an operation, for those that are not shown as an outline."""

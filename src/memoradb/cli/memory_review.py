@@ -33,10 +33,10 @@ _OF_DUPLICATES: Final = _OF_RIVALS | dict.fromkeys("12", ("remains", "merge"))
 
 
 def _run(data: str | None, url: str | None, token: str | None, form: str, ask: bool | None, **given: Any) -> None:
-    with opened(data, url, token) as database:
+    with opened(data, url, token, creates=False) as database:
         memory = Memory(database.execute)
         if form != "table":
-            show(database.execute(review.statement, review.statement_parameters(given)), form, hide_empty=True)
+            show(database.execute(review.statement, review.statement_parameters(given)), form)
             return
         if ask or (ask is None and sys.stdin.isatty() and sys.stdout.isatty()):
             _ask(database, given)

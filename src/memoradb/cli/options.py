@@ -111,8 +111,20 @@ def format_option(command: Any) -> Any:
         type=click.Choice(["table", "json", "csv"]),
         default="table",
         show_default=True,
-        help="Output format; json prints one object per line.",
+        help="table is for people; json prints one object per line.",
     )(command)
+
+
+def json_option(command: Any) -> Any:
+    """Add ``--format`` to a command that prints a report, and pass on ``as_json``."""
+
+    @click.option("--format", "form", type=click.Choice(["text", "json"]), default="text", help="json is for programs.")
+    @click.option("--json", "as_json", is_flag=True, help="Short for --format json.")
+    @wraps(command)
+    def with_format(*arguments: Any, form: str, as_json: bool, **options: Any) -> Any:
+        return command(*arguments, as_json=as_json or form == "json", **options)
+
+    return with_format
 
 
 def project_named(name: str | None) -> str | None:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import csv
+import re
 import sys
 from itertools import islice
 from pathlib import Path
@@ -20,6 +21,9 @@ from memoradb.server.formats.http_values import json_bytes, json_value
 TABLE_ROWS_MAX: Final = 1_000
 """Maximum rows in a table, which must measure all rows before printing. JSON and CSV are not limited."""
 
+_ADMINISTRATION: Final = r"(?i)\s*(create|alter|drop)\s+(user|role|token|database)\s+(\w+|`[^`]+`)"
+_PAST: Final = {"create": "Created", "alter": "Changed", "drop": "Dropped"}
+
 
 def text_of(value: Any) -> str:
     """Format a value for CSV: strings unchanged, everything else as JSON."""
@@ -29,16 +33,16 @@ def text_of(value: Any) -> str:
     return value if isinstance(value, str) else json_bytes(value).decode()
 
 
-def show(result: Result, form: str = "table", hide_empty: bool = False) -> None:
+def show(result: Result, form: str = "table") -> None:
     """Print a result's rows, update counters and, for EXPLAIN and PROFILE, its plan.
 
-    With ``hide_empty``, a table omits columns that have no values. In JSON and CSV, standard output gets only the rows,
-    or the plan if there are no columns; counters and notes go to standard error.
+    In JSON and CSV, standard output gets only the rows, or the plan if there are no columns; counters and notes go to
+    standard error.
     """
     plan = result.summary.plan
     show_notes(result)
     if form == "table":
-        print(table_of(result, hide_empty))
+        print(table_of(result))
         return
     changed = changes(result.summary)
     if changed:
@@ -87,15 +91,18 @@ def show_notes(result: Result) -> None:
         print(printable(f"Note{where}: {notification.description}", keep=""), file=sys.stderr)
 
 
-def table_of(result: Result, hide_empty: bool = False) -> str:
+def table_of(result: Result) -> str:
     """Return a result's plan, table and summary as text."""
     text = "" if result.summary.plan is None else printable(result.summary.plan) + "\n"
     if result.columns:
-        rows = list(islice(result, TABLE_ROWS_MAX))
-        places = [
-            i for i in range(len(result.columns)) if not (hide_empty and all(r[i] in (None, [], {}) for r in rows))
-        ]
-        text += text_table([result.columns[i] for i in places], ([cell(row[i]) for i in places] for row in rows))
+        text += text_table(result.columns, (map(cell, row) for row in islice(result, TABLE_ROWS_MAX)))
         if len(result) > TABLE_ROWS_MAX:
             text += f"... and {len(result) - TABLE_ROWS_MAX:,} more rows: --format json or csv prints them all.\n"
-    return f"{text}{counted(result)} in {result.summary.time_ns / 1e6:.1f} ms."
+    return f"{text}{_administered(result) or counted(result)} in {result.summary.time_ns / 1e6:.1f} ms."
+
+
+def _administered(result: Result) -> str | None:
+    """Say what a statement about access did, which has no counters. With ``IF``, it may have done nothing."""
+    query = result.summary.query
+    found = not (result.columns or re.search(r"(?i)\bif\b", query)) and re.match(_ADMINISTRATION, query)
+    return printable(f"{_PAST[found[1].lower()]} the {found[2].lower()} {found[3]}") if found else None

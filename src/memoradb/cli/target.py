@@ -3,29 +3,44 @@
 from __future__ import annotations
 
 import os
+import shlex
 import sys
-from collections.abc import Iterator
-from contextlib import contextmanager
+from collections.abc import Callable, Iterator
+from contextlib import ExitStack, contextmanager
+from functools import cache
 from glob import iglob
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, TypeAlias
+from typing import TYPE_CHECKING, Any, Literal, TypeAlias, cast
 
 import click
 import msgspec
 
 import memoradb
 from memoradb.core.printable import printable
-from memoradb.sharing.store import directory
+from memoradb.sharing.store import VARIABLE, directory
 
 if TYPE_CHECKING:
+    from memoradb.result import Result
+
     Target: TypeAlias = memoradb.Database
 
 
 @contextmanager
 def opened(
-    data: str | None, url: str | None, token: str | None, import_directory: str | None = None, read: str | None = None
+    data: str | None,
+    url: str | None,
+    token: str | None,
+    import_directory: str | None = None,
+    read: str | None = None,
+    creates: bool | Literal["on writing"] = True,
 ) -> Iterator[Target]:
-    """Connect to ``url`` or open ``data``. If neither is given, open the default store."""
+    """Connect to ``url`` or open ``data``. If neither is given, open the default store.
+
+    Unless ``creates`` is true, an empty database in memory stands in for a store that does not exist yet.
+
+    Raises:
+        click.ClickException: ``creates`` is false, and the directory ``data`` is missing.
+    """
     if data is not None and url is not None:
         raise click.UsageError("Give either --data DIRECTORY or --url ADDRESS.")
     given = context.meta if (context := click.get_current_context(silent=True)) else {}
@@ -53,22 +68,82 @@ def opened(
     elif read is not None:
         raise click.UsageError("--read needs --url.")
     else:
-        is_new = data and not os.path.exists(data)
-        with memoradb.open(
-            directory(data), import_directory="." if import_directory is None else import_directory
-        ) as database:
-            if data and is_new:
-                click.echo(printable(f"Created a new database in {data}.{_similar(data)}"), err=True)
-            yield database
+        if given.get("memoradb.is_memory") and not (data or os.environ.get(VARIABLE)):
+            _mention_server()
+        path, imports = directory(data, make=False), "." if import_directory is None else import_directory
+        if creates is True or not _is_unused(path):
+            with _open(data, imports) as database:
+                yield database
+        elif creates:
+            with ExitStack() as stack:
+                empty = stack.enter_context(memoradb.open(None, import_directory=imports))
+                yield cast("Target", _Deferred(path, empty, lambda: stack.enter_context(_open(data, imports))))
+        elif data and not os.path.exists(data):
+            raise click.ClickException(_missing(data))
+        else:
+            click.echo(printable(f'Nothing is stored in {path} yet. `memoradb memory store "TEXT"` begins.'), err=True)
+            with memoradb.open(None) as database:
+                yield database
 
 
-def confirm_new(path: str) -> None:
-    """Ask before a missing directory is created. Without a terminal, raise ``click.UsageError``."""
+def _open(data: str | None, imports: str) -> Target:
+    is_new = data and not os.path.exists(data)
+    database = memoradb.open(directory(data), import_directory=imports)
+    if data and is_new:
+        click.echo(printable(f"Created a new database in {data}.{_similar(data)}"), err=True)
+    return database
+
+
+def _is_unused(path: str) -> bool:
+    try:
+        return not os.listdir(path)
+    except OSError as error:  # opening reports the others
+        return isinstance(error, FileNotFoundError)
+
+
+class _Deferred:
+    """Answers from an empty database, and creates the store for the first write or transaction."""
+
+    def __init__(self, path: str, empty: Target, create: Callable[[], Target]) -> None:
+        self.path, self._empty, self._store = path, empty, cache(create)
+        self._has_warned = False
+
+    def execute(self, statement: str, parameters: dict[str, Any] | None = None) -> Result:
+        if _is_unused(self.path):
+            try:
+                result = self._empty.execute(statement, parameters, read_only=True)
+            except memoradb.MemoraDBError as error:
+                if not error.code.endswith(("Forbidden", "AccessMode")):
+                    raise
+            else:
+                if not self._has_warned:
+                    click.echo(f"{_missing(self.path)} An empty one answers, and the first write creates it.", err=True)
+                    self._has_warned = True
+                return result
+        return self._store().execute(statement, parameters)
+
+    def begin(self) -> Any:
+        return self._store().begin()
+
+
+def _mention_server() -> None:
+    from memoradb.assistants.doctor import installed_server
+
+    if remote := installed_server():
+        note = f"This is your local store. For the server that your assistants use, add {shlex.join(remote.options)}"
+        click.echo(printable(note), err=True)
+
+
+def _missing(path: str) -> str:
+    return printable(f"There is no database in {path}.{_similar(path)}")
+
+
+def confirm_new(path: str, advice: str) -> None:
+    """Ask before a missing directory is created. Without a terminal, raise ``click.UsageError`` with ``advice``."""
     if not os.path.exists(path):
-        missing = printable(f"There is no database in {path}.{_similar(path)}")
         if not sys.stdin.isatty():
-            raise click.UsageError(f"{missing} With --data, it is created.")
-        click.confirm(f"{missing}\nCreate a new one?", abort=True)
+            raise click.UsageError(f"{_missing(path)} {advice}")
+        click.confirm(f"{_missing(path)}\nCreate a new one?", abort=True)
 
 
 def _similar(path: str) -> str:

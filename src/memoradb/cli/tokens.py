@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import os
 from datetime import UTC, datetime
 from typing import Any
@@ -13,6 +14,7 @@ from memoradb.server.settings import Settings
 from memoradb.sharing.store import directory
 
 from .config import with_settings
+from .options import json_option
 
 
 @click.group()
@@ -57,7 +59,8 @@ def add(
 
 @token.command(name="list")
 @with_settings("data")
-def list_tokens(settings: Settings) -> None:
+@json_option
+def list_tokens(settings: Settings, as_json: bool) -> None:
     """List the tokens' names, rights and creation times."""
     from memoradb.server.tokens import read_tokens
 
@@ -66,6 +69,10 @@ def list_tokens(settings: Settings) -> None:
     if not tokens:
         click.echo(f"{data} has no named tokens.", err=True)
     for found in tokens:
+        if as_json:
+            fields = ("name", "read_only", "metrics_only", "spaces", "read_spaces", "databases", "created", "expires")
+            click.echo(json.dumps({name: getattr(found, name) for name in fields}, default=datetime.isoformat))
+            continue
         rights = "metrics" if found.metrics_only else "read-only" if found.read_only else "read-write"
         named = {"space": found.spaces, "read-space": found.read_spaces, "database": found.databases}
         limits = "".join(f"  {kind} {name!r}" for kind, names in named.items() for name in names or ())
