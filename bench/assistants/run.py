@@ -14,6 +14,7 @@ from bench.report import publish
 
 PARTS = {
     "latency": ("The hook's wall time", False),
+    "terminal": ("The command line's wall time", False),
     "silence": ("Reminders and silence, without a model", True),
     "import": ("Importing a ChatGPT export", False),
     "embed": ("Recall with the default model", True),
