@@ -51,6 +51,7 @@ from .http.openapi import OpenApiHandler
 from .http.query import QueryHandler
 from .http.transactions import BeginHandler, CommitHandler, RollbackHandler
 from .http.window import FeedHandler, FileHandler, OperationHandler, SharedReads
+from .http.window_store import ImportHandler, StoreHandler
 from .mcp.assistant import AssistantHandler
 from .mcp.http import McpHandler
 from .scheduler import QUICK_SWITCHES
@@ -105,6 +106,8 @@ def make_application(endpoint: Endpoint) -> Application:
             (r"/window/\w+/api/feed", FeedHandler, base),
             (r"/window/\w+/api/memory/(\w+)", OperationHandler, base),
             (r"/window/\w+/api/console/(run|complete|schema|diagram|csv|json)", ConsoleHandler, base),
+            (r"/window/\w+/api/store/(about|speakers|words|sample)", StoreHandler, base),
+            (r"/window/\w+/api/import", ImportHandler, base),
             (r"/window/\w+/(|(?:assets/)?\w[\w.-]*)", FileHandler, base),
         ],
         default_handler_class=NotFoundHandler,

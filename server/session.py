@@ -29,6 +29,7 @@ from memoradb.core.errors import (
 )
 from memoradb.core.origin import MODEL_TOOL, WINDOW_TOOL, Origin
 from memoradb.core.spaces import Spaces, narrowed
+from memoradb.database import Database
 from memoradb.memory.activity.question_log import Asked
 from memoradb.memory.attribute import HasMemory
 from memoradb.memql.administration.catalogue import ALL_RIGHTS, Rights
@@ -179,6 +180,11 @@ class Session:
     def has_database(self) -> bool:
         """Whether there is a graph that it can ask for."""
         return self._endpoint.name != SYSTEM
+
+    @property
+    def database(self) -> Database:
+        """The database itself, which checks none of the caller's rights."""
+        return self._core.database
 
     def status(self) -> ServerStatus:
         """Return what an answer says about the server and the session's database."""
@@ -400,10 +406,10 @@ class Session:
         asked.spaces = (self.spaces or Spaces()).read
         self._core.database.question_log.add(asked)
 
-    async def perform(self, work: Callable[[Access], T]) -> T:
-        """Run a function that issues several statements in a worker. One time limit covers them all."""
+    async def perform(self, work: Callable[[Access], T], is_capped: bool = True) -> T:
+        """Run a function that issues several statements in a worker. If ``is_capped``, one time limit covers all."""
         self._admit()
-        task = self.task()
+        task = self.task(is_capped=is_capped)
         await self._awaited(task, self._route.freshen(self.options, task))
         return await self._in_worker(task, partial(work, Access(self, task)))
 

@@ -26,7 +26,7 @@ _WORDS_MAX: Final = 32
 """Leading words of a search that count."""
 _PUNCTUATION: Final = re.compile(r"""[-+!?*~^:&|/\\"(){}\[\]]""")
 """Characters that a full-text query would read as operators."""
-_FACETS: Final = {"client": "", "source": "", "space": "", "project": "", "trust": 3}
+_FACETS: Final = {"client": "", "source": "", "space": "", "project": "", "speaker": "", "trust": 3}
 """The properties whose values are counted, each with the value that stands for null."""
 _FLAGS: Final = ("pinned", "locked", "hidden")
 _STATUS: Final = "coalesce(m.status, 'active')"
@@ -70,6 +70,7 @@ class Filters(TypedDict, total=False):
     about: Annotated[str | None, "Only those about this topic, person or thing."]
     session: Annotated[str | None, "Only those of this session."]
     since: Annotated[Moment | None, "Only those from this time or later."]
+    speaker: Annotated[str | None, "Only those of this speaker; empty for none."]
 
 
 class Listed(Struct):
@@ -98,7 +99,7 @@ class Page(Struct):
     memories: Annotated[list[Listed], "The memories of this page."]
     total: Annotated[int, "Number of memories on all pages."]
     counts: Annotated[
-        dict[str, dict[str, int]], "For state, client, source, space, project and trust: the total for each value."
+        dict[str, dict[str, int]], "For state, client, source, space, project, speaker and trust: each value's total."
     ]
     memql: Annotated[str, "The statement that reads this page."]
 

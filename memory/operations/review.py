@@ -24,12 +24,14 @@ from ..fields import Choice
 from ..graph.facts import believed, contradict, settle_again
 from ..graph.writes import no_memory
 from ..operation import Limit, Written, operation
+from ..reminding import CAPTURED
 from ..schema import CURRENT, IS_MEMORY
 from ..search.similar import TEXT_MAX
 from ..storing.withholding import policy_of
 from ..text.secrets import Masked
 from .curate import Reason, merge, read_current
 from .listing import LISTED, Listed, listed, with_values
+from .transfer import KEY_PREFIX
 
 COMPARED_MIN: Final = 200
 """The newest waiting memories that are compared with the store, unless the limit is higher."""
@@ -45,10 +47,19 @@ WHERE m.status IN {list(CURRENT)} AND other.status IN {list(CURRENT)} AND m <> o
   AND NOT coalesce(m.predicate = other.predicate AND m.object = other.object, false)"""
 _LASTING: Final = "m.status = 'conflict' OR m.review_by <= datetime() OR id(m) IN $disputed"
 _URGENT: Final = "m.status <> 'active' OR m.review_by <= datetime() OR id(m) IN $disputed"
+_IS_TALK: Final = f"""\
+coalesce(m.key STARTS WITH '{KEY_PREFIX}', false)
+    OR coalesce(m.speaker, m.role) IS NOT NULL AND EXISTS {{ (m)-[:IN_SESSION]->() }}
+      AND NOT EXISTS {{ (m)-[:ABOUT]->(topic) WHERE topic.name <> '{CAPTURED}' }}"""
+"""Imported texts and untagged lines of a conversation are a record. Being new is no reason to ask about them."""
+_IS_NEW: Final = "m.reviewed IS NULL AND id(m) > $seen AND (m.source IS NULL OR m.source <> 'human_curation')"
+_NEW_TALK: Final = f"""\
+MATCH (m:Memory) WHERE m.status = 'active' AND {IS_MEMORY} AND {_IS_NEW} AND id(m) >= $oldest AND ({_IS_TALK})
+WITH m ORDER BY id(m) DESC LIMIT $limit RETURN 'talk', {LISTED}"""
 _UNDECIDED: Final = f"""\
 MATCH (m:Memory) WHERE m.status IN {[*CURRENT, "pending"]} AND {IS_MEMORY}
   AND ({_URGENT} OR m.reviewed = false
-    OR m.reviewed IS NULL AND id(m) > $seen AND (m.source IS NULL OR m.source <> 'human_curation'))"""
+    OR {_IS_NEW} AND NOT ({_IS_TALK}))"""
 _IS_FRESH: Final = f"id(m) >= $oldest OR m.checked_at >= datetime($since) OR {_LASTING}"
 _WAITING: Final = f"""\
 {_UNDECIDED}
@@ -129,6 +140,8 @@ def review(
     rows = call.rows(f"{match}\n{_FIRST}", **parameters) if total and limit else []
     if including:
         rows += call.rows(f"{_UNDECIDED} AND m.id = $id\n{_SHOWN}", id=including, **parameters)
+    if limit and not expired:
+        rows += call.rows(_NEW_TALK, **parameters)
     cases = sorted(_cases(call, [(kind, listed(row)) for kind, *row in rows]), key=lambda case: _KINDS.index(case.kind))
     hidden = 0
     if not (expired or call.is_by_model) and "hidden" in call.context.view.property_keys():
@@ -174,11 +187,11 @@ def _read(call: Call, id: str) -> Listed:
 
 def _cases(call: Call, waiting: list[tuple[str, Listed]]) -> Iterator[Case]:
     """Pair waiting memories with their rivals and duplicates. No memory is in two cases."""
-    compared = [memory.id for kind, memory in waiting if kind in ("new", "changed")]
+    compared = [memory.id for kind, memory in waiting if kind in ("new", "changed", "talk")]
     guesses = _guesses(call, compared) if compared else {}
     taken: set[str] = set()
     for kind, memory in waiting:
-        if memory.id in taken:
+        if memory.id in taken or (kind == "talk" and guesses.get(memory.id, ("",))[0] != "contradiction"):
             continue
         memories, why = [memory], None
         if kind == "conflict":

@@ -46,8 +46,12 @@ _OUTSIDE: Final = f"""\
 MATCH (m:Memory) WHERE NOT EXISTS {{ (m)-[:IN_SESSION]->() }} AND {_FIRST}
 RETURN null, m.id, m.content, m.status"""
 _WEEK_ENDS: Final = """\
-UNWIND range(0, 52) AS ago WITH date({timezone: $zone}) - duration({weeks: ago}) AS day
+UNWIND range(0, 52) AS ago WITH date({timezone: $zone}) - duration({weeks: ago * $step}) AS day
 RETURN toString(day), datetime({date: day + duration('P1D'), timezone: $zone})"""
+_AGE_DAYS: Final = """\
+MATCH (m:Memory) WHERE m.at < $end WITH m.at AS at ORDER BY at LIMIT 1
+RETURN duration.inDays(date(at), date()).days"""
+_AGE_DAYS_MAX: Final = 36_500
 _PERIOD: Final = "MATCH (m:Memory) RETURN min(m.at), max(m.at)"
 _COUNT: Final = "MATCH (m:Memory) WHERE m.at >= $start AND m.at < $end RETURN count(*)"
 
@@ -70,6 +74,7 @@ class Timeline(Struct):
     conversations: Annotated[list[Conversation], "The sessions of each day, newest first."]
     weeks: Annotated[dict[str, int], "Number of memories in each of the last 52 weeks, by its last day."]
     memql: Annotated[str, "The statement that lists the sessions of the first day."]
+    periods: Annotated[dict[str, int], "If there are older memories: the same for 52 periods that reach them."] = {}
 
 
 @operation()
@@ -99,14 +104,17 @@ def timeline(
             memories = [Mentioned(str(id), excerpt(str(text)), status or "active") for _, id, text, status in own]
             found.append(Conversation(date, place, session, title, at, total, memories))
         skip = 0
-    return Timeline(found, _weeks(call, zone), statements[0] if statements else _PERIOD)
+    oldest: list[Any] = call.rows(_AGE_DAYS, end=bound(_LATEST))
+    age = min(_AGE_DAYS_MAX, oldest[0][0]) if oldest else 0
+    periods = _weeks(call, zone, (age + 1) // 364 + 1) if age >= 364 else {}
+    return Timeline(found, _weeks(call, zone), statements[0] if statements else _PERIOD, periods)
 
 
-def _weeks(call: Call, zone: str) -> dict[str, int]:
-    """Count the memories of each week, oldest first. Weeks before the first memory need no statement."""
+def _weeks(call: Call, zone: str, step: int = 1) -> dict[str, int]:
+    """Count the memories of each ``step`` weeks, oldest first. Those before the first memory need no statement."""
     ((uncounted,),) = call.rows("MATCH (m:Memory) RETURN count(*)")
     weeks: dict[str, int] = {}
-    for (last, end), (_, start) in pairwise(call.rows(_WEEK_ENDS, zone=zone)):
+    for (last, end), (_, start) in pairwise(call.rows(_WEEK_ENDS, zone=zone, step=step)):
         weeks[last] = call.rows(_COUNT, start=bound(start), end=bound(end))[0][0] if uncounted else 0
         uncounted -= weeks[last]
     return dict(reversed(weeks.items()))

@@ -1,7 +1,8 @@
 """The HTTP API, as Tornado handlers. The routes are listed in ``server.app``.
 
 Start with ``query``. The other endpoints are in ``transactions``, ``changes``, ``memory``, ``items`` and ``admin``;
-``home`` is the page at ``/``, and ``window`` serves the web page for people. All derive from the handler in ``base``.
+``home`` is the page at ``/``, and ``window`` and ``window_store`` serve the web page for people.
+All derive from the handler in ``base``.
 ``errors`` encodes failures. ``console`` and ``console_results`` serve the window's console. ``cluster`` operates a
 cluster, and ``backup`` the server's backup. ``openapi`` describes all routes, with the bodies in ``shapes``.
 """

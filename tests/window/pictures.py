@@ -35,7 +35,7 @@ def main() -> None:
         wrong = db.execute("MATCH (m:Memory {object: '21:40'}) RETURN m.id").value()
         link = f"http://127.0.0.1:{config.http_port}/?token={config.token}#/"
         page = browser.new_page(viewport={"width": 1280, "height": 760})
-        for name in ("memories", "review", "facts", "timeline", "concepts", "activity", "insight"):
+        for name in ("memories", "review", "briefing", "facts", "timeline", "concepts", "activity", "insight"):
             page.goto(link + name)
             draw(page, name)
         page.goto(f"{link}memories/{wrong}")

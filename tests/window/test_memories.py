@@ -123,3 +123,34 @@ def test_what_a_model_was_told_not_to_keep_is_found_and_restored(db, window):
     page.get_by_role("button", name="Do not keep").click()
     expect(page.get_by_role("article")).to_contain_text("Not to be kept.")
     assert db.memory.browse(state="hidden").total == 1
+
+
+def test_all_hits_are_selected_and_a_question_gets_an_assistants_answer(db, window):
+    db.memory.store_all([{"content": f"Ferry note {number}"} for number in range(60)] + [{"content": "Tea at five"}])
+    page = window("memories?q=ferry")
+    page.get_by_label("Select the whole page").check()
+    page.get_by_role("button", name="Select all 60").click()
+    expect(page.get_by_text("60 selected")).to_be_visible()
+    page.get_by_role("button", name="Put away").click()
+    expect(page.get_by_role("status")).to_contain_text("60 memories")
+    page.get_by_role("searchbox").fill("When is tea?")
+    (found,) = db.memory.recall("When is tea?")
+    expect(page.get_by_role("list", name="What an assistant would get")).to_contain_text(found.why)
+
+
+def test_the_briefing_is_edited_and_a_correction_says_what_rests_on_it(db, window):
+    liked = db.memory.store("Likes tea", type="preference").id
+    db.memory.store("Order a teapot", type="decision", based_on=[liked])
+    page = window("briefing")
+    page.get_by_role("button", name="Change").click()
+    page.get_by_role("textbox", name="text").fill("Likes coffee")
+    page.get_by_role("button", name="Save").click()
+    expect(page.get_by_role("status")).to_contain_text("1 memory rests on it and may be stale: “Order a teapot”")
+    expect(page.get_by_role("link", name="Stale 1")).to_be_visible()
+    page.get_by_role("button", name="Leave out").click()
+    expect(page.get_by_text("The briefing is empty")).to_be_visible()
+    page.get_by_role("button", name="Add a line").click()
+    page.get_by_label("What to remember").fill("Call me Ada")
+    page.get_by_role("button", name="Remember").click()
+    expect(page.locator("pre")).to_contain_text("Call me Ada")
+    assert "Call me Ada" in db.memory.briefing().text

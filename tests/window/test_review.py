@@ -43,7 +43,7 @@ def test_the_policy_holds_a_memory_back_until_it_is_kept(db, window, axe):
     db.execute("CREATE (:Memory {id: '00', content: 'An old guess', status: 'proposed', space: 'work'})")
     page = window("review")
     page.get_by_role("link", name="What needs approval").click()
-    page.get_by_label("It read it").check()
+    page.get_by_label("Somebody else").check()
     expect(page.get_by_text("Policy saved.")).to_be_visible()
     axe(page)
     db.memory.store("The shop opens at 9")

@@ -1,22 +1,53 @@
 <script lang="ts">
+  import { untrack } from 'svelte';
   import Help from './Help.svelte';
   import Menu from './Menu.svelte';
+  import Palette from './Palette.svelte';
+  import Place from './Place.svelte';
   import Toast from './Toast.svelte';
   import { undo } from './lib/changes.svelte';
   import { keys } from './lib/keys.svelte';
   import { live } from './lib/live.svelte';
+  import { load } from './lib/load.svelte';
+  import Loading from './lib/Loading.svelte';
   import { go, route } from './lib/route.svelte';
+  import { askStore, store, type About } from './lib/store.svelte';
   import Erase from './views/memories/Erase.svelte';
+  import Add from './views/start/Add.svelte';
+  import Connect from './views/start/Connect.svelte';
+  import Import from './views/start/Import.svelte';
   import { views } from './views';
 
   const view = $derived(views.find(({ name }) => name === route.view) ?? views[0]);
   let help: Help;
   let main: HTMLElement;
 
-  keys('Everywhere', () => ({ z: ['Undo the last change', () => undo()], '?': ['This list', () => help.open()] }));
+  const DIALOGS = { add: Add, pin: Add, import: Import, connect: Connect, palette: Palette };
+  const Open = $derived(store.dialog && DIALOGS[store.dialog]);
+  const about = load(() => askStore<About>('about'));
+
+  $effect(() => {
+    const [isFirst, found] = [untrack(() => !store.about), about.value];
+    store.about = found;
+    const isHome = !location.hash.replace(/^#\/?/, '');
+    if (isFirst && isHome && found?.has_graph && !found.has_memories) go('console', '', { overview: 1 }, true);
+  });
+
+  function onkeydown(event: KeyboardEvent) {
+    if (event.key !== 'k' || !(event.ctrlKey || event.metaKey) || event.defaultPrevented) return;
+    event.preventDefault();
+    if (!document.querySelector('dialog[open]')) store.dialog = 'palette';
+  }
+
+  keys('Everywhere', () => ({
+    '+': ['Add a memory', () => (store.dialog = 'add')],
+    z: ['Undo the last change', () => undo()],
+    '?': ['List the keys', () => help.open()],
+  }));
   keys('Go to', () => Object.fromEntries(views.map(({ name, label, key }) => [`g+${key}`, [label, () => go(name)]])));
 </script>
 
+<svelte:window {onkeydown} />
 <svelte:head><title>{view.label} · MemoraDB</title></svelte:head>
 
 {#snippet failure()}
@@ -34,24 +65,28 @@
     {:else if live.connection === 'refused'}
       <p role="alert"><b>This browser is not signed in.</b> Open the link that <code>memoradb window</code> prints.</p>
     {/if}
+    <Place />
   </header>
   <Menu current={view.name} onhelp={() => help.open()} />
   <main bind:this={main} tabindex="-1" aria-busy={live.requests > 0}>
-    {#await view.load() then View}<View.default />{:catch}{@render failure()}{/await}
+    {#await view.load()}<Loading />{:then View}<View.default />{:catch}{@render failure()}{/await}
   </main>
 </div>
 <Toast />
 <Erase />
+{#if Open}<Open />{/if}
 <Help bind:this={help} />
 
 <style>
   .frame {
     display: grid;
-    grid-template: 'notice notice' auto 'menu main' minmax(0, 1fr) / auto minmax(0, 1fr);
+    grid-template: 'menu notice' auto 'menu main' minmax(0, 1fr) / auto minmax(0, 1fr);
     height: 100dvh;
   }
   header {
     grid-area: notice;
+    background: var(--paper);
+    border-left: 1px solid var(--line);
   }
   header p {
     padding: 8px 16px;
@@ -80,6 +115,7 @@
     .frame {
       grid-template: 'notice' auto 'main' minmax(0, 1fr) 'menu' auto / minmax(0, 1fr);
     }
+    header,
     main {
       border: 0;
     }

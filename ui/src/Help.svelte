@@ -27,7 +27,7 @@
             <div class="row">
               <dt>{label}</dt>
               <dd>
-                {#each names.split(/[ +]/) as name}<kbd>{CAPS[name] ?? name}</kbd>{/each}
+                {#each names.split(/ |\b\+/) as name}<kbd>{CAPS[name] ?? name}</kbd>{/each}
               </dd>
             </div>
           {/each}
@@ -38,17 +38,6 @@
 </dialog>
 
 <style>
-  dialog {
-    width: min(680px, 92vw);
-    padding: 18px 24px;
-    border: 1px solid var(--edge);
-    border-radius: 12px;
-    background: var(--paper);
-    color: var(--ink);
-  }
-  dialog::backdrop {
-    background: rgb(0 0 0 / 0.35);
-  }
   .row {
     display: flex;
     justify-content: space-between;

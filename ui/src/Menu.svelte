@@ -1,10 +1,17 @@
 <script lang="ts">
+  import Count from './Count.svelte';
+  import { call } from './lib/api';
   import Icon from './lib/Icon.svelte';
   import { address } from './lib/route.svelte';
   import { views } from './views';
-  import Count from './views/review/Count.svelte';
 
   let { current, onhelp }: { current: string; onhelp: () => void } = $props();
+
+  const COUNTS: Record<string, () => Promise<number | undefined>> = {
+    review: async () => (await call<{ total: number }>('review', { limit: 0 })).total,
+    stale: async () =>
+      (await call<{ memories?: object[] }>('stale', { all_spaces: true, limit: 100 })).memories?.length,
+  };
 </script>
 
 <nav aria-label="Pages">
@@ -19,7 +26,7 @@
         >
           <Icon {name} />
           {label}
-          {#if name === 'review'}<Count />{/if}
+          {#if name in COUNTS}<Count read={COUNTS[name]} />{/if}
         </a>
       </li>
     {/each}
@@ -97,9 +104,11 @@
     }
     ul {
       display: grid;
-      grid-auto-flow: column;
-      grid-auto-columns: minmax(56px, 1fr);
-      overflow-x: auto;
+      grid-template-columns: repeat(5, 1fr);
+    }
+    a {
+      gap: 1px;
+      padding: 5px 0 3px;
     }
   }
 </style>

@@ -41,7 +41,7 @@
   }
   @media (max-width: 720px) {
     p {
-      bottom: 70px;
+      bottom: 104px;
     }
   }
 </style>

@@ -3,6 +3,7 @@ export const views = [
   { name: 'memories', label: 'Memories', key: 'm', load: () => import('./views/memories/Memories.svelte') },
   { name: 'review', label: 'Review', key: 'r', load: () => import('./views/review/Review.svelte') },
   { name: 'stale', label: 'Stale', key: 's', load: () => import('./views/provenance/Stale.svelte') },
+  { name: 'briefing', label: 'Briefing', key: 'b', load: () => import('./views/briefing/Briefing.svelte') },
   { name: 'facts', label: 'Facts', key: 'f', load: () => import('./views/facts/Facts.svelte') },
   { name: 'timeline', label: 'Timeline', key: 't', load: () => import('./views/timeline/Timeline.svelte') },
   { name: 'concepts', label: 'Topics', key: 'o', load: () => import('./views/concepts/Concepts.svelte') },

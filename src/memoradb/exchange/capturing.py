@@ -73,8 +73,10 @@ def find_erased(database: HasMemory, items: list[dict[str, Any]]) -> Among:
 class Capture:
     """Stores one session. ``folder`` is where the client works now; each turn's own folder counts if it exists."""
 
-    def __init__(self, database: HasMemory, session: str, folder: str = "", space: str | None = None) -> None:
-        self._database, self._folder, self._space = database, folder, space
+    def __init__(
+        self, database: HasMemory, session: str, folder: str = "", space: str | None = None, is_here: bool = True
+    ) -> None:
+        self._database, self._folder, self._space, self._is_here = database, folder, space, is_here
         self._session = session_in(f"{CAPTURED}:{session}", space)
         self._place_of = cache(place_of)
         self._damaged: list[int] = []
@@ -122,11 +124,11 @@ class Capture:
             yield _Entry(item, keys, secrets, note)
 
     def _place(self, turn: Turn) -> Place:
-        folder = turn.folder if os.path.isdir(turn.folder) else self._folder
+        folder = turn.folder if self._is_here and os.path.isdir(turn.folder) else self._folder
         if not folder and turn.folder:  # it was deleted, or is on another machine
             name = name_of_remote(turn.remote) or (turn.folder if turn.branch not in ("", "HEAD") else None)
             return Place((name,), turn.branch) if name else Place((), turn.folder)
-        place = self._place_of(folder)
+        place = self._place_of(folder) if self._is_here else Place()
         return place._replace(branch=turn.branch) if place.projects and turn.branch else place
 
     def _keys(self, turn: Turn, message: Message) -> tuple[str, ...]:

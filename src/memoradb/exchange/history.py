@@ -67,11 +67,14 @@ def session_in(file_name: str) -> str | None:
     return next(reversed(re.findall(_UUID, file_name)), None)
 
 
-def folder_of(path: Path, worked_in: Iterable[str]) -> str | None:
+def folder_of(path: Path, worked_in: Iterable[str], is_here: bool = True) -> str | None:
     """Return the folder that a memory file is about, ``""`` if that is unknown, or None for any other file.
 
-    ``worked_in`` has the folders of sessions, for those that are not on this machine.
+    ``worked_in`` has the folders of sessions, for those that are not on this machine. Unless the file ``is_here``,
+    nothing is looked up on the disk.
     """
+    if not is_here:
+        return "" if path.name in _INSTRUCTIONS else None
     directory = path.parent.parent
     if path.parent.name == "memory" and re.fullmatch(_SLUG, directory.name):
         known = (folder for folder in worked_in if _slug(folder) == directory.name)

@@ -15,7 +15,7 @@ from pathlib import Path
 from typing import Any, Final
 
 from msgspec import ValidationError, json
-from msgspec.structs import asdict
+from msgspec.structs import asdict, replace
 
 from memoradb.core.errors import ArgumentError, ArithmeticOverflow, ConstraintError, LimitError, TypeMismatch
 from memoradb.core.heap import give_back_freed_memory
@@ -76,7 +76,10 @@ class Import:
         """Import everything at a path."""
         report, speakers = self._report, self._reading.speakers
         with ExitStack() as stack:
-            files = self._files = files_of(path, stack, report)
+            files = files_of(path, stack, report)
+            if shown := self._reading.uploaded_as:
+                files = [replace(one, origin=shown + one.origin.removeprefix(str(path.resolve()))) for one in files]
+            self._files = files
             notes, names = Notes(path, files, self._reading, self._worked_in), {file.name for file in files}
             wanted: list[File] = []
             for file in files:
@@ -165,7 +168,7 @@ class Import:
         if turn := next(found, None):
             name = history.session_in(file.name.name) or turn.session or file.origin
             try:
-                capture = Capture(self._db, name, space=self._reading.space)
+                capture = Capture(self._db, name, space=self._reading.space, is_here=not self._reading.uploaded_as)
                 report.memories.update(capture.store(chain([turn], found))._asdict())
                 report.warnings.add(_MASKED_SESSIONS, str(file.name), capture.masked)
             except _REFUSALS as error:

@@ -75,7 +75,9 @@ class Notes:
             self._report.failed.add("Markdown exports, which `memoradb memory edit PATH` reads", str(file.name))
             return
         is_personal = file.origin in self._personal
-        folder = "" if is_personal else history.folder_of(Path(file.origin), self._worked_in)
+        folder = (
+            "" if is_personal else history.folder_of(Path(file.origin), self._worked_in, not self._reading.uploaded_as)
+        )
         is_template = folder is None and self._is_template(file, text)
         self._report.read["notes" if folder is None else "memory files"] += 1
         if folder is None:
@@ -142,6 +144,8 @@ class Notes:
             PLACEHOLDER, re.sub(r"`[^`\n]*`", "", text)
         ):
             return True
+        if self._reading.uploaded_as:
+            return False
         path = Path(file.origin)
         named = (one for folder in path.parents for one in self._templates_at(folder))
         return any(path.with_suffix("").is_relative_to(one) and not self._root.is_relative_to(one) for one in named)

@@ -22,6 +22,9 @@
     back: 'M10 3L5 8l5 5',
     next: 'M6 3l5 5-5 5',
     undo: 'M6 3L3 6l3 3M3 6h6.5a3.5 3.5 0 010 7H7',
+    add: 'M8 3v10M3 8h10',
+    upload: 'M8 10V2M5 5l3-3 3 3M3 13h10',
+    briefing: 'M4 2h8v12H4zM6.5 5.5h3M6.5 8h3M6.5 10.5h1.5',
     save: 'M8 2v8M5 7l3 3 3-3M3 13h10',
   } as const;
   export type Name = keyof typeof paths;

@@ -33,8 +33,8 @@ export function inBackground<T>(start: () => T): T {
   }
 }
 
-/** Send JSON text to a path below `api/` and return the JSON text of the answer. Aborting cancels the statement. */
-export async function post(path: string, body: string, signal?: AbortSignal): Promise<string> {
+/** Send JSON text or a file to a path below `api/` and return the JSON text of the answer. Aborting cancels the statement. */
+export async function post(path: string, body: BodyInit, signal?: AbortSignal): Promise<string> {
   const awaited = refresh ? 0 : 1;
   queueMicrotask(() => (live.requests += awaited)); // later, so that a calling effect does not depend on it
   try {

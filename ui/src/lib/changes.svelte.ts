@@ -23,7 +23,7 @@ export function say(text: string, transaction?: number): void {
 export async function change<Answer extends object = { transaction?: number }>(
   operation: string,
   inputs: object,
-  summary: string,
+  summary: string | ((answer: Answer) => string | Promise<string>),
   onfailure = (failure: Failure): unknown => say(failure.message),
 ): Promise<Answer | undefined> {
   try {
@@ -31,7 +31,7 @@ export async function change<Answer extends object = { transaction?: number }>(
     // An operation that returns a list has the number in each row.
     const transaction = [answer, ...Object.values(answer).flat()].find((row) => row?.transaction)?.transaction;
     if (transaction) done.push(transaction);
-    say(summary, transaction);
+    say(typeof summary === 'string' ? summary : await summary(answer), transaction);
     return answer;
   } catch (error) {
     onfailure(error as Failure);

@@ -23,9 +23,10 @@ export function activeKeys() {
 function isTaken(event: KeyboardEvent): boolean {
   const target = event.composedPath()[0] as Element;
   if (event.defaultPrevented || event.ctrlKey || event.metaKey || event.altKey) return true;
+  if (document.querySelector('dialog[open]')) return true; // even if its focused button was disabled
   if (event.key === 'Enter' && target.closest('a, button, summary')) return true;
   if (event.key === 'Escape' && document.querySelector(':popover-open')) return true;
-  return !!target.closest('input:not([type=checkbox]), textarea, select, dialog[open], [contenteditable]');
+  return !!target.closest('input:not([type=checkbox]), textarea, select, [contenteditable]');
 }
 
 addEventListener('keydown', (event) => {

@@ -57,6 +57,8 @@ class Reading(Struct):
     """Whether each speaker in chats and mail has been the user."""
     met: set[str] = set()
     """The names of ``me`` that a speaker has had."""
+    uploaded_as: str = ""
+    """The path to record for an upload. The folders that it names are not this machine's, and are never read."""
 
     def is_me(self, *names: str | None) -> bool:
         """Return whether one of a speaker's names is the user's."""

@@ -1,4 +1,5 @@
 <script lang="ts">
+  import Loading from '../../lib/Loading.svelte';
   import { call, type Failure } from '../../lib/api';
   import { say } from '../../lib/changes.svelte';
   import Icon from '../../lib/Icon.svelte';
@@ -98,6 +99,7 @@
     </button>
     <Query text={memql} />
   </footer>
+{:else if !trail.error}<Loading />
 {/if}
 
 <style>

@@ -1,5 +1,6 @@
 <!-- @component Links to memories, each with what has become of it. `ranked` numbers them. -->
 <script lang="ts">
+  import Speaker from '../../lib/Speaker.svelte';
   import { address } from '../../lib/route.svelte';
   import Stored from '../../lib/Stored.svelte';
   import type { Mentioned } from './trail';
@@ -14,7 +15,7 @@
       {#if status === 'deleted'}
         <span class="none">A memory that was deleted</span>
       {:else}
-        <a href={address('memories', id)} class={{ former: now || FORMER[status] }}>
+        <Speaker {id} /><a href={address('memories', id)} class={{ former: now || FORMER[status] }}>
           <Stored text={content.replace(/\s*\n\s*/g, ' ')} />
         </a>
         {#if FORMER[status]}<span class="tag">{FORMER[status]}</span>{/if}

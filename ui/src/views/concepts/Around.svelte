@@ -1,5 +1,6 @@
 <!-- @component A graph that grows from one topic, beside the memories of the chosen one. -->
 <script lang="ts">
+  import Speaker from '../../lib/Speaker.svelte';
   import { SvelteMap } from 'svelte/reactivity';
   import Graph from '../../graph/Graph.svelte';
   import Query from '../../lib/Query.svelte';
@@ -57,11 +58,13 @@
         <Query text={near.value.memql} />
       </div>
       <ul>
-        {#each page.value.memories ?? [] as { id, content, client, at } (id)}
+        {#each page.value.memories ?? [] as { id, content, client, at, speaker } (id)}
           <li>
             <a href={address('memories', id)}>
-              <bdi class="said">{content}</bdi>
-              <small><bdi>{who(client)}</bdi> · {when(at)}</small>
+              <bdi class="said"><Speaker name={speaker} />{content}</bdi>
+              <small>
+                {#if client}<bdi>{who(client)}</bdi>{' · '}{/if}{when(at)}
+              </small>
             </a>
           </li>
         {/each}

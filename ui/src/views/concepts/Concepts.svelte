@@ -1,5 +1,6 @@
 <!-- @component The largest topics, or those searched for, and the graph around the one that the address names. -->
 <script lang="ts">
+  import Loading from '../../lib/Loading.svelte';
   import Query from '../../lib/Query.svelte';
   import { call } from '../../lib/api';
   import { keys } from '../../lib/keys.svelte';
@@ -8,6 +9,7 @@
   import { figure } from '../../lib/words';
   import Around from './Around.svelte';
   import type { Topics } from './topics';
+  import Words from './Words.svelte';
 
   let search = $state('');
   let field: HTMLInputElement;
@@ -41,6 +43,7 @@
       {:else}{#if search}<small role="status">No topic has this in its name.</small>{/if}{/each}
       {#if more}<small>and {figure(more)} more</small>{/if}
     </div>
+    <Words wraps={!route.id} />
     {#if found.error?.status}<p class="error" role="alert">{found.error.message}</p>{/if}
   </header>
   {#if route.id}
@@ -51,6 +54,7 @@
       <p>They appear when an assistant says which people, things or topics a memory is about.</p>
       <Query text={found.value.memql} />
     </div>
+  {:else if !found.error}<Loading />
   {/if}
 </div>
 

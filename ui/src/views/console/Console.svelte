@@ -48,6 +48,16 @@
     });
   });
 
+  // An address may ask for this one read. Any other statement waits for Run, since anybody can send a link.
+  $effect(() => {
+    if (!route.params.overview) return;
+    untrack(() => {
+      go('console', '', {}, true);
+      open({ text: 'MATCH (a) OPTIONAL MATCH (a)-[r]->(b) RETURN a, r, b LIMIT 100', parameters: '' });
+      start();
+    });
+  });
+
   // When typing pauses, the server plans the query without running it, to find its problems.
   $effect(() => {
     const [typed, signal] = [query, getAbortSignal()];

@@ -3,7 +3,7 @@
   import { change } from '../../lib/changes.svelte';
   import Diff from '../../lib/Diff.svelte';
   import { drafts, setText, type Draft } from './drafts.svelte';
-  import { isCurrent, type Inspected } from './memory';
+  import { affected, isCurrent, type Inspected } from './memory';
 
   let { found, draft = $bindable() }: { found: Inspected; draft: Draft } = $props();
   const stored = $derived({ text: found.text, object: found.details?.object });
@@ -21,8 +21,10 @@
     const { text: content, object, reason } = draft;
     // Naming the lock lets its owner edit a locked memory.
     const inputs = { id, content, object, expected, locked: locked || null, reason: reason || 'Changed in the window' };
+    const { memory } = found;
+    const summary = async () => `Changed.${await affected(memory)}`;
     isSaving = true;
-    if (await change('update', inputs, 'Changed.', (failure) => (error = failure.message))) delete drafts[id];
+    if (await change('update', inputs, summary, (failure) => (error = failure.message))) delete drafts[id];
     isSaving = false;
   }
 

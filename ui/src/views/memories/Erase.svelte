@@ -1,5 +1,6 @@
 <!-- @component Shows what an erasure removes, asks, and waits until the copies have followed. -->
 <script lang="ts">
+  import Speaker from '../../lib/Speaker.svelte';
   import { call, post, type Failure } from '../../lib/api';
   import { live } from '../../lib/live.svelte';
   import { count, figure } from '../../lib/words';
@@ -67,9 +68,9 @@
 
 {#snippet list(memories: Affected[] = [])}
   <ul>
-    {#each memories as { content, why, space }}
+    {#each memories as { id, content, why, space }}
       <li>
-        <bdi class="said">{content}</bdi>
+        <span><Speaker {id} /><bdi class="said">{content}</bdi></span>
         <small>
           {why}{#if space}, in the space <bdi>{space}</bdi>{/if}
         </small>
@@ -113,17 +114,6 @@
 </dialog>
 
 <style>
-  dialog {
-    width: min(680px, 92vw);
-    padding: 18px 24px;
-    border: 1px solid var(--edge);
-    border-radius: 12px;
-    background: var(--paper);
-    color: var(--ink);
-  }
-  dialog::backdrop {
-    background: rgb(0 0 0 / 0.35);
-  }
   p,
   h3,
   footer {

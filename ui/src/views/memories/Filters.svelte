@@ -1,19 +1,21 @@
 <!-- @component Search, filters and order of the list. Their values are in the address. -->
 <script lang="ts" module>
   import { address, go, route, type Params } from '../../lib/route.svelte';
+  import { chosen, NONE } from '../../lib/store.svelte';
   import { lastVisit } from './visit';
 
-  /** Stands for a missing value, because the address drops empty ones. */
-  const NONE = '-';
+  /** Whether the search is answered as an assistant's would be. By default, a question is. */
+  export function isAsking() {
+    const { q = '', as } = route.params;
+    return route.view === 'memories' && !!q.trim() && (as ? as === 'assistant' : /[?？؟]\s*$/.test(q));
+  }
 
   /** The inputs of `browse` that the address asks for. */
   export function inputs() {
     const { q: search, state, order, trust, type, about, session, days } = route.params;
-    const [client, source, space, project] = ['client', 'source', 'space', 'project'].map((name) =>
-      route.params[name] === NONE ? '' : route.params[name],
-    );
+    const [client, source, space, project, speaker] = ['client', 'source', 'space', 'project', 'speaker'].map(chosen);
     const since = days === 'visit' ? lastVisit : days && new Date(Date.now() - Number(days) * 864e5);
-    return { search, state, order, trust, type, about, session, client, source, space, project, since };
+    return { search, state, order, trust, type, about, session, client, source, space, project, speaker, since };
   }
 </script>
 
@@ -53,7 +55,7 @@
   const set = (params: Params, replace = false) =>
     go('memories', route.id, { ...route.params, page: '', ...params }, replace);
 
-  const project = $derived(route.params.project === NONE ? '' : route.params.project);
+  const project = $derived(chosen('project'));
   let isRenaming = $state(false);
 
   async function rename(to: string) {
@@ -70,8 +72,8 @@
 
   /** The values that would find something, and the chosen one, each with its count. */
   function counted(name: string, label: (value: string) => string, values = Object.keys(counts[name] ?? {})) {
-    const chosen = route.params[name] ? [route.params[name] === NONE ? '' : route.params[name]] : [];
-    return [...new Set([...values, ...chosen])].map((value) => [
+    const own = route.params[name] ? [chosen(name) ?? ''] : [];
+    return [...new Set([...values, ...own])].map((value) => [
       value || NONE,
       `${label(value)} (${figure(counts[name]?.[value] ?? 0)})`,
     ]);
@@ -107,36 +109,52 @@
   <kbd aria-hidden="true">/</kbd>
 </label>
 <div class="filters">
-  {@render choice(
-    'state',
-    'Status',
-    STATES.current,
-    counted('state', (state) => STATES[state] ?? state, Object.keys(STATES).slice(1)),
-  )}
-  {@render choice('client', 'Stored by', 'Any assistant', counted('client', who))}
-  {@render choice(
-    'source',
-    'Source',
-    'Any source',
-    counted('source', (source) => sourceWords(source)[0]),
-  )}
-  {@render choice(
-    'trust',
-    'Trust',
-    'Any trust',
-    counted('trust', (trust) => TRUST[+trust] ?? trust),
-  )}
-  {@render choice(
-    'type',
-    'Kind',
-    'Any kind',
-    TYPES.map((type) => [type.toLowerCase(), type]),
-  )}
+  {#if query}
+    <div class="tabs" role="group" aria-label="Kind of search">
+      <button aria-pressed={!isAsking()} onclick={() => set({ as: 'words' })}>All with these words</button>
+      <button aria-pressed={isAsking()} onclick={() => set({ as: 'assistant' })}>What an assistant gets</button>
+    </div>
+  {/if}
+  {#if !isAsking()}
+    {@render choice(
+      'state',
+      'Status',
+      STATES.current,
+      counted('state', (state) => STATES[state] ?? state, Object.keys(STATES).slice(1)),
+    )}
+    {@render choice('client', 'Stored by', 'Any assistant', counted('client', who))}
+    {@render choice(
+      'source',
+      'Source',
+      'Any source',
+      counted('source', (source) => sourceWords(source)[0]),
+    )}
+    {@render choice(
+      'trust',
+      'Trust',
+      'Any trust',
+      counted('trust', (trust) => TRUST[+trust] ?? trust),
+    )}
+    {@render choice(
+      'type',
+      'Kind',
+      'Any kind',
+      TYPES.map((type) => [type.toLowerCase(), type]),
+    )}
+  {/if}
+  {#if route.params.speaker || Object.keys(counts.speaker ?? {}).some(Boolean)}
+    {@render choice(
+      'speaker',
+      'Speaker',
+      'Any speaker',
+      counted('speaker', (name) => name || 'No speaker'),
+    )}
+  {/if}
   {#if route.params.space || Object.keys(counts.space ?? {}).some(Boolean)}
     {@render choice(
       'space',
       'Space',
-      'Any space',
+      isAsking() ? 'Default space' : 'Any space',
       counted('space', (space) => space || 'No space'),
     )}
   {/if}
@@ -149,23 +167,25 @@
     )}
     {#if project}<button class="quiet" onclick={() => (isRenaming = !isRenaming)}>Rename…</button>{/if}
   {/if}
-  {@render choice('days', 'Time', 'Any time', Object.entries(DAYS))}
-  {#each Object.entries({ about: 'About', session: 'Conversation' }) as [name, label]}
-    {#if route.params[name]}
-      <button class="chip on" title="Remove this filter" onclick={() => set({ [name]: '' })}>
-        {label} <bdi>{route.params[name]}</bdi>
-        <Icon name="close" />
-      </button>
-    {/if}
-  {/each}
-  {#if isFiltered}<a href={address('memories', route.id)}>Clear</a>{/if}
-  <span class="space"></span>
-  {@render choice(
-    'order',
-    'Order',
-    query ? 'Best first' : ORDERS.newest,
-    Object.entries(ORDERS).slice(query || route.params.order === 'newest' ? 0 : 1),
-  )}
+  {#if !isAsking()}
+    {@render choice('days', 'Time', 'Any time', Object.entries(DAYS))}
+    {#each Object.entries({ about: 'About', session: 'Conversation' }) as [name, label]}
+      {#if route.params[name]}
+        <button class="chip on" title="Remove this filter" onclick={() => set({ [name]: '' })}>
+          {label} <bdi>{route.params[name]}</bdi>
+          <Icon name="close" />
+        </button>
+      {/if}
+    {/each}
+    {#if isFiltered}<a href={address('memories', route.id)}>Clear</a>{/if}
+    <span class="space"></span>
+    {@render choice(
+      'order',
+      'Order',
+      query ? 'Best first' : ORDERS.newest,
+      Object.entries(ORDERS).slice(query || route.params.order === 'newest' ? 0 : 1),
+    )}
+  {/if}
 </div>
 {#if project && isRenaming}
   <ProjectForm label="New name" action="Rename" value={project} submit={rename} cancel={() => (isRenaming = false)} />
@@ -194,6 +214,10 @@
     background: none;
     font-size: 15px;
     color: var(--ink);
+  }
+  .tabs {
+    width: 100%;
+    margin: 0 0 2px 8px;
   }
   .filters {
     gap: 0 2px;

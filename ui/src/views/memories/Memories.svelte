@@ -6,22 +6,28 @@
 <script lang="ts">
   import { tick } from 'svelte';
   import { SvelteMap } from 'svelte/reactivity';
-  import { call } from '../../lib/api';
+  import { call, type Failure } from '../../lib/api';
+  import { say } from '../../lib/changes.svelte';
   import { keys } from '../../lib/keys.svelte';
   import { load } from '../../lib/load.svelte';
+  import Loading from '../../lib/Loading.svelte';
   import Pages from '../../lib/Pages.svelte';
   import Query from '../../lib/Query.svelte';
   import { address, go, route } from '../../lib/route.svelte';
+  import { store } from '../../lib/store.svelte';
   import { count, figure, group, moment } from '../../lib/words';
+  import Start from '../start/Start.svelte';
   import { askToErase } from './erasing.svelte';
-  import Filters, { inputs } from './Filters.svelte';
+  import Filters, { inputs, isAsking } from './Filters.svelte';
   import type { Listed, Page } from './memory';
   import Memory from './Memory.svelte';
+  import Recalled from './Recalled.svelte';
   import Row from './Row.svelte';
   import Selection from './Selection.svelte';
   import { isNew, lastVisit } from './visit';
 
   const LIMIT = 50;
+  const SELECTED_MAX = 10_000;
   const number = $derived(Math.max(1, parseInt(route.params.page ?? '') || 1));
   const skip = $derived((number - 1) * LIMIT);
   const page = load(() => call<Page>('browse', { ...inputs(), skip, limit: LIMIT }));
@@ -30,11 +36,12 @@
   const states = $derived(page.value?.counts?.state ?? {});
   const waiting = $derived((states.proposed ?? 0) + (states.conflict ?? 0));
   const position = $derived(rows.findIndex(({ id }) => id === route.id));
-  const isFiltered = $derived(Object.keys(route.params).some((name) => name !== 'order' && name !== 'page'));
+  const isFiltered = $derived(Object.keys(route.params).some((name) => !['order', 'page', 'as'].includes(name)));
+  const isNewStore = $derived(store.about?.has_memories === false && !isFiltered && !route.id && !states.all);
   /** The filters that erasing knows. It is offered only if no other one narrows the list. */
   const erasable = $derived.by(() => {
-    const { q: text, about, session, space, order, page, state = 'all', ...others } = route.params;
-    const isPlain = state === 'all' && !Object.keys(others).length;
+    const { q: text, about, session, space, order, page, as, state = 'all', ...others } = route.params;
+    const isPlain = !isAsking() && state === 'all' && !Object.keys(others).length;
     return isPlain && (text || about || session || space) ? { text, about, session, space } : undefined;
   });
   const isByTime = $derived(route.params.order ? ['newest', 'oldest'].includes(route.params.order) : !route.params.q);
@@ -45,14 +52,14 @@
   const isAllChosen = $derived(rows.every(({ id }) => chosen.has(id)));
   let lastChosen = '';
   let lastPosition = 0;
-  let scroller: HTMLElement;
+  let scroller = $state<HTMLElement>();
 
   $effect(() => {
     if (position >= 0) lastPosition = position;
   });
   $effect(() => {
     void [inputs(), skip];
-    scroller.scrollTo(0, 0);
+    scroller?.scrollTo(0, 0);
     lastPosition = 0;
   });
   // A server indexes its log when it is first asked for a history. Have that done before a memory is opened.
@@ -82,6 +89,14 @@
     for (const row of some) isChosen ? chosen.set(row.id, row) : chosen.delete(row.id);
   }
 
+  async function chooseAll() {
+    const found = call<Page>('browse', { ...inputs(), limit: SELECTED_MAX });
+    await found.then(
+      ({ memories = [] }) => choose(memories, true),
+      (failure: Failure) => say(failure.message),
+    );
+  }
+
   function toggle(place: number, isRange = false) {
     const last = rows.findIndex(({ id }) => id === lastChosen);
     const from = isRange && last >= 0 ? last : place;
@@ -97,96 +112,105 @@
   }));
 </script>
 
-<div class={['split', { open: route.id }]}>
-  <section aria-label="List of memories">
-    <header class="top">
-      {#if !route.id}
-        <h1>What your assistants remember</h1>
-        <p class="lead">
-          {#if page.value}{count(total, 'memory', 'memories')} {isFiltered ? 'found' : 'in use'}.{/if}
-          {#if !isFiltered && rows.some(isNew)}
-            <a href={address('memories', '', { days: 'visit' })}>
-              <span class="new"></span>New since you were here {moment(lastVisit)}.
-            </a>
-          {/if}
-          {#if waiting}
-            <a href={address('review')}><mark>{count(waiting, 'is', 'are')} in doubt</mark></a>
-          {/if}
-        </p>
-      {/if}
-      <Filters counts={page.value?.counts} {isFiltered} />
-      {#if page.error?.status}<p class="error" role="alert">{page.error.message}</p>{/if}
-    </header>
-
-    <div class="rows" bind:this={scroller}>
-      {#if rows.length}
-        <div class="columns">
-          <input
-            type="checkbox"
-            aria-label="Select the whole page"
-            checked={isAllChosen}
-            onchange={() => choose(rows, !isAllChosen)}
-          />
-          <p aria-hidden="true">
-            <span>Memory</span><span>Trust and source</span><span>Stored by</span><span class="right">When</span>
+{#if isNewStore}<Start />{:else}
+  <div class={['split', { open: route.id }]}>
+    <section aria-label="List of memories">
+      <header class="top">
+        {#if !route.id}
+          <h1>What your assistants remember</h1>
+          <p class="lead">
+            {#if isAsking()}The best answers first, with the reasons.{:else if page.value}{count(
+                total,
+                'memory',
+                'memories',
+              )}
+              {isFiltered ? 'found' : 'in use'}.{/if}
+            {#if !isFiltered && rows.some(isNew)}
+              <a href={address('memories', '', { days: 'visit' })}>
+                <span class="new"></span>New since you were here {moment(lastVisit)}.
+              </a>
+            {/if}
+            {#if waiting && !isAsking()}
+              <a href={address('review')}><mark>{count(waiting, 'is', 'are')} in doubt</mark></a>
+            {/if}
           </p>
-        </div>
-        <ol>
-          {#each rows as memory, place (memory.id)}
-            {#if headings[place] !== headings[place - 1]}<li><h2>{headings[place]}</h2></li>{/if}
-            <Row {memory} isChosen={chosen.has(memory.id)} onchoose={(isRange) => toggle(place, isRange)} />
-          {/each}
-        </ol>
-      {:else if page.value}
-        <div class="empty">
-          {#if isFiltered || states.all}
+        {/if}
+        <Filters counts={page.value?.counts} {isFiltered} />
+        {#if page.error?.status}<p class="error" role="alert">{page.error.message}</p>{/if}
+      </header>
+
+      <div class="rows" bind:this={scroller}>
+        {#if isAsking()}<Recalled />
+        {:else if rows.length}
+          <div class="columns">
+            <input
+              type="checkbox"
+              aria-label="Select the whole page"
+              checked={isAllChosen}
+              onchange={() => choose(rows, !isAllChosen)}
+            />
+            <p aria-hidden="true">
+              <span>Memory</span><span>Trust and source</span><span>Stored by</span><span class="right">When</span>
+            </p>
+          </div>
+          <ol>
+            {#each rows as memory, place (memory.id)}
+              {#if headings[place] !== headings[place - 1]}<li><h2>{headings[place]}</h2></li>{/if}
+              <Row {memory} isChosen={chosen.has(memory.id)} onchoose={(isRange) => toggle(place, isRange)} />
+            {/each}
+          </ol>
+        {:else if page.value && (store.about || isFiltered)}
+          <div class="empty">
             <h2>No memories here</h2>
             <p>
               Try other words or fewer filters, or look at <a href={address('memories', '', { state: 'all' })}>
                 everything that was kept
               </a>.
             </p>
-          {:else}
-            <h2>Nothing is remembered yet</h2>
-            <p>Connect an assistant to <code>memoradb mcp</code> and tell it something. It appears here at once.</p>
-            <p>Any other data is in the <a href={address('console')}>console</a>.</p>
-          {/if}
-        </div>
+          </div>
+        {:else if !page.error}<Loading />
+        {/if}
+      </div>
+
+      {#if chosen.size}
+        <Selection
+          memories={[...chosen].map(([id, memory]) => rows.find((row) => row.id === id) ?? memory)}
+          clear={() => chosen.clear()}
+        />
       {/if}
-    </div>
+      <footer hidden={isAsking()}>
+        {#if rows.length}<span>{figure(skip + 1)} to {figure(skip + rows.length)} of {figure(total)}</span>{/if}
+        <Pages next={skip + LIMIT < total ? number + 1 : undefined} />
+        {#if chosen.size && isAllChosen && chosen.size < Math.min(total, SELECTED_MAX)}
+          <button onclick={chooseAll}>
+            Select {total > SELECTED_MAX ? 'the first' : 'all'}
+            {figure(Math.min(total, SELECTED_MAX))}
+          </button>
+        {/if}
+        <span class="space"></span>
+        {#if erasable}<button class="quiet" onclick={() => askToErase(erasable)}>Erase all of this…</button>{/if}
+        <Query text={page.value?.memql} />
+      </footer>
+    </section>
 
-    {#if chosen.size}
-      <Selection
-        memories={[...chosen].map(([id, memory]) => rows.find((row) => row.id === id) ?? memory)}
-        clear={() => chosen.clear()}
-      />
+    {#if route.id}
+      {#key route.id}
+        <Memory
+          id={route.id}
+          row={rows[position]}
+          place={position < 0 ? '' : `${figure(skip + position + 1)} of ${figure(total)}`}
+          {move}
+          {close}
+        />
+      {/key}
     {/if}
-    <footer>
-      {#if rows.length}<span>{figure(skip + 1)} to {figure(skip + rows.length)} of {figure(total)}</span>{/if}
-      <Pages next={skip + LIMIT < total ? number + 1 : undefined} />
-      <span class="space"></span>
-      {#if erasable}<button class="quiet" onclick={() => askToErase(erasable)}>Erase all of this…</button>{/if}
-      <Query text={page.value?.memql} />
-    </footer>
-  </section>
-
-  {#if route.id}
-    {#key route.id}
-      <Memory
-        id={route.id}
-        row={rows[position]}
-        place={position < 0 ? '' : `${figure(skip + position + 1)} of ${figure(total)}`}
-        {move}
-        {close}
-      />
-    {/key}
-  {/if}
-</div>
+  </div>
+{/if}
 
 <style>
   .split {
     --side: 24px;
-    --columns: minmax(0, 1fr) 140px 130px 68px;
+    --columns: minmax(0, 1fr) 160px 130px 68px;
     display: grid;
     grid-template: minmax(0, 1fr) / minmax(0, 1fr);
     height: 100%;
@@ -252,8 +276,9 @@
     font-weight: 650;
     color: var(--soft);
   }
-  footer {
+  footer:not([hidden]) {
     display: flex;
+    flex-wrap: wrap;
     gap: 6px;
     align-items: center;
     padding: 5px calc(var(--side) - 10px) 5px var(--side);

@@ -1,5 +1,6 @@
 <!-- @component One memory: its text, what can be done with it, and the evidence around it. -->
 <script lang="ts">
+  import Speaker from '../../lib/Speaker.svelte';
   import { call } from '../../lib/api';
   import Icon from '../../lib/Icon.svelte';
   import { keys } from '../../lib/keys.svelte';
@@ -118,7 +119,9 @@
         </p>
       {:else if rival && (memory.status === 'conflict' || rival.memory.status === 'conflict')}
         <p class="note waiting">
-          Another memory says something else: <q dir="auto">{rival.memory.content}</q>
+          Another memory says something else: <Speaker name={rival.memory.speaker} /><q dir="auto">
+            {rival.memory.content}
+          </q>
           <a href={address('review', id)}><b>Which one is true?</b></a>
         </p>
       {:else if memory.status === 'proposed'}
@@ -129,14 +132,14 @@
         <Editor {found} bind:draft={drafts[id]} />
       {:else}
         <p class={['text', { long: text.length >= 300, wrong: memory.status === 'retracted' }]}>
-          <Stored {text} limit={1000} />
+          <Speaker name={memory.speaker} /><Stored {text} limit={1000} />
         </p>
       {/if}
       <p class="lead">
         {#if details.distilled && memory.source === 'human_curation'}
           You corrected it after your language model had distilled it. Its trust is at most that of its messages.
         {:else if details.distilled}Your language model distilled it from the messages that it rests on.
-        {:else}{sourceWords(memory.source)[1]} <bdi>{who(memory.client)}</bdi> stored it.{/if}
+        {:else}{sourceWords(memory.source, memory.speaker)[1]} <bdi>{who(memory.client)}</bdi> stored it.{/if}
         {#if details.valid_to}Valid until {exact(details.valid_to)}.{/if}
       </p>
       <p class="line">
@@ -246,7 +249,7 @@
     line-height: 1.35;
     letter-spacing: -0.01em;
   }
-  .text :global(bdi) {
+  .text :global(.said) {
     display: block;
   }
   .long {

@@ -1,5 +1,6 @@
 <!-- @component The memories that are linked to one memory or worded like it, each with the reason. -->
 <script lang="ts">
+  import Speaker from '../../lib/Speaker.svelte';
   import { address, route } from '../../lib/route.svelte';
   import { when } from '../../lib/words';
   import { STATES, type Inspected } from './memory';
@@ -25,7 +26,7 @@
   {#each neighbours ?? [] as { memory, relation, incoming }}
     <li>
       <a href={address('memories', memory.id, route.params)}>
-        <span class="said" dir="auto">{memory.content}</span>
+        <span class="said" dir="auto"><Speaker name={memory.speaker} />{memory.content}</span>
         <small>
           {[reason(relation, incoming), STATES[memory.status], when(memory.at)].filter(Boolean).join(' · ')}
         </small>

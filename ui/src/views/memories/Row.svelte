@@ -1,10 +1,11 @@
 <!-- @component A memory in the list: one line if the list is wide, else the text above its details. -->
 <script lang="ts">
+  import Speaker from '../../lib/Speaker.svelte';
   import Icon from '../../lib/Icon.svelte';
   import { address, route } from '../../lib/route.svelte';
   import { exact, when } from '../../lib/words';
   import { drafts } from './drafts.svelte';
-  import { isCurrent, isWaiting, sourceWords, stateWords, who, type Listed } from './memory';
+  import { isCurrent, isWaiting, sourceWords, stateWords, TRUST, who, type Listed } from './memory';
   import Trust from './Trust.svelte';
   import { isNew } from './visit';
 
@@ -30,8 +31,9 @@
   <a id="row-{memory.id}" href={address('memories', memory.id, route.params)} aria-current={isOpen}>
     <span class="first">
       <span class="said" dir="auto">
-        {#if isNew(memory)}<span class="new" role="img" title="New"
-          ></span>{/if}{#each parts as part, place}{#if place % 2}<b>{part}</b>{:else}{part}{/if}{/each}
+        {#if isNew(memory)}<span class="new" role="img" title="New"></span>{/if}<Speaker
+          name={memory.speaker}
+        />{#each parts as part, place}{#if place % 2}<b>{part}</b>{:else}{part}{/if}{/each}
       </span>
       {#if drafts[memory.id]}<span class="tag">Unsaved edit</span>{/if}
       {#if memory.space}<bdi class="tag" title="Space">{memory.space}</bdi>{/if}
@@ -44,8 +46,15 @@
       {#if memory.pinned}<span role="img" title="Pinned"><Icon name="pin" /></span>{/if}
       {#if memory.locked}<span role="img" title="Locked"><Icon name="lock" /></span>{/if}
     </span>
-    <span class="detail"><Trust level={memory.trust} /> {sourceWords(memory.source)[0]}</span>
-    <span class="detail"><bdi>{who(memory.client)}</bdi></span>
+    <span class="detail">
+      <Trust level={memory.trust} />
+      {#if memory.source}{sourceWords(memory.source, memory.speaker)[0]}{:else}<span aria-hidden="true">
+          {TRUST[memory.trust]}
+        </span>{/if}
+    </span>
+    <span class="detail">
+      {#if memory.client}<bdi>{who(memory.client)}</bdi>{/if}
+    </span>
     <time datetime={memory.at} title={exact(memory.at)}>{when(memory.at)}</time>
   </a>
 </li>
@@ -107,7 +116,7 @@
   .tag,
   .detail {
     flex: none;
-    max-width: 140px;
+    max-width: 160px;
     overflow: hidden;
     text-overflow: ellipsis;
     white-space: nowrap;

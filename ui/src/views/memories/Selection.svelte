@@ -1,5 +1,6 @@
 <!-- @component What can be done with the selected memories, each as one change. -->
 <script lang="ts">
+  import Speaker from '../../lib/Speaker.svelte';
   import Icon from '../../lib/Icon.svelte';
   import { figure } from '../../lib/words';
   import { askToErase } from './erasing.svelte';
@@ -7,9 +8,10 @@
   import ProjectForm from './ProjectForm.svelte';
 
   let { memories, clear }: { memories: Listed[]; clear: () => void } = $props();
+  const MERGED_MAX = 100;
   let isMerging = $state(false);
   let isMoving = $state(false);
-  const canMerge = $derived(memories.length > 1 && memories.every(isCurrent));
+  const canMerge = $derived(memories.length > 1 && memories.length <= MERGED_MAX && memories.every(isCurrent));
 
   async function run(action: typeof merge, ordered = memories) {
     if (await action(ordered)) clear();
@@ -53,7 +55,7 @@
       {#each memories as kept (kept.id)}
         <li>
           <button onclick={() => run(merge, [kept, ...memories.filter(({ id }) => id !== kept.id)])}>
-            <bdi class="said">{kept.content}</bdi>
+            <Speaker name={kept.speaker} /><bdi class="said">{kept.content}</bdi>
           </button>
         </li>
       {/each}

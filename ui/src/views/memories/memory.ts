@@ -1,5 +1,6 @@
 // What the operations answer, the words for stored values, and the changes that the list and one memory share.
 
+import { call } from '../../lib/api';
 import { change, say } from '../../lib/changes.svelte';
 import { count } from '../../lib/words';
 
@@ -49,13 +50,13 @@ export interface Inspected {
 }
 
 const SOURCES: Record<string, [short: string, long: string]> = {
-  '': ['No source', 'No source was given.'],
-  user_input: ['You said it', 'You said it in a conversation.'],
-  llm_inference: ['It concluded', 'The assistant concluded it.'],
-  system_observation: ['It noticed', 'The assistant noticed it while working.'],
-  external_tool: ['It read it', 'The assistant read it in a text that somebody else wrote.'],
-  external_api: ['It looked it up', 'The assistant got it from another service.'],
-  computed: ['It computed', 'It was computed from other data.'],
+  '': ['Unknown source', 'No source was given.'],
+  user_input: ['Said by a person', 'A person said it in a conversation.'],
+  llm_inference: ['Concluded', 'The assistant concluded it.'],
+  system_observation: ['Noticed at work', 'The assistant noticed it while working.'],
+  external_tool: ['Somebody else’s text', 'The assistant read it in a text that somebody else wrote.'],
+  external_api: ['From a service', 'The assistant got it from another service.'],
+  computed: ['Computed', 'It was computed from other data.'],
   memory_transfer: ['Imported', 'It was imported from another memory.'],
   human_curation: ['You wrote it', 'You wrote it yourself.'],
 };
@@ -74,16 +75,34 @@ export const STATES: Record<string, string> = {
 };
 export const TRUST = ['', 'Very low trust', 'Low trust', 'Medium trust', 'High trust', 'Very high trust'];
 
-export const sourceWords = (source = '') => SOURCES[source] ?? [source, `Its source is “${source}”.`];
+export const sourceWords = (source = '', speaker?: string) =>
+  source === 'user_input' && speaker
+    ? [`${speaker} said it`, `${speaker} said it in a conversation.`]
+    : (SOURCES[source] ?? [source, `Its source is “${source}”.`]);
 export const stateWords = ({ hidden, status }: Listed) => (hidden ? STATES.hidden : (STATES[status] ?? status));
 export const who = (client?: string) => (client === 'window' ? 'You' : client || 'A program');
 export const isWaiting = ({ status }: Listed) => status === 'proposed' || status === 'conflict';
 export const isCurrent = (memory: Listed) => memory.status === 'active' || isWaiting(memory);
 
+/** A sentence on the decisions and conclusions that rest on a memory which has just changed, if there are any. */
+export async function affected({ id, space }: Listed): Promise<string> {
+  type Impact = { memories?: Listed[] };
+  const { memories = [] } = await call<Impact>('impact', { id, space, limit: 1000 }).catch((): Impact => ({}));
+  const resting = memories.filter(isCurrent);
+  if (!resting.length) return '';
+  const { content } = resting[0];
+  const first = `“${content.slice(0, 80)}${content.length > 80 ? '…' : ''}”`;
+  return ` ${count(resting.length, 'memory rests', 'memories rest')} on it and may be stale${resting.length > 1 ? ', such as' : ':'} ${first}`;
+}
+
 function apply(operation: string, memories: Listed[], inputs: object, done: string, effect = '') {
   const ids = memories.map(({ id }) => id);
   const summary = ids.length > 1 ? `${done}: ${count(ids.length, 'memory', 'memories')}.` : `${done}. ${effect}`;
-  return change(operation, { ids, reason: 'Decided in the window', ...inputs }, summary);
+  return change(operation, { ids, reason: 'Decided in the window', ...inputs }, async () =>
+    'mode' in inputs && inputs.mode === 'retract' && ids.length === 1
+      ? summary + (await affected(memories[0]))
+      : summary,
+  );
 }
 
 const unlessLocked: typeof apply = async (operation, memories, ...rest) => {

@@ -1,5 +1,6 @@
 <!-- @component The memories reached from `via`, each followed by those reached from it. -->
 <script lang="ts">
+  import Speaker from '../../lib/Speaker.svelte';
   import { address, route } from '../../lib/route.svelte';
   import { sourceWords, STATES, TRUST } from '../memories/memory';
   import Trust from '../memories/Trust.svelte';
@@ -20,7 +21,7 @@
 <ul aria-label={label}>
   {#each memories.filter((memory) => memory.via === via) as memory (memory.id)}
     <li>
-      <a class="said" href={link(memory.id)}><bdi>{memory.content}</bdi></a>
+      <Speaker id={memory.id} /><a class="said" href={link(memory.id)}><bdi>{memory.content}</bdi></a>
       <small>
         <span>
           <Trust level={memory.trust} />

@@ -1,5 +1,7 @@
 <!-- @component The decisions that rest on something that no longer holds. -->
 <script lang="ts">
+  import Loading from '../../lib/Loading.svelte';
+  import Speaker from '../../lib/Speaker.svelte';
   import { call } from '../../lib/api';
   import { change } from '../../lib/changes.svelte';
   import { load } from '../../lib/load.svelte';
@@ -23,7 +25,7 @@
   <div class="decisions">
     {#each decisions.slice(0, limit) as { id, content, at, because = [] } (id)}
       <article>
-        <h2 class="said"><bdi>{content}</bdi></h2>
+        <h2 class="said"><Speaker {id} /><bdi>{content}</bdi></h2>
         <small>Dated {date(at)}, resting on</small>
         <Path memories={because} />
         <p>
@@ -40,6 +42,7 @@
     <h1>No decision is stale</h1>
     <p>A decision appears here when a memory that it rests on is corrected, replaced or marked wrong, or expires.</p>
   </div>
+{:else if !stale.error}<Loading />
 {/if}
 
 <style>

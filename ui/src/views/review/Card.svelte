@@ -1,5 +1,6 @@
 <!-- @component One memory of a case, with the evidence for deciding on it. -->
 <script lang="ts">
+  import Speaker from '../../lib/Speaker.svelte';
   import type { Snippet } from 'svelte';
   import Diff from '../../lib/Diff.svelte';
   import Stored from '../../lib/Stored.svelte';
@@ -28,13 +29,13 @@
     <Editor found={whole.value} bind:draft={drafts[id]} />
   {:else}
     <p class={{ long: text.length > 200 }} dir="auto">
-      {#if other && isPlain}<Diff before={other.content} after={text} only="new" />
+      <Speaker name={memory.speaker} />{#if other && isPlain}<Diff before={other.content} after={text} only="new" />
       {:else}<Stored {text} limit={1000} />{/if}
     </p>
   {/if}
   <dl>
     <dt>Source</dt>
-    <dd>{sourceWords(memory.source)[0]} · {TRUST[memory.trust]}{memory.locked ? ' · Locked' : ''}</dd>
+    <dd>{sourceWords(memory.source, memory.speaker)[0]} · {TRUST[memory.trust]}{memory.locked ? ' · Locked' : ''}</dd>
     <dt>Stored</dt>
     <dd>
       <a href={address('memories', id)}><bdi>{who(memory.client)}</bdi> {moment(memory.at)}</a>

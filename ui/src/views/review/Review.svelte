@@ -1,5 +1,7 @@
 <!-- @component What waits for a decision, one case at a time. -->
 <script lang="ts">
+  import Loading from '../../lib/Loading.svelte';
+  import Speaker from '../../lib/Speaker.svelte';
   import { untrack } from 'svelte';
   import Query from '../../lib/Query.svelte';
   import { call } from '../../lib/api';
@@ -91,7 +93,7 @@
         <li>
           <a href={address('review', newer(one).id, route.params)} aria-current={one === current}>
             <small>{KINDS[one.kind].label}</small>
-            <bdi class="said">{newer(one).content}</bdi>
+            <bdi class="said"><Speaker name={newer(one).speaker} />{newer(one).content}</bdi>
           </a>
         </li>
       {/each}
@@ -109,6 +111,7 @@
     {@render links()}
     <Query text={review.value.memql} />
   </div>
+{:else if !review.error}<Loading />
 {/if}
 
 <style>

@@ -1,4 +1,5 @@
 <script lang="ts">
+  import Loading from '../../lib/Loading.svelte';
   import { call } from '../../lib/api';
   import { keys } from '../../lib/keys.svelte';
   import { load } from '../../lib/load.svelte';
@@ -13,6 +14,7 @@
   interface Timeline {
     conversations?: Conversation[];
     weeks: Record<string, number>;
+    periods?: Record<string, number>;
     memql: string;
   }
 
@@ -29,7 +31,10 @@
 <header class="top">
   <h1>Day by day</h1>
   <p class="lead">Every conversation that left something behind, newest first.</p>
-  {#if timeline.value}<Weeks weeks={timeline.value.weeks} shown={start[0] ?? conversations[0]?.day} />{/if}
+  {#if timeline.value}<Weeks
+      weeks={timeline.value.periods ?? timeline.value.weeks}
+      shown={start[0] ?? conversations[0]?.day}
+    />{/if}
   <div class="filters">
     <label>
       Go to
@@ -62,6 +67,7 @@
     <span class="space"></span>
     <Query text={timeline.value.memql} />
   </footer>
+{:else if !timeline.error}<Loading />
 {/if}
 
 <style>

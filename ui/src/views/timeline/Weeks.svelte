@@ -1,4 +1,4 @@
-<!-- @component A bar for each week of the last year, which leads there. `weeks` has the counts by last day. -->
+<!-- @component A bar for each week, or longer period, which leads there. `weeks` has the counts by last day. -->
 <script lang="ts">
   import { go } from '../../lib/route.svelte';
   import { count, day } from '../../lib/words';
@@ -6,6 +6,7 @@
   let { weeks, shown = '' }: { weeks: Record<string, number>; shown?: string } = $props();
   const month = new Intl.DateTimeFormat('en-GB', { month: 'short', timeZone: 'UTC' });
   const days = $derived(Object.keys(weeks).sort());
+  const isYears = $derived(Date.parse(days.at(-1)!) - Date.parse(days[0]) > 366 * 864e5);
   const highest = $derived(Math.max(1, ...Object.values(weeks)));
   const current = $derived(Math.min(days.filter((last) => !shown || last < shown).length, days.length - 1));
 </script>
@@ -13,7 +14,11 @@
 <div class="weeks">
   {#each days as last, i}
     <div class={{ current: i === current }} style:height="{Math.sqrt(weeks[last] / highest) * 100}%" aria-hidden="true">
-      {#if i && i < days.length - 2 && last.slice(0, 7) !== days[i - 1].slice(0, 7)}
+      {#if isYears}
+        {#if i % 10 === 0 && i < days.length - 6}<small>
+            {month.format(Date.parse(last))}&nbsp;{last.slice(0, 4)}
+          </small>{/if}
+      {:else if i && i < days.length - 2 && last.slice(0, 7) !== days[i - 1].slice(0, 7)}
         <small class={{ odd: Number(last.slice(5, 7)) % 2 }}>{month.format(Date.parse(last))}</small>
       {/if}
     </div>

@@ -1,11 +1,10 @@
-<!-- @component The number of waiting memories, for the menu. -->
+<!-- @component The number of things that wait on a page, for the menu. -->
 <script lang="ts">
-  import { call } from '../../lib/api';
-  import { load } from '../../lib/load.svelte';
-  import type { Review } from './cases';
+  import { load } from './lib/load.svelte';
 
-  const review = load(() => call<Review>('review', { limit: 0 }));
-  const total = $derived(review.value?.total);
+  let { read }: { read: () => Promise<number | undefined> } = $props();
+  const counted = load(() => read());
+  const total = $derived(counted.value);
 </script>
 
 {#if total}<b>{total > 99 ? '99+' : total} <span class="hidden">waiting</span></b>{/if}

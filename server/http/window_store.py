@@ -1,0 +1,136 @@
+"""The window's requests that are no memory operations: what the store is, uploads, the sample, speakers and words."""
+
+from __future__ import annotations
+
+import json
+import os
+import re
+from collections import Counter
+from functools import partial
+from hashlib import blake2b
+from pathlib import Path, PureWindowsPath
+from tempfile import TemporaryDirectory
+from typing import Any, Final
+
+import msgspec
+
+from memoradb.core.caller import Action
+from memoradb.core.errors import ArgumentError
+from memoradb.memory.recall.everyday import COMMON, FILLER
+from memoradb.memory.reminding import CAPTURED
+from memoradb.memory.schema import CURRENT
+from memoradb.result import Result
+from memoradb.storage.text.stop_words import STOP_LISTS
+
+from ..request import Request
+from ..session import Access
+from .window import WindowHandler
+
+SAMPLE_SPACE: Final = "sample"
+"""The sample has a space of its own, so that no assistant takes it for the user's memories."""
+UNTAGGED_MAX: Final = 2_000
+"""The newest memories without a topic whose words are counted."""
+WORDS_MAX: Final = 40
+NAME_BYTES_MAX: Final = 200
+
+_SPEAKERS: Final = (
+    "UNWIND $ids AS id MATCH (m:Memory {id: id}) WHERE m.speaker IS NOT NULL RETURN id, toString(m.speaker)"
+)
+_UNTAGGED: Final = f"""\
+MATCH (m:Memory) WHERE m.status IN {list(CURRENT)} AND NOT EXISTS {{ (m)-[:ABOUT]->(t) WHERE t.name <> '{CAPTURED}' }}
+WITH m ORDER BY id(m) DESC LIMIT {UNTAGGED_MAX} RETURN left(toStringOrNull(m.content), 1000)"""
+
+
+class StoreHandler(WindowHandler):
+    """POST ``api/store/ACTION``."""
+
+    async def post(self, action: str) -> None:
+        session = self.session
+        session.is_background = action != "sample"
+        if action == "speakers":
+            ids = (await self.body()).get("ids")
+            self.answer(dict((await session.run(Request(_SPEAKERS, {"ids": ids}), Result)).rows))
+        else:
+            self.answer(await session.perform({"about": _about, "words": _words, "sample": _sample}[action]))
+
+
+def _about(access: Access) -> dict[str, Any]:
+    session = access.session
+    path = session.database.storage.path
+    return {
+        "name": session.database_name or (Path(path).name if path else "In memory"),
+        "path": str(path) if path and session.may(Action.ADMINISTER) else None,
+        "home": session.spaces and session.spaces.home,
+        "writes": session.may(Action.WRITE),
+        "administers": session.may(Action.ADMINISTER),
+        "has_memories": bool(access.execute("MATCH (m:Memory) RETURN 1 LIMIT 1").rows),
+        "has_graph": bool(access.execute("MATCH (n) RETURN 1 LIMIT 1").rows),
+    }
+
+
+def _words(access: Access) -> list[tuple[str, int]]:
+    """Return the words that most memories without a topic share, each with their number."""
+    texts = (text or "" for (text,) in access.execute(_UNTAGGED).rows)
+    counts = Counter(word for text in texts for word in dict.fromkeys(re.findall(r"[^\W\d_]{4,30}", text.lower())))
+    plain = {*" ".join([*STOP_LISTS.values(), COMMON, FILLER]).split()}
+    telling = (
+        (word, count)
+        for word, count in counts.most_common()
+        if count > 1 and plain.isdisjoint((word, re.sub("(s|ed|ing|ly)$", "", word), re.sub("(ed|ing)$", "e", word)))
+    )
+    return list(telling)[:WORDS_MAX]
+
+
+def _sample(access: Access) -> str:
+    from memoradb.sample import memories
+
+    # It is stored under the names of made-up clients, which no statement of a caller with a token can do.
+    access.session.authorize(Action.ADMINISTER, Request())
+    database = access.session.database.restricted(SAMPLE_SPACE)
+    if not database.execute("MATCH (m:Memory) RETURN 1 LIMIT 1").rows:
+        memories.load(database)
+    return SAMPLE_SPACE
+
+
+class ImportHandler(WindowHandler):
+    """POST ``api/import?name=FILE``: import the body, in statements with the caller's rights, and report on it."""
+
+    async def post(self) -> None:
+        self.session.authorize(Action.WRITE, Request())
+        given = {
+            name: self.get_query_argument(name, "") for name in ("name", "modified", "space", "project", "me", "dates")
+        }
+        # Each statement has the server's time limit. All of them together may take longer.
+        await self.send_json(await self.session.perform(partial(_import, self.upload(), given), is_capped=False))
+
+
+def _import(upload: Any, given: dict[str, str], access: Access) -> dict[str, Any]:
+    from memoradb.exchange import formats, importing, note_files, sealed
+    from memoradb.exchange.formats.documents import Reading
+    from memoradb.exchange.formats.written_times import ORDERS
+
+    name, content = PureWindowsPath(given["name"]).name, upload.take()
+    if not name.strip(".") or "\0" in name or len(name.encode()) > NAME_BYTES_MAX:
+        raise ArgumentError(f"The file needs a name of up to {NAME_BYTES_MAX} bytes.")
+    if given["dates"] and given["dates"] not in ORDERS:
+        raise ArgumentError(f"`dates` is one of {', '.join(ORDERS)}.")
+    reading = Reading(
+        space=given["space"] or None,
+        project=given["project"] or None,
+        me=(given["me"],) if given["me"] else (),
+        dates=given["dates"] or None,
+        # With its content in the path, a file never counts as a revision of another one of the same name.
+        uploaded_as=f"/upload/{blake2b(content, digest_size=6).hexdigest()}/{name}",
+    )
+    with TemporaryDirectory(prefix="memoradb-") as folder:
+        path = Path(folder, name)
+        path.write_bytes(content)
+        if re.fullmatch("[0-9]{1,10}", given["modified"]):  # notes are dated by it
+            os.utime(path, (int(given["modified"]), int(given["modified"])))
+        if sealed.is_sealed(path):
+            raise ArgumentError("This export is encrypted. Import it with `memoradb memory import --key-file`.")
+        importing.Import(access, reading, lambda *_: None).run(path)
+    for unmet in {*reading.me} - reading.met:
+        reading.report.warnings.add("names of yours that no speaker has", unmet)
+    report = json.loads(json.dumps(vars(reading.report), default=msgspec.structs.asdict))
+    return report | {"formats": [*formats.NAMES, *note_files.FORMAT_NAMES]}

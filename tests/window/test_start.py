@@ -1,0 +1,93 @@
+"""Filling a store from the window: the empty page, adding, uploads and the sample."""
+
+import json
+import subprocess
+from urllib.parse import urlencode
+
+import pytest
+from playwright.sync_api import expect
+
+from memoradb.server.app import running
+from memoradb.server.config import ServerConfig
+from memoradb.server.tokens import add_token
+from tests.ports import free_port
+from tests.window.test_access import Visitor
+
+pytestmark = pytest.mark.slow
+
+CHAT = "21/03/2025, 10:00 - Ada: The kiln is hot\n21/03/2025, 10:01 - Bo: Mind the kiln door\n"
+
+
+def upload(visitor: Visitor, name: str, body: dict, **options: str):
+    answer = visitor.ask(f"api/import?{urlencode({'name': name, **options})}", body)
+    return answer.status, json.loads(answer.body)
+
+
+def test_an_empty_store_is_filled_by_hand_and_from_a_file(db, window, axe) -> None:
+    page = window()
+    expect(page.get_by_role("button", name="Load the sample")).to_be_visible()
+    axe(page)
+    page.get_by_role("button", name="Write a memory").click()
+    page.get_by_label("What to remember").fill("I fire on Fridays")
+    page.get_by_label("Project").fill("pottery")
+    page.get_by_role("button", name="Remember").click()
+    expect(page.get_by_role("link", name="I fire on Fridays")).to_contain_text("You wrote it")
+    assert db.memory.browse(project="pottery").total == 1
+
+    page.get_by_role("button", name="Import a file").click()
+    dialog = page.get_by_role("dialog")
+    for name, text, report in (
+        ("chat.txt", CHAT, "2 memories added."),
+        ("chat.txt", CHAT, "2 already there."),
+        ("note.md", "Glaze needs a day to dry.", "1 memory added."),
+        ("note.md", "Clay keeps in a bag.", "1 memory added. Read notes"),
+        ("odd.json", '{"a": 1}', "Failed: files in no known format"),
+    ):
+        page.get_by_label("File", exact=True).set_input_files({"name": name, "mimeType": "", "buffer": text.encode()})
+        dialog.get_by_role("button", name="Import").click()
+        expect(dialog).to_contain_text(report)
+    axe(page)
+    page.keyboard.press("Escape")
+    assert (db.memory.browse().total, db.memory.review().total) == (5, 0)
+    page.get_by_label("Speaker").select_option("Bo")
+    expect(page.get_by_role("link", name="kiln")).to_have_count(1)
+    for view in ("Memories", "Timeline", "Activity"):
+        page.get_by_role("link", name=view, exact=True).click()
+        expect(page.get_by_role("main")).to_contain_text("Bo: Mind the kiln door")
+    page.get_by_role("link", name="Topics").click()
+    expect(page.get_by_role("link", name="kiln 2")).to_be_visible()
+
+
+def test_a_store_without_memories_opens_on_its_graph(db, window) -> None:
+    db.execute("CREATE (:Person {name: 'Ada'})-[:KNOWS]->(:Person {name: 'Bo'})")
+    page = window()
+    expect(page.get_by_role("button", name="Graph", exact=True)).to_have_attribute("aria-pressed", "true")
+    page.get_by_role("link", name="Memories").click()
+    expect(page.get_by_text("Nothing is remembered yet")).to_be_visible()
+
+
+def test_an_upload_keeps_the_limits_of_its_caller(db, built) -> None:
+    tokens, note = db.storage.path, {"content": "The kiln is hot"}
+    secrets = add_token(tokens, "reader", read_only=True), add_token(tokens, "ada", spaces=("ada",))
+    config = ServerConfig(http_port=free_port(), wire_port=0, mcp_port=0, grace_seconds=0)
+    db.memory.store("Bo's own words", speaker="Bo", space="bo")
+    with running(db, config):
+        reader, ada = (Visitor(f"http://127.0.0.1:{config.http_port}/?token={secret}") for secret in secrets)
+        assert upload(reader, "a.json", note)[0] == 400
+        assert not upload(ada, "a.json", note, space="bo")[1].get("memories", {}).get("added")
+        assert upload(ada, "../../a.json", note)[1]["memories"]["added"] == 1
+        assert [upload(ada, name, note)[0] for name in ("", "..", "a" * 300)] == [400] * 3
+        assert [one.ask("api/store/sample", {}).status >= 400 for one in (reader, ada)] == [True, True]
+        ids = [one.id for one in db.memory.browse().memories]
+        assert json.loads(ada.ask("api/store/speakers", {"ids": ids}).body) == {}
+        assert json.loads(ada.ask("api/store/about", {}).body)["path"] is None
+    assert db.memory.browse().counts["space"] == {"ada": 1, "bo": 1}
+
+
+def test_an_uploaded_session_learns_nothing_of_the_servers_folders(db, built, link, tmp_path) -> None:
+    subprocess.run(["git", "init", "-q", tmp_path / "work"], check=True)
+    subprocess.run(["git", "-C", tmp_path / "work", "remote", "add", "origin", "git@example.com:a/private"], check=True)
+    line = {"type": "user", "uuid": "u", "parentUuid": None, "sessionId": "s", "cwd": str(tmp_path / "work")}
+    line |= {"gitBranch": "main", "message": {"role": "user", "content": "Why does the kiln test fail?"}}
+    assert upload(Visitor(link), "s.jsonl", line)[1]["memories"]["added"] == 1
+    assert db.memory.browse().memories[0].project == str(tmp_path / "work")

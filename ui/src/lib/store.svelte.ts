@@ -1,0 +1,29 @@
+// What the open store is, and which of the dialogs that every page offers is open.
+
+import { post } from './api';
+import { route } from './route.svelte';
+
+export interface About {
+  name: string;
+  path?: string;
+  /** The space that a restricted caller writes to. */
+  home?: string;
+  writes: boolean;
+  administers: boolean;
+  has_memories: boolean;
+  has_graph: boolean;
+}
+
+/** Stands for a missing value, because the address drops empty ones. */
+export const NONE = '-';
+
+export const store = $state({
+  about: undefined as About | undefined,
+  dialog: '' as '' | 'add' | 'pin' | 'import' | 'connect' | 'palette',
+});
+
+export const askStore = async <Answer>(action: string, inputs: object = {}): Promise<Answer> =>
+  JSON.parse(await post(`store/${action}`, JSON.stringify(inputs)));
+
+/** A filter in the address: undefined if it is not set, and empty for the memories without such a value. */
+export const chosen = (name: string) => (route.params[name] === NONE ? '' : route.params[name]);

@@ -1,0 +1,66 @@
+<!-- @component One memory of the briefing, to change or to leave out. -->
+<script lang="ts">
+  import { call } from '../../lib/api';
+  import { change } from '../../lib/changes.svelte';
+  import { load } from '../../lib/load.svelte';
+  import { address } from '../../lib/route.svelte';
+  import Speaker from '../../lib/Speaker.svelte';
+  import Stored from '../../lib/Stored.svelte';
+  import { drafts } from '../memories/drafts.svelte';
+  import Editor from '../memories/Editor.svelte';
+  import { archive, togglePin, type Inspected } from '../memories/memory';
+
+  /** Only memories of a higher importance are repeated in every session. */
+  const MINOR = 2;
+  let { id }: { id: string } = $props();
+  const inspected = load(() => call<Inspected>('inspect', { id }));
+  const found = $derived(inspected.value);
+
+  function edit({ text, details }: Inspected) {
+    const base = { text, object: details?.object };
+    drafts[id] = { base, ...base, reason: '' };
+  }
+
+  function leaveOut({ memory: { version: expected, locked } }: Inspected) {
+    const inputs = { id, importance: MINOR, expected, locked: locked || null, reason: 'Left out of the briefing' };
+    change('update', inputs, 'Left out, as less important. Recall still finds it.');
+  }
+</script>
+
+<li>
+  {#if found && drafts[id]}
+    <Editor {found} bind:draft={drafts[id]} />
+  {:else if found}
+    <p><Speaker name={found.memory.speaker} /><Stored text={found.text} limit={600} /></p>
+    <div class="filters">
+      <button class="quiet" onclick={() => edit(found)}>Change</button>
+      {#if found.memory.pinned}<button class="quiet" onclick={() => togglePin([found.memory])}>Unpin</button>
+      {:else if found.session?.startsWith('captured:')}
+        <button class="quiet" onclick={() => archive([found.memory])}>Put away</button>
+      {:else}<button class="quiet" onclick={() => leaveOut(found)}>Leave out</button>{/if}
+      <a class="lead" href={address('memories', id)}>Open</a>
+    </div>
+  {/if}
+</li>
+
+<style>
+  li {
+    min-height: 70px;
+    padding-top: 10px;
+    border-top: 1px solid var(--line);
+  }
+  p {
+    font-size: 16px;
+  }
+  div {
+    padding: 0 0 4px;
+    margin-left: -11px;
+    font-size: 13px;
+  }
+  a:not(:hover) {
+    text-decoration: none;
+  }
+  a {
+    padding: 6px 10px;
+  }
+</style>

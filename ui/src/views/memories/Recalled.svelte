@@ -1,0 +1,78 @@
+<!-- @component What `recall` gives an assistant for the search, in its order and with its reasons. -->
+<script lang="ts">
+  import { call } from '../../lib/api';
+  import { load } from '../../lib/load.svelte';
+  import Loading from '../../lib/Loading.svelte';
+  import { address, route } from '../../lib/route.svelte';
+  import Speaker from '../../lib/Speaker.svelte';
+  import { chosen } from '../../lib/store.svelte';
+  import Stored from '../../lib/Stored.svelte';
+  import { when } from '../../lib/words';
+
+  type Found = Record<'id' | 'content' | 'why', string> & { fit: number; at?: string; speaker?: string };
+
+  const FIT_MIN = 0.3;
+  const recalled = load(() =>
+    call<{ memories?: Found[] }>('recall', {
+      question: route.params.q,
+      space: chosen('space'),
+      speaker: chosen('speaker') || undefined,
+      current_project: chosen('project') || undefined,
+    }),
+  );
+  const found = $derived(recalled.value?.memories ?? []);
+</script>
+
+{#if recalled.error?.status}<p class="error" role="alert">{recalled.error.message}</p>
+{:else if found.length}
+  <p class="lead fit">
+    The store fits this question to {Math.round(found[0].fit * 100)}%.
+    {#if found[0].fit < FIT_MIN}An assistant is told that probably nothing is known.{/if}
+  </p>
+  <ol aria-label="What an assistant would get">
+    {#each found as { id, content, why, at, speaker }}
+      <li class={{ on: id === route.id }}>
+        <a href={address('memories', id, route.params)}>
+          <Speaker name={speaker} /><Stored text={content} limit={Infinity} />
+        </a>
+        <p class="lead">
+          {when(at)}{#if why}{' · '}<bdi>{why}</bdi>{/if}
+        </p>
+      </li>
+    {/each}
+  </ol>
+{:else if recalled.value}
+  <div class="empty">
+    <h2>An assistant would get nothing</h2>
+    <p>It looks in one space, and without an embedding model it needs a word in common.</p>
+  </div>
+{:else}<Loading />{/if}
+
+<style>
+  p {
+    font-size: 13px;
+    overflow-wrap: anywhere;
+  }
+  .fit,
+  li {
+    padding: 9px var(--side);
+    border-bottom: 1px solid var(--line);
+  }
+  li {
+    position: relative;
+    padding-left: calc(var(--side) + 27px);
+    counter-increment: place;
+  }
+  li::before {
+    content: counter(place);
+    position: absolute;
+    left: var(--side);
+    color: var(--soft);
+  }
+  a {
+    font-size: 15px;
+  }
+  a:not(:hover) {
+    text-decoration: none;
+  }
+</style>
