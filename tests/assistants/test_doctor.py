@@ -5,6 +5,7 @@ import signal
 import subprocess
 import sys
 
+import mcp.client.stdio  # noqa: F401 - it keeps the sys.stderr of its import, which must not be a command's stand-in
 import pytest
 
 import memoradb
