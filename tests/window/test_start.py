@@ -58,6 +58,20 @@ def test_an_empty_store_is_filled_by_hand_and_from_a_file(db, window, axe) -> No
     expect(page.get_by_role("link", name="kiln 2")).to_be_visible()
 
 
+def test_the_sample_keeps_to_its_space_and_is_erased_in_one_step(db, window) -> None:
+    page = window()
+    page.get_by_role("button", name="Load the sample").click()
+    expect(page.get_by_role("banner")).to_contain_text("Space sample")
+    page.get_by_role("link", name="Briefing").click()
+    expect(page.locator("pre")).to_contain_text("made-up person")
+    assert db.memory.briefing().text == ""
+    page.get_by_role("link", name="Memories", exact=True).click()
+    page.get_by_role("button", name="Erase all of this").click()
+    page.get_by_role("button", name="Erase, with no undo").click()
+    expect(page.get_by_role("heading", name="Erased")).to_be_visible()
+    assert db.memory.browse(state="all").total == 0
+
+
 def test_a_store_without_memories_opens_on_its_graph(db, window) -> None:
     db.execute("CREATE (:Person {name: 'Ada'})-[:KNOWS]->(:Person {name: 'Bo'})")
     page = window()

@@ -3,10 +3,13 @@
   import { call } from './lib/api';
   import Icon from './lib/Icon.svelte';
   import { address } from './lib/route.svelte';
+  import { chosen } from './lib/store.svelte';
   import { views } from './views';
 
   let { current, onhelp }: { current: string; onhelp: () => void } = $props();
 
+  /** The pages that stay in the chosen space. */
+  const BY_SPACE = ['memories', 'briefing', 'facts'];
   const COUNTS: Record<string, () => Promise<number | undefined>> = {
     review: async () => (await call<{ total: number }>('review', { limit: 0 })).total,
     stale: async () =>
@@ -20,7 +23,7 @@
     {#each views as { name, label, key }}
       <li>
         <a
-          href={address(name)}
+          href={address(name, '', BY_SPACE.includes(name) ? { space: chosen('space') } : {})}
           title="{label} (G {key.toUpperCase()})"
           aria-current={current === name ? 'page' : undefined}
         >

@@ -16,7 +16,7 @@
   <p>
     <b title="The store {about?.path ?? ''}"><bdi>{about?.name}</bdi></b>
     <span><bdi>{space ? `Space ${space}` : space === '' ? 'Default space' : unnamed}</bdi></span>
-    <span>
+    <span class={{ unset: project === undefined }}>
       <bdi>
         {project ? `Project ${project}` : project === '' || route.view === 'briefing' ? 'No project' : 'All projects'}
       </bdi>
@@ -67,6 +67,7 @@
     div {
       padding-inline: 16px 6px;
     }
+    .unset,
     button span {
       display: none;
     }

@@ -210,7 +210,7 @@
 <style>
   .split {
     --side: 24px;
-    --columns: minmax(0, 1fr) 160px 130px 68px;
+    --columns: minmax(0, 1fr) 176px 130px 68px;
     display: grid;
     grid-template: minmax(0, 1fr) / minmax(0, 1fr);
     height: 100%;

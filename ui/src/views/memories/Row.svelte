@@ -116,7 +116,7 @@
   .tag,
   .detail {
     flex: none;
-    max-width: 160px;
+    max-width: 176px;
     overflow: hidden;
     text-overflow: ellipsis;
     white-space: nowrap;
