@@ -50,6 +50,7 @@ QUERIES: Final = {
 OTHERS: Final = {
     "point": ("point", ["insert of one node, durable"]),
     "assistants-latency": ("assistants --only latency", ["hook, p50, 10,000 memories", "hook, p99, 10,000 memories"]),
+    "assistants-terminal": ("assistants --only terminal", ["memoradb --help", "memoradb memory recall, store held"]),
     "storage": ("storage --only purge", ["purge of one of 20,000 memories, without the vector graph"]),
 }
 """By the name of their results: a benchmark's arguments, and the rows to show."""
