@@ -4,6 +4,7 @@ import csv
 import json
 from concurrent.futures import ThreadPoolExecutor
 
+import mcp.server  # noqa: F401 - or the client and the server would import its circular modules in two threads at once
 import pytest
 from playwright.sync_api import expect
 
@@ -28,7 +29,7 @@ def test_a_person_finds_out_why_an_answer_was_wrong_and_mends_it(db, context, ax
             return pool.submit(talk, f"http://127.0.0.1:{config.mcp_port}/mcp", work).result()
 
     def answer() -> str:
-        reply = assistant(lambda mcp: mcp.call_tool("recall_memories", {"question": QUESTION}))
+        reply = assistant(lambda tools: tools.call_tool("recall_memories", {"question": QUESTION}))
         return reply.structured_content["memories"][0]["content"]
 
     id = client(db, "Mail").store(WRONG).id
@@ -52,8 +53,8 @@ def test_a_person_finds_out_why_an_answer_was_wrong_and_mends_it(db, context, ax
         expect(asked).to_contain_text(f"Now it would be given: {RIGHT}")
         assert answer() == RIGHT
 
-        assistant(lambda mcp: mcp.call_tool("query", {"query": "MATCH (m:Memory) RETURN m"}))
-        assistant(lambda mcp: mcp.read_resource(f"memoradb://memories/{id}"))
+        assistant(lambda tools: tools.call_tool("query", {"query": "MATCH (m:Memory) RETURN m"}))
+        assistant(lambda tools: tools.read_resource(f"memoradb://memories/{id}"))
         page.evaluate("""fetch('api/memory/recall', {method: 'POST', body: '{"question": "ferry"}'})""")
         assert [q.operation for q in db.memory.questions(memory=id)] == ["resource", "query", "recall", "recall"]
         axe(page)
