@@ -102,7 +102,8 @@ def erase(
     for number, why, written in choice.past.reasons if call.context.caller.spaces is None else ():
         if gone.isdisjoint(written) and choice.matches([why]):
             notes.append(f"The reason of transaction {number} keeps the text until a memory that it changed is erased.")
-    if not (dry_run or gone or others.total()):
+    is_whole_space = not (ids or words)  # a user who said nothing yet can still close their account
+    if not (dry_run or gone or others.total() or is_whole_space):
         raise ArgumentError("Nothing matches the selection, so nothing was erased.", hint=" ".join(notes[1:]) or None)
 
     def listed(whys: dict[Node, str]) -> list[Affected]:
@@ -114,6 +115,6 @@ def erase(
 
     going, related = listed(choice.going), listed(choice.related())
     erasure = remove(call, choice, reason) if gone and not dry_run else None
-    if not (gone or dry_run):  # no purge follows that would do this
+    if others.total() and not (gone or dry_run):  # no purge follows that would do this
         cast("QuestionLog", call.layer.seen_by(None).question_log).blank()
     return Erasure(erasure, len(memories), going, +others, related, notes)

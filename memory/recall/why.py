@@ -36,13 +36,13 @@ def why(
     >>> why(["charity", "race"], "Ann", {"text": 1.0, "speaker": 1.0, "session": 0.8, "time": 1.0})
     'says "charity", "race"; said by Ann; its session is about this; names a time'
     >>> why([], None, {"text": 0.4})
-    'stands beside what says it'
+    'was said next to a match'
     >>> why(["allergic"], None, {"text": 0.5, "link": 1.0}, [("Ines is my sister", "Ines")])
     'says "allergic"; reached from "Ines is my sister" through Ines'
     """
     reasons = ['says "' + '", "'.join(words) + '"'] if words else []
     if not words and shares.get("text"):
-        reasons.append("stands beside what says it")
+        reasons.append("was said next to a match")
     if speaker is not None:
         reasons.append(f"said by {speaker}")
     if way:

@@ -129,8 +129,14 @@ MEMORY_SECTIONS: Final = {
     },
 }
 
-MEMORY_ALIASES: Final = {"remember": "store", "search": "recall", "find": "recall", "list": "recent", "show": "get"}
-ALIASES: Final = {
-    alias: f"memory {name}"
-    for alias, name in (MEMORY_ALIASES | {"add": "store", "store": "store", "recall": "recall"}).items()
+MEMORY_ALIASES: Final = {
+    "remember": "store",
+    "search": "recall",
+    "find": "recall",
+    "list": "recent",
+    "show": "get",
+    "correct": "update",
+    "stats": "statistics",
 }
+_SHORTENED: Final = {"add": "store"} | {name: name for name in ("store", "recall", "forget", "undo", "briefing")}
+ALIASES: Final = {alias: f"memory {name}" for alias, name in (MEMORY_ALIASES | _SHORTENED).items()}

@@ -27,8 +27,8 @@ from memoradb.sharing.store import VARIABLE, own_store
 
 from .options import space_words
 
-TRY: Final = """Restart your assistants. Then try it: say "Remember that I like short answers", and in a new session ask
-"What do you know about me?". If that fails, `memoradb doctor` says why."""
+TRY: Final = """Restart your assistants. Then try it: say "Remember that I am allergic to peanuts", and in a new
+session ask "What am I allergic to?". If that fails, `memoradb doctor` says why."""
 MODELS: Final = """Without a model, recall needs a word that the question and the memory share.
 These models find by meaning too, and run on this machine:
   english       downloads 90 MB from huggingface.co, once
@@ -223,6 +223,7 @@ def _explain(file: files.File, error: Exception, remove: bool) -> None:
 
 
 def _confirm(question: str) -> None:
+    sys.stdout.flush()  # in a pipe, the plan would otherwise follow the refusal
     if not sys.stdin.isatty():
         raise click.ClickException("Nothing was changed: there is no terminal to ask on. Pass --yes to go ahead.")
     click.confirm(question, abort=True)

@@ -147,12 +147,14 @@ def confirm_new(path: str, advice: str) -> None:
 
 
 def _similar(path: str) -> str:
-    """Suggest a database of a similar name beside ``path``."""
+    """Suggest a database of a similar name beside ``path``, or else one in the working directory."""
     from memoradb.memql.syntax.suggest import closest
 
     parent = Path(path).parent
     name = closest(Path(path).name, (os.path.dirname(file) for file in iglob("*/memoradb.json", root_dir=parent)))
-    return "" if name is None else f" Did you mean {parent / name}?"
+    if name is not None:
+        return f" Did you mean {parent / name}?"
+    return next((f" Did you mean --data {here}?" for here in iglob("*.memoradb")), "")
 
 
 def parse_parameters(pairs: tuple[str, ...]) -> dict[str, Any]:

@@ -180,3 +180,9 @@ def test_the_activity_blames_no_other_memory_for_an_erasure(db):
     erasure, *earlier = (entry.change for entry in db.memory.activity().entries)
     assert (erasure.effects, erasure.total) == (["erased"], 0)
     assert [one.id for entry in earlier for one in entry.memories] == [ids[2], ids[0]]
+
+
+def test_erasing_an_empty_space_is_no_error(db):
+    db.memory.store("Ada likes tea", space="ada")
+    done = db.memory.erase(space="bo")
+    assert (done.total, done.erasure, texts(db)) == (0, None, ["Ada likes tea"])

@@ -28,7 +28,7 @@ def test_an_answer_is_found_by_the_question_before_it():
     memories = said("What is your dog called?", "Rex!", "Nice weather.", "Indeed.")
     hits = recall(stored(memories), "How is the dog called?").hits
     assert [(hit.slot, round(hit.parts["text"], 3)) for hit in hits] == [(1, 1.0), (2, 0.7), (3, 0.3)]
-    assert hits[1].why == "stands beside what says it; its session is about this"
+    assert hits[1].why == "was said next to a match; its session is about this"
 
 
 def test_a_long_text_is_returned_by_the_passage_that_matters():

@@ -27,7 +27,7 @@
 {:else if found.length}
   <p class="lead fit">
     The store fits this question to {Math.round(found[0].fit * 100)}%.
-    {#if found[0].fit < FIT_MIN}An assistant is told that probably nothing is known.{/if}
+    {#if found[0].fit < FIT_MIN}An assistant gets these too, but is told to doubt them.{/if}
   </p>
   <ol aria-label="What an assistant would get">
     {#each found as { id, content, why, at, speaker }}
