@@ -53,3 +53,8 @@ def test_it_names_a_backup_that_is_pending(db):
     assert memoradb("backup", "copies", "--data", "data").exit_code == 0
     done = run("erase", id, "--yes", "--wait", "9999")
     assert done.exit_code == 3 and "copies" in done.output.partition("Still pending")[2]
+
+
+def test_an_empty_space_is_no_error(db):
+    done = run("erase", "--space", "silent", "--yes")
+    assert done.exit_code == 0 and "is empty" in done.output

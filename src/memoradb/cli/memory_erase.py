@@ -34,6 +34,8 @@ def _run(data: str | None, url: str | None, token: str | None, form: str, yes: b
             return
         found = database.memory.run(erase, given | {"dry_run": True})
         if not (found.total or found.others):
+            if not any(given.get(name) for name in ("ids", "text", "about", "session")):
+                return click.echo("That space is empty, so there is nothing to erase.")
             raise click.ClickException(" ".join(("Nothing matches the selection.", *found.notes[1:])))
         show_plan(found)
         if given["dry_run"]:
