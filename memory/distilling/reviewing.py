@@ -16,7 +16,7 @@ from .jobs import LABEL, Job, Request, key_of
 from .sessions import Shown, given, line_of, redacted, unchanged
 from .settings import Settings
 
-_IS_QUOTED: Final = "m.status = 'pending' AND m.source = 'computed' AND m.locked IS NULL"
+_IS_QUOTED: Final = "m.status = 'pending' AND m.source = 'computed' AND m.locked IS NULL AND m.received_from IS NULL"
 _SUMMARIES: Final = f"MATCH (m:Memory:Summary) WHERE {_IS_QUOTED} RETURN m.id, m.space"
 _SOURCES: Final = f"""\
 MATCH (m:Memory {{id: $id}})-[:BASED_ON]->(source:Memory) WHERE {_IS_QUOTED} RETURN source.id ORDER BY source.at"""
@@ -68,7 +68,8 @@ def contradictions(call: Call, settings: Settings) -> Iterator[Job]:
         are_recent = since is None or all(one.at and one.at.utc_ns() >= since.utc_ns() for one in case.memories)
         if case.kind == "contradiction" and are_recent:
             pair = given(call, (memory.id for memory in case.memories))
-            if len(pair) == 2 and not call.rows(_DONE, job=(key := _pair_key(pair))):
+            is_own = len(pair) == 2 and pair[max(pair)]["received_from"] is None  # the newer one's store asks
+            if is_own and not call.rows(_DONE, job=(key := _pair_key(pair))):
                 space = case.memories[0].space
                 yield Job(key, "contradictions", space, partial(_judgement, key, list(pair), space))
 

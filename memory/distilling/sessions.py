@@ -39,9 +39,12 @@ IS_GIVEN: Final = f"""\
 m.status IN {list(CURRENT)} AND m.withheld IS NULL AND {IS_MEMORY} AND NOT coalesce(m.valid_to <= datetime(), false)"""
 """The memories that a model may see."""
 _IS_MESSAGE: Final = f"""\
-m:Observation AND coalesce(m.role, m.speaker) IS NOT NULL AND m.at >= datetime($since) AND {IS_GIVEN}"""
+m:Observation AND coalesce(m.role, m.speaker) IS NOT NULL AND m.at >= datetime($since) AND {IS_GIVEN}
+  AND m.received_from IS NULL"""
+"""Only the store that captured a message distils it; the facts then reach the others by sync."""
 _FIELDS: Final = """\
-m {.id, .content, .speaker, .role, .at, .project, .source, .trust, .metadata, .pinned, .locked, .held, .reviewed}"""
+m {.id, .content, .speaker, .role, .at, .project, .source, .trust, .metadata, .pinned, .locked, .held, .reviewed,
+  .received_from}"""
 _SESSIONS: Final = f"""\
 MATCH (m:Memory)-[:IN_SESSION]->(s:Session) WHERE {_IS_MESSAGE}
 RETURN s.id, m.space, max(m.id), max(m.at) AS last ORDER BY last, s.id"""

@@ -48,6 +48,19 @@ def distilled(db, status="active"):
     return [text for (text,) in db.execute(found, {"status": status}).rows]
 
 
+def test_what_another_machine_captured_is_left_to_that_machine(db, model):
+    said(db, MOVED, "My flat has a balcony")
+    db.memory.summarise(session="s")
+    db.memory.store("The shop opens at 9"), db.memory.store("The shop opens at 10")
+    db.execute("MATCH (m:Memory) SET m.received_from = 'laptop'")
+    work(db), work(db)
+    assert (model.requests, db.memory.distilling().waiting) == ([], 0)
+    said(db, "I bought a bicycle")
+    model.answers = [[]]
+    work(db)
+    assert [line["text"] for line in lines_of(model.requests[0]) if "number" in line] == ["I bought a bicycle"]
+
+
 def test_a_finished_session_becomes_facts_that_rest_on_its_messages(db, model):
     _, moved = said(db, "Hello there", MOVED, project="ledger", space="ada", metadata={"shop": 7})
     model.answers = [[LISBON | {"messages": [2], "type": "decision", "since": "2026-03-03"}]]
