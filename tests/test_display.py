@@ -9,6 +9,8 @@ import pytest
 
 import memoradb
 from memoradb.display.notation import notation
+from memoradb.memql.options import Options
+from memoradb.server.mcp.replies import model_value
 
 
 @pytest.fixture
@@ -113,3 +115,9 @@ def test_a_caption_is_guessed_or_chosen(db, node, shown):
     result = db.execute(f"CREATE (n{node}) SET n.size = 55 RETURN n")
     assert f">{shown}</text>" in result._repr_html_()
     assert ">55</text>" in result.draw({result.value().labels[0]: "size"})._repr_html_()
+
+
+def test_the_bookkeeping_of_sync_is_shown_by_its_length():
+    with memoradb.open() as db:
+        ((node,),) = db.backend.execute("CREATE (n {synced: $bytes}) RETURN n", {"bytes": b"abc"}, Options()).rows()
+    assert (notation(node), model_value(node)["properties"]) == ("({synced: <3 bytes>})", {"synced": "[3 bytes]"})

@@ -73,7 +73,7 @@ def _clipped(value: Value, budget: Iterator[int]) -> Value:
 
 def _node(node: Node) -> dict[str, Any]:
     check_cancelled()
-    texts = {key: truncated(property_notation(value), PREVIEW_CHARACTERS) for key, value in node.properties.items()}
+    texts = {key: truncated(property_notation(one, key), PREVIEW_CHARACTERS) for key, one in node.properties.items()}
     return {
         "id": str(node.id),
         "label": truncated(caption(node), PREVIEW_CHARACTERS),

@@ -69,14 +69,17 @@ def model_value(value: Value) -> Any:
     if isinstance(value, Path):
         return {"nodes": model_value(value.nodes), "relationships": model_value(value.relationships)}
     if isinstance(value, (Node, Relationship)):
-        properties = {name: _brief(model_value(item)) for name, item in value.properties.items()}
+        properties = {name: _brief(name, item) for name, item in value.properties.items()}
         return {**plain(msgspec.structs.replace(value, properties={})), "properties": properties}
     if isinstance(value, int) and abs(value) > INTEGER_MAX:
         return str(value)
     return json_value(value)
 
 
-def _brief(value: Any) -> Any:
+def _brief(name: str, stored: Value) -> Any:
+    if name == "synced" and isinstance(stored, bytes):
+        return f"[{len(stored)} bytes]"
+    value = model_value(stored)
     if isinstance(value, list) and len(value) >= VECTOR_MIN and all(isinstance(item, float) for item in value):
         return f"[{len(value)} numbers]"
     return value

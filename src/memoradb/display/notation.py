@@ -57,12 +57,14 @@ def _map(entries: dict[str, str]) -> str:
 
 def _element(labels: tuple[str, ...], properties: dict[str, Value]) -> str:
     names = "".join(f":{print_map_key(label)}" for label in labels)
-    shown = {key: property_notation(value) for key, value in properties.items()}
+    shown = {key: property_notation(value, key) for key, value in properties.items()}
     return f"{names} {_map(shown)}".lstrip() if shown else names
 
 
-def property_notation(value: Value) -> str:
-    """Return a value like ``notation``, but only the length of an embedding."""
+def property_notation(value: Value, key: str = "") -> str:
+    """Return a value like ``notation``, but only the length of an embedding or of the bookkeeping of sync."""
+    if key == "synced" and isinstance(value, bytes):
+        return f"<{len(value)} bytes>"
     items = value.elements if isinstance(value, Vector) else value
     if isinstance(items, (list, tuple)) and len(items) > NUMBERS_MAX and set(map(type, items)) == {float}:
         return f"<{len(items)} floats>"
