@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from functools import cached_property, partial
 from typing import TYPE_CHECKING, Any, Final, Protocol, TypeVar
 
@@ -102,9 +103,13 @@ class Call:
         return self.layer.ids.next(self.context.now_ns, self.context.random)
 
 
+def _is_generated(id: str) -> bool:
+    return len(id) == 16 and not id.strip(_DIGITS) and id[0] == "0"
+
+
 def time_of_id(id: str) -> DateTime | None:
     """Return the millisecond at which ``Ids`` generated an id, or None for an id of another form."""
-    if len(id) != 16 or id.strip(_DIGITS) or id[0] != "0":
+    if not _is_generated(id):
         return None
     return at_instant((int(id.translate(_TO_BASE_32), 32) >> 32) * 1_000_000, 0)
 
@@ -127,6 +132,11 @@ class Ids:
         fresh = now_ns // 1_000_000 << 32 | int.from_bytes(random.bytes(4), "big") >> 1
         self._newest = number = max(fresh, self._newest + 1)
         return _spelled(number)
+
+    def continue_after(self, ids: Iterable[str]) -> None:
+        """Make later ids greater than these, which a faster clock may have generated."""
+        if newest := max((id for id in ids if _is_generated(id)), default=None):
+            self._newest = max(self._newest, int(newest.translate(_TO_BASE_32), 32))
 
 
 def _spelled(number: int) -> str:

@@ -16,6 +16,7 @@ from ..graph import spaces
 from ..graph.facts import Topic, settle_again
 from ..graph.names import Names
 from ..graph.predicates import Predicate
+from ..graph.validity import Affected, settle_successions
 from ..graph.writes import Writes, check_hold, check_lock, no_memory
 from ..inputs import Item
 from ..local_time import has_passed, refers_to
@@ -33,23 +34,29 @@ _UNLINK: Final = "MATCH (:Memory {{id: $id}})-[r:ABOUT]->(n:{}) WHERE NOT n.key 
 _HELD: Final = """\
 MATCH (m:Memory {id: $id})
 RETURN m {.status, .locked, .held, .ended_by, .content, .subject, .predicate, .object, .space, .project}"""
-_HAND_OVER: Final = """\
-MATCH (m:Memory {id: $id})-[:SUPERSEDES]->(old:Memory {ended_by: $id, status: 'ended'}), (next:Memory {id: $next})
-WHERE NOT coalesce(old.locked, false) AND next <> old
-SET old.ended_by = $next, old.valid_to =
-  CASE old.valid_to WHEN coalesce(m.valid_from, m.at) THEN coalesce(next.valid_from, next.at) ELSE old.valid_to END
-CREATE (next)-[:SUPERSEDES]->(old)"""
-_RESTORE: Final = """\
+_ENDED: Final = """\
 MATCH (m:Memory {id: $id})-[:SUPERSEDES]->(old:Memory {ended_by: $id, status: 'ended'})
-WHERE NOT coalesce(old.locked, false)
-SET old.status = 'active', old.ended_by = null,
-  old.valid_to = CASE old.valid_to WHEN coalesce(m.valid_from, m.at) THEN null ELSE old.valid_to END
+WHERE NOT coalesce(old.locked, false)"""
+_IS_DERIVED: Final = "old.own_valid_to IS NULL AND old.valid_to = coalesce(m.valid_from, m.at)"
+"""Earlier releases did not set ``own_valid_to``, so the times are compared too."""
+_MOVE_END: Final = f"{_ENDED} AND {_IS_DERIVED} SET old.valid_to = $start"
+_HAND_OVER: Final = f"""\
+{_ENDED}
+MATCH (next:Memory {{id: $next}}) WHERE next <> old
+SET old.ended_by = $next, old.valid_to =
+  CASE WHEN {_IS_DERIVED} THEN coalesce(next.valid_from, next.at) ELSE old.valid_to END
+CREATE (next)-[:SUPERSEDES]->(old)"""
+_RESTORE: Final = f"""\
+{_ENDED}
+SET old.valid_to = CASE WHEN {_IS_DERIVED} THEN null ELSE old.valid_to END
+SET old.status = 'active', old.ended_by = null, old.own_valid_to = null
 RETURN old.id, old.subject, old.predicate, old.space, old.project"""
 _SAME_SPACE: Final = "coalesce(m.space, '') = coalesce(old.space, '')"
 """Stores of version 0.1.0 can have ``SUPERSEDES`` and ``replaces`` that cross spaces."""
 _END_AGAIN: Final = f"""\
 MATCH (m:Memory {{id: $id}})-[:SUPERSEDES]->(old:Memory)
 WHERE old.status IN $current AND NOT coalesce(old.locked, false) AND {_SAME_SPACE}
+SET old.own_valid_to = old.valid_to
 SET old.status = 'ended', old.ended_by = $id, old.valid_to = coalesce(old.valid_to, m.valid_from, m.at)"""
 _DETACH_SUCCESSORS: Final = "MATCH (:Memory {id: $id})<-[r:SUPERSEDES]-() DELETE r"
 _SUPERSEDE: Final = f"""\
@@ -165,10 +172,14 @@ def correct(call: Call, known: Known, given: dict[str, Any]) -> None:
         values["reviewed"] = False
     if "valid_to" in given:
         check_hold(known.id, values.get("held"))
-        values["ended_by"] = None
+        values |= {"ended_by": None, "own_valid_to": None}
     values |= {"version": known.version + 1, "checked_at": call.now}
     changed = {name: value for name, value in values.items() if value != known.values.get(name)}
+    if changed.keys() & {"at", "valid_from"}:
+        call.rows(_MOVE_END, id=known.id, start=values.get("valid_from") or values.get("at"))
     call.rows(_SET, id=known.id, values=changed)
+    if given.keys() & {*TIMES, "locked"}:
+        settle_successions(call, [known.id])
     if "trust" in given:
         from ..provenance.derivation import settle_trust, slots_of  # loads NumPy
 
@@ -298,7 +309,8 @@ def forget_all(call: Call, ids: Iterable[str], mode: str) -> dict[str, tuple[str
         if mode == "retracted" and memory["status"] == "ended":  # what it had replaced stays outdated
             call.rows(_HAND_OVER, id=id, next=memory["ended_by"])
         restored = call.rows(_RESTORE, id=id) if mode == "retracted" else []
-        outcomes[id] = mode, [old for old, *_ in restored]
+        settle_successions(call, [id])
+        outcomes[id] = mode, [old for old, *_ in restored if call.rows(_HELD, id=old)[0][0]["status"] != "ended"]
         topics = [
             (memory["subject"], memory["predicate"], memory["space"], memory["project"]),
             *(row[1:] for row in restored),
@@ -321,12 +333,13 @@ def revive_one(call: Call, known: Known) -> bool:
     if has_expired:
         values |= {"valid_to": None, "key": known.key_for(known.values | {"valid_to": None})}
     elif known.values["status"] == "ended" or "ended_by" in known.values:
-        values |= {"ended_by": None, "valid_to": None}
+        values |= {"ended_by": None, "valid_to": None, "own_valid_to": None}
     if known.values.get("status") == "retracted":
         values |= dict.fromkeys(KEYS)
     call.rows(_SET, id=known.id, values=values)
     call.rows(_DETACH_SUCCESSORS, id=known.id)
     call.rows(_END_AGAIN, id=known.id, current=list(CURRENT))
+    settle_successions(call, [known.id])
     if known.topic is not None:
         settle_again(call, [known.topic])
         later = Known(call, known.id).values.get("ended_by")
@@ -341,6 +354,8 @@ def set_flag(call: Call, ids: Iterable[str], name: str, is_set: bool) -> list[Kn
     changed = [known for known in memories if bool(known.values.get(name)) != is_set]
     for known in changed:
         call.rows(_SET, id=known.id, values={name: is_set or None, "version": known.version + 1})
+    if name == "locked" and not is_set:  # a locked memory has kept its validity
+        Affected(call, [known.id for known in changed]).settle(keeps_ends=True)
     return changed
 
 
@@ -368,6 +383,7 @@ def merge_into(call: Call, kept: Known, others: list[Known], content: str | None
         space = spaces.stored(call, kept.values.get("space"))
         call.rows(_KEEP_WORDING, id=kept.id, space=space, episode=call.new_id(), merged=content)
     call.rows(_ABSORB, id=kept.id, others=[known.id for known in others])
+    settle_successions(call, [known.id for known in others])
     correct(call, kept, given)
     inherit_links(call, kept.id, [known.id for known in others])
     settle_again(call, [known.topic for known in others if known.topic])

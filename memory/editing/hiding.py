@@ -36,10 +36,10 @@ _DISTILLED: Final = """\
 MATCH (:Memory {id: $id})-[r:BASED_ON]-(m:Memory) WHERE startNode(r).distilled IS NOT NULL AND m.withheld IS NULL
 RETURN m.id, m.content, m.source, m.trust, m = startNode(r)"""
 _HIDE: Final = "MATCH (m:Memory {id: $id}) SET m += $values"
-FIX_ENDS: Final = """\
+_FIX_ENDS: Final = """\
 MATCH (old:Memory) WHERE old.ended_by IN $ids AND old.status <> 'archived' AND old.predicate IS NOT NULL
-SET old.ended_by = null"""
-"""A fact's end that derives from a hidden or erased one would be removed when its topic is settled."""
+SET old.ended_by = null, old.own_valid_to = null"""
+"""A fact's end that derives from a hidden one would be removed when its topic is settled."""
 
 
 def hide_all(call: Call, ids: Iterable[str]) -> dict[str, list[Similar]]:
@@ -57,7 +57,7 @@ def hide_all(call: Call, ids: Iterable[str]) -> dict[str, list[Similar]]:
         named.update(other.id for other in same[id])
     for id, memory in memories.items():
         call.rows(_HIDE, id=id, values=retraction(memory) | {"withheld": True, "hidden": True})
-    call.rows(FIX_ENDS, ids=list(memories))
+    call.rows(_FIX_ENDS, ids=list(memories))
     facts = (memory for memory in memories.values() if memory["predicate"])
     settle_again(call, [(one["subject"], one["predicate"], one["space"], one["project"]) for one in facts])
     return same

@@ -10,6 +10,7 @@ from memoradb.core.temporal import DateTime
 
 from ..call import Call
 from ..graph.facts import settle_again
+from ..graph.validity import settle_successions
 from ..graph.writes import check_lock
 from ..inputs import Item
 from ..provenance.sources import drop_inherited_links
@@ -25,7 +26,8 @@ RETURN n.id AS id, CASE WHEN n.merged_as IS NULL THEN 'repeated' ELSE 'original'
   n.at AS at"""
 _RELEASE: Final = """\
 MATCH (:Memory {id: $id})-[r:SUPERSEDES]->(n:Memory {id: $part})
-SET n.status = 'active', n.ended_by = null, n.version = coalesce(n.version, 1) + 1 DELETE r"""
+SET n.status = 'active', n.ended_by = null, n.own_valid_to = null,
+  n.version = coalesce(n.version, 1) + 1 DELETE r"""
 _DETACH: Final = """\
 MATCH (:Memory {id: $id})-[r:FROM]->(e:Episode) WHERE e.id IN $parts
 DELETE r RETURN e {.id, .merged_as, content: e.text, .speaker, .session, .at, .source, .trust} ORDER BY e.id DESC"""
@@ -51,6 +53,7 @@ def split_off(call: Call, known: Known, parts: list[Wording]) -> list[str]:
     for other in merged:
         check_lock(other.id, other.values.get("locked"))
         call.rows(_RELEASE, id=known.id, part=other.id)
+    settle_successions(call, [other.id for other in merged])
     drop_inherited_links(call, known.id, [other.id for other in merged])
     shared = {
         name: known.values.get(name) for name in ("space", "project", "role", "importance", "confidence", "metadata")

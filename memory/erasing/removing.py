@@ -12,10 +12,10 @@ from typing import Any, Final
 from memoradb.core.temporal import DateTime
 
 from ..call import Call
-from ..editing.hiding import FIX_ENDS
 from ..graph.erased import PLACEHOLDER, Erased, Mark, by_id, by_length, by_time, source_of
 from ..graph.facts import settle_again
 from ..graph.names import key_of
+from ..schema import RESTS_ON
 from ..storing.chats import PAGE, key_at, placeholder
 from .choosing import Choice
 from .past import Node
@@ -33,19 +33,26 @@ _NEXT: Final = "UNWIND $nodes AS node MATCH (m)-[r:NEXT]-() WHERE id(m) = node R
 _LAST: Final = """\
 MATCH (s:Session) WHERE s.last IN $ids
 SET s.last = COLLECT { MATCH (s)<-[:IN_SESSION]-(m:Memory) RETURN max(m.id) }[0]"""
+_FIX_ENDS: Final = "MATCH (old:Memory) WHERE old.ended_by IN $ids SET old.ended_by = null, old.own_valid_to = null"
+"""What an erased memory had ended stays ended, as if that end had been given."""
+_CAPPED: Final = f"""\
+UNWIND $nodes AS node MATCH (n)<-[:{"|".join(RESTS_ON)}]-(m:Memory) WHERE id(n) = node AND m.own_trust > n.trust
+RETURN DISTINCT m.id"""
+_FIX_TRUST: Final = "UNWIND $ids AS id MATCH (m:Memory {id: id}) SET m.own_trust = null"
 
 
-def remove(call: Call, choice: Choice, reason: str | None) -> int:
-    """Erase a choice in the caller's transaction, and return the number of the erasure."""
+def remove(call: Call, choice: Choice, reason: str | None, *, marks: bool = True) -> int:
+    """Erase a choice in the caller's transaction, and return the erasure's number. ``marks`` keep it from returning."""
     assert call.context.past is not None, "memories are in a database"
-    memories, marks = choice.memories(), list(_marks(choice))
+    memories, found = choice.memories(), list(_marks(choice))
     changes: dict[Node, dict[str, Any]] = {node: dict.fromkeys(keys) for node, keys in choice.stripped.items()}
-    for node, values in (*_aliases(choice), *_documents(choice, marks), *_logs(choice, marks)):
+    for node, values in (*_aliases(choice), *_documents(choice, found), *_logs(choice, found)):
         changes[node] = changes.get(node, {}) | values
     going = {node.id for node in choice.going}
-    renewed = {node.id: values for node, values in changes.items() if node.id not in going}
+    renewed = {node.id: values | {"synced": None} for node, values in changes.items() if node.id not in going}
     old: list[Any] = call.rows(_READ, nodes=list(renewed))
     following: dict[Any, Any] = {row[0]: row[1] for row in call.rows(_NEXT, nodes=[node.id for node in memories])}
+    capped = [id for (id,) in call.rows(_CAPPED, nodes=[node.id for node in memories])]
 
     elements = [f"n:{call.context.past.uuid}:{id}" for id in sorted(going | renewed.keys())]
     ((number,),) = call.rows(_ERASE, elements=elements, reason=reason)
@@ -60,10 +67,12 @@ def remove(call: Call, choice: Choice, reason: str | None) -> int:
 
     ids = [node.last("id") for node in memories]
     call.rows(_LAST, ids=ids)
-    call.rows(FIX_ENDS, ids=ids)
+    call.rows(_FIX_ENDS, ids=ids)
+    call.rows(_FIX_TRUST, ids=capped)  # erasing a doubtful source must not raise the trust of what came of it
     facts = (node for node in memories if node.last("predicate") and not node.is_deleted)
     settle_again(call, [(n.last("subject"), n.last("predicate"), n.last("space"), n.last("project")) for n in facts])
-    Erased(call).add(marks)
+    if marks:
+        Erased(call).add(found)
     return number
 
 

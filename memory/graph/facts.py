@@ -57,6 +57,8 @@ _SPEAKERS: Final = f"MATCH (m:Memory {{subject: $subject}}) RETURN DISTINCT {SPE
 _HOLD: Final = """\
 UNWIND $rows AS row
 MATCH (m:Memory {id: row.id})
+SET m.own_valid_to = CASE WHEN row.ended_by IS NOT NULL AND row.valid_to = m.valid_to
+  AND (m.ended_by IS NULL OR m.own_valid_to IS NOT NULL) THEN m.valid_to END
 SET m.status = row.status, m.valid_to = row.valid_to, m.ended_by = row.ended_by"""
 
 
@@ -166,6 +168,11 @@ def contradict(one: Fact, other: Fact) -> bool:
 def believed(call: Call, topic: Topic) -> list[Fact]:
     """Return the unretracted facts of a topic in the order they were stored."""
     return _read(call, Names(call, topic[2]), _ALL, topic, Predicate.read(call, topic[1]))
+
+
+def stored_facts(call: Call, names: Names, topic: Topic, predicate: Predicate) -> Iterator[list[Fact]]:
+    """Yield the unretracted facts of a topic, or those of each speaker if its subject is "I"."""
+    return (_read(call, names, _ALL, one, predicate) for one in _by_speaker(call, [topic]))
 
 
 def _read(call: Call, known: Names, statement: str, topic: Topic, predicate: Predicate, **more: Any) -> list[Fact]:

@@ -24,6 +24,8 @@ from memoradb.storage.view import Direction, Element
 from ..call import Call
 from ..graph import projects
 from ..graph.facts import Topic, settle_again, topics_about, topics_of
+from ..graph.said import VALIDITY
+from ..graph.validity import settle_successions
 from ..graph.writes import check_hold, check_lock
 from ..provenance.derivation import settle_trust
 from ..schema import BOOKKEEPING, CURRENT, FORGOTTEN, RESTS_ON, STALE_VECTORS, MemoryType, Relation
@@ -36,7 +38,7 @@ NOTE: Final = "memory.undoes"
 TYPE: Final = "type"
 """Pseudo-property that represents a memory's type label."""
 
-_VALIDITY: Final = frozenset(("status", "valid_to", "ended_by"))
+_VALIDITY: Final = frozenset(VALIDITY)
 """The properties of a fact that ``facts.settle`` may derive. They are compared and restored together."""
 _CLAIM: Final = frozenset(("content", "object", "valid_from"))
 """The properties that other memories rest on."""
@@ -85,6 +87,7 @@ def undo_transactions(call: Call, numbers: list[int]) -> list[str]:
             ids += _Undoing(call, tail, tail.commit(number), together, topics).run()
     finally:
         call.layer.log_tails[past.uuid] = tail
+    settle_successions(call, ids)
     settle_again(call, topics)
     call.context.writer.put_note(NOTE, numbers[0] if len(numbers) == 1 else [*numbers])
     return list(dict.fromkeys(ids))

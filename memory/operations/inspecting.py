@@ -24,7 +24,7 @@ _AROUND_MAX: Final = 20
 """Maximum topics, and linked memories, of one memory."""
 _CHANGE_MAX: Final = 3_000
 """Maximum characters of a text in a revision."""
-_HIDDEN: Final = BOOKKEEPING | {"key", "revision", "own_trust", *KEYS}
+_HIDDEN: Final = BOOKKEEPING | {"key", "revision", "own_trust", "own_valid_to", *KEYS}
 _BY_ID: Final = f"MATCH (m:Memory {{id: $id}}) WHERE {IS_MEMORY}"
 _ONE: Final = f"""\
 MATCH (m:Memory {{id: $id}}) WHERE {IS_MEMORY}

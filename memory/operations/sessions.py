@@ -134,7 +134,7 @@ _REOPEN: Final = f"""\
 {_REPEATED} AND m.ended_by IS NULL
 MATCH (m)-[s:SUPERSEDES]->(old:Memory {{status: 'ended', ended_by: m.id, valid_to: e.at}})
 WHERE e.at <> m.at
-SET old.status = 'active', old.ended_by = null, old.valid_to = null DELETE s
+SET old.status = 'active', old.ended_by = null, old.valid_to = null, old.own_valid_to = null DELETE s
 RETURN old.id, old.locked, old.subject, old.predicate, old.space, old.project"""
 _UNREPEAT: Final = f"{_REPEATED} AND NOT coalesce(m.locked, false) DELETE r RETURN m.id"
 

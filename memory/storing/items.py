@@ -28,6 +28,7 @@ from ..graph.metadata import members_of
 from ..graph.names import names_by_space
 from ..graph.predicates import predicate_name
 from ..graph.separating import make_schema_of_spaces
+from ..graph.validity import settle_successions
 from ..graph.writes import Node, Writes, check_lock, no_memory
 from ..inputs import Item
 from ..local_time import has_passed, refers_to
@@ -163,6 +164,8 @@ class _Storing:
         """The result of each new fact, by id."""
         self._unsettled: list[str] = []
         """Ids of the memories that may enter or leave a conflict without a new fact."""
+        self._irregular: list[str] = []
+        """Ids of the memories whose end or successor may not be simply that of the last ``SUPERSEDES``."""
         self._writes = Writes(call)
         self._facts = Told(call)
         self._new: dict[str, dict[str, Any]] = {}
@@ -185,6 +188,8 @@ class _Storing:
         self._writes.write()
         if self._unsettled:
             settle_again(self._call, cast("list[Any]", self._call.rows(_TOPICS, ids=self._unsettled)))
+        if self._irregular:
+            settle_successions(self._call, self._irregular)
         if self._gained:
             accept_sources(self._call, self._gained)
 
@@ -227,6 +232,7 @@ class _Storing:
                 id, why = max(wrong.items())
                 return Stored(id, "rejected", [], [self._similar(id, f"{why}; {_WAY_BACK}")])
             superseded |= dict.fromkeys(retracted)
+        self._follow(item.get("session"), item.get("space"))
         stored = Stored(self._call.new_id(), "pending" if waits else "created", [] if waits else [*superseded], similar)
         self._create(stored, item, key)
         self._keys[key, _scope(item)] = stored.id
@@ -301,6 +307,8 @@ class _Storing:
             if held["status"] == "conflict":
                 self._unsettled.append(id)
             self._writes.link("SUPERSEDES", ("Memory", by), ("Memory", id))
+            if held["status"] not in CURRENT or held["valid_to"] or by not in self._new:
+                self._irregular.append(id)
             if held["status"] in CURRENT:
                 since = item.get("valid_from") or item.get("at") or self._call.now
                 self._hold(id, {"status": "ended", "valid_to": held["valid_to"] or since, "ended_by": by})
@@ -389,6 +397,11 @@ class _Storing:
                 stored.similar.append(self._similar(other.id, why))
 
     # --- sessions and episodes
+
+    def _follow(self, name: str | None, space: str | None) -> None:
+        """Make the next id greater than those in a session, even if the clock was set back."""
+        if name is not None and self._writes.find(session := self._writes.node("Session", name, space)):
+            self._call.layer.ids.continue_after([str(self._writes.details.get(session))])
 
     def _place(self, node: Node, name: str | None, space: str | None) -> None:
         """Append a memory to its session, creating the session if necessary."""

@@ -33,6 +33,7 @@ _LINKS: Final = """\
 UNWIND $ids AS id MATCH (n)-[r]->(other) WHERE id(n) = id
 RETURN id, coalesce(n.version, 1), collect([type(r), id(other), properties(r)]) ORDER BY id"""
 _COMPUTED: Final = frozenset(("embedding", "embedder", "next_embedding", "next_embedder"))
+_OF_SYNC: Final = ("synced", "received_from")
 
 
 def write(snapshot: HasMemory, file: IO[bytes], skipped: Remarks, with_policy: bool = True) -> int:
@@ -62,6 +63,7 @@ def _lines(snapshot: HasMemory, names: dict[int, tuple[str, Any]], skipped: Rema
     for labels, properties in paged(_NODES):
         if "embedder" in properties or "next_embedder" in properties:
             properties = {name: value for name, value in properties.items() if name not in _COMPUTED}
+        properties = {name: value for name, value in properties.items() if name not in _OF_SYNC}
         line = {"memoradb": "node", "labels": sorted(labels), "properties": _tagged(properties)}
         same_key = "Memory" in labels and shared.get(properties.get("id"))
         if retracted and "Memory" in labels:  # or the import would reject what was told again on purpose

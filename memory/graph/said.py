@@ -1,0 +1,88 @@
+"""Separate what was said about a node from what follows from it; ``provenance.deriving`` computes the latter.
+
+What was said is a set of *cells*, each of which can be edited alone. The cell ``claim`` holds what belongs together,
+and every other property is a cell of its own. A memory's claim has its ``life``, which is the status that it was given,
+and its ``expiry``, the end that it was given. While ``ended_by`` is set, ``own_valid_to`` keeps that end.
+
+Nothing is derived for a retracted or locked memory. It keeps the validity that it had, which so counts as said.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping
+from typing import Any, Final
+
+from ..schema import BOOKKEEPING
+
+VALIDITY: Final = ("status", "valid_to", "ended_by", "own_valid_to")
+DERIVED: Final = frozenset((*VALIDITY, "trust", "own_trust", "last"))
+"""The properties that derivation writes. ``last`` is that of a session, and the others are those of a memory."""
+
+_LIVES: Final = ("proposed", "active", "pending", "ended", "archived", "retracted")
+_NAMING: Final = frozenset(("id", "key", "name", "origin", "text", "space", "claim"))
+_CLAIM: Final = frozenset(
+    (
+        *("id", "key", "content", "speaker", "role", "space", "at", "refers_to", "revision", "copy_of", "claim"),
+        *("subject", "predicate", "object", "valid_from", "retracted_text", "retracted_fact"),
+        *("withheld", "hidden", "replaces", "functional"),
+    )
+)
+_LOCAL: Final = BOOKKEEPING | {"reviewed_earlier"}
+_LOCAL_TO_SESSION: Final = _LOCAL | {"last", "turn", "turn_offset"}
+
+
+def life_of(memory: Mapping[str, Any]) -> str:
+    """Return the status that a memory was given."""
+    status = memory.get("status")
+    return status if status in _LIVES and not (status == "ended" and memory.get("ended_by")) else "active"
+
+
+def expiry_of(memory: Mapping[str, Any]) -> Any:
+    """Return the end that a memory was given, if any."""
+    end = memory.get("valid_to")
+    return end if not memory.get("ended_by") or memory.get("own_valid_to") == end else None
+
+
+def said(labels: Iterable[str], properties: Mapping[str, Any]) -> dict[str, Any]:
+    """Return the cells of a node.
+
+    >>> said(["Memory"], {"id": "a", "status": "ended", "ended_by": "b", "valid_to": 7, "trust": 2, "own_trust": 4})
+    {'trust': 4, 'claim': {'id': 'a', 'labels': ['Memory'], 'life': 'active'}}
+    """
+    labels = sorted(labels)
+    is_memory, local = "Memory" in labels, _LOCAL_TO_SESSION if "Session" in labels else _LOCAL
+    cells = {name: value for name, value in properties.items() if value is not None and name not in local}
+    claim = {name: cells.pop(name) for name in sorted(cells.keys() & (_CLAIM if is_memory else _NAMING))}
+    claim["labels"] = labels
+    if is_memory:
+        validity = {name: cells.pop(name) for name in VALIDITY if name in cells}
+        given = {"status": life_of(validity), "valid_to": expiry_of(validity)}
+        claim["life"] = given["status"]
+        if given["valid_to"] is not None:
+            claim["expiry"] = given["valid_to"]
+        if "own_trust" in cells:
+            cells["trust"] = cells.pop("own_trust")
+        if kept := {name: value for name, value in validity.items() if value != given.get(name)}:
+            kept.pop("own_valid_to", None)
+            if kept and claim["life"] == "retracted":
+                claim["kept"] = kept
+            elif kept and cells.get("locked"):
+                cells["locked"] = kept
+    return cells | {"claim": claim}
+
+
+def stored(cells: Mapping[str, Any]) -> tuple[list[str], dict[str, Any]]:
+    """Return the labels and properties of a node with these cells, before anything is derived."""
+    values = {name: value for name, value in cells.items() if name != "claim"}
+    claim = dict(cells["claim"])
+    labels = list(claim.pop("labels"))
+    if "Memory" in labels:
+        life, expiry, kept = claim.pop("life"), claim.pop("expiry", None), claim.pop("kept", {})
+        if isinstance(lock := values.get("locked"), dict):
+            values["locked"], kept = True, kept if life == "retracted" else lock
+        values |= {"status": life, "valid_to": expiry} | kept
+        if life not in ("active", "proposed"):
+            values["status"] = life
+        if expiry is not None:
+            values |= {"valid_to": expiry, "own_valid_to": expiry if "ended_by" in kept else None}
+    return labels, {name: value for name, value in (values | claim).items() if value is not None}

@@ -1,0 +1,138 @@
+"""Derive the statuses and ends of memories from what was said, their successors and the facts of their topics."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable
+from functools import cache, partial
+from typing import Any, Final
+
+from memoradb.core.pieces import checked
+from memoradb.core.temporal import DateTime
+
+from ..call import Call
+from ..schema import CURRENT
+from .facts import Fact, settle, stored_facts
+from .names import names_by_space
+from .predicates import Predicate
+from .said import VALIDITY, expiry_of, life_of
+
+_SAME_SPACE: Final = "coalesce(m.space, '') = coalesce(n.space, '')"
+_READ: Final = f"""\
+UNWIND $ids AS id MATCH (m:Memory {{id: id}})
+RETURN m {{node: id(m), .id, .status, .valid_to, .ended_by, .own_valid_to, .locked,
+  .subject, .predicate, .space, .project,
+  successors: [(m)<-[:SUPERSEDES]-(n:Memory) WHERE {_SAME_SPACE} AND n.id IS NOT NULL
+    | n {{.id, .status, .hidden, start: coalesce(n.valid_from, n.at)}}],
+  replaced: [(m)-[:SUPERSEDES]->(n:Memory) WHERE {_SAME_SPACE} | n.id]}}"""
+_EXISTING: Final = "UNWIND $ids AS id MATCH (m:Memory {id: id}) RETURN id"
+_SET: Final = "UNWIND $rows AS row MATCH (m) WHERE id(m) = row[0] SET m += row[1]"
+_SUPERSEDED: Final = "MATCH (:Memory)-[:SUPERSEDES]->(m:Memory) RETURN DISTINCT m.id"
+_WITH_SUPERSEDES: Final = "UNWIND $ids AS id MATCH (m:Memory {id: id}) WHERE EXISTS { (m)-[:SUPERSEDES]-() } RETURN id"
+
+
+def settle_successions(call: Call, ids: Iterable[str]) -> None:
+    """Complete an operation's change to these memories, if they supersede others or are superseded."""
+    linked: list[Any] = call.rows(_WITH_SUPERSEDES, ids=list(ids))
+    Affected(call, (id for (id,) in linked)).settle(keeps_ends=True)
+
+
+def guess_given_ends(call: Call) -> set[int]:
+    """Mark the given ends that earlier releases did not keep apart, and return the nodes that changed."""
+    superseded: list[Any] = call.rows(_SUPERSEDED)
+    return Affected(call, (id for (id,) in superseded)).settle(keeps_ends=True)
+
+
+class Affected:
+    """Some memories, those that they supersede, and the facts of their functional topics."""
+
+    def __init__(self, call: Call, ids: Iterable[str]) -> None:
+        self._call = call
+        self.memories: dict[str, dict[str, Any]] = {}
+        self._topics: dict[tuple[str, ...], list[Fact]] = {}
+        names, predicate, seen = names_by_space(call), cache(partial(Predicate.read, call)), set[Any]()
+        waiting = set(ids)
+        while waiting := {id for id in waiting if isinstance(id, str)} - self.memories.keys():
+            rows: list[Any] = call.rows(_READ, ids=sorted(waiting))
+            waiting = set[Any]()
+            for (memory,) in checked(rows):
+                self.memories[memory["id"]] = memory
+                waiting.update(memory["replaced"])
+                topic = memory["subject"], memory["predicate"], memory["space"] or "", memory["project"] or ""
+                if {*map(type, topic)} == {str} and topic not in seen and predicate(topic[1]).is_functional:
+                    seen.add(topic)
+                    for facts in stored_facts(call, names(topic[2]), topic, predicate(topic[1])):
+                        self._topics[tuple(fact.id for fact in facts)] = facts
+                        waiting.update(fact.id for fact in facts)
+
+    def settle(self, *, keeps_ends: bool = False) -> set[int]:
+        """Write the differences. Return the nodes for which that changes what counts as said.
+
+        With ``keeps_ends``, a superseded memory's end that does not follow from its successor counts as given.
+        """
+        enders = {ender for memory in self.memories.values() if isinstance(ender := memory["ended_by"], str)}
+        gone = enders - self.memories.keys()
+        gone -= {id for (id,) in self._call.rows(_EXISTING, ids=sorted(gone))} if gone else set()
+        new = {id: self._by_successors(memory, gone, keeps_ends) for id, memory in self.memories.items()}
+        for _, facts in sorted(self._topics.items()):
+            for fact in facts:
+                fact.status, fact.end, fact.ended_by = (new[fact.id][name] for name in VALIDITY[:3])
+                fact.is_superseded = any(one["status"] != "retracted" for one in self._successors(fact.id))
+            for fact in settle(facts, self._call.context.now_ns):
+                is_given = life_of(new[fact.id]) == "ended" and not fact.ended_by
+                new[fact.id] |= fact.holds | ({"status": "ended"} if is_given else {})
+        rows, retold = list[Any](), set[int]()
+        for id, values in new.items():
+            old = self.memories[id]
+            if not values["ended_by"] or values["own_valid_to"] != values["valid_to"]:
+                values["own_valid_to"] = None
+            if any(values[name] != old[name] for name in VALIDITY):
+                rows.append([old["node"], values])
+                if _is_kept(old) or (life_of(old), expiry_of(old)) != (life_of(values), expiry_of(values)):
+                    retold.add(old["node"])
+        if rows:
+            self._call.rows(_SET, rows=rows)
+        return retold
+
+    def _by_successors(self, memory: dict[str, Any], gone: set[str], keeps_ends: bool) -> dict[str, Any]:
+        """Return a memory's validity before the facts of its topic are considered."""
+        if isinstance(memory["ended_by"], str) and memory["ended_by"] in gone:  # what it had ended stays ended
+            return {name: memory[name] for name in VALIDITY} | {"ended_by": None}
+        if _is_kept(memory):
+            return {name: memory[name] for name in VALIDITY}
+        life, expiry = life_of(memory), expiry_of(memory)
+        successors = self._successors(memory["id"])
+        # Hiding gives a fact its end, and leaves the end of any other memory to the hidden one.
+        ending = [n for n in successors if n["status"] != "retracted" or (n["hidden"] and not memory["predicate"])]
+        if life == "archived" and not memory["predicate"]:  # a merged memory does not return
+            ending = ending or successors
+        if not ending or life not in (*CURRENT, "archived"):
+            return {"status": life, "valid_to": expiry, "ended_by": None, "own_valid_to": None}
+        start = ending[0]["start"] if life != "archived" and isinstance(ending[0]["start"], DateTime) else None
+        if keeps_ends and memory["valid_to"] not in (None, start):
+            expiry = memory["valid_to"]
+        status = life if life == "archived" else "ended"
+        return {"status": status, "valid_to": expiry or start, "ended_by": ending[0]["id"], "own_valid_to": expiry}
+
+    def _successors(self, id: str) -> list[Any]:
+        """Return a memory's successors, oldest first. The newest of a ring has none within the ring."""
+        found = [one for one in self.memories[id]["successors"] if one["status"] != "pending"]
+        found = sorted((one for one in found if isinstance(one["id"], str)), key=lambda one: one["id"])
+        if found and found[0]["id"] <= id:
+            ring = self._reached(id, lambda memory: memory["replaced"])
+            ring &= self._reached(id, lambda memory: (one["id"] for one in memory["successors"]))
+            if id == max(ring):
+                return [one for one in found if one["id"] not in ring]
+        return found
+
+    def _reached(self, id: str, step: Callable[[Any], Iterable[str]]) -> set[str]:
+        found, waiting = {id}, [id]
+        while waiting:
+            for other in step(self.memories[waiting.pop()]):
+                if other in self.memories and other not in found and self.memories[other]["status"] != "retracted":
+                    found.add(other)
+                    waiting.append(other)
+        return found
+
+
+def _is_kept(memory: dict[str, Any]) -> bool:
+    return bool(memory["locked"]) or memory["status"] == "retracted"

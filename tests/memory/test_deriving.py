@@ -1,0 +1,99 @@
+"""What follows from what was said can be derived again."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from contextlib import suppress
+from random import Random
+from typing import Any
+
+import memoradb
+from memoradb.core.clock import ManualClock
+from memoradb.core.errors import ArgumentError, EntityNotFound
+from memoradb.core.rng import SeededRandom
+from memoradb.memory.call import Call
+from memoradb.memory.graph.said import said, stored
+from memoradb.memory.layer import MemoryLayer
+from memoradb.memory.provenance.deriving import derive
+from memoradb.memory.schema import BOOKKEEPING
+from memoradb.memql.options import Options
+from memoradb.memql.procedures.registry import make_procedure
+from tests.campaigns import seeds
+
+from .histories import START_NS
+
+NODES = "MATCH (n) RETURN id(n), labels(n), properties(n)"
+
+
+def within(db: memoradb.Database, work: Callable[[Call], Any], keeps: bool = True) -> Any:
+    """Run a function in a transaction of its own."""
+    engine = db.query_engine
+    with engine.storage.begin(exclusive=True) as transaction:
+        with engine.context_of(make_procedure("test", (), (), list, mode="WRITE"), Options(), transaction) as context:
+            result = work(Call(context, MemoryLayer()))
+        if keeps:
+            transaction.commit()
+    return result
+
+
+def graph(call: Call) -> dict[Any, Any]:
+    nodes: Any = call.rows(NODES)
+    found = {node: {name: values[name] for name in values.keys() - BOOKKEEPING} for node, _, values in nodes}
+    return found | {"next": sorted(call.rows("MATCH (a)-[:NEXT]->(b) RETURN a.id, b.id"))}
+
+
+def derive_all(call: Call) -> set[int]:
+    return derive(call, [row[0] for row in call.rows(NODES)])
+
+
+def assert_derivable(call: Call) -> None:
+    """Deriving changes nothing, and neither does starting again from the cells."""
+    before = graph(call)
+    assert (derive_all(call), graph(call)) == (set(), before)
+    rows = [[node, stored(said(labels, values))[1]] for node, labels, values in call.rows(NODES)]
+    call.rows("UNWIND $rows AS row MATCH (n) WHERE id(n) = row[0] SET n = row[1]", rows=rows)
+    call.rows("MATCH ()-[r:NEXT]->() DELETE r")
+    assert (derive_all(call), graph(call)) == (set(), before)
+
+
+def edit(db: memoradb.Database, chance: Random, made: list[int]) -> Any:
+    memory, pick = db.memory, chance.choice
+    ids = [id for (id,) in db.execute("MATCH (m:Memory) RETURN m.id ORDER BY m.id").rows][-8:] or ["none"]
+    id, other, text = pick(ids), pick(ids), f"Note {chance.randrange(25)}"
+    year, end = str(chance.randrange(2000, 2008)), pick([None, None, "2010", "2040"])
+    fact = {"subject": pick(["Ann", "Bob"]), "predicate": pick(["lives in", "likes"]), "object": text}
+    changes = [
+        lambda: memory.store(text, session=pick("st"), valid_to=end, trust=chance.randint(1, 5)),
+        lambda: memory.store(text, proposed=True, based_on=[id], trust=4),
+        lambda: memory.store(text, **fact, valid_from=year, valid_to=end),
+        lambda: memory.store(text, **fact, functional=pick([None, None, True, False]), supersedes=pick([None, id])),
+        lambda: memory.store(text, supersedes=id, at=pick([None, year])),
+        lambda: memory.update(id, text, **pick([{}, {"mode": "changed"}, {"trust": chance.randint(1, 5)}])),
+        lambda: memory.update(id, **pick([{"at": year}, {"valid_from": year}, {"valid_to": end}, {"object": text}])),
+        lambda: memory.forget(id, pick(["retract", "retract", "archive", "hide"]))[0],
+        lambda: memory.merge([id, other]),
+        lambda: memory.split(id),
+        lambda: memory.revive(id),
+        lambda: memory.lock(id, locked=chance.random() < 0.3),
+        lambda: memory.expire(id, **pick([{"days": 900}, {"never": True}])),
+        lambda: memory.hold(id, held=chance.random() < 0.3),
+        lambda: made and memory.undo(pick(made[-4:])),
+        lambda: memory.join_names("Ann", "Bob") if chance.random() < 0.5 else memory.split_name("Ann"),
+        lambda: memory.erase(id) if chance.random() < 0.3 else None,
+    ]
+    with suppress(ArgumentError, EntityNotFound):
+        number = chance.randrange(len(changes))
+        result = changes[number]()
+        print(number, id, other, result)  # shown if the test fails
+        made += filter(None, [getattr(result, "transaction", None)])
+
+
+@seeds(quick=0, long=1, soak=100)
+def test_derivation_changes_nothing_after_random_edits(seeds: range) -> None:
+    for seed in seeds:
+        chance, clock, made = Random(seed), ManualClock(START_NS), list[int]()
+        with memoradb.open(clock=clock, random=SeededRandom(seed)) as db:
+            for _ in range(100):
+                clock.advance(10**9)
+                edit(db, chance, made)
+                within(db, assert_derivable, keeps=False)
