@@ -7,6 +7,7 @@ Each line below imports only from those after it; ``pyproject.toml`` has the exa
 - Entry points: ``layer`` exposes the operations as procedures, ``memory`` and ``attribute`` as ``db.memory``.
   ``functions`` registers ``ai.embed``.
 - ``operations/`` declares what users and models can call.
+- ``sync/`` merges what other stores have said.
 - ``reminding/`` chooses what hooks offer unasked, ``distilling/`` lets a language model turn sessions into facts, and
   ``transfer/`` imports.
 - ``erasing/`` removes memories for good.

@@ -60,6 +60,8 @@ class MemoryLayer:
 
             self._questions = Questions(embedder)
         self.ids = Ids()
+        self.unedited: dict[str, int] = {}
+        """For each group that the store syncs with, the log position that its last idle round has read."""
         self._spaces: Spaces | None = None
         self._whole, self._guarded = self, dict[Spaces, MemoryLayer]()
         self._start_caches()

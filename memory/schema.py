@@ -137,7 +137,9 @@ TEXT_OPTIONS: Final[dict[str, Any]] = {
 VECTOR_INDEX: Final = "memory_embedding"
 STALE_VECTORS: Final = {"embedder": None, "next_embedder": None}
 """Set along with a new text, so that an embedder that starts later knows to embed it."""
-BOOKKEEPING: Final = frozenset(("embedding", "embedder", "next_embedding", "next_embedder", "version", "checked_at"))
+BOOKKEEPING: Final = frozenset(
+    ("embedding", "embedder", "next_embedding", "next_embedder", "version", "checked_at", "synced", "received_from")
+)
 """Properties that the history does not show, and undo neither compares nor restores."""
 
 SCHEMA: Final = {

@@ -20,6 +20,8 @@ from .past import Node, Past
 QUOTE_MIN: Final = 16
 """The fewest characters of a text that others do not repeat by chance."""
 SELECTED: Final = "selected"
+DELETED: Final = "deleted on another machine"
+"""Such a node leaves no mark, so its source can be imported again."""
 RENEWABLE: Final = {"Session": ("title",), "Entity": ("aliases",), "ImportedDocument": ("path",)}
 """The properties that a node can lose and still serve the memories that stay."""
 
@@ -72,9 +74,14 @@ class Choice:
                     self.going[node] = SELECTED
                 else:
                     self.stripped[node] = list(spare)
+        self.take(())
+        self._add(self._unused(), "nothing else uses it")
+
+    def take(self, nodes: Iterable[Node]) -> None:
+        """Add some nodes, and what came of all chosen ones."""
+        self._add(nodes, SELECTED)
         self._follow(list(self.going))
         self._follow(self._add(self._quoting(), "quotes it"))
-        self._add(self._unused(), "nothing else uses it")
 
     def memories(self) -> list[Node]:
         """Return the memories that go."""
@@ -99,6 +106,7 @@ class Choice:
                 ("the answer to it", node.ends("ANSWERS", outgoing=False)),
                 ("a shared copy", node.ends("COPIED_FROM", outgoing=False)),
                 ("merged into it", merged),
+                ("its version from another machine", (end for *_, end in node.links if _are_versions(node, end))),
                 ("its wording", (one for one in node.ends("FROM", outgoing=True) if one.kind == "Episode")),
                 ("its trace", node.ends("DECIDED", outgoing=False)),
             ):
@@ -166,6 +174,11 @@ class Choice:
             merged = (kept for kept in node.ends("SUPERSEDES", outgoing=False) if _is_merged(node, kept))
             found |= dict.fromkeys(merged, "it was merged into this")
         return {node: found[node] for node in left if node in found}
+
+
+def _are_versions(one: Node, other: Node) -> bool:
+    """Return whether a sync made one of two memories from a concurrent edit of the other."""
+    return one.last("copy_of") == other.last("id") is not None or other.last("copy_of") == one.last("id")
 
 
 def _is_merged(old: Node, kept: Node) -> bool:

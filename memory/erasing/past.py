@@ -19,7 +19,7 @@ from memoradb.storage.view import Element, GraphView
 from ..call import Call
 from ..schema import BOOKKEEPING
 
-_REQUIRED: Final = {
+REQUIRED: Final = {
     "Memory": ("id", "content"),
     "Session": ("id",),
     "Episode": ("id", "text"),
@@ -39,7 +39,7 @@ _CODES: Final = frozenset(
     (
         *("id", "key", "keys", "left_out", "digests", "job", "last", "turn", "status", "source", "role", "client"),
         *("ended_by", "replaces", "checked", "revision", "retracted_text", "retracted_fact", "distilled", "judged"),
-        *("refers_to", "imported_from"),
+        *("refers_to", "imported_from", "copy_of"),
     )
 )
 """The properties that hold ids, hashes and fixed words, which a search for a text would match by chance."""
@@ -110,7 +110,7 @@ class Past:
         self._nodes = {
             id: node
             for id, node in self._nodes.items()
-            if id not in gone and all(key in node.values for key in _REQUIRED[node.kind])
+            if id not in gone and all(key in node.values for key in REQUIRED[node.kind])
             if rights is None or node.space in rights.write
         }
         for type, source, target in checked(self._links):
@@ -127,10 +127,10 @@ class Past:
 
     def of(self, *kinds: str) -> list[Node]:
         """Return the nodes of some kinds, or all."""
-        return [node for kind in kinds or _REQUIRED for node in self._kinds[kind]]
+        return [node for kind in kinds or REQUIRED for node in self._kinds[kind]]
 
     def _read(self, view: GraphView) -> None:
-        for label in _REQUIRED:
+        for label in REQUIRED:
             slots = np.array(view.nodes_with_label(label).to_array(), np.int64)
             ids = view.ids(Element.NODE, slots)
             for slot, id in zip(slots.tolist(), ids.tolist(), strict=True):
@@ -143,7 +143,7 @@ class Past:
     def _apply(self, changes: Changeset) -> set[int]:
         written: set[int] = set()
         for new in changes.new_nodes:
-            if kind := next((label for label in _REQUIRED if label in new.labels), None):
+            if kind := next((label for label in REQUIRED if label in new.labels), None):
                 ids = range(new.first_id, new.first_id + new.count)
                 self._nodes.update((id, Node(id, new.labels, kind)) for id in ids)
                 self._put(np.array(ids), new.properties)

@@ -12,12 +12,12 @@ from typing import Any, Final
 from memoradb.core.temporal import DateTime
 
 from ..call import Call
-from ..graph.erased import PLACEHOLDER, Erased, Mark, by_id, by_length, by_time, source_of
+from ..graph.erased import PLACEHOLDER, Erased, Mark, by_id, by_length, by_time, ids_in, source_of
 from ..graph.facts import settle_again
 from ..graph.names import key_of
 from ..schema import RESTS_ON
 from ..storing.chats import PAGE, key_at, placeholder
-from .choosing import Choice
+from .choosing import DELETED, Choice
 from .past import Node
 
 _ERASE: Final = "CALL db.erase($elements, $reason) YIELD erasure RETURN erasure"
@@ -41,8 +41,8 @@ RETURN DISTINCT m.id"""
 _FIX_TRUST: Final = "UNWIND $ids AS id MATCH (m:Memory {id: id}) SET m.own_trust = null"
 
 
-def remove(call: Call, choice: Choice, reason: str | None, *, marks: bool = True) -> int:
-    """Erase a choice in the caller's transaction, and return the erasure's number. ``marks`` keep it from returning."""
+def remove(call: Call, choice: Choice, reason: str | None, erased: Erased | None = None) -> int:
+    """Erase a choice in the caller's transaction, add its marks to ``erased``, and return the erasure's number."""
     assert call.context.past is not None, "memories are in a database"
     memories, found = choice.memories(), list(_marks(choice))
     changes: dict[Node, dict[str, Any]] = {node: dict.fromkeys(keys) for node, keys in choice.stripped.items()}
@@ -71,8 +71,7 @@ def remove(call: Call, choice: Choice, reason: str | None, *, marks: bool = True
     call.rows(_FIX_TRUST, ids=capped)  # erasing a doubtful source must not raise the trust of what came of it
     facts = (node for node in memories if node.last("predicate") and not node.is_deleted)
     settle_again(call, [(n.last("subject"), n.last("predicate"), n.last("space"), n.last("project")) for n in facts])
-    if marks:
-        Erased(call).add(found)
+    (Erased(call) if erased is None else erased).add(found)
     return number
 
 
@@ -83,9 +82,10 @@ def _as_stored(node: Node) -> dict[str, Any]:
 
 def _marks(choice: Choice) -> Iterator[Mark]:
     yield by_id(PLACEHOLDER)  # tells that the store has marks
-    for node in choice.going:
+    for node in (node for node, why in choice.going.items() if why != DELETED):
         if node.kind in ("Memory", "Episode", "Trace", "Step", "ToolCall", "Distillation"):
-            yield from (by_id(id) for id in node.texts("id") if id.split() == [id])
+            for id in (id for id in node.texts("id") if id.split() == [id]):
+                yield from (by_id(id), (ids_in(node.space), id))
         if node.kind == "Memory":
             if isinstance(at := node.first("at"), DateTime):
                 yield by_time(_as_stored(node), at)

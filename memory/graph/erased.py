@@ -34,6 +34,11 @@ def by_id(id: object) -> Mark:
     return _ANY, str(id)
 
 
+def ids_in(space: str) -> str:
+    """Return the source that repeats the marks of ``by_id`` for one space, which a team may learn."""
+    return source_of("ids", space)
+
+
 def by_time(item: Mapping[str, Any], at: DateTime) -> Mark:
     """Return the mark of what was said at a time. Forks of a session have the same times, so the session is omitted."""
     is_exact = at.utc_ns() % SECOND_NS
@@ -54,7 +59,7 @@ class Erased:
         self._positions: dict[str, dict[str, None]] = {}
 
     def __bool__(self) -> bool:
-        return _ANY in self._notes
+        return _ANY in self._notes or bool(self._positions.get(_ANY))
 
     def __contains__(self, mark: Mark) -> bool:
         return mark[1] in self.positions(mark[0])
@@ -69,6 +74,21 @@ class Erased:
         """Return whether a captured or imported item was erased."""
         at = item.get("at")
         return (by_time(item, at) if isinstance(at, DateTime) else by_length(item, item.get("session") or file)) in self
+
+    def of_spaces(self, spaces: Iterable[str] | None) -> dict[str, list[str]]:
+        """Return the marks that a sync sends, by source: the ids of some spaces, or else all."""
+        every = (name for name in sorted({*self._notes, *self._positions}) if name.startswith(_PREFIX))
+        sources = every if spaces is None else map(ids_in, spaces)
+        return {source: list(found) for source in sources if (found := self.positions(source))}
+
+    def new(self, sent: Mapping[str, list[str]], spaces: Iterable[str] | None) -> list[Mark]:
+        """Return the marks that another store's ``of_spaces`` has, and this store lacks."""
+        if spaces is None:
+            marks = [(source, one) for source, some in sent.items() if source.startswith(_PREFIX) for one in some]
+        else:
+            marks = [(source, id) for source in map(ids_in, spaces) for id in sent.get(source, ())]
+            marks += [by_id(id) for _, id in marks]
+        return [mark for mark in marks if mark not in self]
 
     def add(self, marks: Iterable[Mark]) -> None:
         """Store marks in the caller's transaction."""

@@ -1,0 +1,10 @@
+"""Merge the memories of stores that are edited apart. ``memoradb.sync`` carries the files; this package has the rules.
+
+- ``records`` merges what two stores know about one node. It is pure.
+- ``segments`` is the format that travels, and the order in which it is applied. It is pure.
+- ``state`` is a store's place in a group.
+- ``nodes`` reads and writes nodes with their records.
+- ``edits`` finds the nodes that were changed here.
+- ``conflicts`` makes concurrent edits safe, or shows them to a person.
+- ``replica`` runs a round in one transaction.
+"""

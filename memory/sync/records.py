@@ -1,0 +1,108 @@
+"""What stores have said about one node, and how two such records merge.
+
+A record has the values that no later write has replaced, each with the store and segment that wrote it. A store's
+version vector tells what it has seen. So a value that a store has seen, but no longer has, was replaced or removed, and
+needs no tombstone. This is the observed-remove set of Bieniusa and others, "An optimized conflict-free replicated set".
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Mapping
+from hashlib import blake2b
+from typing import Final, NamedTuple, TypeAlias
+
+import msgspec
+
+Name: TypeAlias = bytes
+"""The encoded label, identifying value and space of a node."""
+Cell: TypeAlias = tuple[str, Name]
+"""A property with an empty name, or a relationship type with the name of its end."""
+Vector: TypeAlias = Mapping[str, int]
+"""For each store, the number of its last segment that was seen."""
+
+CLAIM: Final[Cell] = ("claim", b"")
+BORN: Final[Cell] = ("", b"")
+"""Has an entry for each store that created the node. Nothing replaces these, so only deletion removes one."""
+
+
+class Entry(NamedTuple):
+    """One value of a cell. Of concurrent ones the greatest counts, so clocks only decide within a ``rank``."""
+
+    field: str
+    end: Name
+    rank: int
+    time_us: int
+    store: str
+    number: int
+    value: bytes
+
+    def is_in(self, seen: Vector) -> bool:
+        """Return whether a store with this vector has seen the entry."""
+        return seen.get(self.store, 0) >= self.number
+
+
+Record: TypeAlias = frozenset[Entry]
+EMPTY: Final[Record] = frozenset()
+
+
+def winners(record: Record) -> dict[Cell, Entry]:
+    """Return the entry that counts in each cell."""
+    return {(entry.field, entry.end): entry for entry in sorted(record)}
+
+
+def entries(record: Record, cell: Cell) -> list[Entry]:
+    """Return the concurrent entries of a cell. The last one counts."""
+    return sorted(entry for entry in record if entry[:2] == cell)
+
+
+def edit(record: Record, now: Mapping[Cell, Entry], *, again: Cell | None = None) -> Record:
+    """Return a record whose cells have the values of ``now``. Unchanged ones keep their entries, except ``again``."""
+    old = winners(record)
+    same = {cell for cell, entry in now.items() if cell in old and old[cell].value == entry.value and cell != again}
+    return frozenset([*(one for one in record if one[:2] in same), *(now[cell] for cell in now.keys() - same)])
+
+
+def join(ours: Record, our_seen: Vector, theirs: Record, their_seen: Vector) -> Record:
+    """Return the entries that both stores have, and those that one has and the other has not seen.
+
+    >>> old, new, rival = (Entry("claim", b"", 0, 0, *dot, b"") for dot in (("a", 1), ("a", 2), ("b", 1)))
+    >>> join(frozenset([old]), {"a": 1}, frozenset([new]), {"a": 2}) == {new}
+    True
+    >>> join(frozenset([rival]), {"a": 1, "b": 1}, frozenset([new]), {"a": 2}) == {new, rival}
+    True
+    """
+    kept = (entry for entry in ours if entry in theirs or not entry.is_in(their_seen))
+    return frozenset([*kept, *(entry for entry in theirs if not entry.is_in(our_seen))])
+
+
+def doubtful(ours: Record, our_seen: Vector, theirs: Record, their_seen: Vector) -> Record:
+    """Return the entries that ``join`` drops although nothing newer replaces them. A repair writes them again."""
+    joined = join(ours, our_seen, theirs, their_seen)
+    dropped: dict[Cell, list[Entry]] = defaultdict(list)
+    for entry in (ours | theirs) - joined:
+        dropped[entry.field, entry.end].append(entry)
+    replaced = {entry[:2] for entry in joined - (ours & theirs)}
+    return frozenset(entry for cell in dropped.keys() - replaced for entry in dropped[cell])
+
+
+def has_lost_birth(record: Record, joined: Record) -> bool:
+    """Return whether the other side of a join had deleted the node that ``record`` describes."""
+    return any(entry[:2] == BORN for entry in record - joined)
+
+
+def digest(name: Name, record: Record) -> int:
+    """Return a hash of a record. That of a store is the exclusive or of these, so a change updates it."""
+    if not record:
+        return 0
+    return int.from_bytes(blake2b(msgspec.msgpack.encode((name, sorted(record))), digest_size=8).digest(), "big") >> 1
+
+
+def merged(one: Vector, other: Vector) -> dict[str, int]:
+    """Return the vector of a store that has seen both."""
+    return {store: max(one.get(store, 0), other.get(store, 0)) for store in sorted({*one, *other})}
+
+
+def covers(one: Vector, other: Vector) -> bool:
+    """Return whether ``one`` has seen all that ``other`` has."""
+    return all(one.get(store, 0) >= number for store, number in other.items())

@@ -1,0 +1,68 @@
+"""What one store tells the others after a round: a format byte, then compressed MessagePack."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
+from typing import Final
+
+import msgspec
+
+from memoradb.core.codec import compress, decompress
+from memoradb.core.errors import ConfigurationError, CorruptionError
+
+from .records import Entry, Name, Vector, covers, merged
+
+FORMAT: Final = 1
+BYTES_MAX: Final = 4 << 30
+_LEVEL: Final = 3
+
+
+class Segment(msgspec.Struct, frozen=True, omit_defaults=True):
+    """The whole records of the nodes that a round changed."""
+
+    store: str
+    number: int
+    seen: dict[str, int]
+    """The author's version vector, with this segment."""
+    records: dict[Name, list[Entry]] = {}
+    digest: int = 0
+    """Of all the author's records."""
+    machines: dict[str, tuple[str, int]] = {}
+    """The name of each store's machine, and the time of its last segment in microseconds."""
+    spaces: list[str] | None = None
+    excluded: list[str] = []
+    is_base: bool = False
+    """Whether it has all records. One that its vector covers, but that it lacks, was deleted."""
+    is_repair: bool = False
+    """Whether it is the base of a store that differs from another with its vector. What it lacks is not deleted."""
+    erased: dict[str, list[str]] = {}
+    """In a base, the marks of ``graph.erased`` by source."""
+
+
+def encode(segment: Segment) -> bytes:
+    """Return the bytes of a segment."""
+    return bytes([FORMAT]) + compress(msgspec.msgpack.encode(segment), _LEVEL)
+
+
+def decode(data: bytes) -> Segment:
+    """Read a segment, or raise ``CorruptionError``, or ``ConfigurationError`` if it is of a later release."""
+    if data and data[0] > FORMAT:
+        raise ConfigurationError(
+            f"Another machine syncs in format {data[0]}, and this release reads format {FORMAT}.",
+            hint="Upgrade MemoraDB on this machine.",
+        )
+    try:
+        return msgspec.msgpack.decode(decompress(data[1:], BYTES_MAX), type=Segment)
+    except msgspec.DecodeError as error:
+        raise CorruptionError(f"A sync file cannot be read: {error}.") from error
+
+
+def in_order(segments: Iterable[Segment], seen: Vector) -> Iterator[Segment]:
+    """Yield the new segments, each after all that its author had seen. A base waits for nothing."""
+    waiting = sorted(segments, key=lambda one: (not one.is_base, sum(one.seen.values()) * (-1 if one.is_base else 1)))
+    for one in waiting:  # a segment's vector has a greater sum than those that it follows
+        if seen.get(one.store, 0) < one.number and (
+            one.is_base or covers(seen, one.seen | {one.store: one.number - 1})
+        ):
+            yield one
+            seen = merged(seen, one.seen)

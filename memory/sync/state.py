@@ -1,0 +1,102 @@
+"""A store's place in each group of stores, kept in a graph note so that it commits with the changes."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any, Final
+
+import msgspec
+
+from memoradb.core.errors import ArgumentError
+from memoradb.core.values import Value
+
+from ..call import Call
+
+PREFIX: Final = "memory.sync."
+
+
+class State(msgspec.Struct):
+    """What a store has seen of one group."""
+
+    group: str
+    store: str
+    machine: str
+    member: str
+    """Marks the records that belong to this state. Unlike ``store``, it stays when the directory is copied."""
+    spaces: list[str] | None = None
+    """The spaces that travel, or None for all but ``excluded``."""
+    excluded: list[str] = []
+    """The spaces that some store of the group has given to another group."""
+    seen: dict[str, int] = {}
+    machines: dict[str, tuple[str, int]] = {}
+    position: int | None = None
+    """The log position up to which edits are numbered, or None if all nodes must be compared."""
+    count: int = 0
+    digest: int = 0
+    settings: dict[str, Any] = {}
+    """The target and its options, which ``memoradb.sync`` keeps here."""
+    has_left: bool = False
+    """The state outlasts leaving, so that a store that returns brings back nothing that was deleted meanwhile."""
+
+    def has(self, space: str) -> bool:
+        """Return whether a space travels in this group."""
+        return space not in self.excluded if self.spaces is None else space in self.spaces
+
+
+def _all(notes: Mapping[str, Value]) -> list[State]:
+    texts = (str(notes[name]) for name in sorted(notes) if name.startswith(PREFIX))
+    return [msgspec.json.decode(text, type=State) for text in texts]
+
+
+def groups(notes: Mapping[str, Value]) -> list[State]:
+    """Return the states of the groups that a store is in."""
+    return [state for state in _all(notes) if not state.has_left]
+
+
+def read(call: Call, group: str) -> State:
+    """Return the state of one group."""
+    for state in groups(_notes(call)):
+        if state.group == group:
+            return state
+    raise ArgumentError("The store does not sync with this target.")
+
+
+def _notes(call: Call) -> dict[str, Value]:
+    pending = call.context.overlay.changes.notes if call.context.overlay else {}
+    both = {**call.layer.engine.storage.store.notes, **pending}
+    return {name: note for name, note in both.items() if note is not None}
+
+
+def write(call: Call, state: State) -> None:
+    """Store a state in the caller's transaction."""
+    call.context.writer.put_note(PREFIX + state.group, msgspec.json.encode(state).decode())
+
+
+def start(call: Call, group: str, store: str, machine: str, spaces: list[str] | None, settings: dict[str, Any]) -> None:
+    """Enter a group. A space belongs to one group; a group of all spaces gives up those that another names."""
+    new = State(group, store, machine, store, None if spaces is None else sorted({*spaces}), settings=settings)
+    states = _all(_notes(call))
+    for old in states:
+        if old.group == group and old.has_left and old.spaces == new.spaces:
+            new = msgspec.structs.replace(old, store=store, machine=machine, settings=settings, has_left=False)
+    for other in states:
+        named = other.spaces if new.spaces is None else new.spaces
+        shared = None if named is None else [space for space in named if other.has(space) and new.has(space)]
+        if other.has_left:
+            if other.group != group and shared != []:  # the new group will replace its records
+                call.context.writer.put_note(PREFIX + other.group, None)
+        elif other.group == group:
+            raise ArgumentError("The store already syncs with this group.", hint="`memoradb sync` runs a round.")
+        elif shared and None in (other.spaces, new.spaces):
+            whole = new if new.spaces is None else other
+            whole.excluded, whole.position = sorted({*whole.excluded, *shared}), None
+            write(call, other)
+        elif shared != []:
+            what = f"The space `{shared[0]}`" if shared else "This store"
+            raise ArgumentError(f"{what} already syncs with another target.", hint="`memoradb sync leave` ends that.")
+    write(call, new)
+
+
+def leave(call: Call, group: str) -> None:
+    """Stop syncing with a group. The memories stay."""
+    write(call, msgspec.structs.replace(read(call, group), has_left=True, settings={}))
