@@ -84,13 +84,13 @@ def exchange(
     ready = list(in_order(given, own.seen))
     if excluded := {space for one in ready for space in one.excluded} - {*own.excluded}:
         own.excluded, own.position = sorted({*own.excluded, *excluded}), None
-    run = _Round(call, own, wants_base)
+    run = _Round(call, own)
     run.number_edits(edited(call, own))  # first, since these edits have seen nothing new
     for segment in (*ready, *rivals):
         run.receive(segment)
     run.finish(allow_deleting)
     differs = any(one.seen == own.seen and one.digest != own.digest for one in ready)
-    segment = run.segment(is_repair=differs) if sends else None
+    segment = run.segment(wants_base, differs) if sends else None
     if own != before or run.has_written:
         own.position = call.context.position
         state.write(call, own)
@@ -106,8 +106,10 @@ def _memories(names: Iterable[Name]) -> int:
 class _Round:
     """Merges in memory first, since an erasure must read the graph before anything is written."""
 
-    def __init__(self, call: Call, own: State, needs_base: bool) -> None:
-        self._call, self._state, self._needs_base = call, own, needs_base
+    def __init__(self, call: Call, own: State) -> None:
+        self._call, self._state = call, own
+        self._needs_base = False
+        """Whether a node is gone that the others, or the target, may still have."""
         self._nodes, self._erased = Nodes(call, own), Erased(call)
         self._number, self._now_us = own.seen.get(own.store, 0) + 1, call.context.now_ns // 1000
         self._changed: dict[Name, Record] = {}
@@ -293,9 +295,10 @@ class _Round:
         self._erased.add(self._marks)
         return is_any
 
-    def segment(self, *, is_repair: bool) -> Segment | None:
+    def segment(self, wants_base: bool, differs: bool) -> Segment | None:
         """Return what the others must hear, if anything."""
-        own, is_base = self._state, self._needs_base or is_repair
+        is_repair = differs and not self._needs_base  # a deletion that is not sent yet explains the difference
+        own, is_base = self._state, wants_base or self._needs_base or is_repair
         if not (is_base or self.edited or own.store not in own.machines):
             return None
         own.seen = own.seen | {own.store: self._number}
