@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Container, Iterable, Iterator
 from typing import Final
 from unicodedata import normalize
 
@@ -75,13 +75,17 @@ class Choice:
                 else:
                     self.stripped[node] = list(spare)
         self.take(())
-        self._add(self._unused(), "nothing else uses it")
+        self.take_unused()
 
     def take(self, nodes: Iterable[Node]) -> None:
         """Add some nodes, and what came of all chosen ones."""
         self._add(nodes, SELECTED)
         self._follow(list(self.going))
         self._follow(self._add(self._quoting(), "quotes it"))
+
+    def take_unused(self, needed: Container[int] = ()) -> None:
+        """Add the names, sessions and records that only chosen memories use, except the nodes with ``needed`` ids."""
+        self._add((node for node in self._unused() if node.id not in needed), "nothing else uses it")
 
     def memories(self) -> list[Node]:
         """Return the memories that go."""

@@ -236,8 +236,6 @@ class _Round:
             self._nodes = nodes = Nodes(call, self._state)
             nodes.read_all()
         kept = {name: record for name, record in self._changed.items() if record}
-        if has_purged:  # what came of an erased memory went with it
-            kept = {name: record for name, record in kept.items() if self._lives(*parts(name)[:2], record)}
         nodes.find(entry.end for record in kept.values() for entry in record if entry.end)
         for name, record in kept.items():
             linked = (one for one in record if not one.end or one.end in kept or one.end in nodes.named)
@@ -277,16 +275,25 @@ class _Round:
 
     def _purge(self) -> bool:
         """Erase what another store has erased or deleted, since either may be meant to leave no trace."""
-        purged = {self._nodes.named[name].id: name for name in self._purged if name in self._nodes.named}
+        purged = self._purged & self._nodes.named.keys()
         if not (purged or self._marks):
             return False
+        self._nodes.read_all()
         choice = Choice(Past(self._call), None)
         ours = [node for node in choice.past.of(*KINDS) if self._state.has(node.space)]
         ids = (node for node in ours if node.kind not in NAMED)
         choice.take(node for node in ids if any(by_id(id) in self._marks for id in node.texts("id")))
+        names = {node.id: name for name, node in self._nodes.named.items()}
+        going = {names.get(node.id) for node in choice.going}
+        ends = {one.end for name, record in self._changed.items() if name not in going for one in record}
+        choice.take_unused({id for id, name in names.items() if name in ends})
         for node in ours:
-            if node.id in purged and node not in choice.going:
-                if self._record(purged[node.id]):
+            name = names.get(node.id)
+            if name and node in choice.going and self._record(name):
+                self._put(name, EMPTY, is_own=False)
+                self._needs_base = True
+            elif name in purged and node not in choice.going:
+                if self._record(name):
                     choice.stripped[node] = list(RENEWABLE.get(node.kind, ()))
                 else:
                     choice.going[node] = DELETED

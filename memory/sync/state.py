@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final, cast
 
 import msgspec
 
@@ -11,6 +11,9 @@ from memoradb.core.errors import ArgumentError
 from memoradb.core.values import Value
 
 from ..call import Call
+
+if TYPE_CHECKING:
+    from memoradb.storage.overlay.overlay import Overlay
 
 PREFIX: Final = "memory.sync."
 
@@ -62,7 +65,7 @@ def read(call: Call, group: str) -> State:
 
 
 def _notes(call: Call) -> dict[str, Value]:
-    pending = call.context.overlay.changes.notes if call.context.overlay else {}
+    pending = cast("Overlay", overlay).changes.notes if (overlay := call.context.overlay) else {}
     both = {**call.layer.engine.storage.store.notes, **pending}
     return {name: note for name, note in both.items() if note is not None}
 

@@ -162,7 +162,7 @@ def test_erasure_beats_an_edit_and_leaves_the_files_and_the_other_history(pair):
     a, b = pair
     id = shared(pair, "Zorblax is ill", about=["Zorblax"])
     shared(pair, "Ada rows")
-    b.memory.update(id, content="Zorblax is very ill", mode="correct")
+    b.memory.update(id, content="Zorblax is very ill", about=["Zorblax", "Zorblaxia"], mode="correct")
     b.sync()
     a.memory.erase(id)
     settle(a, b)
