@@ -53,7 +53,7 @@ def decode(data: bytes) -> Segment:
         )
     try:
         return msgspec.msgpack.decode(decompress(data[1:], BYTES_MAX), type=Segment)
-    except msgspec.DecodeError as error:
+    except (msgspec.DecodeError, ValueError) as error:
         raise CorruptionError(f"A sync file cannot be read: {error}.") from error
 
 
