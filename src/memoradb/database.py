@@ -43,6 +43,7 @@ if TYPE_CHECKING:
     from memoradb.storage.engine import Engine
     from memoradb.storage.opening.recovery import Progress
     from memoradb.storage.transactions.transaction import Isolation
+    from memoradb.sync.api import Sync
     from memoradb.storage.view import GraphView
 
     from .bulk.loader import BulkLoader
@@ -469,6 +470,13 @@ class Database(Imports, Exports, HasMemory):
         path = self.backend.prepare_backup()
         backup = target if isinstance(target, Backup) else Backup(target)
         return backup.update(path, keep=keep, progress=progress, committed=lambda: self.bookmark, gentle=gentle)
+
+    @property
+    def sync(self) -> Sync:
+        """Keeps the memories equal to those of stores on other machines."""
+        from memoradb.sync.api import Sync
+
+        return Sync(self)
 
     @property
     def path(self) -> str | None:

@@ -33,6 +33,7 @@ if TYPE_CHECKING:
     from memoradb.memql.changes import CommittedChanges
     from memoradb.memql.procedures.registry import Procedure
     from memoradb.storage.erasure.purger import Purger
+    from memoradb.sync.background import Background
 
 
 class LocalBackend:
@@ -79,6 +80,10 @@ class LocalBackend:
             _backup_procedures, engine, self.question_log, self.backup_offers
         )
         engine.set_up_purger(partial(_set_up_purger, engine, self.question_log))
+        self.sync = cache(partial(_background_sync, engine, self.memory_layer))
+        self.query_engine.procedures.further["sync"] = partial(_sync_procedures, self.sync)
+        if any(name.startswith("memory.sync.") for name in engine.store.notes):
+            self.sync().start()
 
     def resume_models(self) -> None:
         """Start the models that the graph's notes name. A member calls this when the notes change."""
@@ -218,6 +223,18 @@ def _backup_procedures(engine: Engine, log: QuestionLog, offers: Sequence[Offer]
     from memoradb.backup.procedures import procedures
 
     return procedures(engine, log, offers)
+
+
+def _background_sync(engine: Engine, layer: Callable[[], MemoryLayer]) -> Background:
+    from memoradb.sync.background import Background
+
+    return Background(engine, layer)
+
+
+def _sync_procedures(background: Callable[[], Background]) -> Iterable[Procedure]:
+    from memoradb.sync.procedures import procedures
+
+    return procedures(background())
 
 
 def machine_memory() -> int | None:

@@ -47,10 +47,11 @@ class Encrypted:
         self._slots = inner.stat("keys")
         self._for_contents, self._for_names = master[:32], master[32:]
 
-    def read(self, name: str) -> bytes | None:
+    def read(self, name: str, written_as: str | None = None) -> bytes | None:
+        """Like ``Target.read``. An object that was renamed opens only with the name that it was written as."""
         if (sealed := self._inner.read(name)) is None:
             return None
-        if (data := unseal(self._for_contents, name, sealed)) is None:
+        if (data := unseal(self._for_contents, written_as or name, sealed)) is None:
             raise Damaged(f"{name} in {self.location} is damaged or was altered.", hint=DAMAGE_HINT)
         return data
 

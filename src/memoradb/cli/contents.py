@@ -25,6 +25,7 @@ SECTIONS: Final = {
     },
     "Looking after a store": {
         "status": "Show which process has a store open.",
+        "sync": "Keep one memory on several machines.",
         "backup": "Back up a database, even while it is in use.",
         "restore": "Restore a backup into a new directory.",
         "check": "Verify a database's files, or salvage a damaged one.",

@@ -37,6 +37,7 @@ _ELSEWHERE: Final = {
     "rekey": ".encryption:rekey",
     "fuzz": ".fuzz:fuzz",
     "memory": ".memory:memory",
+    "sync": ".sync:sync",
     "token": ".tokens:token",
     "import": ".transfer:import_command",
     "export": ".transfer:export_command",
