@@ -88,6 +88,8 @@ def erase_and_wait(database: HasMemory, given: dict[str, Any], seconds: float = 
         say(f"Still pending: {'; '.join(waiting) or 'this store'}. `CALL db.erasures()` shows when that ends.")
         if any(name.startswith("backup ") for name in waiting):
             say("A backup follows when it next runs: `memoradb backup TARGET`.")
+        if any(name.startswith("sync ") for name in waiting):
+            say("A sync target follows with the next complete round: `memoradb sync`.")
     return state == "purged"
 
 
