@@ -80,6 +80,9 @@ class Imported(Struct):
     ended: Annotated[int, "No longer current in their source."] = 0
     masked: Masked = None
     erased: Annotated[int, "Erased from the store, and left out."] = 0
+    corrected: Annotated[int, "Corrected as in the export."] = 0
+    retracted: Annotated[int, "Retracted or hidden as in the export."] = 0
+    disputed: Annotated[int, "Corrected on both sides; the export's text waits in the review."] = 0
 
 
 class Adopted(Struct):
@@ -145,7 +148,10 @@ def restore(
     nodes: Annotated[list[Node], "Nodes from `memoradb memory export`."],
     links: Annotated[list[Links], "Relationships between nodes restored so far."],
 ) -> Imported:
-    """Add the exported nodes and relationships that the store lacks, keeping their ids and any secrets."""
+    """Add the exported nodes and relationships that the store lacks, keeping their ids and any secrets.
+
+    Memories that it has already get the export's newer corrections and its retractions.
+    """
     from ..transfer.restoring import restore_links, restore_nodes
 
     counts = restore_nodes(call, nodes, links)

@@ -1,6 +1,6 @@
 """Add the nodes and relationships of an export to a store that may already have some of them.
 
-The store's memories keep their texts, and none becomes current again. One is ended if the export brings its successor.
+``revising`` corrects and retracts the store's memories. One is ended if the export brings its successor.
 """
 
 from __future__ import annotations
@@ -22,6 +22,7 @@ from ..provenance.derivation import settle_trust, slots_of
 from ..schema import CURRENT, FORGOTTEN, RESTS_ON, make_schema
 from ..storing.rejection import Rejections
 from .importing import DOCUMENT_INDEX
+from .revising import revise
 
 _FIND: Final = """\
 MATCH (n:{0}) WHERE n.{1} IN $values
@@ -53,6 +54,9 @@ def restore_nodes(call: Call, nodes: Sequence[Node], links: Sequence[Links]) -> 
         written(call, space)
     named = {_name(node): node for node in nodes}
     found = _find(call, named)
+    revised = revise(call, {name[1]: node for name, node in named.items() if name[0] == "Memory" and name in found})
+    if revised:
+        found = _find(call, named)
     successors = {id for node in nodes if isinstance(id := node["properties"].get("ended_by"), str)}
     arriving = successors - {id for _, id in _find(call, (("Memory", id) for id in sorted(successors)))}
     by_key: dict[str, list[Any]] = defaultdict(list)
@@ -66,6 +70,8 @@ def restore_nodes(call: Call, nodes: Sequence[Node], links: Sequence[Links]) -> 
         if ours and ours["status"] in CURRENT and not ours["locked"] and str(theirs.get("ended_by")) in arriving:
             ended[value] = {name: theirs.get(name) for name in ("status", "valid_to", "ended_by")}
             counts.ended += 1
+        elif label == "Memory" and value in revised:
+            setattr(counts, revised[value], getattr(counts, revised[value]) + 1)
         elif label == "Memory" and (same := ours or _duplicate(node, by_key[str(theirs.get("key"))])):
             counts.forgotten += same["status"] in FORGOTTEN
             counts.known += same["status"] not in FORGOTTEN

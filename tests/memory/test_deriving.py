@@ -7,14 +7,17 @@ from contextlib import suppress
 from random import Random
 from typing import Any
 
+import pytest
+
 import memoradb
 from memoradb.core.clock import ManualClock
 from memoradb.core.errors import ArgumentError, EntityNotFound
 from memoradb.core.rng import SeededRandom
 from memoradb.memory.call import Call
 from memoradb.memory.graph.said import said, stored
+from memoradb.memory.graph.validity import guess_given_ends
 from memoradb.memory.layer import MemoryLayer
-from memoradb.memory.provenance.deriving import derive
+from memoradb.memory.provenance.deriving import derive, surroundings
 from memoradb.memory.schema import BOOKKEEPING
 from memoradb.memql.options import Options
 from memoradb.memql.procedures.registry import make_procedure
@@ -66,11 +69,12 @@ def edit(db: memoradb.Database, chance: Random, made: list[int]) -> Any:
         lambda: memory.store(text, session=pick("st"), valid_to=end, trust=chance.randint(1, 5)),
         lambda: memory.store(text, proposed=True, based_on=[id], trust=4),
         lambda: memory.store(text, **fact, valid_from=year, valid_to=end),
-        lambda: memory.store(text, **fact, functional=pick([None, None, True, False]), supersedes=pick([None, id])),
+        lambda: memory.store(text, **fact, supersedes=pick([None, id])),
         lambda: memory.store(text, supersedes=id, at=pick([None, year])),
         lambda: memory.update(id, text, **pick([{}, {"mode": "changed"}, {"trust": chance.randint(1, 5)}])),
         lambda: memory.update(id, **pick([{"at": year}, {"valid_from": year}, {"valid_to": end}, {"object": text}])),
         lambda: memory.forget(id, pick(["retract", "retract", "archive", "hide"]))[0],
+        lambda: memory.declare(fact["predicate"], functional=chance.random() < 0.7),
         lambda: memory.merge([id, other]),
         lambda: memory.split(id),
         lambda: memory.revive(id),
@@ -97,3 +101,71 @@ def test_derivation_changes_nothing_after_random_edits(seeds: range) -> None:
                 clock.advance(10**9)
                 edit(db, chance, made)
                 within(db, assert_derivable, keeps=False)
+
+
+def held(db: memoradb.Database) -> dict[str, tuple[Any, ...]]:
+    rows = db.execute("MATCH (m:Memory) RETURN m.content, m.status, m.ended_by, m.valid_to.year").rows
+    return {content: tuple(rest) for content, *rest in rows}
+
+
+def supersede(db: memoradb.Database, *pairs: tuple[str, str]) -> None:
+    for new, old in pairs:
+        db.execute("MATCH (a {id: $new}), (b {id: $old}) CREATE (a)-[:SUPERSEDES]->(b)", {"new": new, "old": old})
+    within(db, derive_all)
+
+
+@pytest.mark.parametrize("order", [1, -1])
+def test_the_oldest_successor_ends_a_memory_and_the_newest_of_a_ring_stays(order: int) -> None:
+    with memoradb.open() as db:
+        a, b, c = (db.memory.store(text, at=year).id for text, year in (("A", "2001"), ("B", "2002"), ("C", "2003")))
+        supersede(db, *[(c, a), (b, a), (c, b), (a, c)][::order])
+        assert held(db) == {"A": ("ended", b, 2002), "B": ("ended", c, 2003), "C": ("active", None, None)}
+
+
+@pytest.mark.parametrize("erases", [True, False])
+def test_a_memory_stays_ended_when_its_successor_is_gone(erases: bool) -> None:
+    def delete(call: Call) -> None:
+        around = surroundings(call, [call.rows("MATCH (m:Memory {content: 'New'}) RETURN id(m)")[0][0]])
+        call.rows("MATCH (m:Memory {content: 'New'}) DETACH DELETE m")
+        assert len(derive(call, around)) == 1
+
+    with memoradb.open() as db:
+        new = db.memory.store("New", at="2002", session="s", supersedes=db.memory.store("Old", session="s").id).id
+        db.memory.store("Later", session="s")
+        db.memory.erase(new) if erases else within(db, delete)
+        within(db, assert_derivable)
+        assert held(db)["Old"] == ("ended", None, 2002)
+        assert db.execute("MATCH (a)-[:NEXT]->(b) RETURN a.content, b.content").rows == [("Old", "Later")]
+
+
+def test_a_given_end_survives_a_successor_that_begins_then() -> None:
+    with memoradb.open() as db:
+        old = db.memory.store("Old", valid_to="2040").id
+        db.memory.forget(db.memory.store("New", valid_from="2040", supersedes=old).id)
+        assert held(db)["Old"] == ("active", None, 2040)
+
+
+def test_the_given_ends_of_an_earlier_release_are_guessed() -> None:
+    with memoradb.open() as db:
+        new = db.memory.store("New", supersedes=db.memory.store("Old", valid_to="2040").id).id
+        db.execute("MATCH (m) REMOVE m.own_valid_to")
+        within(db, guess_given_ends)
+        within(db, assert_derivable)
+        assert held(db)["Old"] == ("ended", new, 2040)
+
+
+def test_a_session_stays_in_order_after_a_restart_with_a_slow_clock(tmp_path: Any) -> None:
+    for behind in (0, 600):
+        with memoradb.open(tmp_path, clock=ManualClock(START_NS - behind * 10**9)) as db:
+            db.memory.store(f"{behind} seconds behind", session="s")
+            within(db, assert_derivable, keeps=False)
+
+
+def test_ids_continue_after_the_highest_that_was_derived() -> None:
+    def next_id(call: Call) -> str:
+        derive_all(call)
+        return call.new_id()
+
+    with memoradb.open() as db:
+        db.execute("CREATE (:Memory {id: '0z00000000000000', content: 'From a fast clock', status: 'active'})")
+        assert within(db, next_id) > "0z00000000000000"

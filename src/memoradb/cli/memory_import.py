@@ -24,6 +24,9 @@ from .target import opened
 _OUTCOMES: Final = {
     "added": "added",
     "known": "already there",
+    "corrected": "corrected",
+    "retracted": "retracted",
+    "disputed": "corrected on both sides (see `memoradb memory review`)",
     "forgotten": "left retracted or archived",
     "ended": "ended because their source changed",
 }

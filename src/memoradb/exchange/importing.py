@@ -356,7 +356,7 @@ class _Batch:
             for value, place in some if counts.pop("masked") else ():  # the store gives only the sum
                 self._report.warnings.add(_MASKED, place, sum(mask_inputs({"documents": [deepcopy(value)]})))
             self._report.skipped.add(_ERASED, count=counts.pop("erased"))
-            self._report.memories.update(counts)
+            self._report.memories.update({outcome: count for outcome, count in counts.items() if count})
         except _REFUSALS as error:
             if len(some) == 1:
                 cause = re.sub(r"^`documents` of .*?: In item 1: `items`: (?:In item 1: )?", "", error.message)
