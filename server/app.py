@@ -49,6 +49,7 @@ from .http.memory import MemoryHandler
 from .http.oauth import METADATA, ResourceHandler
 from .http.openapi import OpenApiHandler
 from .http.query import QueryHandler
+from .http.sync_files import NAME, SyncChangeHandler, SyncFileHandler, SyncFolderHandler
 from .http.transactions import BeginHandler, CommitHandler, RollbackHandler
 from .http.window import FeedHandler, FileHandler, OperationHandler, SharedReads
 from .http.window_store import ImportHandler, StoreHandler
@@ -88,6 +89,9 @@ def make_application(endpoint: Endpoint) -> Application:
             (r"/api/v1/cluster/(transfer|drain|resume|remove|replace|finalize|verify)", ClusterCommandHandler, base),
             (r"/api/v1/backup", BackupHandler, base),
             (r"/api/v1/backup/(verify|restore)", BackupCommandHandler, base),
+            (f"/api/v1/sync/{NAME}/{NAME}", SyncFolderHandler, base),
+            (f"/api/v1/sync/{NAME}/{NAME}/{NAME}", SyncFileHandler, base),
+            (f"/api/v1/sync/{NAME}/{NAME}/{NAME}/(write|create|delete)", SyncChangeHandler, base),
             (r"/api/v1/changes", ChangesHandler, base),
             (r"/api/v1/transactions", BeginHandler, base),
             (r"/api/v1/transactions/([\w-]+)/commit", CommitHandler, base),

@@ -47,6 +47,8 @@ class ServerConfig:
     backup_keep: str | None = None
     backup_key: bytes | None = field(default=None, repr=False)
     restore_directory: str | None = None
+    sync_directory: str | None = None
+    sync_bytes_max: int = 4 << 30
 
     def check(self, has_named_tokens: bool = False) -> None:
         """Raise ``ConfigurationError`` if a port is invalid or a non-loopback host has no token."""

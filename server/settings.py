@@ -158,6 +158,8 @@ _DECLARED: Final = (
     Setting("backup_key_file", None, "A file with the backup's key.", "FILE"),
     Setting("backup_key_command", None, "A shell command that prints the backup's key.", "COMMAND"),
     Setting("restore_directory", None, "Let clients restore the backup into new folders of this one.", "DIRECTORY"),
+    Setting("sync_directory", None, "Keep in this directory the files through which other stores sync.", "DIRECTORY"),
+    Setting("sync_bytes_max", _SERVER.sync_bytes_max, "Maximum size of all those files.", bounds=(1, 1 << 50)),
     Setting("join", None, "Join a cluster through these members; ignored once it has joined.", "HOST:PORT,..."),
     Setting("join_token_file", None, "A file with the cluster's join token.", "FILE"),
     Setting("listen", None, "Address to listen on for other members; the directory remembers it.", "HOST:PORT"),
@@ -226,7 +228,14 @@ class Settings:
 
             values["backup"] = locate(values["backup"])
             values["backup_key"] = read_key(*(self.values[name] for name in _KEY_SOURCES))
-        for name in ("log_file", "import_directory", "restore_directory", "tls_certificate", "tls_key"):
+        for name in (
+            "log_file",
+            "import_directory",
+            "restore_directory",
+            "sync_directory",
+            "tls_certificate",
+            "tls_key",
+        ):
             values[name] = os.path.abspath(values[name]) if values[name] else None
         values["mcp_memory_file"] = os.environ.get("MEMORY_FILE_PATH", "")
         return ServerConfig(**{field.name: values[field.name] for field in fields(ServerConfig)})

@@ -10,6 +10,8 @@ from memoradb.backup.folder import Folder
 from memoradb.backup.location import locate, target_at
 from memoradb.backup.target import Target
 
+from .server_target import ServerTarget
+
 
 class SharedFolder(Folder):
     """A folder that several stores write, and that a file service may carry."""
@@ -22,9 +24,15 @@ class SharedFolder(Folder):
 
 def address_of(given: str | os.PathLike[str]) -> str:
     """Return the form in which a store remembers a target. Raise ``ConfigurationError`` if it names none."""
-    return locate(given)
+    return ServerTarget(text).location if _is_server(text := os.fspath(given)) else locate(given)
 
 
 def open_target(address: str) -> Target:
     """Return the target at an address that ``address_of`` returned."""
+    if _is_server(address):
+        return ServerTarget(address)
     return SharedFolder(address) if os.path.isabs(address) else target_at(address)
+
+
+def _is_server(address: str) -> bool:
+    return address.startswith(("http://", "https://"))
