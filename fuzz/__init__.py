@@ -6,6 +6,7 @@ passes each case to the checks in ``oracles/``. ``shrink`` minimises a failing c
 
 ``histories/`` checks recorded client histories for linearizability and serializability. ``simulator/`` runs a Raft
 cluster deterministically in one process and injects faults; ``processes/`` injects them into real members.
+``sync`` edits three stores offline and checks that syncing makes them equal.
 """
 
 if __name__ != "memoradb.fuzz":

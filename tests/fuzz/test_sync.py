@@ -1,0 +1,37 @@
+"""The campaign of stores that sync, and the planted bugs that it must find."""
+
+import pytest
+
+from memoradb.fuzz.sync import run
+from tests.campaigns import seeds
+
+
+@pytest.fixture(autouse=True)
+def no_background_rounds(monkeypatch):
+    monkeypatch.setenv("MEMORADB_SYNC", "manual")
+
+
+@seeds(quick=0, long=3, soak=500)
+def test_stores_become_equal_and_lose_nothing(seeds):
+    for seed in seeds:
+        faults = run(seed)
+        assert not faults, "\n".join([f"seed {seed}", *faults])
+
+
+PLANTED = {
+    "text lost": ("memory.sync.replica.copies", lambda *_: ()),
+    "stores differ": ("memory.sync.replica.derive", lambda *_: set()),
+    "retracted text in use": ("memory.sync.conflicts.Repairs.run", lambda *_: None),
+    "removed memory present": ("memory.sync.replica._Round._purge", lambda *_: False),
+    "erased text in the target": ("sync.files.Files.delete", lambda *_: None),
+    "not quiet": ("sync.syncer._lacks", lambda *_: True),
+}
+"""For each fault, a function and the replacement that causes it."""
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("fault", PLANTED)
+def test_a_planted_bug_is_found(fault, monkeypatch):
+    name, bug = PLANTED[fault]
+    monkeypatch.setattr(f"memoradb.{name}", bug)
+    assert any(line.startswith(fault) for seed in range(30) for line in run(seed))
