@@ -31,8 +31,8 @@ MATCH (m:Memory {{id: $id}}) WHERE {IS_MEMORY}
 OPTIONAL MATCH (m)-[:IN_SESSION]->(s)
 RETURN coalesce(toStringOrNull(m.content), '') AS text, s.id AS session, s.title AS title,
   COLLECT {{ MATCH (m)-[:ABOUT]->(n) WHERE n.name IS NOT NULL RETURN DISTINCT n.name LIMIT {_AROUND_MAX} }} AS about,
-  m {{.subject, .predicate, .object, .valid_from, .valid_to, .ended_by, .importance, .confidence, .distilled}}
-    AS details,
+  m {{.subject, .predicate, .object, .valid_from, .valid_to, .ended_by, .importance, .confidence, .distilled,
+    .received_from}} AS details,
   {LISTED}
 LIMIT 1"""
 _EARLIER, _LATER = (
@@ -83,7 +83,7 @@ class Inspected(Struct):
     session: Annotated[str | None, "The conversation it belongs to."]
     title: Annotated[str | None, "That conversation's title."]
     about: Annotated[list[str], "Up to 20 people, things and topics it is about."]
-    details: Annotated[dict[str, Any], "Its fact, validity, importance, confidence, and the run that distilled it."]
+    details: Annotated[dict[str, Any], "Its fact, validity, importance, confidence, distilling run and machine."]
     conversation: Annotated[list[Listed], "The memory, and up to three before and after it."]
     neighbours: Annotated[list[Neighbour], "The 20 memories linked to it last, then similar ones."]
     memql: Annotated[str, "The statement that reads the memory."]

@@ -6,6 +6,7 @@ import json
 import os
 import re
 from collections import Counter
+from datetime import UTC, datetime
 from functools import partial
 from hashlib import blake2b
 from pathlib import Path, PureWindowsPath
@@ -19,6 +20,7 @@ from memoradb.core.errors import ArgumentError
 from memoradb.memory.recall.everyday import COMMON, FILLER
 from memoradb.memory.reminding import CAPTURED
 from memoradb.memory.schema import CURRENT
+from memoradb.memory.sync.state import groups
 from memoradb.result import Result
 from memoradb.storage.text.stop_words import STOP_LISTS
 
@@ -65,7 +67,17 @@ def _about(access: Access) -> dict[str, Any]:
         "administers": session.may(Action.ADMINISTER),
         "has_memories": bool(access.execute("MATCH (m:Memory) RETURN 1 LIMIT 1").rows),
         "has_graph": bool(access.execute("MATCH (n) RETURN 1 LIMIT 1").rows),
+        "machines": _machines(access),
     }
+
+
+def _machines(access: Access) -> list[tuple[str, str]]:
+    """Return when each other machine was last heard. A caller who is restricted to spaces learns of none."""
+    if not access.session.may(Action.WATCH_SERVER):
+        return []
+    states = groups(access.session.database.storage.snapshot().notes)
+    heard = dict(sorted(one for state in states for id, one in state.machines.items() if id != state.store))
+    return [(name, datetime.fromtimestamp(time_us / 1e6, UTC).isoformat()) for name, time_us in heard.items()]
 
 
 def _words(access: Access) -> list[tuple[str, int]]:

@@ -3,6 +3,7 @@
 import pytest
 from playwright.sync_api import expect
 
+import memoradb
 from memoradb.server.app import running
 from memoradb.server.config import ServerConfig
 from memoradb.server.window_key import ensure_key
@@ -52,3 +53,15 @@ def test_a_window_outlasts_its_server_and_keeps_what_was_typed(db, context) -> N
         expect(page.get_by_text("leaves at nine")).to_be_visible()
         expect(page.get_by_text("No connection")).to_be_hidden()
         expect(page.get_by_role("searchbox")).to_have_value("ferry")
+
+
+def test_the_window_names_the_other_machines_and_where_a_memory_came_from(db, window, axe, tmp_path) -> None:
+    with memoradb.open() as laptop:
+        id = laptop.memory.store("The ferry leaves at nine").id
+        laptop.sync.init(tmp_path / "carried", name="laptop")
+    db.sync.join(tmp_path / "carried", name="desktop")
+    page = window(f"memories/{id}")
+    expect(page.get_by_text("It came from the machine laptop.")).to_be_visible()
+    page.get_by_role("button", name="1 other machine").click()
+    expect(page.get_by_text("laptop was last heard")).to_be_visible()
+    axe(page)

@@ -3,6 +3,7 @@
   import Icon from './lib/Icon.svelte';
   import { route } from './lib/route.svelte';
   import { chosen, store } from './lib/store.svelte';
+  import { count, moment } from './lib/words';
   import { isAsking } from './views/memories/Filters.svelte';
 
   const about = $derived(store.about);
@@ -22,6 +23,12 @@
       </bdi>
     </span>
   </p>
+  {#if about?.machines.length}
+    <button class="quiet" popovertarget="machines">{count(about.machines.length, 'other machine')}</button>
+    <ul id="machines" popover aria-label="The machines that this store syncs with">
+      {#each about.machines as [name, heard]}<li><b><bdi>{name}</bdi></b> was last heard {moment(heard)}</li>{/each}
+    </ul>
+  {/if}
   {#if about?.writes}
     <button class="quiet" aria-label="Add a memory" title="Add a memory (+)" onclick={() => (store.dialog = 'add')}>
       <Icon name="add" /> <span>Add</span>
@@ -62,6 +69,15 @@
   b {
     font-weight: 600;
     color: var(--ink);
+  }
+  ul {
+    inset: 44px 14px auto auto;
+    padding: 10px 14px;
+    line-height: 1.9;
+    color: inherit;
+    background: var(--current);
+    border: 1px solid var(--edge);
+    border-radius: 8px;
   }
   @media (max-width: 720px) {
     div {

@@ -12,6 +12,8 @@ export interface About {
   administers: boolean;
   has_memories: boolean;
   has_graph: boolean;
+  /** The other machines that the store syncs with, each with the time at which it was last heard. */
+  machines: [string, string][];
 }
 
 /** Stands for a missing value, because the address drops empty ones. */
