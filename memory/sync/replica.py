@@ -182,9 +182,9 @@ class _Round:
             ours, theirs = self._record(name), frozenset(segment.records.get(name, ()))
             joined = records.join(ours, own.seen, theirs, segment.seen)
             again = EMPTY
-            if is_rival:
-                again = frozenset(one for one in theirs - ours if one[4:6] == (segment.store, segment.number))
-                joined = ours
+            if is_rival:  # also what this store has, since one that got the other rival would take it for deleted
+                again = frozenset(one for one in theirs if one[4:6] == (segment.store, segment.number))
+                joined = ours - again
             elif segment.is_repair:
                 again = records.doubtful(ours, own.seen, theirs, segment.seen)
             joined |= {entry._replace(store=own.store, number=self._number) for entry in again}
