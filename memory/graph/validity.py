@@ -49,6 +49,7 @@ class Affected:
         self._call = call
         self.memories: dict[str, dict[str, Any]] = {}
         self._topics: dict[tuple[str, ...], list[Fact]] = {}
+        self._facts: set[str] = set()
         names, predicate, seen = names_by_space(call), cache(partial(Predicate.read, call)), set[Any]()
         waiting = set(ids)
         while waiting := {id for id in waiting if isinstance(id, str)} - self.memories.keys():
@@ -61,8 +62,9 @@ class Affected:
                 if {*map(type, topic)} == {str} and topic not in seen and predicate(topic[1]).is_functional:
                     seen.add(topic)
                     for facts in stored_facts(call, names(topic[2]), topic, predicate(topic[1])):
-                        self._topics[tuple(fact.id for fact in facts)] = facts
-                        waiting.update(fact.id for fact in facts)
+                        self._topics[members := tuple(fact.id for fact in facts)] = facts
+                        self._facts.update(members)
+                        waiting.update(members)
 
     def settle(self, *, keeps_ends: bool = False) -> set[int]:
         """Write the differences. Return the nodes for which that changes what counts as said.
@@ -103,7 +105,7 @@ class Affected:
         successors = self._successors(memory["id"])
         # Hiding gives a fact its end, and leaves the end of any other memory to the hidden one.
         ending = [n for n in successors if n["status"] != "retracted" or (n["hidden"] and not memory["predicate"])]
-        if life == "archived" and not memory["predicate"]:  # a merged memory does not return
+        if life == "archived" and memory["id"] not in self._facts:  # it stays merged into a retracted memory
             ending = ending or successors
         if not ending or life not in (*CURRENT, "archived"):
             return {"status": life, "valid_to": expiry, "ended_by": None, "own_valid_to": None}

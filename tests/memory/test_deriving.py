@@ -169,3 +169,13 @@ def test_ids_continue_after_the_highest_that_was_derived() -> None:
     with memoradb.open() as db:
         db.execute("CREATE (:Memory {id: '0z00000000000000', content: 'From a fast clock', status: 'active'})")
         assert within(db, next_id) > "0z00000000000000"
+
+
+@pytest.mark.parametrize("mode", ["retract", "hide"])
+def test_a_fact_stays_merged_into_one_that_is_forgotten(mode: str) -> None:
+    with memoradb.open() as db:
+        kept, other = (db.memory.store(text, subject="Ann", predicate="likes", object=text).id for text in "AB")
+        db.memory.merge([kept, other])
+        db.memory.forget(kept, mode)
+        within(db, assert_derivable)
+        assert held(db)["B"] == ("archived", kept, None)
