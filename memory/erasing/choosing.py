@@ -36,7 +36,9 @@ def plain(text: str) -> str:
 class Choice:
     """What one erasure removes. ``going`` has the reason for each node."""
 
-    def __init__(self, past: Past, text: str | None) -> None:
+    def __init__(self, past: Past, text: str | None, *, is_unseen: bool = False) -> None:
+        """``is_unseen`` is whether nobody looks at the choice. A memory that only seems merged then stays."""
+        self._is_unseen = is_unseen
         self.past, self.going = past, dict[Node, str]()
         self._text = text and plain(text)
         self.stripped: dict[Node, list[str]] = {}
@@ -104,6 +106,8 @@ class Choice:
                 continue
             resting = node.ends(*RESTS_ON, outgoing=False)
             merged = (old for old in node.ends("SUPERSEDES", outgoing=True) if _is_merged(old, node))
+            if self._is_unseen:
+                merged = (old for old in merged if old.last("content") in node.texts("content"))
             for why, some in (
                 ("a summary of it", (one for one in resting if "Summary" in one.labels)),
                 ("distilled from it", (one for one in resting if "distilled" in one.values)),

@@ -223,6 +223,8 @@ class Nodes:
                     old += (id for id, _ in there)
                     new[cell[0]] += ([node.id, self.named[cell[1]].id, values] for values in wanted.get(cell, ()))
                     changed.add(node.id)
+                    if cell[0] in ("SUPERSEDES", "IN_SESSION") and cell[1] in self.named:
+                        changed.add(self.named[cell[1]].id)
         if old:
             self._call.rows(_UNLINK, ids=old)
         for type, rows in new.items():

@@ -61,7 +61,7 @@ def exchange(
     settings: dict[str, Any] | None = None,
     allow_deleting: bool = False,
 ) -> Outcome:
-    """Run a round. It must come before any other change of nodes in its transaction. An idle one writes nothing.
+    """Run a round. It needs a transaction of its own. An idle one writes nothing.
 
     Args:
         call: the transaction.
@@ -227,10 +227,14 @@ class _Round:
         self._copy_losers()
         if not allow_deleting:
             self._check_deleting()
-        if not (self.received or self._marks):
+        # Declaring a predicate settles only one subject here, but all of them where it arrives.
+        declared = [name for name in self.edited if parts(name)[0] == "Predicate"]
+        if not (self.received or self._marks or declared):
             nodes.save(self._changed)
             return
-        around = surroundings(call, [nodes.named[name].id for name in self.received if name in nodes.named])
+        around = surroundings(
+            call, [nodes.named[name].id for name in (*self.received, *declared) if name in nodes.named]
+        )
         has_purged = self._purge()
         if has_purged:
             self._nodes = nodes = Nodes(call, self._state)
@@ -279,7 +283,7 @@ class _Round:
         if not (purged or self._marks):
             return False
         self._nodes.read_all()
-        choice = Choice(Past(self._call), None)
+        choice = Choice(Past(self._call), None, is_unseen=True)
         ours = [node for node in choice.past.of(*KINDS) if self._state.has(node.space)]
         ids = (node for node in ours if node.kind not in NAMED)
         choice.take(node for node in ids if any(by_id(id) in self._marks for id in node.texts("id")))

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from typing import TYPE_CHECKING, Any, Final, cast
+from typing import Any, Final
 
 import msgspec
 
@@ -11,9 +11,7 @@ from memoradb.core.errors import ArgumentError
 from memoradb.core.values import Value
 
 from ..call import Call
-
-if TYPE_CHECKING:
-    from memoradb.storage.overlay.overlay import Overlay
+from ..graph.validity import guess_given_ends
 
 PREFIX: Final = "memory.sync."
 
@@ -64,10 +62,8 @@ def read(call: Call, group: str) -> State:
     raise ArgumentError("The store does not sync with this target.")
 
 
-def _notes(call: Call) -> dict[str, Value]:
-    pending = cast("Overlay", overlay).changes.notes if (overlay := call.context.overlay) else {}
-    both = {**call.layer.engine.storage.store.notes, **pending}
-    return {name: note for name, note in both.items() if note is not None}
+def _notes(call: Call) -> Mapping[str, Value]:
+    return call.layer.engine.storage.store.notes
 
 
 def write(call: Call, state: State) -> None:
@@ -76,12 +72,13 @@ def write(call: Call, state: State) -> None:
 
 
 def start(call: Call, group: str, store: str, machine: str, spaces: list[str] | None, settings: dict[str, Any]) -> None:
-    """Enter a group. A space belongs to one group; a group of all spaces gives up those that another names."""
+    """Enter a group, in a transaction of its own. A group of all spaces gives up those that another one names."""
     new = State(group, store, machine, store, None if spaces is None else sorted({*spaces}), settings=settings)
     states = _all(_notes(call))
     for old in states:
         if old.group == group and old.has_left and old.spaces == new.spaces:
             new = msgspec.structs.replace(old, store=store, machine=machine, settings=settings, has_left=False)
+            new.position = None
     for other in states:
         named = other.spaces if new.spaces is None else new.spaces
         shared = None if named is None else [space for space in named if other.has(space) and new.has(space)]
@@ -98,6 +95,7 @@ def start(call: Call, group: str, store: str, machine: str, spaces: list[str] | 
             what = f"The space `{shared[0]}`" if shared else "This store"
             raise ArgumentError(f"{what} already syncs with another target.", hint="`memoradb sync leave` ends that.")
     write(call, new)
+    guess_given_ends(call)
 
 
 def leave(call: Call, group: str) -> None:

@@ -43,8 +43,8 @@ if TYPE_CHECKING:
     from memoradb.storage.engine import Engine
     from memoradb.storage.opening.recovery import Progress
     from memoradb.storage.transactions.transaction import Isolation
-    from memoradb.sync.api import Sync
     from memoradb.storage.view import GraphView
+    from memoradb.sync.api import Sync
 
     from .bulk.loader import BulkLoader
     from .local import LocalBackend

@@ -269,3 +269,14 @@ def test_a_segment_waits_for_all_that_its_author_had_seen(pair):
 def test_a_newer_format_is_refused():
     with pytest.raises(ConfigurationError, match="format 2"):
         segments.decode(b"\2")
+
+
+def test_an_erasure_does_not_take_a_predecessor_that_was_archived_elsewhere(pair):
+    a, b = pair
+    old = shared(pair)
+    new = a.memory.update(old, content="Ada lives in Faro", mode="changed").id
+    settle(a, b)
+    b.memory.forget([old], mode="archive")
+    a.memory.erase(new)
+    settle(a, b)
+    assert a.texts() == {"Ada lives in Porto": "archived"}
