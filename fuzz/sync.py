@@ -11,7 +11,7 @@ from collections.abc import Iterator, Sequence
 from contextlib import ExitStack, suppress
 from itertools import permutations
 from random import Random
-from typing import Any, Final
+from typing import Any, Final, cast
 
 import memoradb
 from memoradb.backup.target import Stat
@@ -198,7 +198,8 @@ class _History:
             case "revive":
                 memory.revive(id)
             case "setting":
-                memory.update(id, **{pick(["importance", "trust"]): self.chance.randint(1, 5)})
+                value = {pick(["importance", "trust"]): self.chance.randint(1, 5)}
+                memory.update(id, **cast(Any, value))
             case "about":
                 memory.update(id, about=pick(["Ada", "Bo", "Cy"]))
             case "project":

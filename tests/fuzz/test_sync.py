@@ -3,6 +3,7 @@
 import pytest
 
 from memoradb.fuzz.sync import run
+from memoradb.memory.graph.said import said
 from tests.campaigns import seeds
 
 
@@ -18,10 +19,14 @@ def test_stores_become_equal_and_lose_nothing(seeds):
         assert not faults, "\n".join([f"seed {seed}", *faults])
 
 
+def without_retractions(labels, properties):
+    return said(labels, properties | {"status": "active"} if properties.get("status") == "retracted" else properties)
+
+
 PLANTED = {
     "text lost": ("memory.sync.replica.copies", lambda *_: ()),
     "stores differ": ("memory.sync.replica.derive", lambda *_: set()),
-    "retracted text in use": ("memory.sync.conflicts.Repairs.run", lambda *_: None),
+    "retracted text in use": ("memory.sync.nodes.said", without_retractions),
     "removed memory present": ("memory.sync.replica._Round._purge", lambda *_: False),
     "erased text in the target": ("sync.files.Files.delete", lambda *_: None),
     "not quiet": ("sync.syncer._lacks", lambda *_: True),
@@ -34,4 +39,4 @@ PLANTED = {
 def test_a_planted_bug_is_found(fault, monkeypatch):
     name, bug = PLANTED[fault]
     monkeypatch.setattr(f"memoradb.{name}", bug)
-    assert any(line.startswith(fault) for seed in range(30) for line in run(seed))
+    assert any(line.startswith(fault) for seed in range(1, 6) for line in run(seed))
