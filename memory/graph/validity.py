@@ -79,9 +79,9 @@ class Affected:
             for fact in facts:
                 fact.status, fact.end, fact.ended_by = (new[fact.id][name] for name in VALIDITY[:3])
                 fact.is_superseded = any(one["status"] != "retracted" for one in self._successors(fact.id))
+                fact.is_superseded |= life_of(new[fact.id]) == "ended"  # as by a memory that is gone
             for fact in settle(facts, self._call.context.now_ns):
-                is_given = life_of(new[fact.id]) == "ended" and not fact.ended_by
-                new[fact.id] |= fact.holds | ({"status": "ended"} if is_given else {})
+                new[fact.id] |= fact.holds
         rows, retold = list[Any](), set[int]()
         for id, values in new.items():
             old = self.memories[id]

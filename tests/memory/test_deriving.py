@@ -179,3 +179,12 @@ def test_a_fact_stays_merged_into_one_that_is_forgotten(mode: str) -> None:
         db.memory.forget(kept, mode)
         within(db, assert_derivable)
         assert held(db)["B"] == ("archived", kept, None)
+
+
+def test_a_fact_whose_successor_was_erased_contradicts_no_other() -> None:
+    with memoradb.open() as db:
+        fact: Any = {"subject": "Ann", "predicate": "lives in", "valid_from": "2004"}
+        old, _ = (db.memory.store(town, object=town, **fact).id for town in ("Paris", "Rome"))
+        db.memory.erase(db.memory.store("Not Paris", supersedes=old).id)
+        within(db, assert_derivable)
+        assert held(db)["Rome"] == ("active", None, None)
