@@ -19,7 +19,7 @@ from memoradb.core.pieces import checked
 from memoradb.core.temporal import DateTime, at_instant
 from memoradb.core.values import Value
 
-from ..call import Call
+from ..call import Call, time_of_id
 from ..local_time import bound
 from ..text.normalising import fold
 from .names import IS_OF_SUBJECT, SELF, SPEAKER, USER, Names, key_of, names_by_space
@@ -33,6 +33,7 @@ RIVALS_MAX: Final = 3
 GRAPH_PREFIX: Final = "import:graph:"
 """Starts the keys in ``reference_graph``. Its relations are sets, so only a declaration makes them functional."""
 
+_ID_PRECISION_NS: Final = 1_000_000
 _TOPIC: Final = f"""\
 MATCH (m:Memory) WHERE {IS_OF_SUBJECT} AND m.predicate IN $predicates
   AND m.status <> 'retracted' AND m.withheld IS NULL AND m.valid_from IS NOT NULL AND coalesce(m.space, '') = $space
@@ -103,6 +104,9 @@ def settle(facts: Sequence[Fact], now_ns: float = inf, *, is_part: bool = False)
     """
     before = [msgspec.structs.astuple(fact) for fact in facts]
     ordered = sorted(facts, key=lambda fact: (fact.start.utc_ns(), fact.id))
+    stored_at = time_of_id(max((str(fact.id) for fact in facts), default=""))
+    if stored_at and stored_at.utc_ns() > now_ns:  # by a faster clock; its statuses must not differ from ours
+        now_ns = stored_at.utc_ns() + _ID_PRECISION_NS
     starts, current = [fact.start.utc_ns() for fact in ordered] + [inf], list[Fact]()
     for fact, start in zip(checked(ordered), starts, strict=False):
         if fact.is_superseded:

@@ -12,6 +12,7 @@ from typing import Any, Final
 from memoradb.core.serde import decode
 
 from ..call import Call
+from ..graph.names import key_of
 from ..schema import CURRENT
 from ..storing.rejection import KEYS, retraction
 from .nodes import Node, Nodes, name_of, parts
@@ -41,6 +42,9 @@ _DISPUTE: Final = f"""\
 CREATE (a)-[:CONTRADICTS]->(b) SET a.reviewed = CASE WHEN b.reviewed THEN false ELSE a.reviewed END RETURN id(a)"""
 _ABSORB: Final = f"""\
 {_PAIR} SET b.status = 'archived', a.pinned = coalesce(a.pinned, b.pinned) MERGE (a)-[:SUPERSEDES]->(b)"""
+_SPELLED: Final = """\
+UNWIND $ids AS id MATCH (n)-[r:ABOUT]-() WHERE id(n) = id WITH startNode(r) AS m, endNode(r) AS e
+WHERE e:Entity AND m.subject <> e.name RETURN DISTINCT id(m), m.subject, e.name"""
 _SET: Final = "UNWIND $rows AS row MATCH (m) WHERE id(m) = row[0] SET m += row[1]"
 
 
@@ -74,6 +78,15 @@ def copies(name: Name, record: Record) -> Iterator[tuple[Name, dict[Cell, Any]]]
         claim |= {"id": own, "copy_of": id, "life": changes.pop("status", claim["life"])} | changes
         cells |= {BORN: None, CLAIM: claim, ("reviewed", b""): False, ("CONTRADICTS", name): [{}]}
         yield name_of("Memory", own, space), cells
+
+
+def respell(call: Call, ids: list[int]) -> set[int]:
+    """Give facts their subject's one spelling, where two stores had created it as "anna" and "Anna"."""
+    found: list[Any] = call.rows(_SPELLED, ids=ids)
+    rows = [[id, {"subject": name}] for id, subject, name in found if key_of(str(subject)) == key_of(str(name))]
+    if rows:
+        call.rows(_SET, rows=rows)
+    return {row[0] for row in rows}
 
 
 def _claim(value: bytes) -> Any:

@@ -22,7 +22,7 @@ from ..erasing.removing import remove
 from ..graph.erased import Erased, Mark, by_id
 from ..provenance.deriving import derive, surroundings
 from . import records, state
-from .conflicts import DEFAULT_RANK, Repairs, copies, rank_of
+from .conflicts import DEFAULT_RANK, Repairs, copies, rank_of, respell
 from .edits import edited
 from .nodes import KINDS, NAMED, Nodes, claim_of, parts
 from .records import BORN, CLAIM, EMPTY, Cell, Entry, Name, Record, Vector, covers, winners
@@ -227,9 +227,9 @@ class _Round:
         self._copy_losers()
         if not allow_deleting:
             self._check_deleting()
-        # Declaring a predicate settles only one subject here, but all of them where it arrives.
-        declared = [name for name in self.edited if parts(name)[0] == "Predicate"]
-        if not (self.received or self._marks or declared):
+        # Edits made here are derived too: plain MemQL derives nothing, and the other stores will.
+        own = [name for name in self.edited if parts(name)[0] in ("Memory", "Predicate")]
+        if not (self.received or self._marks or own):
             nodes.save(self._changed)
             return
         around = surroundings(
@@ -249,7 +249,8 @@ class _Round:
         written = nodes.write({name: kept[name] for name in self.received if name in kept}, self._state.machines)
         nodes.save(kept)
         ids = {name: nodes.named[name].id for name in kept}
-        changed = derive(call, [*around, *written])
+        changed = respell(call, written)
+        changed |= derive(call, [*around, *written, *changed, *(ids[name] for name in own if name in ids)])
         repairs = Repairs(call, Nodes(call, self._state), self._arrived)
         repairs.run(ids)
         self.conflicts += repairs.conflicts

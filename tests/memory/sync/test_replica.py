@@ -5,6 +5,7 @@ from contextlib import ExitStack
 import pytest
 
 import memoradb
+from memoradb.core.clock import ManualClock
 from memoradb.core.errors import ArgumentError, ConfigurationError
 from memoradb.memory.call import Call
 from memoradb.memory.sync import replica, segments
@@ -280,3 +281,13 @@ def test_an_erasure_does_not_take_a_predecessor_that_was_archived_elsewhere(pair
     a.memory.erase(new)
     settle(a, b)
     assert a.texts() == {"Ada lives in Porto": "archived"}
+
+
+def test_facts_meet_whatever_the_spelling_of_their_subject_and_the_clocks():
+    files, clocks = [], [ManualClock(seconds * 10**9) for seconds in (1_750_000_000, 1_750_000_600)]
+    with memoradb.open(clock=clocks[0]) as slow, memoradb.open(clock=clocks[1]) as fast:
+        a, b = Store(slow, "a", files), Store(fast, "b", files)
+        a.memory.store("In Porto", subject="anna", predicate="lives_in", object="Porto")
+        b.memory.store("In Faro", subject="Anna", predicate="lives_in", object="Faro")
+        settle(a, b)
+        assert a.texts() == {"In Porto": "ended", "In Faro": "active"}
