@@ -108,7 +108,7 @@ class _Round:
 
     def __init__(self, call: Call, own: State) -> None:
         self._call, self._state = call, own
-        self._needs_base = False
+        self._has_deleted = self._needs_base = False
         """Whether a node is gone that the others, or the target, may still have."""
         self._nodes, self._erased = Nodes(call, own), Erased(call)
         self._number, self._now_us = own.seen.get(own.store, 0) + 1, call.context.now_ns // 1000
@@ -148,7 +148,8 @@ class _Round:
             nodes.read_all()
             names = dict.fromkeys(nodes.named, self._now_us) | names
             kept = {name: node.record for name, node in nodes.named.items() if node.record}
-            self._needs_base |= len(kept) != own.count
+            self._has_deleted = len(kept) != own.count
+            self._needs_base |= self._has_deleted
             own.count, own.digest, self.has_written = len(kept), 0, True
             for name, record in checked(kept.items()):
                 own.digest ^= records.digest(name, record)
@@ -229,12 +230,12 @@ class _Round:
             self._check_deleting()
         # Edits made here are derived too: plain MemQL derives nothing, and the other stores will.
         own = [name for name in self.edited if parts(name)[0] in ("Memory", "Predicate")]
+        if self._has_deleted:  # nothing tells what had rested on it
+            own = list(nodes.named)
         if not (self.received or self._marks or own):
             nodes.save(self._changed)
             return
-        around = surroundings(
-            call, [nodes.named[name].id for name in (*self.received, *declared) if name in nodes.named]
-        )
+        around = surroundings(call, [nodes.named[name].id for name in self.received if name in nodes.named])
         has_purged = self._purge()
         if has_purged:
             self._nodes = nodes = Nodes(call, self._state)
@@ -250,7 +251,9 @@ class _Round:
         nodes.save(kept)
         ids = {name: nodes.named[name].id for name in kept}
         changed = respell(call, written)
-        changed |= derive(call, [*around, *written, *changed, *(ids[name] for name in own if name in ids)])
+        changed |= derive(
+            call, [*around, *written, *changed, *(nodes.named[name].id for name in own if name in nodes.named)]
+        )
         repairs = Repairs(call, Nodes(call, self._state), self._arrived)
         repairs.run(ids)
         self.conflicts += repairs.conflicts
