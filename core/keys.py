@@ -109,7 +109,7 @@ def _from_file(path: str) -> bytes:
             return file.read(2 * KEY_BYTES_MAX)
     except OSError as error:
         shown = f" {path}" if os.path.isdir(os.path.dirname(path)) else ""  # otherwise it may be the key, by mistake
-        hint = "`openssl rand -hex 32 > FILE` makes a new key; an encrypted store needs its own."
+        hint = "`openssl rand -hex 32 > FILE` makes a new key. What is encrypted already needs the key that it has."
         raise ConfigurationError(f"The key file{shown} cannot be read: {error.strerror}.", hint=hint) from None
 
 

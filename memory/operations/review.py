@@ -45,6 +45,10 @@ WHERE m.status IN {list(CURRENT)} AND other.status IN {list(CURRENT)} AND m <> o
   AND coalesce(m.space, '') = coalesce(other.space, '')
   AND NOT coalesce(m.reviewed AND other.reviewed, false)
   AND NOT coalesce(m.predicate = other.predicate AND m.object = other.object, false)"""
+_EDITED_APART: Final = """\
+UNWIND $ids AS id MATCH (m:Memory {id: id}) WHERE m.copy_of IN $ids AND m.edited_on IS NOT NULL
+RETURN 'One memory was changed on ' + m.edited_on[1] + ' and on ' + m.edited_on[0] + ' while they were apart. "'
+  + left(m.content, 60) + '" is from ' + m.edited_on[0] + '.'"""
 _LASTING: Final = "m.status = 'conflict' OR m.review_by <= datetime() OR id(m) IN $disputed"
 _URGENT: Final = "m.status <> 'active' OR m.review_by <= datetime() OR id(m) IN $disputed"
 _IS_TALK: Final = f"""\
@@ -198,6 +202,7 @@ def _cases(call: Call, waiting: list[tuple[str, Listed]]) -> Iterator[Case]:
             memories += [_read(call, id) for id in _rivals(call, memory.id)[:1]]
             if memories[-1].id in taken:
                 continue
+            why = next((why for (why,) in call.rows(_EDITED_APART, ids=[one.id for one in memories])), None)
         elif guess := guesses.get(memory.id):
             kind, other, why = guess
             if other in taken:

@@ -55,7 +55,7 @@ def rank_of(cell: Cell, value: Any) -> int:
     return len(LIVES) if value.get("hidden") else LIVES.index(value["life"])
 
 
-def copies(name: Name, record: Record) -> Iterator[tuple[Name, dict[Cell, Any]]]:
+def copies(name: Name, record: Record, machines: Mapping[str, str]) -> Iterator[tuple[Name, dict[Cell, Any]]]:
     """Yield a new memory for each text that has lost a memory's id. Every store computes the same id for it."""
     *losers, winner = entries(record, CLAIM)
     losers = [one for one in losers if one.value != winner.value and one.rank >= 0]
@@ -77,6 +77,7 @@ def copies(name: Name, record: Record) -> Iterator[tuple[Name, dict[Cell, Any]]]
         changes = _behind(kept, claim, claim["life"])
         claim |= {"id": own, "copy_of": id, "life": changes.pop("status", claim["life"])} | changes
         cells |= {BORN: None, CLAIM: claim, ("reviewed", b""): False, ("CONTRADICTS", name): [{}]}
+        cells["edited_on", b""] = [machines.get(one.store, one.store) for one in (loser, winner)]
         yield name_of("Memory", own, space), cells
 
 

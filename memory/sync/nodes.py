@@ -190,7 +190,9 @@ class Nodes:
             node, cells = self.named.get(name), cells_of(record)
             labels, values = stored(cells)
             if node is None:
-                if (author := winners(record).get(BORN)) and author.store != self._state.store:
+                if "copy_of" in values and (editors := values.get("edited_on")):
+                    values["received_from"] = editors[0] if editors[0] != self._state.machine else None
+                elif (author := winners(record).get(BORN)) and author.store != self._state.store:
                     values["received_from"] = machines.get(author.store, (author.store,))[0]
                 self.named[name] = Node(-1, tuple(labels), values, name, b"", [])
                 new[tuple(labels)].append(self.named[name])

@@ -265,10 +265,12 @@ class _Round:
     def _copy_losers(self) -> None:
         """Give each text that has lost its memory's id in this round a memory of its own."""
         found: dict[Name, dict[Cell, Any]] = {}
+        own = self._state
+        machines = {own.store: own.machine} | {store: name for store, (name, _) in own.machines.items()}
         for name in sorted(self.received):
             old = self._nodes.named[name].record if name in self._nodes.named else EMPTY
             if any(entry[:2] == CLAIM for entry in self._record(name) - old):
-                found.update(copies(name, self._record(name)))
+                found.update(copies(name, self._record(name), machines))
         self._nodes.find(found)
         for name, cells in found.items():
             if not self._record(name) and not self._is_erased(parts(name)[1]):
@@ -317,6 +319,10 @@ class _Round:
         if not (is_base or self.edited or own.store not in own.machines):
             return None
         own.seen = own.seen | {own.store: self._number}
+        if own.store not in own.machines:  # hosts can share a name, and a copied directory has that of its original
+            taken = {name for name, _ in own.machines.values()}
+            names = (own.machine, *(f"{own.machine}-{number}" for number in range(2, len(taken) + 2)))
+            own.machine = next(name for name in names if name not in taken)
         own.machines[own.store] = own.machine, self._now_us
         if is_base:
             self._nodes.read_all()

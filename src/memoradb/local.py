@@ -172,6 +172,8 @@ class LocalBackend:
     def close(self) -> None:
         with signals.held(), self._close_lock:
             if not self._closed:
+                if self.sync.cache_info().currsize:  # while other processes are still served
+                    self.sync().finish()
                 with self.closing:
                     self._closed = True
                     self.storage.finish_purge()  # it needs the recorded questions

@@ -367,6 +367,17 @@ def test_the_holder_runs_rounds_by_itself(pair, store, monkeypatch):
     a.execute("CALL db.awaitErasures(60)")
 
 
+def test_closing_sends_what_was_written_last(pair, store, monkeypatch):
+    a, b = pair
+    a.close()
+    monkeypatch.delenv("MEMORADB_SYNC")
+    monkeypatch.setattr(background, "PAUSE_SECONDS", 600)
+    monkeypatch.setattr(background, "CLOSING_SECONDS", 600)
+    with store("a") as a:
+        a.memory.store("Cy keeps bees")
+    assert b.sync.run().received == 1
+
+
 def test_the_commands_work_on_a_store_that_is_held(store, folder, tmp_path):
     store("a").memory.store("Ada lives in Lisbon")
     a, b = ("--data", tmp_path / "a"), ("--data", tmp_path / "b")

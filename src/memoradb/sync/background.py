@@ -7,9 +7,10 @@ import os
 import threading
 import time
 from collections.abc import Callable
+from contextlib import suppress
 from typing import TYPE_CHECKING, Final
 
-from memoradb.core.errors import DatabaseClosed
+from memoradb.core.errors import DatabaseClosed, MemoraDBError
 
 if TYPE_CHECKING:
     from memoradb.memory.layer import MemoryLayer
@@ -18,7 +19,9 @@ if TYPE_CHECKING:
     from .syncer import Syncer
 
 PAUSE_SECONDS: Final = 5.0
-"""Time between rounds, and before the first: a hook or command that opens the store briefly must not wait for one."""
+"""Time between rounds, and before the first: a command that only reads must not pay for one."""
+CLOSING_SECONDS: Final = 5.0
+"""The longest that closing waits for a last round. What that does not send goes when the store is next open."""
 REMOTE_SECONDS: Final = 30.0
 """Time between rounds without a commit here, if a target is no folder or has failed. Listings can cost money."""
 
@@ -32,6 +35,10 @@ class Background:
         self._lock = threading.Lock()
         self._is_started = False
         self._wake = threading.Event()
+        self._thread: threading.Thread | None = None
+        self._is_closing = False
+        self._sent = storage.snapshot().position
+        """The log position at the start of the last round that succeeded."""
 
     @property
     def syncer(self) -> Syncer:
@@ -52,18 +59,29 @@ class Background:
         self._storage.purger.listeners.append(self._wake.set)
         is_manual = os.environ.get("MEMORADB_SYNC") == "manual" or (self._syncer and self._syncer.given)
         if self._storage.store.builder is not None and not is_manual:  # without a builder, the engine runs no threads
-            threading.Thread(target=self._run, name="memoradb-sync", daemon=True).start()
+            self._thread = threading.Thread(target=self._run, name="memoradb-sync", daemon=True)
+            self._thread.start()
+
+    def finish(self) -> None:
+        """Send what was written since the last round, so that a session's last memory does not stay behind."""
+        with suppress(MemoraDBError):
+            if self._thread is not None and self._storage.snapshot().position != self._sent:
+                self._is_closing = True
+                self._wake.set()
+                self._thread.join(CLOSING_SECONDS)
 
     def _run(self) -> None:
-        position, due, failure = -1, 0.0, ""
-        while True:
+        position, due, failure, is_last = -1, 0.0, "", False
+        while not is_last:
             is_woken = self._wake.wait(PAUSE_SECONDS)
             self._wake.clear()
+            is_last = self._is_closing
             try:
                 now = self._storage.snapshot().position  # raises once the database is closed
-                if is_woken or now != position or time.monotonic() >= due:
+                if is_woken or is_last or now != position or time.monotonic() >= due:
                     position, due = now, time.monotonic() + REMOTE_SECONDS
                     self.syncer.run(yields=True)
+                    self._sent = now
                     if all(os.path.isabs(settings.target) for _, settings in self.syncer.groups()):
                         due = 0.0
                     failure = ""

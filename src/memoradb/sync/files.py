@@ -73,7 +73,7 @@ class Files:
         self._plain, self._stamps = target, _stamps(target)
         absent = TargetUnavailable(
             f"There is no sync group in {target.location}, or its files have not all arrived.",
-            hint="Check the place, or wait for the file service. `memoradb sync init` begins a new group.",
+            hint="Is the drive mounted, and has the file service finished? Only the first machine runs `sync init`.",
         )
         if not all(self._stamps):
             raise absent

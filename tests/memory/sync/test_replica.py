@@ -114,7 +114,8 @@ def test_two_corrections_become_a_case_and_the_decision_travels(pair):
     b.memory.update(id, content="Ada lives in Faro", mode="correct")
     settle(a, b)
     (case,) = [case for case in a.memory.review().cases if case.kind == "conflict"]
-    assert {one["content"] if isinstance(one, dict) else one.content for one in case.memories} == {*a.texts()}
+    assert {one.content for one in case.memories} == {*a.texts()}
+    assert any(says in case.why for says in ('Braga" is from laptop', 'Faro" is from desktop'))
     ((copy, text),) = a.values("MATCH (m:Memory) WHERE m.copy_of IS NOT NULL RETURN m.id, m.content")
     a.memory.decide([copy, id], "prefer")
     settle(a, b)
@@ -254,6 +255,7 @@ def test_digests_find_and_repair_a_store_that_used_a_number_twice(make):
     twin.sync(new_store="twin")
     settle(a, twin, b)
     assert b.texts() == {"Ada rows": "active", "Ada sings": "active"}
+    assert sorted(name for name, _ in b.sync().state.machines.values()) == ["a", "a-2", "b"]
 
 
 def test_a_segment_waits_for_all_that_its_author_had_seen(pair):
