@@ -15,7 +15,7 @@ from .errors import CorruptionError
 if sys.version_info >= (3, 14):
     from compression import zstd
 else:
-    from backports import zstd
+    import backports.zstd as zstd
 
 ZSTD_MAGIC = b"\x28\xb5\x2f\xfd"
 

@@ -108,7 +108,8 @@ def _from_file(path: str) -> bytes:
         with open(path, "rb") as file:
             return file.read(2 * KEY_BYTES_MAX)
     except OSError as error:
-        shown = f" {path}" if os.path.isdir(os.path.dirname(path)) else ""  # otherwise it may be the key, by mistake
+        folder = os.path.dirname(path)  # the rest may be the key itself, by mistake
+        shown = f" in {folder}" if os.path.isdir(folder) else ""
         hint = "`openssl rand -hex 32 > FILE` makes a new key. What is encrypted already needs the key that it has."
         raise ConfigurationError(f"The key file{shown} cannot be read: {error.strerror}.", hint=hint) from None
 

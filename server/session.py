@@ -490,6 +490,18 @@ class Session:
             authorize(self._within(self.options), Action.WATCH_SERVER)
         return collect(self._endpoint, await self.call(lambda: self._engine.storage.history.horizon))
 
+    @property
+    def directory(self) -> str | None:
+        """The database's directory, or None if it is in memory."""
+        return self.database.storage.path
+
+    def sync_groups(self) -> list[State]:
+        """Return the groups that the database syncs with."""
+        from memoradb.memory.sync.state import groups  # loads the memory layer
+
+        self.authorize(Action.WATCH_SERVER, Request())
+        return groups(self.database.storage.snapshot().notes)
+
     def latencies(self) -> dict[str, list[int]]:
         """Return the histogram that goes with ``metrics``."""
         return self._core.served.latencies()

@@ -20,7 +20,6 @@ from memoradb.core.errors import ArgumentError
 from memoradb.memory.recall.everyday import COMMON, FILLER
 from memoradb.memory.reminding import CAPTURED
 from memoradb.memory.schema import CURRENT
-from memoradb.memory.sync.state import groups
 from memoradb.result import Result
 from memoradb.storage.text.stop_words import STOP_LISTS
 
@@ -58,7 +57,7 @@ class StoreHandler(WindowHandler):
 
 def _about(access: Access) -> dict[str, Any]:
     session = access.session
-    path = session.database.storage.path
+    path = session.directory
     return {
         "name": session.database_name or (Path(path).name if path else "In memory"),
         "path": str(path) if path and session.may(Action.ADMINISTER) else None,
@@ -75,7 +74,7 @@ def _machines(access: Access) -> list[tuple[str, str]]:
     """Return when each other machine was last heard. A caller who is restricted to spaces learns of none."""
     if not access.session.may(Action.WATCH_SERVER):
         return []
-    states = groups(access.session.database.storage.snapshot().notes)
+    states = access.session.sync_groups()
     heard = dict(sorted(one for state in states for id, one in state.machines.items() if id != state.store))
     return [(name, datetime.fromtimestamp(time_us / 1e6, UTC).isoformat()) for name, time_us in heard.items()]
 

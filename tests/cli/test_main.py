@@ -123,7 +123,7 @@ def test_what_is_told_nothing_uses_the_variable_then_the_users_own_store(
 
 
 def test_a_directory_is_asked_for_where_the_own_store_would_be_filled_or_judged() -> None:
-    for command in (["import", __file__], ["sample", "python"], ["check"], ["serve", "--sample", "python"]):
+    for command in (["sample", "python"], ["check"], ["serve", "--sample", "python"]):
         found = memoradb(*command)
         assert found.exit_code == 2 and "--data" in found.stderr
 

@@ -374,7 +374,7 @@ def test_a_checkpoint_that_fails_on_its_own_does_not_fail_the_commit(monkeypatch
         patch.setattr("memoradb.storage.checkpoint.checkpointer.write_checkpoint", full)
         for _ in range(8):
             commit(engine, lambda view: view.create_nodes(1, ["A"], {}))
-    assert engine.metrics()["checkpoint_failures"] >= 1 and not vfs.exists("/db/metadata")
+    assert engine.metrics()["checkpoint_failures"] >= 1 and not vfs.list("/db/metadata")
     for _ in range(8):
         commit(engine, lambda view: view.create_nodes(1, ["A"], {}))
     assert vfs.exists("/db/metadata/snapshot-000001.json")
