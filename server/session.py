@@ -14,7 +14,7 @@ import copy
 import re
 from collections.abc import Awaitable, Callable, Hashable, Mapping
 from functools import partial
-from typing import Any, Final, TypeVar
+from typing import TYPE_CHECKING, Any, Final, TypeVar
 
 from msgspec import structs
 
@@ -52,6 +52,9 @@ from .request import Request
 from .scheduler import DECODING_NS, LONG_NS, Task
 from .tokens import UNNAMED
 from .transactions import Owner
+
+if TYPE_CHECKING:
+    from memoradb.memory.sync.state import State
 
 T = TypeVar("T")
 
@@ -494,6 +497,11 @@ class Session:
     def directory(self) -> str | None:
         """The database's directory, or None if it is in memory."""
         return self.database.storage.path
+
+    def restricted(self, space: str) -> Database:
+        """Return one space of the database for an administrator, whose statements there may name any client."""
+        self.authorize(Action.ADMINISTER, Request())
+        return self.database.restricted(space)
 
     def sync_groups(self) -> list[State]:
         """Return the groups that the database syncs with."""

@@ -96,8 +96,7 @@ def _sample(access: Access) -> str:
     from memoradb.sample import memories
 
     # It is stored under the names of made-up clients, which no statement of a caller with a token can do.
-    access.session.authorize(Action.ADMINISTER, Request())
-    database = access.session.database.restricted(SAMPLE_SPACE)
+    database = access.session.restricted(SAMPLE_SPACE)
     if not database.execute("MATCH (m:Memory) RETURN 1 LIMIT 1").rows:
         memories.load(database)
     return SAMPLE_SPACE
