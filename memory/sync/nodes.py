@@ -44,7 +44,14 @@ _UNLINK: Final = "UNWIND $ids AS id MATCH ()-[r]->() WHERE id(r) = id DELETE r"
 _LINK: Final = f"{_NODE} MATCH (end) WHERE id(end) = row[1] CREATE (n)-[r:$($type)]->(end) SET r = row[2]"
 
 _Stored = tuple[str, Name, list[tuple[str, int, int, int, str, int, bytes]]]
-_read_stored: Final = msgspec.msgpack.Decoder(_Stored).decode
+_STORED: Final = msgspec.msgpack.Decoder(_Stored)
+
+
+def _read_stored(value: Any) -> _Stored:
+    try:
+        return _STORED.decode(value) if isinstance(value, bytes) else ("", b"", [])
+    except msgspec.DecodeError:  # plain MemQL can write anything there
+        return "", b"", []
 
 
 def name_of(label: str, value: str, space: str) -> Name:
@@ -166,7 +173,7 @@ class Nodes:
                         own[key] = value
         for slot, id, own in zip(slots.tolist(), view.ids(Element.NODE, slots).tolist(), checked(values), strict=True):
             data, labels = own.pop("synced", None), view.node_labels(slot)
-            member, recorded, entries = _read_stored(data) if isinstance(data, bytes) else ("", b"", [])
+            member, recorded, entries = _read_stored(data)
             if member != self._state.member:
                 recorded, entries = b"", []
             self._heads[id] = Node(id, labels, own, self._name(labels, own, bool(recorded)), recorded, entries)

@@ -84,6 +84,8 @@ def exchange(
     ready = list(in_order(given, own.seen))
     if excluded := {space for one in ready for space in one.excluded} - {*own.excluded}:
         own.excluded, own.position = sorted({*own.excluded, *excluded}), None
+    if any(one.is_repair for one in ready):  # the fault may be in this store's digest, which a full pass computes anew
+        own.position = None
     run = _Round(call, own)
     run.number_edits(edited(call, own))  # first, since these edits have seen nothing new
     for segment in (*ready, *rivals):

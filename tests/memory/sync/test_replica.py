@@ -293,3 +293,11 @@ def test_facts_meet_whatever_the_spelling_of_their_subject_and_the_clocks():
         b.memory.store("In Faro", subject="Anna", predicate="lives_in", object="Faro")
         settle(a, b)
         assert a.texts() == {"In Porto": "ended", "In Faro": "active"}
+
+
+def test_a_record_that_a_statement_has_overwritten_loses_no_memory(pair):
+    a, b = pair
+    shared(pair)
+    a.db.execute("MATCH (m:Memory) SET m.synced = $junk, m.importance = 5", {"junk": b"junk"})
+    settle(a, b)
+    assert b.values("MATCH (m:Memory) RETURN m.content, m.importance") == [("Ada lives in Porto", 5)]
