@@ -29,13 +29,15 @@ def edited(call: Call, state: State) -> dict[int, int] | None:
     if not history.horizon <= after <= call.context.position:
         return None
     times: dict[int, int] = {}
-    unlinked: list[IntArray] = []
+    unlinked: dict[int, list[IntArray]] = {}
+    recorded = after  # a position at which all relationships that have entries exist
     has_deleted = False
     try:
         for commit in history.changes(after, call.context.position):
             call.context.check()
             changes = commit.changeset
             if changes.size and PREFIX + state.group in dict(changes.notes):  # a round numbers its own writes
+                recorded = commit.position
                 continue
             ours = (new for new in changes.new_nodes if not KINDS.keys().isdisjoint(new.labels))
             ids = [np.arange(new.first_id, new.first_id + new.count) for new in ours]
@@ -46,12 +48,13 @@ def edited(call: Call, state: State) -> dict[int, int] | None:
                     ids.append(put.ids if put.element is Element.NODE else _starts(view, [put.ids]))
             if ids:
                 times.update(dict.fromkeys(np.concatenate(ids).tolist(), commit.time_us))
-            unlinked += [changes.delete_relationships] * bool(len(changes.delete_relationships))
+            if len(changes.delete_relationships):
+                unlinked.setdefault(recorded, []).append(changes.delete_relationships)
             has_deleted |= bool(len(changes.delete_nodes))
         if has_deleted and count_records(call, state) != state.count:
             return None
-        if unlinked:  # the log has only their ids
-            times = dict.fromkeys(_starts(history.at(after), unlinked).tolist(), call.context.now_ns // 1000) | times
+        for position, some in unlinked.items():  # the log has only their ids
+            times = dict.fromkeys(_starts(history.at(position), some).tolist(), call.context.now_ns // 1000) | times
     except HistoryUnavailable:
         return None
     return times

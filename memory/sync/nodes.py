@@ -191,6 +191,7 @@ class Nodes:
     def write(self, records: Mapping[Name, Record], machines: Mapping[str, tuple[str, int]]) -> list[int]:
         """Make nodes say what their records say, and return those that changed. Ends must exist or be among them."""
         call, changed = self._call, list[int]()
+        self._adopt_sessions(records.keys() - self.named.keys())
         new: dict[tuple[str, ...], list[Node]] = defaultdict(list)
         rows: list[Any] = []
         for name, record in checked(sorted(records.items())):
@@ -219,6 +220,13 @@ class Nodes:
                 node.id = id
                 changed.append(id)
         return [*changed, *self._link(records)]
+
+    def _adopt_sessions(self, names: set[Name]) -> None:
+        """Find sessions that have lost all their memories, and so look like those of another program."""
+        if ids := [value for label, value, _ in map(parts, names) if label == "Session"]:
+            for node in self._read_heads(_value(self._call.rows(_FIND.format("Session", "id"), values=ids))):
+                if (name := self._name(node.labels, node.values, is_recorded=True)) in names:
+                    node.name, self.named[name] = name, node
 
     def _link(self, records: Mapping[Name, Record]) -> set[int]:
         new: dict[str, list[Any]] = defaultdict(list)

@@ -301,3 +301,21 @@ def test_a_record_that_a_statement_has_overwritten_loses_no_memory(pair):
     a.db.execute("MATCH (m:Memory) SET m.synced = $junk, m.importance = 5", {"junk": b"junk"})
     settle(a, b)
     assert b.values("MATCH (m:Memory) RETURN m.content, m.importance") == [("Ada lives in Porto", 5)]
+
+
+def test_removing_a_link_that_the_last_round_brought_travels(pair):
+    a, b = pair
+    old = shared(pair)
+    a.memory.update(old, content="Ada lives in Faro", mode="changed")
+    a.sync(), b.sync()
+    b.memory.revive([old])
+    settle(b, a)
+    assert a.texts() == {"Ada lives in Porto": "active", "Ada lives in Faro": "active"}
+
+
+def test_a_session_without_memories_is_not_created_twice(pair):
+    _, b = pair
+    b.db.execute("CREATE (:Session {id: 's'})")
+    b.memory.store("Ada rows")
+    shared(pair, session="s")
+    assert b.values("MATCH (s:Session) RETURN s.last IS NULL") == [(False,)]
