@@ -272,6 +272,8 @@ class _Undoing:
         names, slot = self._meant(node, mine), view.slot_of_id(Element.NODE, node)
         if all(view.item(Element.NODE, slot, name) == after.get(name) for name in _VALIDITY):
             names |= _different(before, after)  # settling alone would not make a fact a proposal again
+        elif names & _VALIDITY == {"ended_by"} and view.item(Element.NODE, slot, "status") == "ended":
+            names.remove("ended_by")  # without it, an end that was derived since would count as given
         values = {name: before.get(name) for name in sorted(names - {TYPE})}
         if "held" in values:
             if self._call.is_by_model:
