@@ -85,7 +85,8 @@ def test_a_copy_of_a_store_does_not_run_its_command_nor_does_a_statement(run, tm
         (["small", "--endpoint", "http://me:secret@127.0.0.1/v1"], "without user"),
     ],
 )
-def test_a_model_that_does_not_work_is_not_chosen(run, words, told):
+def test_a_model_that_does_not_work_is_not_chosen(run, tmp_path, words, told):
+    memoradb.open(tmp_path / "store").close()
     refused = run("model", *words)
     assert (refused.exit_code > 0, told in f"{refused.output}{refused.exception}") == (True, True)
     assert "Model: none" in run("model").output
