@@ -22,7 +22,7 @@ def _own_ports() -> Iterator[int]:
     with socket.socket() as claim:
         first = _bind(claim, _BLOCKS)
         claim.detach()
-    return cycle(range(first + 1, first + _BLOCKS.step))
+    return cycle(port for port in range(first + 1, first + _BLOCKS.step) if port != 10_080)  # browsers refuse it
 
 
 def _bind(unbound: socket.socket, ports: Iterable[int]) -> int:

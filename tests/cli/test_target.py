@@ -56,3 +56,8 @@ def test_the_doctor_reports_as_json(home):
     (home / ".cursor/mcp.json").write_text(json.dumps({"mcpServers": {"memoradb": {"command": "other"}}}))
     done = memoradb("doctor", "--format", "json")
     assert done.exit_code == 1 and "does not run" in json.loads(done.stdout)["problem"]
+
+
+def test_reading_a_store_that_is_yet_to_be_made_answers_with_a_note(home):
+    done = memoradb("memory", "concepts", "captured", "--data", "store")
+    assert done.exit_code == 0 and "Nothing is stored in store" in done.stderr and not os.listdir(home)

@@ -76,7 +76,7 @@ def command_of(operation: Operation[..., Any]) -> click.Command:
         from .output import show, show_notes
         from .target import opened
 
-        with opened(data, url, token, creates=creates) as database:
+        with opened(data, url, token, creates=creates, may_be_missing=not operation.writes) as database:
             inputs = _from_here(operation, words.assign(given, database.execute))
             searches = operation.stages or operation.name == "similar"
             if searches and (chosen := getattr(database.backend, "chosen_models", None)):

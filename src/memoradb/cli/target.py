@@ -33,13 +33,15 @@ def opened(
     import_directory: str | None = None,
     read: str | None = None,
     creates: bool | Literal["on writing"] = True,
+    may_be_missing: bool = False,
 ) -> Iterator[Target]:
     """Connect to ``url`` or open ``data``. If neither is given, open the default store.
 
     Unless ``creates`` is true, an empty database in memory stands in for a store that does not exist yet.
 
     Raises:
-        click.ClickException: ``creates`` is false, and the directory ``data`` is missing.
+        click.ClickException: ``creates`` is false, and the directory ``data`` is missing. With ``may_be_missing``,
+            only if its name seems mistyped.
     """
     if data is not None and url is not None:
         raise click.UsageError("Give either --data DIRECTORY or --url ADDRESS.")
@@ -78,7 +80,7 @@ def opened(
             with ExitStack() as stack:
                 empty = stack.enter_context(memoradb.open(None, import_directory=imports))
                 yield cast("Target", _Deferred(path, empty, lambda: stack.enter_context(_open(data, imports))))
-        elif data and not os.path.exists(data):
+        elif data and not os.path.exists(data) and (not may_be_missing or _similar(data)):
             raise click.ClickException(_missing(data))
         else:
             click.echo(printable(f'Nothing is stored in {path} yet. `memoradb memory store "TEXT"` begins.'), err=True)
