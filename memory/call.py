@@ -125,12 +125,13 @@ class Ids:
     """
 
     def __init__(self) -> None:
-        self._newest = 0
+        self._newest = self._own = 0
 
     def next(self, now_ns: int, random: Random) -> str:
         """Return an id greater than all that this generator returned before."""
-        fresh = now_ns // 1_000_000 << 32 | int.from_bytes(random.bytes(4), "big") >> 1
-        self._newest = number = max(fresh, self._newest + 1)
+        chance = int.from_bytes(random.bytes(4), "big") >> 1
+        step = 1 if self._newest == self._own else 1 + chance  # other stores continue after the same id
+        self._newest = self._own = number = max(now_ns // 1_000_000 << 32 | chance, self._newest + step)
         return _spelled(number)
 
     def continue_after(self, ids: Iterable[str]) -> None:

@@ -7,7 +7,8 @@ import pytest
 import memoradb
 from memoradb.core.clock import ManualClock
 from memoradb.core.errors import ArgumentError, ConfigurationError
-from memoradb.memory.call import Call
+from memoradb.core.rng import SeededRandom
+from memoradb.memory.call import Call, Ids
 from memoradb.memory.sync import replica, segments
 from memoradb.memory.sync.nodes import Nodes
 from memoradb.memql.options import Options
@@ -319,3 +320,12 @@ def test_a_session_without_memories_is_not_created_twice(pair):
     b.memory.store("Ada rows")
     shared(pair, session="s")
     assert b.values("MATCH (s:Session) RETURN s.last IS NULL") == [(False,)]
+
+
+def test_stores_that_continue_after_one_id_give_different_ones():
+    made = set()
+    for seed in (1, 2):
+        ids = Ids()
+        ids.continue_after(["0z00000000000000"])
+        made.add(ids.next(0, SeededRandom(seed)))
+    assert len(made) == 2 and min(made) > "0z00000000000000"
