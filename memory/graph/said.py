@@ -18,7 +18,8 @@ VALIDITY: Final = ("status", "valid_to", "ended_by", "own_valid_to")
 DERIVED: Final = frozenset((*VALIDITY, "trust", "own_trust", "last"))
 """The properties that derivation writes. ``last`` is that of a session, and the others are those of a memory."""
 
-_LIVES: Final = ("proposed", "active", "pending", "ended", "archived", "retracted")
+LIVES: Final = ("proposed", "active", "pending", "ended", "archived", "retracted")
+"""Of two concurrent claims, the one whose life comes later here keeps the id. A hidden one beats them all."""
 _NAMING: Final = frozenset(("id", "key", "name", "origin", "text", "space", "claim"))
 _CLAIM: Final = frozenset(
     (
@@ -34,7 +35,7 @@ _LOCAL_TO_SESSION: Final = _LOCAL | {"last", "turn", "turn_offset"}
 def life_of(memory: Mapping[str, Any]) -> str:
     """Return the status that a memory was given."""
     status = memory.get("status")
-    return status if status in _LIVES and not (status == "ended" and memory.get("ended_by")) else "active"
+    return status if status in LIVES and not (status == "ended" and memory.get("ended_by")) else "active"
 
 
 def expiry_of(memory: Mapping[str, Any]) -> Any:

@@ -13,13 +13,12 @@ from memoradb.core.serde import decode
 
 from ..call import Call
 from ..graph.names import key_of
+from ..graph.said import LIVES
 from ..schema import CURRENT
 from ..storing.rejection import KEYS, retraction
 from .nodes import Node, Nodes, name_of, parts
 from .records import BORN, CLAIM, Cell, Name, Record, Vector, entries, winners
 
-LIVES: Final = ("proposed", "active", "pending", "ended", "archived", "retracted")
-"""Of two concurrent claims, the one whose life comes later here keeps the id. A hidden one beats them all."""
 DEFAULT_RANK: Final = -16
 """Added to the rank of what a store writes for a copy, so that any person's edit beats it."""
 

@@ -57,12 +57,15 @@ def decode(data: bytes) -> Segment:
         raise CorruptionError(f"A sync file cannot be read: {error}.") from error
 
 
+def is_ready(segment: Segment, seen: Vector) -> bool:
+    """Return whether a store has all that came before a segment."""
+    return segment.is_base or covers(seen, segment.seen | {segment.store: segment.number - 1})
+
+
 def in_order(segments: Iterable[Segment], seen: Vector) -> Iterator[Segment]:
     """Yield the new segments, each after all that its author had seen. A base waits for nothing."""
     waiting = sorted(segments, key=lambda one: (not one.is_base, sum(one.seen.values()) * (-1 if one.is_base else 1)))
     for one in waiting:  # a segment's vector has a greater sum than those that it follows
-        if seen.get(one.store, 0) < one.number and (
-            one.is_base or covers(seen, one.seen | {one.store: one.number - 1})
-        ):
+        if seen.get(one.store, 0) < one.number and is_ready(one, seen):
             yield one
             seen = merged(seen, one.seen)

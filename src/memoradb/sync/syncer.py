@@ -25,7 +25,8 @@ from memoradb.core.keys import KeySource
 from memoradb.core.origin import Origin
 from memoradb.memory.call import Call
 from memoradb.memory.sync import replica
-from memoradb.memory.sync.segments import Segment
+from memoradb.memory.sync.records import covers
+from memoradb.memory.sync.segments import Segment, is_ready
 from memoradb.memory.sync.state import State, groups
 from memoradb.memql.options import Options
 from memoradb.memql.procedures.registry import make_procedure
@@ -260,7 +261,7 @@ class Syncer:
         # A conflicted copy differs from its original if two directories wrote under one id. This store may have either.
         copies: list[File] = []
         for copy, found in read.items():
-            if copy.is_copy and copy.is_in(state.seen) and _is_ready(found, state.seen):
+            if copy.is_copy and copy.is_in(state.seen) and is_ready(found, state.seen):
                 original = next((files.read(file) for file in listed if file.name == copy.original), None)
                 if original != found:
                     rivals = [found] if original is None else [original, found]
@@ -269,7 +270,7 @@ class Syncer:
 
         waiting = [file for file in listed if not file.is_in(state.seen)]
         waiting += [file for file in read if file.is_copy and file not in copies and file not in waiting]
-        bases = {name: seen for name, seen in bases.items() if all(n <= state.seen.get(s, 0) for s, n in seen.items())}
+        bases = {name: seen for name, seen in bases.items() if covers(state.seen, seen)}
         now = files.list() if written else listed
         stamps = {file.name: file.stamp for file in (*known, *read) if file not in waiting}
         stamps |= {file.name: file.stamp for file in now if file.name in written}
@@ -348,12 +349,6 @@ class Syncer:
 
 def _covered(base: Segment) -> dict[str, int]:
     return {**base.seen, base.store: base.number}
-
-
-def _is_ready(segment: Segment, seen: Mapping[str, int]) -> bool:
-    """Return whether a store has all that came before a segment."""
-    earlier = {**segment.seen, segment.store: segment.number - 1}
-    return segment.is_base or all(number <= seen.get(store, 0) for store, number in earlier.items())
 
 
 def _lacks(intact: Sequence[File], bases: Mapping[str, Mapping[str, int]], seen: Mapping[str, int]) -> bool:
