@@ -89,7 +89,7 @@ class Pair:
     def __init__(self, stack, folder):
         self.served, self.secrets = [], []
         for number, hidden in enumerate((WORDS, SECRETS)):
-            path, clock = folder / str(number), ManualClock(1_800_000_000 * 10**9)
+            path, clock = folder / str(number) / "store", ManualClock(1_800_000_000 * 10**9)
             db = stack.enter_context(memoradb.open(path, durability="relaxed", clock=clock, random=SeededRandom(1)))
             db.execute(
                 "CREATE VECTOR INDEX vectors FOR (n:Note) ON n.e OPTIONS {indexConfig: {`vector.dimensions`: 2}}"
