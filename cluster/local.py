@@ -17,10 +17,10 @@ from pathlib import Path
 from typing import Any, Final, TypeVar
 
 from memoradb.consensus.raft.messages import FORMAT
+from memoradb.server.peers.authority import Authority
 
 from .management.bootstrap import init
 from .management.status import working_voters
-from .peers.authority import Authority
 
 T = TypeVar("T")
 

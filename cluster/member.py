@@ -30,6 +30,9 @@ from memoradb.core.lock_file import DirectoryLock, LockHeld
 from memoradb.database import open_here
 from memoradb.server.cluster.route import ClusterRoute
 from memoradb.server.core import core_of
+from memoradb.server.peers.addresses import Purpose, dial, split_address
+from memoradb.server.peers.authority import Authority, renew
+from memoradb.server.peers.tls import Credentials, explain
 from memoradb.sharing.door import Door
 from memoradb.storage.disk.vfs import RealVfs
 from memoradb.storage.engine import Engine
@@ -37,11 +40,8 @@ from memoradb.storage.opening.directory import read_seat
 
 from .management.anchor import doubt_if_copied
 from .management.operator import Operator
-from .peers.addresses import Purpose, dial, split_address
-from .peers.authority import Authority, renew
 from .peers.connection import Hello
 from .peers.joining import answer_joiner
-from .peers.tls import Credentials, explain
 from .processes.control import HANDOVER_SECONDS, Launch, Leave, Vitals
 from .processes.link import Link, VoterChild
 from .processes.locks import lock_directory

@@ -17,6 +17,7 @@ listeners according to ``config``. ``client/`` implements ``memoradb.connect``, 
 - ``options`` has read levels and bookmarks.
 - ``window_key`` is the secret in the link to the window; ``webui/`` is the window, built from ``ui/``.
 - ``proxy`` serves the ports when another process has the database open.
+- ``peers/`` has the addresses and certificates by which servers know each other.
 - ``settings``, ``tokens``, ``backup``, ``statement_log`` and ``metrics`` are what an operator configures and watches.
 """
 

@@ -20,13 +20,13 @@ from msgspec import Struct
 from msgspec.structs import replace
 
 from memoradb.core.errors import ConfigurationError, ConnectionLost, ForeignDirectory
+from memoradb.server.peers.addresses import listen_at, resolve, split_address
+from memoradb.server.peers.authority import Authority, fingerprint
 from memoradb.storage.disk.vfs import RealVfs, Vfs
 from memoradb.storage.log.superblock import NAMES, Superblock, write_superblock
 from memoradb.storage.opening.directory import Seat, read_seat, unlock, write_identity
 from memoradb.storage.opening.key_slots import KeySlot, write_slot
 
-from ..peers.addresses import listen_at, resolve, split_address
-from ..peers.authority import Authority, fingerprint
 from ..peers.joining import join
 from ..processes.locks import lock_directory
 from ..roster import Contact

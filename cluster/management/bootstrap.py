@@ -17,6 +17,8 @@ from msgspec.structs import replace
 from memoradb.consensus.raft.membership import Change, Configuration
 from memoradb.consensus.raft.messages import FORMAT
 from memoradb.core.errors import ConfigurationError, CorruptionError, ForeignDirectory, MembershipRefused
+from memoradb.server.peers.addresses import split_address
+from memoradb.server.peers.authority import Authority, fingerprint
 from memoradb.storage.checkpoint.manifest import newest_manifests
 from memoradb.storage.disk.vfs import RealVfs, Vfs
 from memoradb.storage.log.groups import GroupState
@@ -26,8 +28,6 @@ from memoradb.storage.opening import recovery, replicated
 from memoradb.storage.opening.directory import Seat, read_seat, unlock, write_identity
 
 from ..founding import found
-from ..peers.addresses import split_address
-from ..peers.authority import Authority, fingerprint
 from ..peers.joining import has_member_at
 from ..processes.locks import lock_directory, lock_log
 from ..roster import Contact, Listing, Membership, Roster

@@ -16,10 +16,10 @@ from msgspec.structs import replace
 
 from memoradb.core.errors import AuthenticationError, ConsensusError, MemoraDBError
 from memoradb.core.version import __version__
+from memoradb.server.peers.authority import keep_salt
 from memoradb.storage.opening.key_slots import read_slot
 
 from .. import words
-from ..peers.authority import keep_salt
 from ..roster import Contact
 from .admission import Admission
 from .erasures import Followers

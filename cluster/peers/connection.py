@@ -15,8 +15,8 @@ from msgspec import Struct
 
 from memoradb.consensus import codec
 from memoradb.core.errors import AuthenticationError, RemoteProtocolError
+from memoradb.server.peers.addresses import CONNECT_SECONDS, HANDSHAKE_SECONDS
 
-from .addresses import CONNECT_SECONDS, HANDSHAKE_SECONDS
 from .frames import CONTROL, FRAME_BYTES, MESSAGE, Inbox
 from .stream import Stream
 

@@ -19,10 +19,9 @@ from collections.abc import Callable
 from typing import Final
 
 from memoradb.core.errors import AuthenticationError, ConnectionLost
-
-from .addresses import HANDSHAKE_SECONDS, Purpose, dial
-from .authority import Authority, fingerprint
-from .tls import Credentials, explain, trusting
+from memoradb.server.peers.addresses import HANDSHAKE_SECONDS, Purpose, dial
+from memoradb.server.peers.authority import Authority, fingerprint
+from memoradb.server.peers.tls import Credentials, explain, trusting
 
 ANSWER_SECONDS: Final = 40.0
 """Time that a joiner waits for the cluster's answer."""

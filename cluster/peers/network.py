@@ -21,13 +21,21 @@ from memoradb.consensus.codec import PeerMessage
 from memoradb.consensus.raft.messages import AppendEntries, Heartbeat, HeartbeatReply, RequestVote, VoteReply
 from memoradb.consensus.transfer import PastEntries
 from memoradb.core.errors import AuthenticationError, ConfigurationError, RemoteProtocolError
+from memoradb.server.peers.addresses import (
+    HANDSHAKE_SECONDS,
+    PREAMBLE_BYTES,
+    Endpoint,
+    Purpose,
+    listen_at,
+    resolve,
+    socket_from,
+)
+from memoradb.server.peers.tls import Credentials, explain
 
 from ..roster import Roster
-from .addresses import HANDSHAKE_SECONDS, PREAMBLE_BYTES, Endpoint, Purpose, listen_at, resolve, socket_from
 from .connection import Connection, Hello, Refusal, Timing
 from .frames import MESSAGE
 from .loop import Loop
-from .tls import Credentials, explain
 
 QUEUED_BYTES_MAX: Final = 64 << 20
 """Backlog for one member beyond which further entries are dropped."""

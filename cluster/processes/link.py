@@ -18,8 +18,8 @@ import msgspec
 from memoradb.core.errors import ConsensusError, MemoraDBError
 from memoradb.core.forks import keep_from_children
 from memoradb.server.formats.answers import remote_error
+from memoradb.server.peers.addresses import PREAMBLE_BYTES, Purpose
 
-from ..peers.addresses import PREAMBLE_BYTES, Purpose
 from ..peers.frames import CONTROL, MESSAGE, Outbox
 from ..peers.stream import READ_BYTES
 from ..replica import Replica

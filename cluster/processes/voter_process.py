@@ -21,15 +21,15 @@ from memoradb.consensus.codec import PeerMessage
 from memoradb.consensus.raft.config import Config
 from memoradb.core.clock import SystemClock
 from memoradb.core.errors import MemoraDBError
+from memoradb.server.peers.addresses import Purpose
+from memoradb.server.peers.tls import Credentials
 from memoradb.storage.disk.vfs import RealVfs
 
 from ..jobs import Job, Lane
-from ..peers.addresses import Purpose
 from ..peers.frames import CONTROL, MESSAGE
 from ..peers.loop import Loop, Worker
 from ..peers.network import Network
 from ..peers.stream import Stream
-from ..peers.tls import Credentials
 from ..voter import Voter
 from ..words import Word
 from .control import HANDOVER_SECONDS, Control, Failed, Launch, Logged, Vitals, encode, link_inbox

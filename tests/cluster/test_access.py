@@ -8,9 +8,9 @@ from click.testing import CliRunner
 import memoradb
 from memoradb.cli.main import commands
 from memoradb.cluster.local import LocalCluster, wait_for
-from memoradb.cluster.peers.authority import Authority
 from memoradb.cluster.peers.joining import join
 from memoradb.core.errors import AuthenticationError, MemoraDBError, MemQLError
+from memoradb.server.peers.authority import Authority
 from tests.ports import free_port
 
 

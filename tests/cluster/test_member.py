@@ -20,14 +20,14 @@ import pytest
 import memoradb
 from memoradb.cluster.founding import found
 from memoradb.cluster.member import RunningMember, open_member
-from memoradb.cluster.peers.addresses import split_address
-from memoradb.cluster.peers.authority import Authority
-from memoradb.cluster.peers.tls import MEMBER
 from memoradb.cluster.roster import Contact, Listing, Membership, Roster
 from memoradb.consensus.raft.membership import Configuration
 from memoradb.core.errors import ConfigurationError, ConsensusError, DatabaseLocked, TransactionError
 from memoradb.server.app import Server
 from memoradb.server.config import ServerConfig
+from memoradb.server.peers.addresses import split_address
+from memoradb.server.peers.authority import Authority
+from memoradb.server.peers.tls import MEMBER
 from memoradb.sharing.holder import holder_of
 from memoradb.storage.disk.vfs import RealVfs
 from memoradb.storage.opening.directory import Seat, write_identity

@@ -99,7 +99,7 @@ def trust(data: str) -> None:
 @click.option("--new", is_flag=True, help="Replace it on all members first. This one must be running.")
 def join_token(data: str | None, new: bool) -> None:
     """Print the join token, which gives full access to the cluster."""
-    from memoradb.cluster.peers.authority import Authority
+    from memoradb.server.peers.authority import Authority
     from memoradb.sharing.store import directory
 
     data = directory(data, make=False)
@@ -123,7 +123,7 @@ def _check_token_file(data: str, path: str | None) -> None:
 
 def _introduce(data: str, seat: Seat, token_file: str | None) -> None:
     """Say how to start a founder, and how to join it."""
-    from memoradb.cluster.peers.authority import Authority
+    from memoradb.server.peers.authority import Authority
 
     token = Authority.load(data).token
     _say(

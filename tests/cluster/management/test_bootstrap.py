@@ -13,9 +13,9 @@ from memoradb.cluster.management.admission import Application, take_seat
 from memoradb.cluster.management.anchor import doubt_if_copied
 from memoradb.cluster.management.bootstrap import init, recover, survey, trust
 from memoradb.cluster.member import open_member
-from memoradb.cluster.peers.authority import Authority
 from memoradb.core.errors import ConfigurationError, CorruptionError, ForeignDirectory
 from memoradb.database import open_here
+from memoradb.server.peers.authority import Authority
 from memoradb.server.settings import Settings
 from memoradb.storage.disk.vfs import RealVfs
 from memoradb.storage.log.superblock import read_superblock, write_superblock

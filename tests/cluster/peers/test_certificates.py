@@ -7,11 +7,11 @@ from pathlib import Path
 
 import pytest
 
-from memoradb.cluster.peers.addresses import PREAMBLE_BYTES, split_address
-from memoradb.cluster.peers.authority import Authority, renew
 from memoradb.cluster.peers.joining import answer_joiner, join
-from memoradb.cluster.peers.tls import MEMBER, Credentials
 from memoradb.core.errors import AuthenticationError, ConfigurationError
+from memoradb.server.peers.addresses import PREAMBLE_BYTES, split_address
+from memoradb.server.peers.authority import Authority, renew
+from memoradb.server.peers.tls import MEMBER, Credentials
 from tests.ports import free_port
 
 OURS, THEIRS = Authority.create("ours"), Authority.create("theirs")

@@ -9,16 +9,16 @@ from pathlib import Path
 import pytest
 
 from memoradb.cluster.peers import network
-from memoradb.cluster.peers.addresses import Purpose, dial, resolve, split_address
-from memoradb.cluster.peers.authority import Authority
 from memoradb.cluster.peers.connection import Hello
 from memoradb.cluster.peers.frames import MESSAGE
 from memoradb.cluster.peers.loop import Loop
 from memoradb.cluster.peers.network import Network
-from memoradb.cluster.peers.tls import Credentials
 from memoradb.cluster.roster import Contact, Listing, Roster
 from memoradb.consensus import codec
 from memoradb.consensus.raft.messages import AppendEntries, Entry, Heartbeat
+from memoradb.server.peers.addresses import Purpose, dial, resolve, split_address
+from memoradb.server.peers.authority import Authority
+from memoradb.server.peers.tls import Credentials
 from tests.ports import free_port
 
 OURS = Authority.create("ours")
