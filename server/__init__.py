@@ -18,6 +18,7 @@ listeners according to ``config``. ``client/`` implements ``memoradb.connect``, 
 - ``window_key`` is the secret in the link to the window; ``webui/`` is the window, built from ``ui/``.
 - ``proxy`` serves the ports when another process has the database open.
 - ``peers/`` has the addresses and certificates by which servers know each other.
+- ``fleet/`` lets several servers share the databases of one object store.
 - ``settings``, ``tokens``, ``backup``, ``statement_log`` and ``metrics`` are what an operator configures and watches.
 """
 

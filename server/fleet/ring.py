@@ -1,0 +1,40 @@
+"""Consistent hashing with virtual nodes (Karger et al. 1997): which server owns a database.
+
+Servers of different releases must agree, so neither the hash nor ``POINTS`` may ever change. The ring balances the
+number of databases, not their sizes.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from functools import lru_cache
+from hashlib import blake2b
+from typing import Final
+
+import numpy as np
+
+POINTS: Final = 1024
+"""Virtual nodes for each unit of weight. A server's share then deviates by about 3 % from the mean."""
+
+
+class Ring:
+    """An immutable ring of at least one server, given as names and weights."""
+
+    def __init__(self, weights: Mapping[str, int]) -> None:
+        self.weights = dict(weights)
+        self._names = sorted(weights)
+        points = np.frombuffer(b"".join(_points(name, weights[name]) for name in self._names), "<u8")
+        order = points.argsort()
+        self._points = points[order]
+        self._servers = np.repeat(np.arange(len(weights)), [POINTS * weights[name] for name in self._names])[order]
+
+    def owner(self, database: str) -> str:
+        """Return the server with the first point at or after the database's."""
+        point = int.from_bytes(blake2b(database.encode(), digest_size=8).digest(), "little")
+        return self._names[self._servers[self._points.searchsorted(np.uint64(point)) % len(self._points)]]
+
+
+@lru_cache(maxsize=2048)
+def _points(name: str, weight: int) -> bytes:
+    """Return a server's points, eight from each digest. Those of a higher weight include those of a lower one."""
+    return b"".join(blake2b(f"{name} {number}".encode()).digest() for number in range(POINTS * weight // 8))
