@@ -11,6 +11,7 @@ import pytest
 
 SOAK_SEED = int(os.environ.get("MEMORADB_CAMPAIGN_SEED", "0"))
 SOAK_SCALE = float(os.environ.get("MEMORADB_CAMPAIGN_SCALE", "1"))
+SOAK = (pytest.mark.soak, pytest.mark.timeout(0))
 
 
 def seeds(*, quick: int, long: int = 0, soak: int) -> pytest.MarkDecorator:
@@ -20,5 +21,5 @@ def seeds(*, quick: int, long: int = 0, soak: int) -> pytest.MarkDecorator:
         tiers.append(pytest.param(range(quick, quick + long), id="long", marks=pytest.mark.slow))
     if SOAK_SEED:
         new = range(SOAK_SEED, SOAK_SEED + max(quick, math.ceil(soak * SOAK_SCALE)))
-        tiers = [pytest.param(new, id="soak", marks=(pytest.mark.soak, pytest.mark.timeout(0)))]
+        tiers = [pytest.param(new, id="soak", marks=SOAK)]
     return pytest.mark.parametrize("seeds", tiers)

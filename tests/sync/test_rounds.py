@@ -12,6 +12,7 @@ from unittest.mock import Mock, patch
 import pytest
 
 import memoradb
+from memoradb.assistants.hook import command as hook
 from memoradb.backup.folder import Folder
 from memoradb.core.errors import ArgumentError, ConfigurationError, DiskFull, ForeignDirectory, TargetUnavailable
 from memoradb.memory.sync import replica, segments
@@ -365,6 +366,23 @@ def test_the_holder_runs_rounds_by_itself(pair, store, monkeypatch):
     assert len(texts(a)) == len(texts(b)) == 3
     a.memory.erase(text="bees")
     a.execute("CALL db.awaitErasures(60)")
+
+
+@pytest.mark.parametrize(("place", "step"), [(Files, "list"), (replica, "exchange")])
+def test_a_hook_is_answered_while_a_round_waits_for_its_target_or_holds_the_writer_lock(
+    pair, tmp_path, monkeypatch, place, step
+):
+    event = {"hook_event_name": "UserPromptSubmit", "session_id": "s", "prompt": "Where does Ada live?"}
+    real, replies = getattr(place, step), []
+
+    def ask_first(*arguments, **options):
+        replies.append(command("memory", "hook", "--data", str(tmp_path / "a"), stdin=json.dumps(event)).output)
+        return real(*arguments, **options)
+
+    monkeypatch.setattr(hook, "ANSWER_SECONDS", 60)
+    monkeypatch.setattr(place, step, ask_first)
+    pair[0].sync.run()
+    assert "Lisbon" in replies[0]
 
 
 def test_closing_sends_what_was_written_last(pair, store, monkeypatch):

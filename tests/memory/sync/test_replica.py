@@ -7,12 +7,14 @@ import pytest
 import memoradb
 from memoradb.core.clock import ManualClock
 from memoradb.core.errors import ArgumentError, ConfigurationError
+from memoradb.core.pieces import slices
 from memoradb.core.rng import SeededRandom
 from memoradb.memory.call import Call, Ids
 from memoradb.memory.sync import replica, segments
 from memoradb.memory.sync.nodes import Nodes
 from memoradb.memql.options import Options
 from memoradb.memql.procedures.registry import make_procedure
+from tests.campaigns import SOAK, SOAK_SCALE, SOAK_SEED
 
 
 class Store:
@@ -96,10 +98,15 @@ def test_ten_short_memories_are_small_and_an_idle_round_writes_nothing(pair):
     assert positions == [one.db.storage.position for one in pair]
 
 
-def test_a_round_reads_only_what_the_changes_affect(pair, monkeypatch):
+@pytest.mark.parametrize("count", [pytest.param(int(100_000 * SOAK_SCALE), marks=SOAK) if SOAK_SEED else 300])
+def test_a_round_reads_only_what_the_changes_affect(pair, monkeypatch, count):
     a, b = pair
-    ids = [one.id for one in a.memory.store_all([{"content": f"Note {n}", "about": ["Ada"]} for n in range(300)])]
+    for some in slices(range(count), 5_000):
+        ids = [one.id for one in a.memory.store_all([{"content": f"Note {n}", "about": ["Ada"]} for n in some])]
     settle(a, b)
+    before = a.db.bookmark, b.db.bookmark
+    settle(a, b)
+    assert (a.db.bookmark, b.db.bookmark) == before
     read, heads = set(), Nodes._read_heads
     monkeypatch.setattr(Nodes, "_read_heads", lambda self, ids: read.update(ids := [*ids]) or heads(self, ids))
     a.memory.update(ids[0], content="Corrected", about=["Bo"], mode="correct")
