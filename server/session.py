@@ -48,6 +48,7 @@ from .databases import SYSTEM
 from .endpoint import POLL_SECONDS, Endpoint
 from .metrics import Metrics, collect
 from .options import DEFAULT_OPTIONS, RequestOptions, ServerStatus, check_options, restricted
+from .recalling import names_databases, recall_in_each
 from .request import Request
 from .scheduler import DECODING_NS, LONG_NS, Task
 from .tokens import UNNAMED
@@ -345,6 +346,8 @@ class Session:
                     raise ConfigurationError("USE needs one statement after it.", hint="USE ada MATCH (n) RETURN n")
                 return await self._use(command, request, present, task)
             return present(await self._administer(command, request, task))
+        if self._endpoint.databases is not None and names_databases(request):
+            return present(await recall_in_each(request, task, partial(self.run, present=lambda result: result)))
         return await self._run(self._admitted(request, request.transaction is not None), present, task)
 
     async def _administer(self, command: Command, request: Request, task: Task) -> StatementResult:

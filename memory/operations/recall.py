@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from typing import Annotated, Unpack
 
+from memoradb.core.errors import ArgumentError
+
 from ..call import Call
 from ..graph.projects import Current, present_names
 from ..graph.spaces import Further, Searched, searched
@@ -27,6 +29,7 @@ def recall(
     skip: Skip = 0,
     min_fit: _Fit = 0.0,
     current_project: Current = None,
+    databases: Annotated[list[str] | None, "On a server with several databases: search these, and merge."] = None,
     **selection: Unpack[Selection],
 ) -> list[Found]:
     """Find the memories most relevant to a question, best first.
@@ -34,6 +37,11 @@ def recall(
     A low `fit` means that the store knows nothing about the question. A high `fit` means that the topic is known; check
     whether the results contain the specific detail you need.
     """
+    if databases is not None:  # a server that has several never lets it get here
+        raise ArgumentError(
+            "`databases` needs a server with several databases, and does not work in a statement of your own.",
+            hint="Use it with the method, route or command `recall`, on `memoradb serve --databases`.",
+        )
     chosen = {**selection, "current_project": current_project}
     return call.giving(find(call, question, limit, chosen, fit_min=min_fit, skip=skip))
 

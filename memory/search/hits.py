@@ -44,6 +44,7 @@ class Found(msgspec.Struct):
     outdated_by: Annotated[str | None, "Id of a later memory that perhaps makes this one outdated."] = None
     refers_to: Annotated[list[str], "The days that its text names, as 2026-03-10 or 2026-03-16/2026-03-22."] = []
     space: Annotated[str | None, "Its space, unless that is the default one."] = None
+    database: Annotated[str | None, "Its database, if several were searched."] = None
 
 
 _SHOWN: Final = ("at", "speaker", "status", "source", "trust", "project", "metadata", "space")

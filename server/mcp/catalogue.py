@@ -42,7 +42,7 @@ PARTS: Final[dict[str, Any]] = {
 }
 """Pagination and truncation fields of every output schema. Complete replies omit them."""
 
-INTERNAL: Final = frozenset(("current_project", "branch", "brief", "keep_secrets"))
+INTERNAL: Final = frozenset(("current_project", "branch", "brief", "keep_secrets", "databases"))
 """The inputs that only the server or a program gives. So is ``project``, for an operation that writes."""
 
 

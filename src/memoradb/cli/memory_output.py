@@ -6,10 +6,12 @@ import os
 import shutil
 import sys
 from collections.abc import Callable, Sequence
+from contextlib import suppress
 from typing import TYPE_CHECKING, Any, Final
 
 import click
 
+from memoradb.core.errors import ConfigurationError
 from memoradb.core.printable import printable
 
 if TYPE_CHECKING:
@@ -85,7 +87,8 @@ def show_memories(memories: Sequence[Found | Remembered], space: str | None, exe
     """Print the memories that were found in a space, or else where others are."""
     if not memories:
         say("No memories found.")
-        _say_spaces(space, [name for (name,) in execute(_SPACES).rows])
+        with suppress(ConfigurationError):  # a recall over several databases may come from none
+            _say_spaces(space, [name for (name,) in execute(_SPACES).rows])
     elif getattr(memories[0], "fit", 1) < WEAK_FIT:
         say("Probably nothing is known about this. The closest memories are:\n")
     for number, memory in enumerate(memories):
@@ -98,14 +101,15 @@ def show_memories(memories: Sequence[Found | Remembered], space: str | None, exe
         page = "page" in memory.metadata and f"page {memory.metadata['page']}"
         project = memory.project and f"project {memory.project}"
         other = (name := getattr(memory, "space", None)) and name != space and f"space {name}"
+        database = getattr(memory, "database", None)
         days = memory.refers_to and f"refers to {', '.join(memory.refers_to)}"
         text = memory.content
         if offsets := getattr(memory, "passage", None):
-            goes_on = any(length > offsets[1] for (length,) in execute(_LENGTH, {"id": memory.id}).rows)
+            lengths = execute(f"{'USE $database ' * bool(database)}{_LENGTH}", {"id": memory.id, "database": database})
+            goes_on = any(length > offsets[1] for (length,) in lengths.rows)
             text = f"{'... ' * bool(offsets[0])}{text}{' ...' * goes_on}"
-        say_memory(
-            (memory.id, day, days, memory.type, status, memory.speaker, other, project, session, page, source), text
-        )
+        place = database and f"database {database}", other, project, session, page
+        say_memory((memory.id, day, days, memory.type, status, memory.speaker, *place, source), text)
 
 
 def _say_spaces(asked: str | None, spaces: list[str]) -> None:
