@@ -1,5 +1,5 @@
 """Servers that share the databases of one object store.
 
-``members`` lists the running servers, and its ``ring`` chooses each database's owner. ``keys`` are the secrets by which
-the servers know each other.
+``members`` lists the running servers, and its ``ring`` chooses each database's owner. ``gossip`` keeps that list,
+starting from the ``seeds`` in the store. ``keys`` are the secrets by which the servers know each other.
 """

@@ -66,7 +66,8 @@ class Members:
         """The listening socket at ``me.address``."""
         self._gossip = gossip
         self._all = {me.name: me}
-        self._ring = Ring({me.name: me.weight})
+        self.ring = Ring({me.name: me.weight})
+        """Replaced at each change, so a worker may keep using it."""
         self._callbacks: list[Callable[[], None]] = []
 
     def all(self) -> list[Member]:
@@ -75,7 +76,7 @@ class Members:
 
     def owner(self, database: str) -> Member:
         """Return the server that should have a database open."""
-        return self._all[self._ring.owner(database)]
+        return self._all[self.ring.owner(database)]
 
     def on_change(self, callback: Callable[[], None]) -> None:
         """Call back whenever a server comes, goes or changes, including this one."""
@@ -114,8 +115,8 @@ class Members:
         found = {member.name: member for member in (*others, self.me)}
         if found != self._all:
             serving = [member for member in found.values() if not member.is_draining] or found.values()
-            if (weights := {member.name: member.weight for member in serving}) != self._ring.weights:
-                self._ring = Ring(weights)
+            if (weights := {member.name: member.weight for member in serving}) != self.ring.weights:
+                self.ring = Ring(weights)
             self._all = found
             for callback in self._callbacks:
                 callback()

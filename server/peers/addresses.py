@@ -53,12 +53,13 @@ def resolve(address: str) -> list[Endpoint]:
     return sorted({(family, target) for family, _, _, _, target in records})
 
 
-def listen_at(address: str) -> socket.socket:
-    """Return a non-blocking listening socket, or raise ``ConfigurationError``."""
+def listen_at(address: str, port: int | None = None) -> socket.socket:
+    """Return a non-blocking listening socket, or raise ``ConfigurationError``. A ``port`` replaces the address's."""
     try:
-        family, target = resolve(address)[0]
-        listener = socket.create_server(target, family=family)
+        family, (host, own, *scope) = resolve(address)[0]
+        listener = socket.create_server((host, own if port is None else port, *scope), family=family)
     except OSError as error:
+        address = address if port is None else f"{address.rpartition(':')[0]}:{port}"
         raise ConfigurationError(
             f"Cannot listen for other members at {address}: {error.strerror or error}.",
             hint="Choose a free port on an address of this machine.",
