@@ -11,6 +11,7 @@ listeners according to ``config``. ``client/`` implements ``memoradb.connect``, 
 - ``writes`` commits a request with an id only once, ``retried`` keeps its answer, and ``attempts`` sends it again.
 - ``workers`` gives each client its share of threads, and ``scheduler`` makes long statements take turns.
 - ``readers/`` moves long reads to other processes.
+- ``forwarding/`` sends requests to another server, for ``cluster/`` and ``fleet/``.
 - ``transport/`` bounds connections and bytes in flight, and decodes and encodes large messages in pieces.
 - ``items`` is the simple node, edge and vector API, and ``changes`` the change feed.
 - ``authority`` tells who a client is and what it may do, and ``administration`` runs its statements about users.

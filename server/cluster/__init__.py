@@ -5,5 +5,5 @@ Start with ``route``, which decides where each request runs.
 
 - ``member`` is what a route needs of the cluster, and ``gateway`` lets an event loop wait for it.
 - ``writes`` runs writes on the leader. ``texts`` remembers which statements write, and ``group_commit`` batches them.
-- ``link`` sends requests to the leader in the wire protocol, and ``forwarded`` receives them there.
+- ``../forwarding/`` sends requests to the leader, and ``forwarded`` accepts them there.
 """

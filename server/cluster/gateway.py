@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import asyncio
 import math
-from collections.abc import Callable, Generator
-from contextlib import contextmanager, suppress
+from collections.abc import Generator
+from contextlib import contextmanager
 from functools import partial
 from time import monotonic
 from typing import Final
@@ -13,14 +13,12 @@ from typing import Final
 from memoradb.core.errors import ConnectionLost, NotLeader
 
 from ..core import SessionCore
+from ..forwarding.link import SILENCE_SECONDS, Link, tune
+from ..forwarding.waits import Hold, Waits
 from ..scheduler import Task
 from .group_commit import GroupCommit
-from .link import Link
 from .member import Member
 from .texts import WriteTexts
-
-REVIEW_SECONDS: Final = 0.02
-"""Interval at which waits look for timeouts and cancellations, and refused requests are tried again."""
 
 BARRIER_SECONDS: Final = 0.5
 """Time after which an unanswered read barrier is asked for again."""
@@ -31,34 +29,15 @@ DETOUR_SECONDS: Final = 0.1
 FAREWELL_SECONDS: Final = 0.1
 """How long a former leader has to answer once its successor is known."""
 
-CANCEL_SECONDS: Final = 2.0
-"""How long the leader has to say whether a cancelled write had an effect."""
 
-
-class LeaderWait:
-    """The time for which a request may wait for the cluster. It starts to run at first use."""
-
-    def __init__(self, milliseconds: int) -> None:
-        self._seconds = min(milliseconds, 3_600_000) / 1e3
-        self._end = 0.0
-
-    def left(self) -> float:
-        """Return the remaining seconds."""
-        self._end = self._end or monotonic() + self._seconds
-        return self._end - monotonic()
-
-
-class Gateway:
+class Gateway(Waits):
     """One endpoint's access to the member and to the leader."""
 
     def __init__(self, member: Member, core: SessionCore) -> None:
+        super().__init__()
         self.member, self.core = member, core
         self.texts = WriteTexts()
         self.group = GroupCommit(self.member)
-        self._waits: dict[asyncio.Future[bool], tuple[Callable[[], object], float]] = {}
-        self._loop: asyncio.AbstractEventLoop | None = None
-        self._timer: asyncio.TimerHandle | None = None
-        self._is_woken = False
         self._asked = self._confirmed = -math.inf
         """When the latest read barrier began, and when the latest successful one did."""
         self.detours: set[object] = set()
@@ -88,34 +67,6 @@ class Gateway:
 
     # --- waiting
 
-    async def until(self, condition: Callable[[], object], seconds: float = math.inf) -> bool:
-        """Wait for a condition on the member, its store or a link. Return False after ``seconds``."""
-        loop = self._loop = self._loop or asyncio.get_running_loop()
-        done: asyncio.Future[bool] = loop.create_future()
-        self._waits[done] = condition, monotonic() + seconds  # before the first look, or a wake-up could be missed
-        self._timer = self._timer or loop.call_later(REVIEW_SECONDS, self._tick, loop)
-        try:
-            return bool(condition()) or await done
-        finally:
-            del self._waits[done]
-
-    def _wake(self) -> None:
-        """Have the loop review the waits. Thread-safe."""
-        if self._waits and self._loop is not None and not self._is_woken:
-            self._is_woken = True
-            with suppress(RuntimeError):  # the loop has closed
-                self._loop.call_soon_threadsafe(self._review)
-
-    def _tick(self, loop: asyncio.AbstractEventLoop) -> None:
-        self._timer = loop.call_later(REVIEW_SECONDS, self._tick, loop) if self._waits else None
-        self._review()
-
-    def _review(self) -> None:
-        self._is_woken, now = False, monotonic()
-        for done, (condition, end) in self._waits.items():
-            if not done.done() and ((is_met := bool(condition())) or now >= end):
-                done.set_result(is_met)
-
     @contextmanager
     def detour(self) -> Generator[None]:
         """Count the block among the ``detours``, for at most ``DETOUR_SECONDS``."""
@@ -128,7 +79,7 @@ class Gateway:
             self.detours.discard(mark)
             self._wake()
 
-    async def catch_up(self, task: Task, wait: LeaderWait, position: float = math.inf) -> None:
+    async def catch_up(self, task: Task, wait: Hold, position: float = math.inf) -> None:
         """Wait until this member has all that the cluster has committed so far, or has ``position``.
 
         Concurrent callers share read barriers.
@@ -166,11 +117,11 @@ class Gateway:
         error.hint = f"The request had no effect. {error.hint if leader else 'Try again, or ask another member.'}"
         return error
 
-    async def link(self, leader: int, task: Task, wait: LeaderWait) -> Link:
+    async def link(self, leader: int, task: Task, wait: Hold) -> Link:
         """Return the connection to the leader, or raise ``NotLeader``."""
         link = self._links.get(leader)
         if link is None or link.is_closed:
-            link = self._links[leader] = Link(self.member, leader, self._review)
+            link = self._links[leader] = Link(leader, partial(self._connect, leader), self.review)
         if not link.is_open:
             await self.until(
                 lambda: link.is_open or link.is_closed or task.is_stopped or self.member.leader != leader, wait.left()
@@ -179,7 +130,19 @@ class Gateway:
             raise self.not_leader()
         return link
 
-    async def answer(self, link: Link, number: int, task: Task, wait: LeaderWait) -> None:
+    async def _connect(self, leader: int, link: Link) -> bool:
+        connection = await asyncio.to_thread(self.member.dial, leader)
+        tune(connection)
+        transport, _ = await asyncio.get_running_loop().create_connection(
+            lambda: link,
+            sock=connection,
+            ssl=self.member.credentials.client,
+            server_hostname="",
+            ssl_handshake_timeout=SILENCE_SECONDS,
+        )
+        return not link.is_closed and self.member.admit(transport.get_extra_info("ssl_object")) == leader
+
+    async def answer(self, link: Link, number: int, task: Task, wait: Hold) -> None:
         """Wait for the answer to a forwarded request, or raise ``ConnectionLost``. Pass on a cancellation."""
         member = self.member
 
@@ -187,18 +150,16 @@ class Gateway:
             return link.has_answered(number) or link.is_closed
 
         while not is_over() and not task.is_stopped:
-            if member.leader == link.leader:
-                await self.until(lambda: is_over() or task.is_stopped or member.leader != link.leader)
+            if member.leader == link.peer:
+                await self.until(lambda: is_over() or task.is_stopped or member.leader != link.peer)
             elif member.leader:
                 if not await self.until(is_over, FAREWELL_SECONDS):
                     link.close()
             elif not await self.until(lambda: is_over() or task.is_stopped or member.leader, wait.left()):
                 break
-        if task.is_stopped and not is_over():
-            link.cancel(number)
-            await self.until(is_over, CANCEL_SECONDS)
+        await self.pass_on_cancellation(link, number, task)
         if not link.has_answered(number):
-            raise ConnectionLost(f"The leader, member {link.leader}, did not answer.")
+            raise ConnectionLost(f"The leader, member {link.peer}, did not answer.")
 
     def close(self) -> None:
         """Close the links. Call this on the loop."""

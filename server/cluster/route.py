@@ -8,67 +8,45 @@ from __future__ import annotations
 
 from collections.abc import Awaitable, Callable, Mapping
 from contextlib import suppress
-from dataclasses import dataclass
-from functools import partial
-from typing import TypeVar, cast
-
-from msgspec import structs
+from typing import TypeVar
 
 from memoradb.core.caller import ADMINISTRATION, Caller
 from memoradb.core.errors import (
-    Cancelled,
-    ConnectionLost,
     MemoraDBError,
     MemQLError,
     NotLeader,
     ProposalDropped,
-    TransactionClosed,
 )
-from memoradb.core.origin import Origin
 from memoradb.memql.plan.logical import LogicalPlan
 from memoradb.memql.result import StatementResult
 from memoradb.storage.history import Answered
 from memoradb.storage.transactions.transaction import Committed, Transaction
-from memoradb.storage.view import Counters
 
 from ..attempts import REFUSALS, Attempts, is_in_doubt, lost_transaction
 from ..core import SessionCore
-from ..formats.answers import Answer, check_text, collect, sendable
-from ..formats.frames import encode_frame
-from ..formats.messages import Begin, Client, Commit, Done, Rollback, Run, for_peer, from_frame, to_frame, to_wire
+from ..formats.messages import Client, Run
+from ..forwarding.link import Link
+from ..forwarding.sender import Remote, Sender
+from ..forwarding.waits import REVIEW_SECONDS, Hold
 from ..local_route import LocalRoute
 from ..options import RequestOptions, ServerStatus, max_age_ms, restricted, unknown_bookmark
 from ..request import Request, signed
 from ..scheduler import Task
-from ..transport.decoding import ON_LOOP_BYTES
-from ..transport.runs import is_light
 from ..workers import Workers
 from ..writes import identified
-from .gateway import REVIEW_SECONDS, Gateway, LeaderWait
-from .link import Link
+from .gateway import Gateway
 from .member import Member
 from .writes import LeaderWrite
 
 T = TypeVar("T")
 
 
-@dataclass(slots=True)
-class Remote:
-    """Stands in for a transaction that is open on another member."""
-
-    link: Link
-    number: int
-
-    def rollback(self) -> None:
-        """Tell the other member to roll back, without waiting."""
-        self.link.send(encode_frame(to_frame(Rollback(0, self.number))))
-
-
-class ClusterRoute:
+class ClusterRoute(Sender):
     """A ``Route`` that behaves as a single server's, but may raise a ``ConsensusError``."""
 
     def __init__(self, member: Member, core: SessionCore, workers: Workers) -> None:
-        self.member, self._core, self._workers = member, core, workers
+        super().__init__(core, workers)
+        self.member = member
         self._gateway, self._local = Gateway(member, core), LocalRoute(core, workers, "refuse")
 
     # --- reads
@@ -78,9 +56,9 @@ class ClusterRoute:
         if age_ms is None:
             position = max(position, self._needed(options))
         elif member.age_ns >= age_ms * 1_000_000:
-            await self._gateway.catch_up(task, LeaderWait(options.hold_ms))
+            await self._gateway.catch_up(task, Hold(options.hold_ms))
         if member.committed < position:
-            await self._gateway.catch_up(task, LeaderWait(options.hold_ms), position=position)
+            await self._gateway.catch_up(task, Hold(options.hold_ms), position=position)
             if age_ms is None and member.committed < options.bookmark:
                 raise unknown_bookmark(options.bookmark)
 
@@ -88,7 +66,7 @@ class ClusterRoute:
         return max(options.bookmark, self._core.forwarded_position, 1)  # a new member starts with nothing
 
     async def outcome(self, request_id: str, options: RequestOptions, task: Task) -> Answered | None:
-        await self._gateway.catch_up(task, LeaderWait(options.hold_ms))
+        await self._gateway.catch_up(task, Hold(options.hold_ms))
         return await self._local.outcome(request_id, options, task)
 
     async def _plan(self, request: Request, task: Task) -> LogicalPlan | None:
@@ -130,7 +108,7 @@ class ClusterRoute:
 
     async def _write(self, caller: Caller, request: Request, task: Task) -> StatementResult:
         origin = signed(caller, await identified(caller, request, task, self._workers))
-        wait = LeaderWait(request.options.hold_ms)
+        wait = Hold(request.options.hold_ms)
 
         async def attempt(link: Link | None, options: RequestOptions) -> StatementResult:
             if link is not None:
@@ -143,18 +121,6 @@ class ClusterRoute:
             await self._check_forwardable(caller, request, task)
         return await self._at_leader(attempt, caller, request.options, task, wait)
 
-    async def _run_remotely(self, caller: Caller, request: Request, task: Task) -> StatementResult:
-        with self._core.transactions.use(request.owner, request.transaction) as found:
-            await self._check_forwardable(caller, request, task)
-            remote, as_of = cast(Remote, found), to_wire(request.as_of)
-            origin, wait = _claimed(caller, request.origin), LeaderWait(request.options.hold_ms)
-            run = Run(0, request.text, {}, None, request.read_only, remote.number, origin, as_of)
-            try:
-                return await self._forward(remote.link, run, caller, request, task, wait)
-            except (ConnectionLost, TransactionClosed, *REFUSALS) as error:
-                remote.rollback()
-                raise lost_transaction() from error
-
     # --- reaching the leader
 
     async def _at_leader(
@@ -163,7 +129,7 @@ class ClusterRoute:
         caller: Caller,
         options: RequestOptions,
         task: Task,
-        wait: LeaderWait,
+        wait: Hold,
         writes: bool = True,
     ) -> T:
         """Call ``attempt`` until it has an outcome, with the link to the leader, or None if that is this member."""
@@ -197,48 +163,23 @@ class ClusterRoute:
         if not self.member.leading:
             raise self._gateway.not_leader("does not lead, and an import runs on the leader's machine and directory")
 
-    async def _forward(
-        self, link: Link, run: Run, caller: Caller, request: Request, task: Task, wait: LeaderWait
-    ) -> StatementResult:
-        """Run a statement on the leader, within the rest of the task's time."""
-        check_text(run.query)
-        run.id, run.client = next(link.numbers), _client(caller)
+    def _client(self, caller: Caller) -> Client:
+        may_import = bool(caller.import_directory) and not caller.is_local
+        return Client(caller.name, caller.protocol, caller.address, may_import, not caller.is_local, caller.lacks.value)
 
-        def encode() -> bytes:
-            run.parameters, run.timeout_ms = for_peer(True, sendable, request.parameters), task.left_ms
-            return encode_frame(to_frame(run))
+    def _unreachable(self) -> MemoraDBError:
+        return self._gateway.not_leader()
 
-        frame = encode() if is_light(request.parameters) else await self._workers.run(task, encode)
-        return (await self._ask(link, run.id, frame, task, wait, run.query)).result(run.query)
+    async def _answered(self, link: Link, number: int, task: Task, wait: Hold) -> None:
+        await self._gateway.answer(link, number, task, wait)
 
-    async def _ask(
-        self, link: Link, number: int, frame: bytes, task: Task, wait: LeaderWait, query: str = ""
-    ) -> Answer:
-        if link.is_closed:
-            raise self._gateway.not_leader()
-        link.send(frame, number)
-        try:
-            await self._gateway.answer(link, number, task, wait)
-        finally:
-            frames = link.take(number)
-        last = cast(Done, from_frame(frames.pop()))
-        if last.standing is not None:
-            self._core.note_forwarded(last.standing.bookmark)
-
-        def decode() -> Answer:
-            return collect(iter([*map(from_frame, frames), last]).__next__, number, query)
-
-        try:
-            is_small = sum(len(frame.payload) for frame in frames) <= ON_LOOP_BYTES
-            return decode() if is_small else await self._workers.run(task.shielded(), decode)
-        except Cancelled:
-            task.check_stopped()  # the reason may have been the time limit
-            raise
+    def _heard(self, position: int) -> None:
+        self._core.note_forwarded(position)
 
     # --- transactions
 
     async def begin(self, caller: Caller, request: Request, task: Task) -> None:
-        gateway, wait = self._gateway, LeaderWait(request.options.hold_ms)
+        gateway, wait = self._gateway, Hold(request.options.hold_ms)
 
         async def attempt(link: Link | None, options: RequestOptions) -> None:
             if link is None:
@@ -248,18 +189,7 @@ class ClusterRoute:
                     if self.member.is_handing_over or not self.member.leading:
                         raise gateway.not_leader()
                     return await self._local.begin(caller, request, task)
-            remote, passed = Remote(link, next(link.numbers)), RequestOptions(hold_ms=options.hold_ms)
-            begin = Begin(
-                remote.number, request.isolation, request.timeout_ms, restricted(passed, caller.spaces), _client(caller)
-            )
-            try:
-                await self._ask(link, begin.id, encode_frame(to_frame(begin)), task, wait)
-                task.check_stopped()
-                stand_in = partial(cast, Transaction, remote)
-                self._core.transactions.begin(request.owner, request.transaction, stand_in, request.idle_ms)
-            except BaseException:
-                remote.rollback()
-                raise
+            await self._begin_remotely(link, caller, request, task, wait)
 
         await self._at_leader(
             attempt, caller, RequestOptions(hold_ms=request.options.hold_ms), task, wait, writes=False
@@ -267,17 +197,14 @@ class ClusterRoute:
 
     async def commit(self, caller: Caller, request: Request, task: Task) -> Committed:
         transactions, name, after = self._core.transactions, request.transaction, request.options.after
-        origin, wait = await identified(caller, request, task, self._workers), LeaderWait(request.options.hold_ms)
+        origin, wait = await identified(caller, request, task, self._workers), Hold(request.options.hold_ms)
 
         async def commit(transaction: Transaction | Remote | None, after: int | None) -> Committed:
             options = RequestOptions(after=after, hold_ms=request.options.hold_ms)
             if not isinstance(transaction, Remote):
                 own = signed(caller, origin, transaction and transaction.origin)
                 return await LeaderWrite(self._gateway, self._workers, task, own, options, wait).commit(transaction)
-            link, claimed = transaction.link, _claimed(caller, origin)
-            message = Commit(next(link.numbers), transaction.number, claimed, options, _client(caller))
-            summary = (await self._ask(link, message.id, encode_frame(to_frame(message)), task, wait)).summary
-            return Committed(summary["position"], summary["transaction"], Counters())
+            return await self._commit_remotely(transaction, caller, origin, options, task, wait)
 
         if not request.has_id or transactions.find(request.owner, name) is not None:
             after = self._core.bookmark
@@ -314,13 +241,3 @@ class ClusterRoute:
 
 def _forwarded(options: RequestOptions) -> RequestOptions:
     return RequestOptions(after=options.after, repeated=options.repeated, hold_ms=options.hold_ms)
-
-
-def _claimed(caller: Caller, origin: Origin | None) -> Origin | None:
-    """Return what the caller may add to the origin of a transaction on another member."""
-    return structs.replace(origin, principal=None) if origin and caller.token else origin
-
-
-def _client(caller: Caller) -> Client:
-    may_import = bool(caller.import_directory) and not caller.is_local
-    return Client(caller.name, caller.protocol, caller.address, may_import, not caller.is_local, caller.lacks.value)

@@ -25,13 +25,14 @@ from memoradb.memql.result import StatementResult
 from memoradb.storage.transactions.transaction import Committed, Transaction
 
 from ..attempts import in_doubt
+from ..forwarding.waits import CANCEL_SECONDS, Hold
 from ..local_route import LOOP_BUDGET_NS
 from ..options import RequestOptions
 from ..request import Request
 from ..scheduler import Task
 from ..workers import Workers
 from ..writes import Write
-from .gateway import CANCEL_SECONDS, Gateway, LeaderWait
+from .gateway import Gateway
 
 MAKE_WAY_SECONDS: Final = 2.0
 """How long a write that does not fit on the disk waits for another member to take over."""
@@ -63,7 +64,7 @@ class LeaderWrite(Write):
     _commits = "submit"
 
     def __init__(
-        self, gateway: Gateway, workers: Workers, task: Task, origin: Origin, options: RequestOptions, wait: LeaderWait
+        self, gateway: Gateway, workers: Workers, task: Task, origin: Origin, options: RequestOptions, wait: Hold
     ) -> None:
         super().__init__(gateway.core, workers, task, origin, options)
         self._gateway, self._wait, self._term = gateway, wait, gateway.member.leading

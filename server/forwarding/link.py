@@ -1,10 +1,10 @@
-"""A follower's connection to the leader. The requests of all its clients share it, and are answered in any order."""
+"""A connection to another server. The requests of all clients share it, and are answered in any order."""
 
 from __future__ import annotations
 
 import asyncio
 import socket
-from collections.abc import Callable
+from collections.abc import Awaitable, Callable
 from itertools import count
 from typing import Final, cast
 
@@ -14,7 +14,6 @@ from memoradb.core.errors import MemoraDBError
 
 from ..formats.frames import Frame, FrameDecoder, FrameType, encode_frame
 from ..formats.messages import Cancel, to_frame
-from .member import Member
 
 SILENCE_SECONDS: Final = 5
 """Time after which an unfinished handshake or unacknowledged bytes end the connection."""
@@ -50,8 +49,9 @@ class Outbox:
 class Link(asyncio.Protocol):
     """Connects in the background, and calls ``on_change`` when it opens, closes or has answers."""
 
-    def __init__(self, member: Member, leader: int, on_change: Callable[[], None]) -> None:
-        self.leader = leader
+    def __init__(self, peer: object, connect: Callable[[Link], Awaitable[bool]], on_change: Callable[[], None]) -> None:
+        """``connect`` gives the link its transport, and returns whether that leads to ``peer``."""
+        self.peer = peer
         self.numbers = count(1)
         """Yields the ids of requests."""
         self.is_open = self.is_closed = False
@@ -59,21 +59,11 @@ class Link(asyncio.Protocol):
         self._transport: asyncio.Transport | None = None
         self._decoder, self._outbox = FrameDecoder(), Outbox(self._write)
         self._answers: dict[int, list[Frame]] = {}
-        self._opening = asyncio.create_task(self._open(member))
+        self._opening = asyncio.create_task(self._open(connect))
 
-    async def _open(self, member: Member) -> None:
+    async def _open(self, connect: Callable[[Link], Awaitable[bool]]) -> None:
         try:
-            connection = await asyncio.to_thread(member.dial, self.leader)
-            tune(connection)
-            transport, _ = await asyncio.get_running_loop().create_connection(
-                lambda: self,
-                sock=connection,
-                ssl=member.credentials.client,
-                server_hostname="",
-                ssl_handshake_timeout=SILENCE_SECONDS,
-            )
-            if not self.is_closed:
-                self.is_open = member.admit(transport.get_extra_info("ssl_object")) == self.leader
+            self.is_open = await connect(self) and not self.is_closed
         except (OSError, MemoraDBError):
             pass  # the requests wait for another attempt
         finally:
@@ -107,7 +97,7 @@ class Link(asyncio.Protocol):
         self._outbox.add(data)
 
     def cancel(self, number: int) -> None:
-        """Ask the leader to stop a request."""
+        """Ask the peer to stop a request."""
         self.send(encode_frame(to_frame(Cancel(number))))
 
     def has_answered(self, number: int) -> bool:
@@ -122,7 +112,7 @@ class Link(asyncio.Protocol):
         return self._answers.pop(number)
 
     def close(self) -> None:
-        """Disconnect. The leader then cancels the requests and rolls back the transactions."""
+        """Disconnect. The peer then cancels the requests and rolls back the transactions."""
         self.is_open, self.is_closed = False, True
         transport, self._transport = self._transport, None
         if transport is not None:
@@ -130,10 +120,10 @@ class Link(asyncio.Protocol):
         self._on_change()
 
 
-def tune(connection: socket.socket) -> None:
+def tune(connection: socket.socket, silence_seconds: int = SILENCE_SECONDS) -> None:
     """Make a forwarding connection send at once, and notice a peer that has vanished."""
     connection.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1)
-    options = {"NODELAY": 1, "KEEPIDLE": SILENCE_SECONDS, "KEEPINTVL": 1, "USER_TIMEOUT": SILENCE_SECONDS * 1_000}
+    options = {"NODELAY": 1, "KEEPIDLE": silence_seconds, "KEEPINTVL": 1, "USER_TIMEOUT": silence_seconds * 1_000}
     for name, value in options.items():
         if option := getattr(socket, f"TCP_{name}", None):
             connection.setsockopt(socket.IPPROTO_TCP, option, value)

@@ -1,0 +1,77 @@
+"""The far end of a ``link``: a wire connection whose requests run concurrently, each for its own client."""
+
+from __future__ import annotations
+
+import asyncio
+
+from memoradb.core.errors import RemoteProtocolError
+
+from ..endpoint import Endpoint
+from ..formats.messages import Begin, Cancel, Client, Commit, Message, RequestMessage, Rollback, Run
+from ..session import Session
+from ..transport.traffic import SMALL_BYTES, Payload
+from ..wire.listener import WireConnection
+from .link import Outbox
+
+
+class Receiver(WireConnection):
+    """The peer's certificate takes the place of HELLO. The peer has authenticated its clients."""
+
+    def __init__(self, endpoint: Endpoint, connections: set[WireConnection]) -> None:
+        super().__init__(endpoint, connections)
+        self._welcomed = self._packed_lists = True
+        self._transactions: dict[int | None, Session] = {}
+        self._running: set[asyncio.Task[None]] = set()
+        self._streaming = asyncio.Lock()
+        self._outbox = Outbox(super()._write)
+
+    def connection_lost(self, exc: Exception | None) -> None:
+        super().connection_lost(exc)
+        for task in self._pending.values():
+            task.cancel()
+        for session in self._transactions.values():
+            session.close()
+
+    def _received(self, message: Message) -> None:
+        match message:
+            case Cancel(id=number):
+                if (task := self._pending.get(number)) is not None:
+                    task.cancel()
+            case Rollback(transaction=number):
+                self._answered()
+                if (session := self._transactions.pop(number, None)) is not None:
+                    session.close()
+            case Run() | Begin() | Commit() if message.client is not None:
+                name = message.id if isinstance(message, Begin) else message.transaction
+                session = self._transactions.get(name) or self._session_for(message, message.client)
+                if isinstance(message, Begin):
+                    self._transactions[name] = session
+                elif isinstance(message, Commit):
+                    self._transactions.pop(name, None)
+                self._start(session, message)
+            case _:
+                raise RemoteProtocolError(f"A server does not forward {type(message).__name__}.")
+
+    def _start(self, session: Session, message: RequestMessage) -> None:
+        self._pending[message.id] = session.task(message.timeout_ms if isinstance(message, Run) else None)
+        running = asyncio.create_task(self._serve(session, message))
+        self._running.add(running)
+        running.add_done_callback(self._running.discard)
+
+    def _session_for(self, message: Message, client: Client) -> Session:
+        """Return a session for a client of the peer. It never forwards in turn."""
+        raise NotImplementedError
+
+    async def _stream(self, frames: Payload) -> None:
+        if frames.size <= SMALL_BYTES and self._sending is None:
+            self._write(frames.take())
+            return
+        async with self._streaming:
+            await super()._stream(frames)
+
+    def _write(self, data: bytes) -> None:
+        self._outbox.add(data)
+
+    def close(self) -> None:
+        self._outbox.flush()
+        super().close()
