@@ -23,7 +23,7 @@ from memoradb.database import Database
 from .backup import following, offering
 from .config import ServerConfig
 from .database_statements import offer_statements
-from .databases import Databases
+from .databases import Databases, DatabaseStore
 from .endpoint import Endpoint
 from .http.admin import HealthHandler, MetricsHandler, SnapshotHandler
 from .http.backup import BackupCommandHandler, BackupHandler
@@ -190,9 +190,9 @@ class Server:
         self._sockets = list(listeners)
         self._backup = contextlib.AsyncExitStack()
 
-    def add_databases(self, opener: Callable[..., Database], open_max: int) -> None:
-        """Before ``start``, make the database the ``system`` of those beside it. See ``Databases``."""
-        offer_statements(self.endpoint, Databases(self.endpoint, opener, open_max))
+    def add_databases(self, store: DatabaseStore, open_max: int) -> None:
+        """Before ``start``, make the database the ``system`` of those in a store. See ``Databases``."""
+        offer_statements(self.endpoint, Databases(self.endpoint, store, open_max))
 
     async def start(self) -> None:
         """Start listening on every non-zero port.

@@ -1,7 +1,7 @@
-"""The databases of ``serve --databases``: the subfolders of one folder, opened on demand and closed when idle.
+"""The databases of ``serve --databases``: those of a ``DatabaseStore``, opened on demand and closed when idle.
 
-The database ``system`` is always open. Its endpoint authenticates all clients, and lends its scheduler and threads to
-the others. All of this runs on the server's loop. A name has at most one opening, closing or dropping under way.
+The endpoint of ``system`` is always open. It authenticates all clients, and lends its scheduler and threads to the
+others. All of this runs on the server's loop. A name has at most one opening, closing or dropping under way.
 """
 
 from __future__ import annotations
@@ -16,14 +16,16 @@ import shutil
 from collections.abc import Callable, Coroutine
 from dataclasses import dataclass, field
 from pathlib import Path
-from typing import Any, Final
+from typing import Any, Final, Protocol, TypeVar
 
-from memoradb.core.errors import ConfigurationError, DatabaseClosed, DatabaseNotFound, MemoraDBError
+from memoradb.core.errors import ConfigurationError, DatabaseClosed, DatabaseNotFound, MemoraDBError, TargetUnavailable
 from memoradb.database import Database
 from memoradb.storage.disk.vfs import RealVfs, translate
 from memoradb.storage.memory_limit import MemoryTotal
 
 from .endpoint import POLL_SECONDS, Endpoint
+
+T = TypeVar("T")
 
 SYSTEM: Final = "system"
 
@@ -59,6 +61,55 @@ def check_name(name: str) -> None:
     raise ConfigurationError(f"{name[:100]!r} is not a valid name for a database.", hint=hint)
 
 
+class DatabaseStore(Protocol):
+    """Where databases are kept. All methods but ``attach`` block, and get valid names."""
+
+    def names(self) -> list[str]: ...
+
+    def exists(self, name: str) -> bool: ...
+
+    def open(self, name: str, create: bool) -> Database | None:
+        """Open a database. Return None if it is missing or, with ``create``, if it exists."""
+        ...
+
+    def attach(self, databases: Databases, endpoint: Endpoint) -> None:
+        """Prepare the endpoint of the server or of an opened database, before its first request."""
+        ...
+
+    def close(self, name: str, database: Database) -> None: ...
+
+    def drop(self, name: str) -> None:
+        """Delete a database that is not open here."""
+        ...
+
+
+class Subfolders:
+    """The ``DatabaseStore`` of ordinary data directories in one folder. ``opener`` takes a path and ``create``."""
+
+    def __init__(self, folder: str | Path, opener: Callable[..., Database]) -> None:
+        self._folder, self._opener = Path(folder).absolute(), opener
+        for leftover in self._folder.glob(f"{_DROPPED}*"):
+            shutil.rmtree(leftover, ignore_errors=True)
+
+    def names(self) -> list[str]:
+        return [name for name in os.listdir(self._folder) if _NAME.fullmatch(name) and self.exists(name)]
+
+    def exists(self, name: str) -> bool:
+        return os.path.exists(self._folder / name / "memoradb.json")
+
+    def open(self, name: str, create: bool) -> Database | None:
+        return self._opener(str(self._folder / name), create=create)
+
+    def attach(self, databases: Databases, endpoint: Endpoint) -> None:
+        pass
+
+    def close(self, name: str, database: Database) -> None:
+        database.close()
+
+    def drop(self, name: str) -> None:
+        _delete(self._folder / name)
+
+
 @dataclass(slots=True)
 class _Open:
     endpoint: Endpoint
@@ -72,29 +123,26 @@ class _Open:
 
 
 class Databases:
-    """The registry of one server. ``opener`` takes a path and ``create``."""
+    """The registry of one server."""
 
-    def __init__(self, system: Endpoint, opener: Callable[..., Database], open_max: int) -> None:
+    def __init__(self, system: Endpoint, store: DatabaseStore, open_max: int) -> None:
         storage = system.core.database.storage
-        assert storage.path is not None
-        self.folder = Path(storage.path).parent
         self.memory, self._memory_limit = MemoryTotal(), storage.memory.limit
-        self._system, self._opener, self._open_max = system, opener, open_max
+        self._system, self.store, self._open_max = system, store, open_max
         self._open: dict[str, _Open] = {}
         """The least recently used come first."""
-        self._changing: dict[str, asyncio.Task[None]] = {}
+        self._changing: dict[str, asyncio.Task[Any]] = {}
         self._places = 0
         """The databases that are opening, open or closing."""
         self._opened = 0
         self._review: asyncio.TimerHandle | None = None
         storage.memory.join(self.memory)
         system.name, system.databases = SYSTEM, self
-        for leftover in self.folder.glob(f"{_DROPPED}*"):
-            shutil.rmtree(leftover, ignore_errors=True)
+        store.attach(self, system)
 
     def names(self) -> list[str]:
-        """List the databases. It reads the folder, so call it in a worker."""
-        return sorted(name for name in os.listdir(self.folder) if _NAME.fullmatch(name) and self._exists(name))
+        """List the databases. It reads the store, so call it in a worker."""
+        return sorted(self.store.names())
 
     def is_open(self, name: str) -> bool:
         """Return whether a database is in memory."""
@@ -108,9 +156,6 @@ class Databases:
             "databases_bytes": self.memory.bytes,
         }
 
-    def _exists(self, name: str) -> bool:
-        return os.path.exists(self.folder / name / "memoradb.json")
-
     # --- use
 
     async def acquire(self, name: str, user: object) -> Endpoint:
@@ -123,15 +168,14 @@ class Databases:
         """
         check_name(name)
         while True:
-            await self._settled(name)
+            await self._settled(name, shares_failure=True)
             if found := self._open.pop(name, None):
                 self._open[name] = found
                 found.users.add(user)
                 self._limit_memory()
                 return found.endpoint
-            if not self._exists(name):
+            if not await asyncio.shield(self._change(name, self._opening(name, create=False))):
                 raise not_found(name)
-            await asyncio.shield(self._change(name, self._opening(name, create=False)))
 
     def release(self, name: str, user: object) -> None:
         """End a use. Further calls do nothing."""
@@ -143,9 +187,7 @@ class Databases:
         """Create a database. Return False if it exists."""
         check_name(name)
         await self._settled(name)
-        if is_new := not self._exists(name):
-            await asyncio.shield(self._change(name, self._opening(name, create=True)))
-        return is_new
+        return name not in self._open and await asyncio.shield(self._change(name, self._opening(name, create=True)))
 
     async def drop(self, name: str) -> bool:
         """Cancel a database's requests, roll back its transactions and delete it. Return False if there is none."""
@@ -153,9 +195,11 @@ class Databases:
         if name == SYSTEM:
             raise ConfigurationError("The database `system` holds the users and tokens, and cannot be dropped.")
         await self._settled(name)
-        if exists := name in self._open or self._exists(name):
-            await asyncio.shield(self._change(name, self._dropping(name, self._open.pop(name, None))))
-        return exists
+        return await asyncio.shield(self._change(name, self._dropping(name, self._open.pop(name, None))))
+
+    def hand_over(self, name: str, grace_seconds: float) -> asyncio.Task[None] | None:
+        """Begin to close a database if it is open, like ``Endpoint.drain``. The next request opens it again."""
+        return self._evict(name, grace_seconds) if name in self._open else None
 
     async def close(self, grace_seconds: float) -> None:
         """Close all databases like ``Endpoint.drain``. The system's endpoint must be draining."""
@@ -169,14 +213,16 @@ class Databases:
 
     # --- changes
 
-    async def _settled(self, name: str) -> None:
-        while name in self._changing:
-            await asyncio.wait([self._changing[name]])
+    async def _settled(self, name: str, shares_failure: bool = False) -> None:
+        while task := self._changing.get(name):
+            await asyncio.wait([task])
+            if shares_failure and isinstance(error := task.exception(), TargetUnavailable):
+                raise error  # or each waiting request would try the store in turn
 
-    def _change(self, name: str, work: Coroutine[Any, Any, None]) -> asyncio.Task[None]:
+    def _change(self, name: str, work: Coroutine[Any, Any, T]) -> asyncio.Task[T]:
         """Start work that ends even if the request that needs it is cancelled."""
 
-        def ended(task: asyncio.Task[None]) -> None:
+        def ended(task: asyncio.Task[T]) -> None:
             del self._changing[name]
             if not task.cancelled():
                 task.exception()  # the request may be gone
@@ -185,26 +231,31 @@ class Databases:
         task.add_done_callback(ended)
         return task
 
-    async def _opening(self, name: str, create: bool) -> None:
-        loop = asyncio.get_running_loop()
-        await self._make_room()
+    async def _opening(self, name: str, create: bool) -> bool:
+        loop, database = asyncio.get_running_loop(), None
+        if await asyncio.to_thread(self.store.exists, name) == create:
+            return False
+        await self._make_room(self._open_max + (name == SYSTEM))  # an administrator may be using the last place
         self._places += 1
         try:
-            database = await asyncio.to_thread(self._opener, str(self.folder / name), create=create)
-        except BaseException:
-            self._places -= 1
-            raise
+            database = await asyncio.to_thread(self.store.open, name, create)
+        finally:
+            self._places -= database is None
+        if database is None:
+            return False
         database.storage.memory.join(self.memory)
         endpoint = Endpoint(database, self._system.config, self._system)
         endpoint.name = name
+        self.store.attach(self, endpoint)
         self._open[name] = _Open(endpoint, loop.time())
         self._opened += 1
         self._review = self._review or loop.call_later(REVIEW_SECONDS, self._close_idle)
+        return True
 
-    async def _make_room(self) -> None:
+    async def _make_room(self, places: int) -> None:
         loop = asyncio.get_running_loop()
         end = loop.time() + ROOM_SECONDS
-        while self._places >= self._open_max and not self._system.is_draining:
+        while self._places >= places and not self._system.is_draining:
             if name := self._least_used():
                 await asyncio.wait([self._evict(name)])
             elif loop.time() < end:
@@ -230,27 +281,31 @@ class Databases:
                 self._evict(name)
         self._review = loop.call_later(REVIEW_SECONDS, self._close_idle) if self._open else None
 
-    def _evict(self, name: str) -> asyncio.Task[None]:
+    def _evict(self, name: str, grace_seconds: float = 0) -> asyncio.Task[None]:
         endpoint = self._open.pop(name).endpoint
         endpoint.core.database.storage.memory.join(MemoryTotal())
-        return self._change(name, self._closing(endpoint))
+        return self._change(name, self._closing(endpoint, grace_seconds))
 
-    async def _closing(self, endpoint: Endpoint) -> None:
+    async def _closing(self, endpoint: Endpoint, grace_seconds: float = 0) -> None:
         try:
-            await endpoint.drain(0)
+            await endpoint.drain(grace_seconds)
             await asyncio.to_thread(endpoint.close)
-            await asyncio.to_thread(endpoint.core.database.close)
+            await asyncio.to_thread(self.store.close, endpoint.name, endpoint.core.database)
         except MemoraDBError as error:  # its commits are in the log
             _log.error("The database %s did not close cleanly: %s", endpoint.name, error.message)
         finally:
             self._places -= 1
 
-    async def _dropping(self, name: str, found: _Open | None) -> None:
-        if found is not None:
+    async def _dropping(self, name: str, found: _Open | None) -> bool:
+        if found is None:
+            if not await asyncio.to_thread(self.store.exists, name):
+                return False
+        else:
             found.endpoint.is_dropped = True
             found.endpoint.core.database.storage.memory.join(MemoryTotal())
             await self._closing(found.endpoint)
-        await asyncio.to_thread(_delete, self.folder / name)
+        await asyncio.to_thread(self.store.drop, name)
+        return True
 
 
 def _delete(path: Path) -> None:

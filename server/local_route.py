@@ -15,6 +15,7 @@ from typing import Final, TypeVar, cast
 from memoradb.core.caller import Caller
 from memoradb.core.cancellation import CURRENT, Cancellation
 from memoradb.core.errors import DeadlineExceeded
+from memoradb.core.origin import Origin
 from memoradb.memql.options import CommitMode, Options
 from memoradb.memql.result import StatementResult
 from memoradb.storage.history import Answered
@@ -54,7 +55,7 @@ class LocalRoute:
             core.short.discard(request.text)
             if self._commits == "wait" and not request.read_only and request.has_id:
                 origin = await identified(caller, request, task, self._workers)
-                write = Write(core, self._workers, task, signed(caller, origin), request.options)
+                write = self._write(task, signed(caller, origin), request.options)
                 result = await write.statement(request, self.options(caller, request, task))
                 return await self.presented(result, task, present)
         with nullcontext() if name is None else core.transactions.use(request.owner, name) as inside:
@@ -106,7 +107,10 @@ class LocalRoute:
         is_repeat = request.has_id and not caller.is_read_only and transactions.find(request.owner, name) is None
         transaction = None if is_repeat else transactions.end(request.owner, name)
         origin = signed(caller, origin, transaction and transaction.origin)
-        return await Write(self._core, self._workers, task, origin, request.options).commit(transaction)
+        return await self._write(task, origin, request.options).commit(transaction)
+
+    def _write(self, task: Task, origin: Origin, options: RequestOptions) -> Write:
+        return Write(self._core, self._workers, task, origin, options)
 
     async def freshen(self, options: RequestOptions, task: Task, position: int = 0) -> None:
         if options.bookmark > self._core.bookmark and max_age_ms(options.read) is None:

@@ -110,6 +110,7 @@ _PORT: Final = (0, 65_535)
 _DECLARED: Final = (
     Setting("data", None, "Database directory; created if missing. Defaults to your own store.", "DIRECTORY"),
     Setting("databases", None, "Serve each subfolder of this folder as a database, instead of --data.", "DIRECTORY"),
+    Setting("store", None, "Keep the databases in this object store or folder; --databases is then a cache.", "TARGET"),
     Setting("open_databases", 500, "With --databases, how many may be open at once.", bounds=(1, 100_000)),
     Setting("host", _SERVER.host, "Address to listen on; needs a token unless loopback."),
     Setting("http_port", _SERVER.http_port, "HTTP port; 0 turns it off.", bounds=_PORT),
@@ -154,9 +155,9 @@ _DECLARED: Final = (
     Setting("import_directory", None, "Let all clients read the files in this directory with LOAD CSV.", "DIRECTORY"),
     Setting("backup", None, "Back up continuously to this folder or object store.", "TARGET"),
     Setting("backup_keep", None, "Drop from the backup what is older than a duration (36h, 7d)."),
-    Setting("backup_key", None, "The key that encrypts the backup. It has no flag.", is_secret=True),
-    Setting("backup_key_file", None, "A file with the backup's key.", "FILE"),
-    Setting("backup_key_command", None, "A shell command that prints the backup's key.", "COMMAND"),
+    Setting("backup_key", None, "The key that encrypts the backup or the store. It has no flag.", is_secret=True),
+    Setting("backup_key_file", None, "A file with the key of the backup or the store.", "FILE"),
+    Setting("backup_key_command", None, "A shell command that prints that key.", "COMMAND"),
     Setting("restore_directory", None, "Let clients restore the backup into new folders of this one.", "DIRECTORY"),
     Setting("sync_directory", None, "Keep in this directory the files through which other stores sync.", "DIRECTORY"),
     Setting("sync_bytes_max", _SERVER.sync_bytes_max, "Maximum size of all those files.", bounds=(1, 1 << 50)),
@@ -222,11 +223,11 @@ class Settings:
         if values["token_file"] is not None:
             values["token"] = _read_token(values["token_file"])
         values["backup_key"] = None
-        if values["backup"] is not None:
+        if values["backup"] is not None or values["store"] is not None:
             from memoradb.backup.keys import read_key
             from memoradb.backup.location import locate
 
-            values["backup"] = locate(values["backup"])
+            values["backup"] = None if values["backup"] is None else locate(values["backup"])
             values["backup_key"] = read_key(*(self.values[name] for name in _KEY_SOURCES))
         for name in (
             "log_file",

@@ -225,6 +225,7 @@ class Engine:
         lock: Lock | None = None,
         progress: Progress | None = None,
         key: str | bytes | None = None,
+        sequencer: Callable[[LogWriter], Sequencer] = LocalSequencer,
     ) -> Engine:
         """Open the database at ``path``, or an in-memory database if ``path`` is None.
 
@@ -243,6 +244,7 @@ class Engine:
             lock: the directory lock, if the caller already holds it.
             progress: called during recovery; see ``Progress``.
             key: the key of an encrypted store; see ``opening.directory.unlock``.
+            sequencer: makes what decides when the entries of the log are committed.
 
         Raises:
             DatabaseLocked: another process has the database open.
@@ -283,10 +285,9 @@ class Engine:
             writer = LogWriter(vfs, f"{path}/log", uuid, reader, durability, path)
             if isinstance(lock, DirectoryLock):
                 writer.guard = partial(guard, vfs, path, lock, writer)
-            sequencer = LocalSequencer(writer)
             engine = Engine(
                 store,
-                sequencer,
+                sequencer(writer),
                 vfs,
                 path,
                 lock,

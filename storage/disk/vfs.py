@@ -426,7 +426,7 @@ class RealVfs:
                     file.write(part)
                 size = file.tell()
                 file.flush()
-                sync_descriptor(file.fileno())
+                self._sync(file.fileno())
             replace_file(temporary, path)
         except BaseException as error:
             with contextlib.suppress(OSError):
@@ -437,6 +437,9 @@ class RealVfs:
         if sync_directory:
             self.sync_directory(os.path.dirname(path))
         return size
+
+    def _sync(self, descriptor: int) -> None:
+        sync_descriptor(descriptor)
 
     def free_bytes(self, path: str) -> int | None:
         try:

@@ -82,6 +82,8 @@ class Purger:
         self.blank_questions: Callable[[], None] = self._remove_questions
         self.listeners: list[Callable[[], None]] = []
         """Called when the files are clean, to drop what was cached from them."""
+        self.afterwards: Callable[[], None] = lambda: None
+        """Called when a purge is recorded, to send the clean files to another copy."""
         self.copies: list[Callable[[int], list[str]]] = [self._backups]
         """Each is given the number of an erasure, and names the members or backups that still hold its elements."""
 
@@ -191,6 +193,7 @@ class Purger:
                 if engine.path is not None and not self._is_outdated:
                     write_purged(engine.vfs, engine.path, number)
                 self._purged, self._scrubbed, self.failure = number, None, None
+                self.afterwards()
 
     def _purge_memory(self) -> int:
         from .redaction import redacted

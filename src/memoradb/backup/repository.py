@@ -3,6 +3,9 @@
 Creating the next manifest is the only commit, and there are no locks. Most manifests hold a change. A full one starts
 an *epoch*, after which the objects of earlier epochs that it does not list can never be listed again, and are removed.
 Each manifest gets a copy after its commit, which readers use if the original is damaged or missing.
+
+An *owner* is the one writer of a database that lives in its target. It *claims* the next number, never reads a later
+catalog, and saves requests: its manifests have no copies, and hold small pieces themselves.
 """
 
 from __future__ import annotations
@@ -11,7 +14,7 @@ import re
 import threading
 from collections.abc import Callable, Collection
 from contextlib import suppress
-from functools import cache
+from functools import cache, partial
 from typing import Final
 
 import msgspec
@@ -27,15 +30,20 @@ from memoradb.storage.opening.copies import checkpoint_parts
 
 from .catalog import Catalog, File, Mark, Piece, Stretch
 from .target import COPY, Target
-from .work import in_threads
+from .work import THREADS, in_threads
 
-FORMAT: Final = 1
+FORMAT: Final = 2
+"""Format 2 adds claims and pieces inside manifests. Only an owner writes it."""
 PIECE_BYTES: Final = 4 << 20
 COMPRESSION_LEVEL: Final = 1
 SMALL_BYTES: Final = 256 << 10
 """Size below which a piece is compressed, and merged with small neighbours at the end of an epoch."""
 EPOCH_MANIFESTS: Final = 128
 """Manifests after which a full one is due."""
+INLINE_BYTES: Final = 256 << 10
+"""Bytes of pieces that one manifest of an owner may hold."""
+CLAIMS: Final = 16
+"""Tries at a claim. Against an owner that commits without a pause, about every second one succeeds."""
 
 _MANIFEST: Final = re.compile(rf"manifests/(\d{{12}})(?:{re.escape(COPY)})?")
 _OBJECT: Final = re.compile(r"objects/(\d+)-\w{16,}")
@@ -49,6 +57,10 @@ class Damaged(BackupError):
     """A manifest or an object is missing or fails its checksum."""
 
 
+class Emptied(BackupError):
+    """The manifests that an owner has written are gone."""
+
+
 DAMAGE_HINT: Final = (
     "`memoradb backup repair` mends it from the database. Without the database, try `restore --salvage`."
 )
@@ -60,19 +72,24 @@ class _Formats(msgspec.Struct):
     """The format of the data directory."""
 
 
-class _Manifest(_Formats, kw_only=True):
+class _Manifest(_Formats, kw_only=True, omit_defaults=True):
     epoch: int
+    """0 in a claim, which is written without reading the manifest before it, and changes nothing."""
     previous: int
     """Checksum of the previous manifest."""
     catalog: Catalog
+    inline: dict[str, bytes] = {}
+    """The contents of objects that are not stored separately, by name."""
 
 
 class Repository:
     """One backup. Pieces may be read and sent from several threads."""
 
-    def __init__(self, target: Target, is_reader: bool = False) -> None:
-        self.target = target
-        self._is_reader = is_reader
+    def __init__(self, target: Target, is_reader: bool = False, is_owner: bool = False, threads: int = THREADS) -> None:
+        self.target, self.threads = target, threads
+        self._is_reader, self._is_owner = is_reader, is_owner
+        self._inline: dict[str, bytes] = {}
+        """The objects inside the epoch's manifests, oldest first, and those that wait for the next manifest."""
         self.catalog = Catalog()
         self.sent_bytes = self.sent_objects = self.removed_objects = 0
         self._number = self._epoch = 0
@@ -128,6 +145,37 @@ class Repository:
     def _newest(self) -> int:
         return max(self._numbers(), default=0)
 
+    def claim(self) -> None:
+        """Take the next number, so that no earlier owner can commit again, and only then read the catalog.
+
+        Raises:
+            Overtaken: others kept writing, or have claimed since.
+            BackupError: the backup is of a newer version, and was not changed; or it is damaged.
+        """
+        raw = _encoded(_Manifest(FORMAT, directory.FORMAT, epoch=0, previous=0, catalog=Catalog()))
+        number = 0
+        try:
+            self._manifest(number := self._newest())  # refuses a newer format
+            for _ in range(CLAIMS):
+                if self.target.create(manifest_names(number + 1)[0], raw):
+                    if self._newest() == (number := number + 1):  # see ``_create``
+                        return self._load(number)
+                number = self._newest()
+        except Damaged:
+            if self._newest() == number:  # otherwise the epoch ended while it was read
+                raise
+        raise Overtaken
+
+    def confirm(self, number: int | None = None) -> None:
+        """Raise ``Overtaken`` unless the newest manifest is the given one, by default the last one written here."""
+        numbers, number = self._numbers(), number or self._number
+        if max(numbers, default=0) > number:
+            raise Overtaken
+        if self._is_owner and not {number, self._epoch or number} <= set(numbers):
+            raise Emptied(f"{self.target.location} has lost manifests that were written there.")
+        if number not in numbers:
+            raise Overtaken
+
     def recover(self) -> Boundary | None:
         """Take the latest catalog that intact manifests give, if any. Return the furthest end that any of them has."""
         numbers, read = sorted(set(self._numbers()), reverse=True), cache(self._manifest)
@@ -145,12 +193,14 @@ class Repository:
 
     def _load(self, newest: int, read: Callable[[int], tuple[_Manifest, int]] | None = None) -> None:
         read = read or self._manifest
-        last = read(newest)
-        epoch = last[0].epoch
-        found = dict(enumerate([*in_threads(read, range(epoch, newest)), last], epoch))
+        last = [read(newest)]
+        while not (epoch := last[0][0].epoch):
+            last.insert(0, read(newest - len(last)))
+        found = dict(enumerate([*in_threads(read, range(epoch, newest + 1 - len(last)), self.threads), *last], epoch))
         for number in reversed(range(epoch, newest)):
-            if found[number][1] != (expected := found[number + 1][0].previous):
-                found[number] = self._manifest(number, expected)
+            if (following := found[number + 1][0]).epoch and found[number][1] != following.previous:
+                found[number] = self._manifest(number, following.previous)
+        self._inline = {name: data for manifest, _ in found.values() for name, data in manifest.inline.items()}
         catalog = Catalog()
         for manifest, _ in found.values():
             catalog.apply(manifest.catalog)
@@ -218,16 +268,33 @@ class Repository:
 
     def _create(self, catalog: Catalog, epoch: int) -> None:
         previous = self.chain.get(self._number, 0)
-        manifest = _Manifest(FORMAT, directory.FORMAT, epoch=epoch, previous=previous, catalog=catalog)
-        raw, number = compress(msgspec.json.encode(manifest), COMPRESSION_LEVEL), self._number + 1
+        inline, form = self._inlined(catalog), FORMAT if self._is_owner else 1
+        manifest = _Manifest(form, directory.FORMAT, epoch=epoch, previous=previous, catalog=catalog, inline=inline)
+        raw, number = _encoded(manifest), self._number + 1
         original, copy = manifest_names(number)
-        # The number may have been free only because a later epoch has removed its manifest.
-        if not self.target.create(original, raw) or self._newest() != number:
+        if not self.target.create(original, raw):
             raise Overtaken
+        self.confirm(number)  # the number may have been free only because a later epoch has removed its manifest
         self._count(original, len(raw))
-        self._store(copy, raw, durable=True)
+        if not self._is_owner:
+            self._store(copy, raw, durable=True)
+        if epoch != self._epoch:
+            self._inline = inline
         self.chain = (self.chain if epoch == self._epoch else {}) | {number: crc32c(raw)}
         self._number, self._epoch, self.is_replaced = number, epoch, False
+
+    def _inlined(self, catalog: Catalog) -> dict[str, bytes]:
+        """Return the newest inline objects of a catalog that fit into its manifest, and store the others."""
+        listed = self._listed(catalog) if self._inline else {}
+        kept, room, others = dict[str, bytes](), INLINE_BYTES if self._is_owner else 0, list[str]()
+        for name in reversed([name for name in self._inline if name in listed]):
+            if len(data := self._inline[name]) <= room:
+                kept[name], room = data, room - len(data)
+            else:
+                others.append(name)
+        for name in in_threads(lambda name: self._store(name, self._inline[name]) or name, others, self.threads):
+            del self._inline[name]
+        return dict(reversed(kept.items()))
 
     # --- epochs
 
@@ -253,13 +320,18 @@ class Repository:
                 groups.append([piece])
 
         def merge(group: list[Piece]) -> Piece:
-            return self.send(name, group[0].offset, b"".join(in_threads(lambda p: self._fetch(name, p), group)))
+            return self.send(
+                name, group[0].offset, b"".join(in_threads(partial(self._fetch, name), group, self.threads))
+            )
 
         return File([merge(group) if len(group) > 1 else group[0] for group in groups], file.mark)
 
     def objects(self) -> dict[str, tuple[str, Piece]]:
-        """Return the file and the piece of each object that the catalog needs."""
-        return {self._object(name, p): (name, p) for name, file in self.catalog.files.items() for p in file.pieces}
+        """Return the file and the piece of each object that the catalog needs, except those inside manifests."""
+        return {stored: found for stored, found in self._listed(self.catalog).items() if stored not in self._inline}
+
+    def _listed(self, catalog: Catalog) -> dict[str, tuple[str, Piece]]:
+        return {self._object(name, p): (name, p) for name, file in catalog.files.items() for p in file.pieces}
 
     def leftovers(self) -> list[str]:
         """List what earlier epochs have left behind."""
@@ -288,6 +360,8 @@ class Repository:
         piece = Piece(offset, len(data), crc32c(data), self._epoch, len(contents))
         if (stored := self._object(name, piece)) in present and self.has_piece(name, piece):
             self.fresh.add(stored)
+        elif self._is_owner and len(contents) < INLINE_BYTES:
+            self._inline[stored] = bytes(contents)
         else:
             self._store(stored, contents)
         return piece
@@ -314,7 +388,7 @@ class Repository:
         return False
 
     def _fetch(self, name: str, piece: Piece) -> bytes:
-        data = self.target.read(stored := self._object(name, piece))
+        data = self._inline.get(stored := self._object(name, piece)) or self.target.read(stored)
         if data is None:
             raise self._damaged(stored, f"(part of {name}) is missing")
         try:
@@ -345,7 +419,7 @@ class Repository:
 
     def read(self, name: str, file: File) -> bytes:
         """Return a file's contents."""
-        return b"".join(in_threads(lambda piece: self.read_piece(name, piece), file.pieces))
+        return b"".join(in_threads(lambda piece: self.read_piece(name, piece), file.pieces, self.threads))
 
     def needed(self, catalog: Catalog, stretch: int, first: Mark, end: Boundary) -> dict[str, File]:
         """Return the files for every moment from ``first`` to ``end``. Questions come first: they expire soonest."""
@@ -365,7 +439,9 @@ class Repository:
             raw = self.read(name, catalog.files[name])
             return checkpoint_parts(decode_manifest(raw, name, checkpoints[name].checkpoint))
 
-        names = (catalog.name_of(stretch, path) for found in in_threads(paths, checkpoints) for path in found)
+        names = (
+            catalog.name_of(stretch, path) for found in in_threads(paths, checkpoints, self.threads) for path in found
+        )
         return {name: catalog.files[name] for name in (*catalog.names(stretch, "keys"), *log, *names)}
 
     def shortest(self, catalog: Catalog, stretch: Stretch, base: Mark, end: Boundary) -> dict[str, File]:
@@ -406,6 +482,10 @@ class Repository:
 def manifest_names(number: int) -> tuple[str, str]:
     """Return the names of a manifest and of its copy."""
     return (name := f"manifests/{number:012d}"), name + COPY
+
+
+def _encoded(manifest: _Manifest) -> bytes:
+    return compress(msgspec.json.encode(manifest), COMPRESSION_LEVEL)
 
 
 def _contents(data: bytes | memoryview) -> bytes | memoryview:

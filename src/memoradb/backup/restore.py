@@ -17,7 +17,9 @@ from msgspec.structs import replace
 from memoradb.core.codec import crc32c
 from memoradb.core.errors import ConfigurationError, CorruptionError, ForeignDirectory
 from memoradb.memql.administration.catalogue import Catalogue
-from memoradb.storage.disk.vfs import RealVfs
+from memoradb.storage.checkpoint.beginning import PAST
+from memoradb.storage.disk.purged import write_purged
+from memoradb.storage.disk.vfs import RealVfs, Vfs
 from memoradb.storage.log.boundaries import Boundary, boundaries, is_rewritten, uncompressed
 from memoradb.storage.log.place import segments
 from memoradb.storage.log.segment import SegmentHeader, compress, decode_header, encode_header, segment_name
@@ -85,17 +87,33 @@ def restore(
         end, size = fetched or _piece_together(repository, moment, stage, progress)
         if moment is not None:
             _drop_questions_after(stage, moment.value if moment.is_time else end.time_us)
-        for generation in (1, 2):
-            write_superblock(_vfs, stage, Superblock(generation, end.sequence))
-        _vfs.make_directory(f"{stage}/metadata")
-        _vfs.write_atomically(f"{stage}/{TIMELINE}", f"{timeline_prefix(end)}{uuid.uuid4().hex}".encode())
-        write_identity(_vfs, stage, catalog.database)
+        _complete(_vfs, stage, catalog.database, end, f"{timeline_prefix(end)}{uuid.uuid4().hex}")
     lost = max(0, repository.furthest.position - end.position) if repository.furthest and moment is None else 0
     access = Catalogue({})
     with suppress(CorruptionError, ConfigurationError):  # opening the directory reports damage or a missing key
         access = Catalogue(recover(_vfs, directory, catalog.database, postpones=True)[0].notes)
     users, tokens = sorted(access.users), sorted(access.tokens)
     return Restored(directory, end.position, end.transaction, end.time_us, size, lost, users, tokens)
+
+
+def copy_latest(repository: Repository, directory: str, vfs: Vfs) -> None:
+    """Fill a new directory that continues the backup: all history, but only the first and the latest checkpoint."""
+    catalog = repository.catalog
+    stretch = catalog.newest
+    files = repository.parts(catalog, stretch.number, {stretch.first, catalog.bases(stretch)[-1]}, stretch.end)
+    files |= {name: catalog.files[name] for kind in ("questions", PAST) for name in catalog.names(stretch.number, kind)}
+    _download(repository, files, directory, None, vfs=vfs)
+    _complete(vfs, directory, catalog.database, stretch.end, catalog.timeline)
+    if catalog.purged:
+        write_purged(vfs, directory, catalog.purged)
+
+
+def _complete(vfs: Vfs, directory: str, database: str, end: Boundary, timeline: str) -> None:
+    for generation in (1, 2):
+        write_superblock(vfs, directory, Superblock(generation, end.sequence))
+    vfs.make_directory(f"{directory}/metadata")
+    vfs.write_atomically(f"{directory}/{TIMELINE}", timeline.encode())
+    write_identity(vfs, directory, database)
 
 
 def _fetch(
@@ -192,7 +210,12 @@ def _piece_together(
 
 
 def _download(
-    repository: Repository, files: dict[str, File], stage: str, progress: Progress | None, zeroes_damage: bool = False
+    repository: Repository,
+    files: dict[str, File],
+    stage: str,
+    progress: Progress | None,
+    zeroes_damage: bool = False,
+    vfs: Vfs = _vfs,
 ) -> int:
     """Durably write the files and return their size, keeping the intact pieces that an earlier attempt has left."""
     meter = Meter(progress, sum(file.size for file in files.values()))
@@ -203,12 +226,12 @@ def _download(
         if path.stat().st_size > sizes.get(path, -1):
             path.unlink()
     for folder in (folders := {path.parent for path in sizes}):
-        _vfs.make_directory(str(folder))
+        vfs.make_directory(str(folder))
 
     def fetch(job: tuple[str, Piece]) -> int:
         name, piece = job
-        with closing(_vfs.open(path := str(paths[name]), create=True)) as file:
-            if paths[name] not in left or crc32c(_vfs.map(path)[piece.offset :][: piece.size]) != piece.crc:
+        with closing(vfs.open(path := str(paths[name]), create=True)) as file:
+            if paths[name] not in left or crc32c(vfs.map(path)[piece.offset :][: piece.size]) != piece.crc:
                 try:
                     file.write_at(piece.offset, repository.read_piece(name, piece))
                 except Damaged:
@@ -218,11 +241,12 @@ def _download(
             file.sync()
         return piece.size
 
-    with closing(in_threads(fetch, [(name, piece) for name, file in files.items() for piece in file.pieces])) as done:
+    jobs = [(name, piece) for name, file in files.items() for piece in file.pieces]
+    with closing(in_threads(fetch, jobs, repository.threads)) as done:
         for size in done:
             meter.add(size)
     for folder in folders | {path.parent for path in left}:
-        _vfs.sync_directory(str(folder))
+        vfs.sync_directory(str(folder))
     return meter.total
 
 

@@ -137,6 +137,20 @@ class Sender:
             f"Another backup keeps writing to {repository.target.location}.", hint="Try again when it has finished."
         )
 
+    def send_as_owner(self) -> None:
+        """Run one round against the catalog that was claimed or written last, or raise ``Overtaken``."""
+        self.repository.fresh.clear()
+        plan, source = self._plan(None)
+        is_news = self.segment is None or source.purged != self.purged  # to the record that erasures consult
+        if is_news:
+            self._announce(source)
+        replaces = plan.base is not self.repository.catalog
+        self._transfer(plan, set(), False)
+        self.segment, self.purged = plan.segment, source.purged
+        self._tidy(replaces)
+        if is_news:
+            self._confirm()
+
     def _known(self) -> KnownTarget:
         return known_target(self._vfs, self._path, self.repository.target.location)
 

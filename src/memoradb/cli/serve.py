@@ -10,7 +10,7 @@ import shutil
 import signal
 import sys
 from collections.abc import Callable, Mapping, Sequence
-from contextlib import suppress
+from contextlib import ExitStack, suppress
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
@@ -20,6 +20,7 @@ from typing import Any, Final
 import click
 
 import memoradb
+from memoradb.bucket.places import store_at
 from memoradb.core.clock import SystemClock
 from memoradb.core.errors import ConfigurationError, CorruptionError, ForeignDirectory, StorageError
 from memoradb.core.garbage import short_collections
@@ -28,10 +29,11 @@ from memoradb.database import open_here
 from memoradb.server.app import Server, listening_sockets
 from memoradb.server.backup import following
 from memoradb.server.config import ServerConfig, is_loopback
-from memoradb.server.databases import SYSTEM
+from memoradb.server.databases import SYSTEM, DatabaseStore, Subfolders
 from memoradb.server.proxy import Contents, contents_of, forward
 from memoradb.server.settings import SETTINGS, Settings
 from memoradb.server.statement_log import append
+from memoradb.server.stored import FRONT, LOCATION, StoredDatabases
 from memoradb.server.tokens import Tokens, read_tokens
 from memoradb.server.transport.tls import certificate_of
 from memoradb.server.window_key import ensure_key
@@ -61,12 +63,14 @@ class LogFormatter(logging.Formatter):
 
 def run_server(settings: Settings) -> None:
     """Serve until interrupted. Raise ``StorageError`` at the end if the database has stopped accepting writes."""
-    folder = settings.values["databases"]
+    folder, location = settings.values["databases"], settings.values["store"]
+    if folder is None and location is not None:
+        raise ConfigurationError("--store needs --databases, a folder for its cache.")
     data = directory(settings.values["data"]) if folder is None else _system_in(folder, settings)
     config = settings.server_config()
     read_tokens(data)  # report damaged files now
     certificate_of(config)
-    config.check(_may_authenticate(data))
+    config.check(location is not None or _may_authenticate(data))
     if config.log_file is not None:
         refuse_inside(data, config.log_file)
         try:
@@ -92,7 +96,7 @@ def run_server(settings: Settings) -> None:
     storage = {name: settings.values[name] for name in given}
     with short_collections(SystemClock()):
         if folder is not None:
-            asyncio.run(_serve_several(data, config, listeners, storage, settings.values["open_databases"]))
+            asyncio.run(_serve_several(data, config, listeners, storage, settings))
             return
         asyncio.run(serve_until_stopped(data, lambda: config, listeners, announce, storage))
 
@@ -108,6 +112,11 @@ def _system_in(folder: str, settings: Settings) -> str:
     system = os.path.join(folder, SYSTEM)
     if not folder or os.path.exists(os.path.join(folder, IDENTITY)) or read_seat(RealVfs(), system):
         raise ConfigurationError("--databases needs a folder for databases.", hint="Serve one database with --data.")
+    if settings.values["store"] is not None and os.path.exists(system):
+        hint = "Give an empty folder. To move a database into the store, back it up to STORE/databases/NAME."
+        raise ConfigurationError(f"With --store, --databases is only a cache, but {folder} has databases.", hint=hint)
+    if settings.values["store"] is None and os.path.exists(os.path.join(folder, LOCATION)):
+        raise ConfigurationError(f"{folder} is the cache of a store.", hint="Add --store.")
     try:
         os.makedirs(folder, mode=0o700, exist_ok=True)
     except OSError as error:
@@ -116,7 +125,7 @@ def _system_in(folder: str, settings: Settings) -> str:
 
 
 async def _serve_several(
-    system: str, config: ServerConfig, listeners: Sequence[socket], storage: Mapping[str, Any], open_max: int
+    system: str, config: ServerConfig, listeners: Sequence[socket], storage: Mapping[str, Any], settings: Settings
 ) -> None:
     def opener(path: str, create: bool) -> memoradb.Database:
         dismiss(path)
@@ -124,11 +133,24 @@ async def _serve_several(
 
     stopped = stopping()
     _allow_more_files()
-    with await asyncio.to_thread(opener, system, True) as database:
+    with ExitStack() as stack:
+        store: DatabaseStore
+        if settings.values["store"] is None:
+            place, database = (
+                os.path.dirname(system),
+                stack.enter_context(await asyncio.to_thread(opener, system, True)),
+            )
+            store = Subfolders(place, opener)
+        else:
+            root, cache = store_at(settings.values["store"]), os.path.dirname(system)
+            store = stack.enter_context(
+                await asyncio.to_thread(StoredDatabases, root, cache, config.backup_key, **storage)
+            )
+            place, database, system = root.location, store.front, f"{cache}/{FRONT}"
         server = Server(database, replace(config, mcp_memory_file=""), listeners)
-        server.add_databases(opener, open_max)
+        server.add_databases(store, settings.values["open_databases"])
         await server.start()
-        click.echo("\n".join(announcement(config, system, contents_of(database), has_several=True)))
+        click.echo("\n".join(announcement(config, system, contents_of(database), place)))
         await stopped.wait()
         click.echo("Stopping.")
         await server.stop()
@@ -257,13 +279,14 @@ def stopping() -> asyncio.Event:
     return stopped
 
 
-def announcement(config: ServerConfig, data: str, contents: Contents, has_several: bool = False) -> list[str]:
-    """Return the startup banner: graph size, addresses, authentication and example commands."""
+def announcement(config: ServerConfig, data: str, contents: Contents, place: str = "") -> list[str]:
+    """Return the startup banner. ``place`` is where the databases are, if there are several."""
+    has_several = bool(place)
     lines = [
         f"MemoraDB {memoradb.__version__}: {contents.nodes:,} nodes, {contents.relationships:,} relationships in {data}"
     ]
     if has_several:
-        lines = [f"MemoraDB {memoradb.__version__}: the databases in {os.path.dirname(data)}"]
+        lines = [f"MemoraDB {memoradb.__version__}: the databases in {place}"]
     addresses = {
         "HTTP": (config.http_port, config.http_url()),
         "wire": (config.wire_port, config.wire_url()),

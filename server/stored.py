@@ -1,0 +1,249 @@
+"""The databases of ``serve --store``, which live in a ``Bucket``.
+
+There, ``system`` is a database like any other, which this server may lose. So the server's own endpoint has a local
+*front* database with a copy of the catalogue, and a route that leads to ``system`` itself.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+import os
+import shutil
+import threading
+from collections.abc import AsyncGenerator, Callable, Mapping
+from contextlib import ExitStack, asynccontextmanager
+from pathlib import Path
+from typing import Any, Final, TypeVar
+
+from msgspec import structs
+
+from memoradb.backup.target import Target
+from memoradb.bucket.bucket import Bucket, Claimed
+from memoradb.bucket.owner import Owner
+from memoradb.core.caller import Caller
+from memoradb.core.errors import ConfigurationError, DatabaseNotFound
+from memoradb.core.origin import Origin
+from memoradb.core.values import Value
+from memoradb.database import Database, open_here
+from memoradb.memql.administration.catalogue import PREFIX
+from memoradb.memql.result import StatementResult
+from memoradb.storage.disk.vfs import RealVfs
+from memoradb.storage.engine import Engine
+from memoradb.storage.history import Answered
+
+from .databases import SYSTEM, Databases, not_found
+from .endpoint import Endpoint
+from .local_route import LocalRoute
+from .options import RequestOptions, max_age_ms
+from .request import Request
+from .scheduler import Task
+from .writes import Write
+
+T = TypeVar("T")
+
+FRONT: Final = ".server"
+LOCATION: Final = ".store"
+"""The file that says which store a cache has served. It tells an emptied store from a new one."""
+FENCED_SECONDS: Final = 1.0
+"""How long the requests of a lost database may take to end by themselves, with their own errors."""
+
+_log = logging.getLogger("memoradb.server")
+
+
+class StoredDatabases(ExitStack):
+    """A ``DatabaseStore``. It has the cache for itself until its context ends."""
+
+    def __init__(self, root: Target, cache: str, key: bytes | None = None, **settings: Any) -> None:
+        """Check the store, and begin it if it is new. ``settings`` are those of ``memoradb.open``.
+
+        Raises:
+            ConfigurationError: the store cannot create an object only once, or the key is wrong.
+            StorageError: the cache is in use, or the store is away, emptied or of a newer version.
+        """
+        super().__init__()
+        self._settings, self._owners = settings, dict[str, Owner]()
+        self._copying, self._refreshing = threading.Lock(), threading.Lock()
+        self.catalogue_position = 0
+        """The position of ``system`` whose catalogue the front has."""
+        self.on_catalogue: list[Callable[[int], None]] = []
+        """Called in any thread when that position grows."""
+        with ExitStack() as stack:
+            (vfs := RealVfs()).make_directory(cache)
+            stack.callback(vfs.lock(f"{cache}/.lock").release)
+            self.bucket = Bucket(root, cache, key)
+            self._begin(Path(cache, LOCATION))
+            shutil.rmtree(front := f"{cache}/{FRONT}", ignore_errors=True)
+            self.front = stack.enter_context(open_here(front, **settings | {"durability": "relaxed"}))
+            self.refresh_catalogue()
+            self.push(stack.pop_all())
+
+    def _begin(self, served: Path) -> None:
+        bucket, root = self.bucket, self.bucket.root
+        if root.create("probe", os.urandom(8)) and root.create("probe", os.urandom(8)):
+            raise ConfigurationError(f"{root.location} cannot create an object only once.")
+        if not bucket.exists(SYSTEM):
+            was_used = (served.exists() and served.read_text("utf-8") == root.location) or root.list("names")
+            if was_used and not bucket.exists(SYSTEM):  # a new `system` would let everybody in
+                raise bucket.emptied()
+            if not was_used and (database := self.open(SYSTEM, create=True)):
+                self.close(SYSTEM, database)
+        root.write(f"names/{SYSTEM}", b"", durable=True)  # its creator may have ended just before
+        served.write_text(root.location, "utf-8")
+
+    # --- the catalogue
+
+    def refresh_catalogue(self) -> None:
+        """Copy the catalogue from the store without claiming ``system``. If it is unchanged, this is one request."""
+        with self._refreshing:
+            if found := self.bucket.notes(SYSTEM):
+                self.copy_catalogue(*found)
+
+    def copy_catalogue(self, position: int, notes: Mapping[str, Value]) -> None:
+        """Give the front the catalogue of a committed state of ``system``, unless it has a later one."""
+        with self._copying:
+            if position <= self.catalogue_position:
+                return
+            with self.front.storage.begin(exclusive=True) as transaction:
+                for name in sorted({*notes, *self.front.storage.store.notes}):
+                    if name.startswith(PREFIX) and notes.get(name) != self.front.storage.store.notes.get(name):
+                        transaction.overlay.put_note(name, notes.get(name))
+                transaction.commit()
+            self.catalogue_position = position
+            for listener in self.on_catalogue:
+                listener(position)
+
+    # --- DatabaseStore
+
+    def names(self) -> list[str]:
+        return self.bucket.names()
+
+    def exists(self, name: str) -> bool:
+        return self.bucket.exists(name)
+
+    def open(self, name: str, create: bool) -> Database | None:
+        claimed: list[Claimed] = []
+
+        def opener(_path: str, **options: Any) -> Engine:
+            if (found := self.bucket.open(name, **options)) is None:
+                raise not_found(name)
+            claimed.append(found)
+            return found.engine
+
+        try:
+            database = open_here(self.bucket.directory(name), create=create, opener=opener, **self._settings)
+        except DatabaseNotFound:
+            return None
+        except BaseException:
+            for engine, owner in claimed:
+                engine.close()
+                self.bucket.release(name, owner)
+            raise
+        self._owners[name] = claimed[0].owner
+        return database
+
+    def attach(self, databases: Databases, endpoint: Endpoint) -> None:
+        if endpoint is endpoint.system:
+            endpoint.route = SystemRoute(endpoint, databases, self)
+            return
+        name, loop = endpoint.name, asyncio.get_running_loop()
+        endpoint.route = StoredRoute(endpoint, owner := self._owners[name])
+
+        def give_up() -> None:
+            if self._owners.get(name) is owner and databases.hand_over(name, FENCED_SECONDS):
+                _log.warning("The database %s is closed: %s", name, owner.reason)
+
+        owner.on_failure.append(lambda: loop.call_soon_threadsafe(give_up))
+        if owner.failure is not None:  # a background commit has failed already
+            loop.call_soon(give_up)
+
+    def close(self, name: str, database: Database) -> None:
+        try:
+            database.close()
+        finally:
+            self.bucket.release(name, self._owners.pop(name))
+
+    def drop(self, name: str) -> None:
+        self.bucket.drop(name)
+
+
+class StoredRoute(LocalRoute):
+    """The route of a claimed database. An answer that no commit has proved current is confirmed with the store."""
+
+    def __init__(self, endpoint: Endpoint, owner: Owner) -> None:
+        super().__init__(endpoint.core, endpoint.workers)
+        self._owner = owner
+        self._confirmed_ns: int | None = None
+
+    async def run(self, caller: Caller, request: Request, task: Task, present: Callable[[StatementResult], T]) -> T:
+        self._owner.check()
+        if request.transaction is None:
+            if not request.options.bookmark:  # otherwise the base class does it
+                await self.freshen(request.options, task)
+            if not request.has_id:  # an id puts even a write that changes nothing into the log
+                origin = structs.replace(request.origin or Origin(), request=os.urandom(12).hex())
+                request = structs.replace(request, origin=origin)
+            return await super().run(caller, request, task, present)
+        return await super().run(caller, structs.replace(request, options=RequestOptions()), task, present)
+
+    def _write(self, task: Task, origin: Origin, options: RequestOptions) -> Write:
+        write = _StoredWrite(self._core, self._workers, task, origin, options)
+        write.route = self
+        return write
+
+    async def confirm(self, task: Task) -> None:
+        """Raise ``ProposalDropped`` unless the copy has every commit that was acknowledged before this call."""
+        asked_ns = self._engine.clock.monotonic_ns()
+        await self._workers.run(task, self._owner.confirm)
+        self._confirmed_ns = asked_ns
+
+    async def begin(self, caller: Caller, request: Request, task: Task) -> None:
+        await self.confirm(task)  # a transaction that only reads is never validated
+        await super().begin(caller, request, task)
+
+    async def freshen(self, options: RequestOptions, task: Task, position: int = 0) -> None:
+        self._owner.check()
+        if (age_ms := max_age_ms(options.read)) is None:
+            is_current = max(options.bookmark, position) <= self._core.bookmark
+        else:
+            since_ns = self._confirmed_ns
+            is_current = since_ns is not None and self._engine.clock.monotonic_ns() - since_ns < age_ms * 1_000_000
+        if not is_current:
+            await self.confirm(task)
+        await super().freshen(options, task, position)
+
+    async def outcome(self, request_id: str, options: RequestOptions, task: Task) -> Answered | None:
+        await self.confirm(task)
+        return await super().outcome(request_id, options, task)
+
+
+class _StoredWrite(Write):
+    route: StoredRoute
+
+    async def _confirm(self) -> None:
+        await self.route.confirm(self._task)
+
+
+class SystemRoute(LocalRoute):
+    """The route of the front, which runs statements about users on ``system``."""
+
+    def __init__(self, front: Endpoint, databases: Databases, stored: StoredDatabases) -> None:
+        super().__init__(front.core, front.workers)
+        self._databases, self._stored = databases, stored
+
+    @asynccontextmanager
+    async def _system(self, task: Task) -> AsyncGenerator[Endpoint]:
+        endpoint = await self._databases.acquire(SYSTEM, task)
+        try:
+            yield endpoint
+        finally:
+            self._databases.release(SYSTEM, task)
+            view = endpoint.core.database.storage.store.snapshot()
+            self._stored.copy_catalogue(view.position, view.notes)
+
+    async def run(self, caller: Caller, request: Request, task: Task, present: Callable[[StatementResult], T]) -> T:
+        async with self._system(task) as system:
+            return await system.route.run(caller, request, task, present)
+
+    async def freshen(self, options: RequestOptions, task: Task, position: int = 0) -> None:
+        await asyncio.to_thread(self._stored.refresh_catalogue)

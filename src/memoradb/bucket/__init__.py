@@ -1,0 +1,6 @@
+"""Databases that live in an object store, with the local disk as a cache. docs/architecture/bucket.md has the design.
+
+- ``bucket`` lists, creates, claims and drops them; start there.
+- ``owner`` commits the log of one claimed database.
+- ``places`` has a prefix of the store as a target, and the file system of the cache.
+"""

@@ -1,0 +1,239 @@
+"""The databases in one prefix of an object store.
+
+    databases/NAME/    an ordinary backup; after DROP, one manifest with an empty catalog (the *tombstone*)
+    names/NAME         an empty object, so that listing and finding databases needs no manifest
+
+The manifests alone decide what exists. Creating, claiming and dropping each take the next number in one sequence.
+"""
+
+from __future__ import annotations
+
+import gc
+import logging
+import os
+import shutil
+import tempfile
+from collections.abc import Mapping
+from contextlib import suppress
+from typing import Any, Final, NamedTuple
+
+from memoradb.backup.catalog import Catalog
+from memoradb.backup.encryption import unlock
+from memoradb.backup.keep import Keep
+from memoradb.backup.repository import Emptied, Overtaken, Repository
+from memoradb.backup.restore import copy_latest
+from memoradb.backup.scrub import Scrub
+from memoradb.backup.sender import Sender
+from memoradb.backup.target import Target
+from memoradb.core.clock import Clock, SystemClock
+from memoradb.core.errors import ConfigurationError, DatabaseClosed, MemoraDBError, ProposalDropped
+from memoradb.core.values import Value
+from memoradb.storage.checkpoint.retention import Retention
+from memoradb.storage.disk.holds import Hold
+from memoradb.storage.engine import Engine
+from memoradb.storage.log.writer import LogWriter
+from memoradb.storage.opening.recovery import recover
+
+from .owner import Owner
+from .places import CacheVfs, below
+
+SYSTEM: Final = "system"
+"""The database that every bucket in use has."""
+PAUSE_NS: Final = 2 * 10**9
+"""How long a fenced server waits before it claims again, so that two rivals each get work done."""
+THREADS: Final = 16
+"""Concurrent requests of a takeover, which mostly waits for the store."""
+
+_vfs: Final = CacheVfs()
+_log = logging.getLogger("memoradb.bucket")
+
+
+class Claimed(NamedTuple):
+    """A database that this server has claimed and opened."""
+
+    engine: Engine
+    owner: Owner
+
+
+class Bucket:
+    """One server's access to the store. A name must have one call at a time; each blocks, and may raise as a target."""
+
+    def __init__(
+        self, root: Target, cache: str, key: bytes | None = None, clock: Clock | None = None, threads: int = THREADS
+    ) -> None:
+        """No other process may use the folder ``cache``. The copies that an earlier one has left there are removed."""
+        self.root, self._key, self._clock, self._threads = root, key, clock or SystemClock(), threads
+        self._cache = os.path.abspath(cache)
+        self._copies = f"{self._cache}/.copies"
+        self._paused: dict[str, int] = {}
+        """The time until which each fenced database is not claimed."""
+        self._readers: dict[str, Repository] = {}
+        shutil.rmtree(self._copies, ignore_errors=True)
+        _vfs.make_directory(self._copies)
+
+    def area(self, folder: str) -> Target:
+        """Return a folder of the store for other uses, encrypted like the databases."""
+        return unlock(below(self.root, folder), self._key, create=True)
+
+    def directory(self, name: str) -> str:
+        """Return where a database's copy lies while it is open."""
+        return f"{self._copies}/{name}"
+
+    # --- without a claim
+
+    def names(self) -> list[str]:
+        """List the databases, with one request for each thousand."""
+        if SYSTEM not in (names := [name.removeprefix("names/") for name in self.root.list("names")]):
+            raise self.emptied()
+        return names
+
+    def exists(self, name: str) -> bool:
+        """Return whether there is a database. One that was copied into the store is found too."""
+        if self.root.read(f"names/{name}") is not None:
+            return True
+        if (repository := self._repository(name)) is None:
+            return False
+        repository.refresh()
+        return bool(repository.catalog.stretches)
+
+    def notes(self, name: str) -> tuple[int, Mapping[str, Value]] | None:
+        """Read the position and the notes of a small database, or return None if they are as at the last call."""
+        repository = self._readers.pop(name, None) or self._repository(name, is_owner=False)
+        if repository is None:
+            raise self.emptied()
+        found = None
+        if repository.refresh():
+            with tempfile.TemporaryDirectory(prefix=".", dir=self._copies, ignore_cleanup_errors=True) as path:
+                copy_latest(repository, path, _vfs)
+                store = recover(_vfs, path, repository.catalog.database, postpones=True)[0]
+            found = store.position, store.notes
+        self._readers[name] = repository
+        return found
+
+    def emptied(self, name: str = SYSTEM) -> Emptied:
+        """Return the error for a database whose objects are gone."""
+        hint = "Check the location, or bring its objects back. "
+        hint += "To begin again, empty the store and the cache." if name == SYSTEM else "DROP DATABASE gives it up."
+        return Emptied(f"{self.root.location} has lost the database `{name}`: it was emptied or replaced.", hint=hint)
+
+    def _repository(self, name: str, create: bool = False, is_owner: bool = True) -> Repository | None:
+        """Return a repository that has not read its catalog, or None if there has never been one."""
+        target = below(self.root, f"databases/{name}")
+        if not target.list("manifests"):
+            # A name is written after its first manifest, which may have come since the listing.
+            if self.root.read(f"names/{name}") is not None and not target.list("manifests"):
+                raise self.emptied(name)
+            if name != SYSTEM and self.root.read(f"names/{SYSTEM}") is None:
+                raise self.emptied()
+            if not create:
+                return None
+        return Repository(unlock(target, self._key, create), not is_owner, is_owner, self._threads)
+
+    # --- with a claim
+
+    def open(self, name: str, create: bool = False, **options: Any) -> Claimed | None:
+        """Claim a database and open a new copy. Return None if it is missing or, with ``create``, if it exists.
+
+        ``options`` are those of ``Engine.open``.
+
+        Raises:
+            DatabaseClosed: another server is using the database; try again soon.
+            BackupError: the store is away, or the database is damaged, lost or of a newer version.
+        """
+        now = self._clock.monotonic_ns()
+        if now < self._paused.get(name, now):
+            raise _contested(name)
+        self._paused.pop(name, None)
+        try:
+            if (repository := self._repository(name, create)) is None:
+                return None
+            if create:
+                repository.refresh()
+                if repository.catalog.stretches:
+                    return None
+                repository.replace(Catalog())
+            else:
+                repository.claim()
+                if not repository.catalog.stretches:
+                    self.root.delete([f"names/{name}"])  # a drop was interrupted
+                    return None
+            return self._opened(name, repository, options | {"create": create, "durability": "relaxed", "vfs": _vfs})
+        except BaseException as error:
+            self._discard(name)
+            if not isinstance(error, Overtaken):
+                raise
+        if create and self.exists(name):
+            return None
+        raise _contested(name)
+
+    def _opened(self, name: str, repository: Repository, options: dict[str, Any]) -> Claimed:
+        path, clock, owners = self.directory(name), self._clock, list[Owner]()
+        keep = keep_for(options.get("history", "all"), clock)
+        sender = Sender(_vfs, path, repository.target, keep, int, Scrub(clock, lambda: None, self._threads), None)
+        sender.repository = repository
+
+        def sequencer(writer: LogWriter) -> Owner:
+            owners.append(Owner(writer, sender, lambda segment: Hold(_vfs, path, segment=segment)))
+            return owners[0]
+
+        self._discard(name)
+        if repository.catalog.stretches:
+            copy_latest(repository, path, _vfs)
+        engine = Engine.open(path, sequencer=sequencer, **options)
+        owner = owners[0]
+        try:
+            owner.send()  # this creates a new database, and deletes what an interrupted erasure has left
+            self.root.write(f"names/{name}", b"", durable=True)
+        except BaseException as error:
+            with suppress(MemoraDBError):
+                engine.close()
+            raise owner.failure or error from None
+
+        def pause() -> None:
+            if isinstance(owner.failure, Overtaken):
+                self._paused[name] = clock.monotonic_ns() + PAUSE_NS
+
+        def send_purged() -> None:
+            with suppress(ProposalDropped):  # the next owner purges again
+                owner.send()
+
+        owner.on_failure.append(pause)
+        engine.purger.afterwards = send_purged
+        return Claimed(engine, owner)
+
+    def release(self, name: str, owner: Owner) -> None:
+        """Remove the copy of a closed database, unless the store has lost it: the copy is then the only one."""
+        if isinstance(owner.failure, Emptied):
+            kept = tempfile.mkdtemp(prefix=f"kept-{name}-", dir=self._cache)
+            shutil.copytree(self.directory(name), kept, dirs_exist_ok=True)
+            _log.error("%s The last copy of `%s` is kept in %s.", owner.failure.message, name, kept)
+        self._discard(name)
+
+    def _discard(self, name: str) -> None:
+        if os.name == "nt":
+            gc.collect()  # Windows cannot remove the files that a closed database still maps
+        shutil.rmtree(self.directory(name), ignore_errors=True)
+
+    def drop(self, name: str) -> None:
+        """Fence a database's owner, and replace all its objects by a tombstone. Raises like ``open``."""
+        try:
+            if below(self.root, f"databases/{name}").list("manifests") and (repository := self._repository(name)):
+                repository.claim()
+                repository.begin_epoch(Catalog())
+                repository.collect()
+        except Overtaken:
+            if (repository := self._repository(name)) and repository.refresh() and repository.catalog.stretches:
+                raise _contested(name) from None
+        self.root.delete([f"names/{name}"])
+
+
+def keep_for(history: str, clock: Clock) -> Keep | None:
+    """Return what the store keeps under a setting of ``history``, or raise ``ConfigurationError``."""
+    retention = Retention.parse(history)
+    if retention.bytes is not None:
+        raise ConfigurationError("In a store, history is `all` or a duration such as 30d, not a size.")
+    return None if retention.is_all else Keep(history, clock)
+
+
+def _contested(name: str) -> DatabaseClosed:
+    return DatabaseClosed(f"Another server is using `{name}`.", hint="The request had no effect. Send it again.")

@@ -1,0 +1,130 @@
+"""The sequencer of a claimed database: an entry is committed when the store has a manifest that lists it.
+
+The first failure ends the ownership for good, whether a rival or the store caused it. The copy may then have entries
+that the store lacks, or the reverse, so it is discarded, and the next claim finds out what was committed.
+"""
+
+from __future__ import annotations
+
+import threading
+from collections.abc import Callable, Generator
+from contextlib import contextmanager, suppress
+from itertools import count
+from typing import Final
+
+from memoradb.backup.repository import Overtaken
+from memoradb.backup.sender import Sender
+from memoradb.core.cancellation import uninterrupted
+from memoradb.core.errors import BackupError, ConsensusError, MemoraDBError, OutcomeUnknown, ProposalDropped
+from memoradb.storage.disk.holds import Hold
+from memoradb.storage.log.group_commit import GroupCommit
+from memoradb.storage.log.writer import LogWriter
+
+CLOSING_MANIFESTS: Final = 4
+"""Manifests from which closing replaces them by a full one, so that the next owner has few to read."""
+
+
+class Owner:
+    """A ``Sequencer`` over a local log and the ``Sender`` of its directory. Thread-safe."""
+
+    leads = True
+
+    def __init__(self, writer: LogWriter, sender: Sender, hold: Callable[[int], Hold]) -> None:
+        """``hold`` keeps the local log from a segment on."""
+        self._writer, self._sender, self._take_hold = writer, sender, hold
+        self._hold: Hold | None = None
+        self._requesting = threading.Lock()
+        self._commits = GroupCommit(writer.committed, self.send)
+        self._tickets = count(1)
+        self._confirmations = GroupCommit(0, self._confirm)
+        self.failure: BaseException | None = None
+        """What has ended the ownership."""
+        self.on_failure: list[Callable[[], object]] = []
+        """Called once, in the thread that has met the failure."""
+
+    @property
+    def committed(self) -> int:
+        return self._commits.durable
+
+    @property
+    def transaction(self) -> int:
+        return self._writer.transaction
+
+    def append(self, payload: bytes, time_us: int) -> int:
+        self.check()
+        return self._writer.append(payload, time_us=time_us)
+
+    def wait(self, position: int) -> int:
+        try:
+            self._commits.wait(position)
+        except ProposalDropped:
+            if self.committed < position:
+                hint = "Send it again with the same idempotency key, or check with a linearizable read."
+                raise OutcomeUnknown(f"The write may or may not have happened. {self.reason}", hint=hint) from None
+        return self.committed
+
+    def confirm(self) -> None:
+        """Commit what is appended, and raise ``ProposalDropped`` if another server has claimed before this call."""
+        self._commits.wait(self._writer.committed)
+        self._confirmations.wait(next(self._tickets))
+
+    def check(self) -> None:
+        """Raise ``ProposalDropped`` if the ownership is known to have ended."""
+        if self.failure is not None:
+            raise ProposalDropped(self.reason, hint="The request had no effect. Send it again.")
+
+    @property
+    def reason(self) -> str:
+        """The ``failure`` as a sentence."""
+        if isinstance(self.failure, Overtaken):
+            return "Another server has taken the database over."
+        return self.failure.message if isinstance(self.failure, MemoraDBError) else repr(self.failure)
+
+    def send(self) -> int:
+        """Send what the store lacks, and return the position that it has. Raises like ``check``."""
+        with self._owning():
+            wanted, sender = self._writer.committed, self._sender
+            sender.send_as_owner()
+            if (reached := sender.repository.catalog.newest.end.position) < wanted or sender.segment is None:
+                raise BackupError(f"The local log cannot be read beyond position {reached}.")
+            if self._hold is None or self._hold.segment != sender.segment:  # retention must not remove unsent log
+                old, self._hold = self._hold, self._take_hold(sender.segment)
+                if old is not None:
+                    old.release()
+        return reached
+
+    def _confirm(self) -> int:
+        with self._owning():
+            ticket = next(self._tickets)  # the listing answers only those who have asked before it
+            self._sender.repository.confirm()
+        return ticket
+
+    @contextmanager
+    def _owning(self) -> Generator[None]:
+        with uninterrupted(), self._requesting:  # one client's time limit must not end a round for all
+            self.check()
+            try:
+                yield
+            except BaseException as error:
+                self.failure, self._writer.takes_checkpoints = error, False
+                for listener in self.on_failure:
+                    listener()
+                if not isinstance(error, (Overtaken, MemoraDBError)):
+                    raise
+            self.check()
+
+    def close(self) -> None:
+        """Send the last checkpoint and questions, if the store takes them. Every acknowledged commit is there."""
+        repository = self._sender.repository
+        self.on_failure = []
+        try:
+            with suppress(ConsensusError):
+                self.send()
+                if len(repository.chain) >= CLOSING_MANIFESTS:
+                    with self._owning():
+                        repository.begin_epoch(repository.catalog)
+                        repository.collect()
+        finally:
+            if self._hold is not None:
+                self._hold.release()
+            self._writer.close()
