@@ -162,6 +162,7 @@ _DECLARED: Final = (
     Setting("sync_directory", None, "Keep in this directory the files through which other stores sync.", "DIRECTORY"),
     Setting("sync_bytes_max", _SERVER.sync_bytes_max, "Maximum size of all those files.", bounds=(1, 1 << 50)),
     Setting("join", None, "Join a cluster through these members; ignored once it has joined.", "HOST:PORT,..."),
+    Setting("expect", 0, "Form a new cluster of this many members with the machines in --join.", bounds=(0, 99)),
     Setting("join_token_file", None, "A file with the cluster's join token.", "FILE"),
     Setting("listen", None, "Address to listen on for other members; the directory remembers it.", "HOST:PORT"),
     Setting("advertise", None, "Address at which other members reach this one, if not --listen.", "HOST:PORT"),

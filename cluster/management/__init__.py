@@ -5,4 +5,5 @@
 - In the engine: ``operator`` talks to the machine, and ``procedures`` offers that to clients. ``erasures``
   tells from the reports who has yet to purge.
 - On a directory: ``bootstrap`` starts or recovers a cluster, ``admission`` joins one, and ``anchor`` notices a copy.
+  With ``--expect``, ``formation`` chooses between founding and joining, and ``forming`` does its I/O.
 """

@@ -21,7 +21,7 @@ from msgspec.structs import replace
 
 from memoradb.core.errors import ConfigurationError, ConnectionLost, ForeignDirectory
 from memoradb.server.peers.addresses import listen_at, resolve, split_address
-from memoradb.server.peers.authority import Authority, fingerprint
+from memoradb.server.peers.authority import Authority, fingerprint, is_founded_with
 from memoradb.storage.disk.vfs import RealVfs, Vfs
 from memoradb.storage.log.superblock import NAMES, Superblock, write_superblock
 from memoradb.storage.opening.directory import Seat, read_seat, unlock, write_identity
@@ -111,7 +111,7 @@ def _check(vfs: Vfs, path: str, application: Application) -> None:
                 f"{path} was member {seat.number}, but has lost the record of its votes and acknowledgements.",
                 hint=f"Run `memoradb cluster replace {seat.number}`, and join with an empty directory.",
             )
-        if token and not any(pin in token for pin in (fingerprint(Authority.load(path).certificate), *seat.ancestors)):
+        if token and not _is_own(token, Authority.load(path).certificate, seat):
             raise ForeignDirectory(
                 f"{path} is member {seat.number} of cluster {seat.cluster}, but the join token is another cluster's.",
                 hint="Join with an empty directory, or leave out --join and the token.",
@@ -129,6 +129,11 @@ def _check(vfs: Vfs, path: str, application: Application) -> None:
             "Joining needs the cluster's join token.",
             hint="Give --token-file a file with the output of `memoradb cluster token`.",
         )
+
+
+def _is_own(token: str, certificate: bytes, seat: Seat) -> bool:
+    pins = (fingerprint(certificate), *seat.ancestors)
+    return any(pin in token for pin in pins) or is_founded_with(certificate, token)
 
 
 def _apply(seat: Seat, application: Application, tell: Callable[[str], None]) -> tuple[Seat, Authority, Admission]:

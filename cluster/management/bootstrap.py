@@ -70,8 +70,8 @@ def _locked(vfs: Vfs, path: str, create: bool = False) -> Generator[str]:
         lock.release()
 
 
-def init(path: str, listen: str, advertise: str | None = None, format: int = 0) -> Seat:
-    """Found a cluster on a new directory or, in place, on a single database.
+def init(path: str, listen: str, advertise: str | None = None, format: int = 0, token: str = "") -> Seat:
+    """Found a cluster on a new directory or, in place, on a single database. It will accept a founding ``token``.
 
     Raises:
         ForeignDirectory: the directory belongs to a cluster already.
@@ -83,7 +83,7 @@ def init(path: str, listen: str, advertise: str | None = None, format: int = 0) 
         _refuse_member(vfs, path)
         if (_cipher := unlock(vfs, path, creates=format == FORMAT)) and format < FORMAT:
             raise ConfigurationError(f"An encrypted database needs the cluster format {FORMAT}.")
-        return _found(vfs, path, uuid, seat, format)
+        return _found(vfs, path, uuid, seat, format, token)
 
 
 def _refuse_member(vfs: Vfs, path: str) -> None:
@@ -97,7 +97,7 @@ def _refuse_member(vfs: Vfs, path: str) -> None:
         raise ForeignDirectory(f"{path} has begun to join a cluster.", hint="Repeat `serve --join`, or delete it.")
 
 
-def _found(vfs: Vfs, path: str, uuid: str, seat: Seat, format: int) -> Seat:
+def _found(vfs: Vfs, path: str, uuid: str, seat: Seat, format: int, token: str = "") -> Seat:
     recovery.recover(vfs, path, uuid, postpones=True)  # report damage before anything is changed
     if (former := read_seat(vfs, path)) and former.number:
         replicated.recover(vfs, path, uuid, mends=False).writer.close()  # finishes installing a leader's checkpoint
@@ -105,7 +105,7 @@ def _found(vfs: Vfs, path: str, uuid: str, seat: Seat, format: int) -> Seat:
     write_identity(vfs, path, uuid, seat)
     roster = Roster(format=format).listing(FOUNDER, Listing(Contact(seat.public_address, format=format)))
     found(vfs, path, uuid, Membership(Configuration((FOUNDER,)), roster))
-    Authority.create(seat.cluster).install(path, FOUNDER)
+    Authority.create(seat.cluster, token).install(path, FOUNDER)
     set_anchor(path)
     seat = replace(seat, number=FOUNDER)
     write_identity(vfs, path, uuid, seat)

@@ -6,12 +6,16 @@
     member   the authority's key and an answer; an empty key refuses the token
 
 So the token is only ever sent to a member of the cluster that it names.
+
+A machine that waits to form a cluster is a *candidate*. It sends an empty field in place of the certificate. Another
+candidate then sends a random challenge, and gets an answer that is sealed with the token and that challenge.
 """
 
 from __future__ import annotations
 
-import hmac
+import hashlib
 import re
+import secrets
 import socket
 import ssl
 import time
@@ -19,13 +23,15 @@ from collections.abc import Callable
 from typing import Final
 
 from memoradb.core.errors import AuthenticationError, ConnectionLost
-from memoradb.server.peers.addresses import HANDSHAKE_SECONDS, Purpose, dial
-from memoradb.server.peers.authority import Authority, fingerprint
+from memoradb.core.keys import seal, unseal
+from memoradb.server.peers.addresses import HANDSHAKE_SECONDS, PREAMBLE_BYTES, Purpose, dial
+from memoradb.server.peers.authority import Authority, fingerprint, is_founded_with
 from memoradb.server.peers.tls import Credentials, explain, trusting
 
 ANSWER_SECONDS: Final = 40.0
 """Time that a joiner waits for the cluster's answer."""
 
+_ONLY_ASKING: Final = b"?"
 _HINT: Final = "Use the join token that `memoradb cluster init` printed for this cluster."
 
 
@@ -41,8 +47,9 @@ def join(address: str, token: str, request: bytes) -> tuple[Authority, bytes]:
         raise AuthenticationError("This is not a join token.", hint=_HINT)
     try:
         with dial(address, Purpose.JOIN) as plain:
-            certificate = _receive(plain)
-            if fingerprint(certificate) != parts[1]:
+            if not (certificate := _receive(plain)):
+                raise ConnectionLost(f"The cluster at {address} has not formed yet.")
+            if fingerprint(certificate) != parts[1] and not is_founded_with(certificate, parts[0]):
                 raise AuthenticationError(f"The join token is for another cluster than that at {address}.", hint=_HINT)
             with trusting(certificate.decode(), is_server=False).wrap_socket(plain) as secure:
                 _send(secure, parts[0].encode(), request)
@@ -72,6 +79,38 @@ def has_member_at(address: str, authority: Authority) -> bool:
         return False
 
 
+def ask_candidate(address: str, token: str) -> bytes | None:
+    """Return a candidate's answer, or None if a member of some cluster is at ``address``.
+
+    Raises:
+        AuthenticationError, ConnectionLost: the candidate has another token, or nothing answers.
+    """
+    challenge = secrets.token_hex(16)
+    try:
+        with dial(address, Purpose.JOIN) as plain:
+            if (greeting := _receive(plain)).startswith(b"-----BEGIN CERTIFICATE"):
+                plain.sendall(_ONLY_ASKING)
+                return None
+            if greeting:
+                raise ConnectionError("it is another program")
+            _send(plain, challenge.encode())
+            answer = unseal(hashlib.sha256(token.encode()).digest(), challenge, _receive(plain))
+    except OSError as error:
+        raise ConnectionLost(f"No member answers at {address}: {explain(error)}.") from error
+    if answer is None:
+        raise AuthenticationError(f"The machine at {address} has another join token.")
+    return bytes(answer)
+
+
+def answer_candidate(plain: socket.socket, token: str, answer: bytes) -> None:
+    """Answer ``ask_candidate`` on a new connection, or raise ``OSError``."""
+    plain.settimeout(HANDSHAKE_SECONDS)
+    if plain.recv(PREAMBLE_BYTES) == Purpose.JOIN:
+        _send(plain, b"")
+        challenge = _receive(plain).decode("ascii", "replace")[:64]
+        _send(plain, seal(hashlib.sha256(token.encode()).digest(), challenge, answer))
+
+
 def answer_joiner(
     plain: socket.socket, authority: Authority, credentials: Credentials, answer: Callable[[bytes], bytes]
 ) -> None:
@@ -83,10 +122,12 @@ def answer_joiner(
     """
     plain.settimeout(HANDSHAKE_SECONDS)
     _send(plain, authority.certificate)
+    if plain.recv(1, socket.MSG_PEEK) == _ONLY_ASKING:
+        return
     with credentials.joining.wrap_socket(plain, server_side=True) as secure:
         token, request = _receive(secure), _receive(secure)
         try:
-            if not hmac.compare_digest(token, authority.token.encode()):
+            if not authority.accepts(token.decode("ascii", "replace")):
                 raise AuthenticationError("Its join token is wrong.")
             _send(secure, authority.key, answer(request))
         except AuthenticationError:

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import hashlib
 import hmac
+import secrets
 from contextlib import suppress
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
@@ -16,6 +17,7 @@ from typing import Final
 from cryptography import x509
 from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec
+from cryptography.hazmat.primitives.asymmetric.types import CertificatePublicKeyTypes
 from cryptography.x509.oid import NameOID
 
 from memoradb.core.errors import ConfigurationError
@@ -38,6 +40,26 @@ def fingerprint(certificate: bytes) -> str:
     return hashlib.sha256(certificate).hexdigest()[:32]
 
 
+def founding_token() -> str:
+    """Return a join token for a cluster that does not exist yet."""
+    return f"memoradb-{secrets.token_hex(16)}-{secrets.token_hex(16)}"
+
+
+def is_founded_with(certificate: bytes, token: str) -> bool:
+    """Return whether an authority was created with a ``founding_token``."""
+    try:
+        parsed = x509.load_pem_x509_certificate(certificate)
+        return hmac.compare_digest(str(parsed.serial_number), str(_serial(parsed.public_key(), token)))
+    except ValueError:
+        return False
+
+
+def _serial(key: CertificatePublicKeyTypes, token: str) -> int:
+    """A token that is older than the authority cannot pin it, so the serial number ties the authority's key to it."""
+    public = key.public_bytes(serialization.Encoding.DER, serialization.PublicFormat.SubjectPublicKeyInfo)
+    return int.from_bytes(hmac.digest(token.encode(), public, "sha256")[:19])
+
+
 class Authority:
     """The certificate and key, both PEM, that sign the certificates of one cluster's members."""
 
@@ -53,10 +75,11 @@ class Authority:
         self.cluster = str(organization.value)
 
     @classmethod
-    def create(cls, cluster: str) -> Authority:
-        """Generate the authority of a new cluster."""
+    def create(cls, cluster: str, token: str = "") -> Authority:
+        """Generate the authority of a new cluster, which also accepts a ``founding_token`` if one is given."""
         key, name = ec.generate_private_key(ec.SECP256R1()), _name(cluster, "authority")
-        return cls(_certify(name, key, name, key, datetime.now(UTC)), _pem(key))
+        serial = _serial(key.public_key(), token) if token else None
+        return cls(_certify(name, key, name, key, datetime.now(UTC), serial), _pem(key))
 
     @classmethod
     def load(cls, path: str) -> Authority:
@@ -77,6 +100,11 @@ class Authority:
         """The secret with which a machine joins, and by which it recognises the cluster."""
         secret = hmac.digest(self.key, f"join{self.salt}".encode(), "sha256")
         return f"memoradb-{fingerprint(self.certificate)}-{secret.hex()[:32]}"
+
+    def accepts(self, token: str) -> bool:
+        """Return whether a machine may join with a token. Changing the join token also ends the founding one."""
+        is_current = hmac.compare_digest(token.encode(), self.token.encode())
+        return is_current or (not self.salt and is_founded_with(self.certificate, token))
 
     def issue(self, member: int, now: datetime | None = None) -> bytes:
         """Return a new key and certificate for a member."""
@@ -118,11 +146,12 @@ def _certify(
     issuer: x509.Name,
     signer: ec.EllipticCurvePrivateKey,
     now: datetime,
+    serial: int | None = None,
 ) -> bytes:
-    is_authority = key is signer
+    is_authority, serial = key is signer, serial or x509.random_serial_number()
     until = now + (_AUTHORITY_LIFETIME if is_authority else LIFETIME)
     draft = (
-        x509.CertificateBuilder(issuer, name, key.public_key(), x509.random_serial_number(), now - SKEW, until)
+        x509.CertificateBuilder(issuer, name, key.public_key(), serial, now - SKEW, until)
         .add_extension(x509.BasicConstraints(ca=is_authority, path_length=None), critical=True)
         .add_extension(x509.SubjectKeyIdentifier.from_public_key(key.public_key()), critical=False)
         .add_extension(x509.AuthorityKeyIdentifier.from_issuer_public_key(signer.public_key()), critical=False)

@@ -11,7 +11,7 @@ Rules for page authors:
 - A page's ``python`` blocks share a namespace. Their output follows in a ``text`` block.
 - ``bash`` blocks run in a temporary directory. If a page uses a MemoraDB port, a server is started on its database.
   Blocks of only ``curl`` commands are sent with Python's HTTP client, and JSON responses are pretty-printed.
-- A page that runs ``cluster init`` starts its own servers, on ``MEMBER_PORTS``. Background jobs end with the page.
+- A page that names ``cluster init`` starts its own servers, on ``MEMBER_PORTS``. Background jobs end with the page.
 - In a result, ``...`` matches anything within a line.
 - ``<!-- not run: reason -->`` skips the next block. A test limits the number of skipped blocks.
 

@@ -97,11 +97,17 @@ def trust(data: str) -> None:
 @cluster.command("token")
 @store_option()
 @click.option("--new", is_flag=True, help="Replace it on all members first. This one must be running.")
-def join_token(data: str | None, new: bool) -> None:
+@click.option("--generate", is_flag=True, help="Print one for machines that will form a cluster with `serve --expect`.")
+def join_token(data: str | None, new: bool, generate: bool) -> None:
     """Print the join token, which gives full access to the cluster."""
-    from memoradb.server.peers.authority import Authority
+    from memoradb.server.peers.authority import Authority, founding_token
     from memoradb.sharing.store import directory
 
+    if generate:
+        if data or new:
+            raise click.UsageError("--generate takes no other option.")
+        _say(founding_token())
+        return
     data = directory(data, make=False)
     _check_member(data)
     if new:

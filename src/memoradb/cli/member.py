@@ -14,6 +14,8 @@ from msgspec.structs import replace
 
 from memoradb.cluster.management.admission import Application, take_seat
 from memoradb.cluster.management.bootstrap import format_offered
+from memoradb.cluster.management.forming import form
+from memoradb.cluster.management.status import working_voters
 from memoradb.cluster.member import RunningMember, open_member
 from memoradb.cluster.roster import Contact
 from memoradb.core.clock import SystemClock
@@ -41,7 +43,8 @@ def run_member(data: str, settings: Settings, config: ServerConfig) -> None:
         listener.close()  # report a busy port now, but keep no client waiting while joining
     join = tuple((values["join"] or "").replace(",", " ").split())
     application = Application(contact, join, settings.join_token(), values["listen"], values["advertise"])
-    seat = take_seat(data, application, lambda reason: click.echo(printable(reason), err=True))
+    is_founder = bool(values["expect"]) and form(data, application, values["expect"], _tell)
+    seat = take_seat(data, application, _tell)
     config, listeners = _listen(config, settings.sources)
     host = seat.public_address.rpartition(":")[0] if config.host in ("", "0.0.0.0", "::") else config.reachable_host
     contact = replace(
@@ -58,7 +61,7 @@ def run_member(data: str, settings: Settings, config: ServerConfig) -> None:
         click.echo("\n".join([title, f"  member {seat.number} of cluster {seat.cluster} at {contact.peer}", *lines]))
 
     with short_collections(SystemClock()), member.database as database:
-        asyncio.run(_serve(member, config, listeners, announce))
+        asyncio.run(_serve(member, config, listeners, announce, values["expect"] if is_founder else 0))
         if reason := member.operator.dismissal:
             write_identity(database.storage.vfs, data, database.storage.uuid, replace(seat, dismissal=reason))
             raise MembershipRefused(reason, reason="DISMISSED")
@@ -66,6 +69,10 @@ def run_member(data: str, settings: Settings, config: ServerConfig) -> None:
             raise MembershipRefused(reason, reason="TOO_OLD")
         if reason := database.storage.failure:
             raise StorageError(reason)
+
+
+def _tell(reason: str) -> None:
+    click.echo(printable(reason), err=True)
 
 
 def _listen(config: ServerConfig, sources: Mapping[str, str]) -> tuple[ServerConfig, list[socket]]:
@@ -84,13 +91,19 @@ def _listen(config: ServerConfig, sources: Mapping[str, str]) -> tuple[ServerCon
 
 
 async def _serve(
-    member: RunningMember, config: ServerConfig, listeners: Sequence[socket], announce: Callable[[], None]
+    member: RunningMember, config: ServerConfig, listeners: Sequence[socket], announce: Callable[[], None], voters: int
 ) -> None:
     stopped = stopping()
 
     def must_stop() -> bool:
         return bool(stopped.is_set() or member.operator.dismissal or member.operator.outdated)
 
+    if voters:  # a founder alone would acknowledge writes that only its own disk has
+        _tell(f"Founded the cluster. Serving begins when it has {voters} voters.")
+        while (
+            not must_stop() and working_voters(await asyncio.to_thread(member.operator.status, lambda: None)) < voters
+        ):
+            await asyncio.sleep(WATCH_SECONDS)
     if must_stop():
         return
     server = Server(member.database, config, listeners)

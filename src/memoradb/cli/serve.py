@@ -53,6 +53,8 @@ from .progress import load_sample, recovery_progress
 KEEPING_SECONDS: Final = 60.0
 """Interval at which each of several databases checks its lock file. The usual half second adds up to much work."""
 
+_OF_MEMBERS: Final = ("join", "expect", "join_token_file", "listen", "advertise")
+
 
 class LogFormatter(logging.Formatter):
     """Escapes control characters and indents continuation lines, so that quoted text cannot forge a record."""
@@ -80,7 +82,7 @@ def run_server(settings: Settings) -> None:
     handler = logging.StreamHandler()
     handler.setFormatter(LogFormatter("%(asctime)s %(levelname)s %(name)s: %(message)s"))
     logging.basicConfig(level=logging.WARNING, handlers=[handler])
-    if any(map(settings.values.get, ("join", "join_token_file", "listen", "advertise"))) or read_seat(RealVfs(), data):
+    if any(map(settings.values.get, _OF_MEMBERS)) or read_seat(RealVfs(), data):
         from .member import run_member
 
         run_member(data, settings, config)
@@ -103,7 +105,7 @@ def run_server(settings: Settings) -> None:
 
 def _system_in(folder: str, settings: Settings) -> str:
     """Return the directory of the database ``system``, or raise if ``--databases`` does not fit the other settings."""
-    excluded = ["sample", "workers", "backup", "restore_directory", "join", "join_token_file", "listen", "advertise"]
+    excluded = ["sample", "workers", "backup", "restore_directory", *_OF_MEMBERS]
     excluded += (
         [] if settings.sources["data"].startswith("environment") else ["data"]
     )  # that names the user's own store
