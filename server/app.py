@@ -12,7 +12,7 @@ import threading
 from collections.abc import Callable, Coroutine, Iterator, Sequence
 from functools import partial
 from importlib import import_module
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 from tornado.web import Application
 
@@ -58,6 +58,10 @@ from .mcp.http import McpHandler
 from .scheduler import QUICK_SWITCHES
 from .transport.tls import TlsListener, certificate_of, listen
 from .wire.listener import WireConnection, wire_refusal
+
+if TYPE_CHECKING:
+    from .fleet.fleet import Fleet
+    from .fleet.members import Members
 
 BACKLOG: Final = 128
 
@@ -189,10 +193,18 @@ class Server:
         self._background: list[asyncio.Task[Any]] = []
         self._sockets = list(listeners)
         self._backup = contextlib.AsyncExitStack()
+        self._fleet: Fleet | None = None
 
     def add_databases(self, store: DatabaseStore, open_max: int) -> None:
         """Before ``start``, make the database the ``system`` of those in a store. See ``Databases``."""
         offer_statements(self.endpoint, Databases(self.endpoint, store, open_max))
+
+    def join_fleet(self, members: Members) -> None:
+        """After ``add_databases`` with those of an object store, share them with other servers."""
+        from .fleet.fleet import Fleet
+
+        self.endpoint.application = make_application(self.endpoint)
+        self._fleet = Fleet(self.endpoint, members, self._connections)
 
     async def start(self) -> None:
         """Start listening on every non-zero port.
@@ -218,7 +230,11 @@ class Server:
             self._listen(make_application(self.endpoint), next(sockets))
         if config.wire_port:
             wire = partial(WireConnection, self.endpoint, self._connections)
-            self._accepting.append(await listen(next(sockets), wire, self._certificate, wire_refusal))
+            context = self._certificate and self._certificate.context
+            self._accepting.append(await listen(next(sockets), wire, context, wire_refusal))
+        if self._fleet is not None:
+            self._accepting.append(await self._fleet.listen())
+            self._in_background(self._fleet.follow_catalogue())
         if self.endpoint.core.make_route is not None:
             from .cluster.forwarded import accept_links
 
@@ -240,7 +256,7 @@ class Server:
         if self._certificate is None:
             http.add_socket(listener)
         else:
-            self._accepting.append(TlsListener(listener, self._certificate, http.secure, refusal))
+            self._accepting.append(TlsListener(listener, self._certificate.context, http.secure, refusal))
 
     async def _start_backup(self) -> None:
         database = self.core.database

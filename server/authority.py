@@ -18,7 +18,7 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple, TypeAlias, TypeVar
 import msgspec
 from msgspec import Struct
 
-from memoradb.core.errors import AuthenticationError
+from memoradb.core.errors import AuthenticationError, DatabaseClosed
 from memoradb.core.values import Value
 from memoradb.memql.administration.catalogue import ALL_RIGHTS, Catalogue, Rights, Token, User, refused
 from memoradb.memql.administration.secrets import is_password, token_hash
@@ -113,6 +113,8 @@ class Authority:
 
             self._provider = Provider(config, self._clock)
         self._required = self._provider is not None
+        self.trusted_until_ns: int | None = None
+        """If the catalogue is a copy, the time after which it is too old to admit a client."""
         self._notes: Mapping[str, Value] = {}
         self._catalogue = Catalogue({})
         self._rights: dict[tuple[Identity, str], Rights] = {}
@@ -135,6 +137,11 @@ class Authority:
         if not (self._required or self._is_local):
             self._required = self._tokens.required or bool(self.catalogue.users)
         return self._required
+
+    @property
+    def is_trusted(self) -> bool:
+        """Whether the catalogue is recent enough."""
+        return self.trusted_until_ns is None or self._clock.monotonic_ns() < self.trusted_until_ns
 
     @property
     def has_limits(self) -> bool:
@@ -189,6 +196,9 @@ class Authority:
 
     def identify(self, secret: Secret) -> Identity | None:
         """Return who a secret stands for now, or None if none is required. Raise ``AuthenticationError``."""
+        if not self.is_trusted:
+            hint = "The request had no effect. Ask another server; this one's log says why."
+            raise DatabaseClosed("This server cannot read the users and tokens from the store.", hint=hint)
         if not self.required:
             return None
         found = None

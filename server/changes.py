@@ -4,10 +4,12 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable
-from typing import Final, NamedTuple
+from typing import Any, Final, NamedTuple
+
+from msgspec import structs
 
 from memoradb.core.spaces import Spaces
-from memoradb.memql.changes import CommittedChanges, check_after, committed_changes
+from memoradb.memql.changes import Change, CommittedChanges, check_after, committed_changes
 from memoradb.storage.engine import Engine
 
 COMMITS: Final = 100
@@ -27,6 +29,17 @@ class Page(NamedTuple):
     next: int
     """The position after which the next page begins."""
     newest: int
+
+    def to_values(self) -> list[Any]:
+        """Return the page as values that another server can read."""
+        commits = (structs.asdict(one) | {"changes": [*map(Change.to_dict, one.changes)]} for one in self.commits)
+        return [self.next, self.newest, *commits]
+
+    @staticmethod
+    def from_values(values: list[Any]) -> Page:
+        """Rebuild a page from ``to_values``."""
+        commits = [one | {"changes": tuple(Change(**change) for change in one["changes"])} for one in values[2:]]
+        return Page([CommittedChanges(**fields) for fields in commits], *values[:2])
 
 
 async def wait_for_changes(storage: Engine, after: int, wait_ms: int, is_gone: Callable[[], bool]) -> None:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from functools import partial
+from typing import cast
 
 from memoradb.core.caller import Action
 from memoradb.core.errors import ConfigurationError
@@ -12,30 +13,39 @@ from memoradb.memql.syntax.administration import Command
 
 from .databases import SYSTEM, Databases, not_found
 from .endpoint import Endpoint
+from .options import DEFAULT_OPTIONS
 from .request import Request
-from .session import Session
+from .session import Session, at_owner
 
 
 def offer_statements(system: Endpoint, databases: Databases) -> None:
     """Let the sessions of all databases run the statements."""
-    change = partial(_change, databases)
     system.statements.update(
-        create_database=change, drop_database=change, show_databases=partial(_show, system, databases)
+        create_database=_change, drop_database=_change, show_databases=partial(_show, system, databases)
     )
 
 
-async def _change(databases: Databases, session: Session, command: Command, request: Request) -> StatementResult:
+async def _change(session: Session, command: Command, request: Request) -> StatementResult:
     session.authorize(Action.ADMINISTER, request)
     if request.transaction is not None or request.as_of is not None:
         raise ConfigurationError("A database is created or dropped outside transactions, and without AS OF.")
     name = command.fields["name"]
+    options = session.options if request.options is DEFAULT_OPTIONS else request.options
+    (has_changed,) = await session.ask_owner(_apply, command.kind, name, options=options, writes=True, about=name)
     if command.kind == "drop_database":
-        if not await databases.drop(name) and "if_exists" not in command.fields:
+        if not has_changed and "if_exists" not in command.fields:
             raise not_found(name)
-    elif not await databases.create(name) and "if_not_exists" not in command.fields:
+    elif not has_changed and "if_not_exists" not in command.fields:
         code = "Neo.ClientError.Database.ExistingDatabaseFound"
         raise ConfigurationError(f"The database `{name}` exists.", hint="Add IF NOT EXISTS to accept that.", code=code)
     return table(command)
+
+
+@at_owner
+async def _apply(session: Session, kind: str, name: str) -> list[bool]:
+    databases = cast(Databases, session.server.databases)
+    has_changed = await (databases.drop(name) if kind == "drop_database" else databases.create(name))
+    return [has_changed or session.options.repeated]  # an earlier attempt may have done it
 
 
 async def _show(

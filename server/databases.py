@@ -132,6 +132,8 @@ class Databases:
         self._open: dict[str, _Open] = {}
         """The least recently used come first."""
         self._changing: dict[str, asyncio.Task[Any]] = {}
+        self.owns: Callable[[str], bool] = lambda name: True
+        """Whether a database is this server's. In a fleet, those of the others are refused."""
         self._places = 0
         """The databases that are opening, open or closing."""
         self._opened = 0
@@ -201,6 +203,15 @@ class Databases:
         """Begin to close a database if it is open, like ``Endpoint.drain``. The next request opens it again."""
         return self._evict(name, grace_seconds) if name in self._open else None
 
+    def hand_over_disowned(self) -> None:
+        """Begin to close the databases that this server no longer ``owns``."""
+        for name in list(self._open):
+            self._check_owned(name)
+
+    def _check_owned(self, name: str) -> None:
+        if name not in self._changing and not self.owns(name):
+            self.hand_over(name, self._system.config.grace_seconds)
+
     async def close(self, grace_seconds: float) -> None:
         """Close all databases like ``Endpoint.drain``. The system's endpoint must be draining."""
         await asyncio.gather(*(found.endpoint.drain(grace_seconds) for found in list(self._open.values())))
@@ -218,12 +229,16 @@ class Databases:
             await asyncio.wait([task])
             if shares_failure and isinstance(error := task.exception(), TargetUnavailable):
                 raise error  # or each waiting request would try the store in turn
+        if not self.owns(name):
+            hint = "The request had no effect. Send it again later."
+            raise DatabaseClosed(f"The servers disagree about which of them owns `{name}`.", hint=hint)
 
     def _change(self, name: str, work: Coroutine[Any, Any, T]) -> asyncio.Task[T]:
         """Start work that ends even if the request that needs it is cancelled."""
 
         def ended(task: asyncio.Task[T]) -> None:
             del self._changing[name]
+            self._check_owned(name)  # the ring may have changed while it opened
             if not task.cancelled():
                 task.exception()  # the request may be gone
 

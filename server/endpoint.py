@@ -15,7 +15,7 @@ from .authority import Authority
 from .config import ServerConfig
 from .core import core_of
 from .local_route import LocalRoute
-from .request import Request, Route
+from .request import OwnerRoute, Request, Route
 from .statement_log import StatementLog
 from .window_key import read_key
 from .workers import Workers
@@ -49,6 +49,10 @@ class Endpoint:
         """By kind, what runs the statements about databases for a ``Session``."""
         self.databases: Databases | None = system.databases if system else None
         """All databases of the server, if it has several."""
+        self.route_to: Callable[[str, bool], OwnerRoute] | None = None
+        """In a fleet, returns the route to a database's owner. The flag says whether that should open it."""
+        self.application: Any = None
+        """In a fleet, the HTTP routes for the requests that other servers relay."""
         self.readers = None
         if self.config.workers:
             from .readers.pool import ReaderPool

@@ -149,7 +149,7 @@ async def forward(
     waiting: _Waiting = {}
     refusals = [refuse for refuse, port in zip((refusal, wire_refusal, refusal), upstream.ports, strict=True) if port]
     forwarding = [
-        await listen(listener, _to(port, refuse, waiting), certificate, refuse)
+        await listen(listener, _to(port, refuse, waiting), certificate and certificate.context, refuse)
         for listener, port, refuse in zip(listeners, filter(None, upstream.ports), refusals, strict=True)
     ]
     announce(upstream.contents)

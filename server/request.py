@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Hashable, Mapping
+from collections.abc import Callable, Hashable, Mapping, Sequence
 from typing import Any, Protocol, TypeVar
 
 from msgspec import Struct, structs
@@ -95,3 +95,13 @@ class Route(Protocol):
     def metrics(self) -> Mapping[str, float]: ...
 
     def close(self) -> None: ...
+
+
+class OwnerRoute(Route, Protocol):
+    """The route to the server of a fleet that owns a database."""
+
+    async def call(
+        self, caller: Caller, name: str, arguments: Sequence[Any], options: RequestOptions, task: Task, writes: bool
+    ) -> list[Any]:
+        """Run a function that is marked ``at_owner``. If it ``writes``, all attempts have one idempotency key."""
+        ...

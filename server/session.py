@@ -5,6 +5,9 @@ A session authenticates its ``Caller``, admits each ``Request``, gives it a time
 
 On a server with several databases, a session begins at the endpoint of ``system``, where it can only administer. The
 protocol calls ``enter`` before each request and ``leave`` after it, so an idle connection keeps no database open.
+
+In a fleet, ``enter`` only chooses the route to the database's owner, where a second session serves the same caller.
+What needs more of the database than statements is a function marked ``at_owner``.
 """
 
 from __future__ import annotations
@@ -13,8 +16,9 @@ import asyncio
 import copy
 import re
 from collections.abc import Awaitable, Callable, Hashable, Mapping
+from contextlib import suppress
 from functools import partial
-from typing import TYPE_CHECKING, Any, Final, TypeVar
+from typing import TYPE_CHECKING, Any, Final, TypeVar, cast
 
 from msgspec import structs
 
@@ -49,7 +53,7 @@ from .endpoint import POLL_SECONDS, Endpoint
 from .metrics import Metrics, collect
 from .options import DEFAULT_OPTIONS, RequestOptions, ServerStatus, check_options, restricted
 from .recalling import names_databases, recall_in_each
-from .request import Request
+from .request import OwnerRoute, Request
 from .scheduler import DECODING_NS, LONG_NS, Task
 from .tokens import UNNAMED
 from .transactions import Owner
@@ -64,6 +68,17 @@ NAME_MAX: Final = 256
 
 WINDOW: Final = "window"
 """The protocol of the window, and its principal unless the person has a named token."""
+
+OwnerFunction = Callable[..., Awaitable[list[Any]]]
+"""Takes a session and MemQL values, and returns such values."""
+
+AT_OWNER: Final[dict[str, OwnerFunction]] = {}
+
+
+def at_owner(function: OwnerFunction) -> OwnerFunction:
+    """Let ``Session.ask_owner`` run a function. Its name is part of the protocol between a fleet's servers."""
+    AT_OWNER[function.__name__] = function
+    return function
 
 
 class Session:
@@ -97,7 +112,7 @@ class Session:
             is_model: whether a language model makes the requests.
             import_directory: a local process's directory for LOAD CSV. Clients of a server get the server's.
             options: the headers of an HTTP request, which hold for all that its session does.
-            forwarded: a caller that another member has authenticated. That member sets its time limits.
+            forwarded: a caller that another server has authenticated. For a connection, that sets the time limits.
             needs_access: whether to refuse at once a client that may not use the database. If not, each request does.
             database: the database that the client names. The default is its home, if it has one.
 
@@ -127,6 +142,7 @@ class Session:
             hint = "Name none, or start the server with --databases."
             raise DatabaseNotFound(f"This server has one database, and no `{database[:100]}`.", hint=hint)
         self.database_name = database or (endpoint.databases and identity and identity.home) or endpoint.name
+        self._opens_system = bool(forwarded and database)
         self.absence: MemoraDBError | None = None
         """Why ``enter`` could not open the database."""
         self._limit_to(endpoint.authority.rights(identity, self.database_name))
@@ -141,7 +157,7 @@ class Session:
         self._was_decoding_long = False
         self._tasks: set[Task] = set()
         # A joined ``Database`` behaves like an embedded one, which has no time limit.
-        is_unlimited = forwarded or (endpoint.is_local and is_connection)
+        is_unlimited = is_connection and (forwarded or endpoint.is_local)
         self._limit_ms = None if is_unlimited else endpoint.config.query_timeout_ms
 
     def close(self) -> None:
@@ -162,14 +178,19 @@ class Session:
         """Open the session's database if it has access. A failure is raised only by requests that need the database."""
         if (databases := self._endpoint.databases) is None:
             return
-        self._authenticate()
-        endpoint, self.absence = self._endpoint.system, None
-        if self.database_name != SYSTEM and self._rights.refusal is None:
+        if not self.caller.is_forwarded:
+            self._authenticate()
+        endpoint, route, self.absence = self._endpoint.system, None, None
+        if (self.database_name != SYSTEM or self._opens_system) and self._rights.refusal is None:
             try:
-                endpoint = await databases.acquire(self.database_name, self)
+                if endpoint.route_to is None or self.caller.is_forwarded:
+                    endpoint = await databases.acquire(self.database_name, self)
+                else:
+                    route = endpoint.route_to(self.database_name, True)
             except MemoraDBError as error:
                 self.absence = error.with_traceback(None)
         self._bind(endpoint)
+        self._route = route or self._route
         if self.is_closed:
             self.leave()
 
@@ -183,7 +204,37 @@ class Session:
     @property
     def has_database(self) -> bool:
         """Whether there is a graph that it can ask for."""
-        return self._endpoint.name != SYSTEM
+        return self._endpoint.name != SYSTEM or self._endpoint is not self.server or self.is_forwarding
+
+    @property
+    def is_forwarding(self) -> bool:
+        """Whether its requests go to the database's owner in a fleet."""
+        return self._route is not self._endpoint.route
+
+    @property
+    def server(self) -> Endpoint:
+        """The endpoint at which the client came in."""
+        return self._endpoint.system
+
+    async def ask_owner(
+        self,
+        function: OwnerFunction,
+        *arguments: Any,
+        options: RequestOptions | None = None,
+        writes: bool = False,
+        about: str | None = None,
+    ) -> list[Any]:
+        """Run a function where the database is open, with a session of this caller. It may run more than once.
+
+        With ``about``, it runs at the owner of that database instead, which does not open it.
+        """
+        if (route_to := self._endpoint.route_to) is None or self.caller.is_forwarded:
+            return await function(self, *arguments)
+        self._admit(needs_access=about is None)
+        route = cast(OwnerRoute, self._route) if about is None else route_to(about, False)
+        options, task = check_options(options or self.options), self.task(is_capped=False)
+        work = route.call(self._within(options), function.__name__, arguments, options, task, writes)
+        return await self._awaited(task, work)
 
     @property
     def database(self) -> Database:
@@ -192,7 +243,7 @@ class Session:
 
     def status(self) -> ServerStatus:
         """Return what an answer says about the server and the session's database."""
-        return self._route.status() if self.has_database else ServerStatus(0)
+        return self._route.status() if self.has_database or self._endpoint.route_to else ServerStatus(0)
 
     def _check_database(self) -> None:
         self._check_access()
@@ -209,6 +260,12 @@ class Session:
             return await self._dispatch(request, present, task, may_use=False)
         if self.caller.is_model or request.transaction is not None:
             raise ConfigurationError(f"A {'model' if self.caller.is_model else 'transaction'} stays in its database.")
+        if self.caller.is_forwarded:  # only its rights in this database are known here
+            raise ConfigurationError("This request stays in its database.")
+        if self._endpoint.route_to is not None:  # the client's positions are in the log of its own database
+            options = self.options if request.options is DEFAULT_OPTIONS else request.options
+            after = None if options.after is None else 0
+            request = structs.replace(request, options=structs.replace(options, bookmark=0, after=after))
         other = copy.copy(self)
         other.database_name = name
         other._bind(self._endpoint.system)
@@ -250,7 +307,7 @@ class Session:
         self._rights = rights
         self.caller = self._unlimited if rights is ALL_RIGHTS else rights.on(self._unlimited)
         token = self.identity and (self.identity.key, self.identity.token, rights)
-        self._owner = Owner(self._endpoint.system, token, self._connection)
+        self._owner = Owner(self._endpoint.system, (token, self.database_name), self._connection)
 
     def _check_access(self) -> None:
         if self._rights.refusal is not None:
@@ -322,6 +379,8 @@ class Session:
         except Cancelled:
             if endpoint.is_dropped:
                 raise _dropped(endpoint.name) from None
+            if endpoint.is_stopped and self.caller.is_forwarded and self.server.route_to:  # the next owner will run it
+                raise DatabaseClosed(f"The database `{endpoint.name}` is moving to another server.") from None
             raise
         finally:
             self._tasks.discard(task)
@@ -368,6 +427,8 @@ class Session:
         return result
 
     async def _run(self, request: Request, present: Callable[[StatementResult], T], task: Task) -> T:
+        if self.is_forwarding:  # the owner counts and logs it
+            return await self._awaited(task, self._route.run(self._within(request.options), request, task, present))
         started, rows = self._engine.clock.monotonic_ns(), None
 
         def counted(result: StatementResult) -> T:
@@ -406,8 +467,12 @@ class Session:
                 database=self.database_name,
             )
 
-    def record_question(self, operation: str, inputs: Mapping[str, Any], reply: str) -> None:
+    async def record_question(self, operation: str, inputs: Mapping[str, Any], reply: str) -> None:
         """Record an assistant's read that is not a memory operation; those record themselves."""
+        if self.is_forwarding:
+            with suppress(MemoraDBError):  # the read has succeeded
+                await self.ask_owner(_record_question, operation, dict(inputs), reply)
+            return
         asked = Asked(self._engine.clock.now_ns() // 1_000, self.caller.name, operation, inputs, reply=reply)
         asked.spaces = (self.spaces or Spaces()).read
         self._core.database.question_log.add(asked)
@@ -455,6 +520,9 @@ class Session:
 
     async def outcome(self, request_id: str) -> Answered | None:
         """Wait until a request is no longer under way, and return its commit if it has one."""
+        if self.is_forwarding:
+            found = await self.ask_owner(_outcome, request_id)
+            return Answered(*found) if found else None
         self._admit(continues=True)
         if self.caller.is_restricted:
             authorize(self.caller, Action.SEE_OTHERS)
@@ -467,6 +535,9 @@ class Session:
         self, after: int, limit: int, wait_ms: int, present: Callable[[Page], T], options: RequestOptions | None = None
     ) -> T:
         """Wait up to ``wait_ms`` for a commit after a log position, and return ``present`` of the page there."""
+        if self.is_forwarding:
+            values = await self.ask_owner(_changes, after, limit, wait_ms, options=options)
+            return await self.call(lambda: present(Page.from_values(values)))
         self._admit()
         storage, task = self._engine.storage, self.task()
         await self._awaited(task, self._route.freshen(check_options(options or self.options), task, after))
@@ -478,6 +549,7 @@ class Session:
     def snapshot(self) -> GraphView:
         """Return a read-only view of the latest committed state."""
         self._check_database()
+        assert not self.is_forwarding, "only the owner has the database"
         return self._engine.storage.snapshot(self._within(self.options).spaces)
 
     def latest(self) -> tuple[int, int]:
@@ -553,6 +625,24 @@ class Access(HasMemory):
     def snapshot(self) -> GraphView:
         """Return a read-only view of the latest committed state."""
         return self.session.snapshot()
+
+
+@at_owner
+async def _record_question(session: Session, operation: str, inputs: Mapping[str, Any], reply: str) -> list[Any]:
+    session.snapshot()  # raises if the database is not here
+    await session.record_question(operation, inputs, reply)
+    return []
+
+
+@at_owner
+async def _outcome(session: Session, request_id: str) -> list[Any]:
+    found = await session.outcome(request_id)
+    return [*structs.astuple(found)] if found else []
+
+
+@at_owner
+async def _changes(session: Session, after: int, limit: int, wait_ms: int) -> list[Any]:
+    return await session.changes(after, limit, wait_ms, Page.to_values)
 
 
 def _dropped(name: str) -> DatabaseNotFound:

@@ -42,7 +42,8 @@ async def identified(caller: Caller, request: Request, task: Task, workers: Work
         if request.options.after is None and not isinstance(given, int):  # our clients never reuse a key
             id += _fingerprint(given) if is_light(given) else await workers.run(task, partial(_fingerprint, given))
         origin = structs.replace(origin, request=id)
-    elif caller.token and caller.is_restricted:  # it could name the request of a caller who sees more
+    elif caller.token and caller.is_restricted and not caller.is_forwarded:
+        # It could name the request of a caller who sees more.
         origin = structs.replace(origin, request=_hashed(caller.token, origin.request))
     task.request = origin.request
     return origin

@@ -66,6 +66,10 @@ class Client(msgspec.Struct, frozen=True, array_like=True):
     is_remote: bool
     lacks: int = 0
     """The value of ``Caller.lacks``."""
+    database: str = ""
+    """In a fleet, the database to open for the request."""
+    caller: bytes = b""
+    """In a fleet, the whole ``Caller`` as MessagePack."""
 
 
 class Run(msgspec.Struct, tag=True):
@@ -139,11 +143,16 @@ class Changes(msgspec.Struct, tag=True):
 
 
 class Call(msgspec.Struct, tag=True):
-    """Start work that is no statement, for a local process; answered by ``Done`` with its result as the summary."""
+    """Start work that is no statement, for a local process; answered by ``Done`` with its result as the summary.
+
+    Between the servers of a fleet, it runs a function that is marked ``at_owner``, and is answered by rows.
+    """
 
     id: int
     name: str
     arguments: dict[str, Any] = {}
+    terms: RequestOptions | msgspec.UnsetType = msgspec.UNSET
+    client: Client | msgspec.UnsetType = msgspec.UNSET
 
 
 class Progress(msgspec.Struct, tag=True):

@@ -25,6 +25,7 @@ class MetricsHandler(Handler):
     """GET /api/v1/metrics: JSON, or Prometheus text if the ``Accept`` header requests it."""
 
     needs_access = False  # a token may be limited to the metrics
+    needs_engine = True
 
     async def get(self) -> None:
         metrics = await self.session.metrics()
@@ -37,7 +38,7 @@ class MetricsHandler(Handler):
 class SnapshotHandler(Handler):
     """POST /api/v1/snapshot: write a checkpoint now."""
 
-    success = 201
+    success, needs_engine = 201, True
 
     async def post(self) -> None:
         position, durable = await self.session.checkpoint()

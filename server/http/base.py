@@ -14,14 +14,17 @@ from tornado.web import Application, HTTPError
 
 from memoradb.core.errors import ArgumentError, MemoraDBError, RemoteProtocolError
 
+from ..attempts import REFUSALS, is_in_doubt
 from ..authority import Secret, credential
 from ..endpoint import Endpoint
 from ..formats.http_values import JSON
 from ..options import HEADERS, RequestOptions, from_headers, to_headers
 from ..session import Session
 from ..transport.browsers import check_local
+from ..transport.traffic import Payload
 from .body import BodyHandler
 from .errors import problem, status_of, title_of
+from .relay import Relayed, relay
 
 T = TypeVar("T")
 
@@ -31,6 +34,7 @@ DIGITS_MAX: Final = 19
 """Digits of the largest 64-bit integer."""
 
 _OPTIONS: Final = frozenset(HEADERS.values())
+_RELAYED: Final = frozenset(("Host", "Accept", "Content-Type"))
 _PREFIX: Final = re.compile(r"/db/([^/]+)")
 _RULED_OUT: Final = re.compile(r";\s*q=0(\.0*)?\s*(;|$)")
 
@@ -58,6 +62,8 @@ class Handler(BodyHandler):
     """Whether every request here needs access to the database."""
     administers = False
     """Whether a request may concern other databases than the session's, which then need not exist."""
+    needs_engine = False
+    """Whether it uses more of the database than statements. In a fleet, the whole request then goes to the owner."""
     is_background = False
     """Whether long statements go on while this connection is read and written."""
 
@@ -88,6 +94,9 @@ class Handler(BodyHandler):
 
     def prepare(self) -> Awaitable[None] | None:
         self._stream.is_background = self.is_background
+        if isinstance(self.request.connection, Relayed):
+            self.session = self.request.connection.session
+            return self.admit()
         self.secret = credential(self.request.headers.get("Authorization", ""))
         return self._login() if self.endpoint.authority.is_slow(self.secret) else self._prepare()
 
@@ -140,7 +149,21 @@ class Handler(BodyHandler):
         except MemoraDBError as error:
             self.refuse(error, None)
         else:
+            if self.needs_engine and self.session.is_forwarding:
+                setattr(self, str(self.request.method).lower(), self._relay)
             self.admit()
+
+    async def _relay(self, *_: str) -> None:
+        request = self.request
+        method = "GET" if request.method == "HEAD" else request.method
+        headers = [pair for pair in request.headers.get_all() if pair[0] in _RELAYED]
+        status, fields, *pieces = await self.session.ask_owner(
+            relay, request.protocol, method, request.uri, headers, self.upload().take(), writes=method != "GET"
+        )
+        for name, value in fields:
+            if name not in ("Content-Length", "Etag"):
+                self.set_header(name, value)
+        await self.send(Payload(pieces, is_owed=True), self._headers["Content-Type"], status)
 
     def on_finish(self) -> None:
         super().on_finish()
@@ -237,6 +260,8 @@ class Handler(BodyHandler):
 
     def fail(self, error: MemoraDBError, status: int | None = None) -> None:
         """Send a problem document."""
+        if isinstance(self.request.connection, Relayed) and (isinstance(error, REFUSALS) or is_in_doubt(error)):
+            self.request.connection.error = error
         status = status or status_of(error)
         self.set_status(status, title_of(status))
         self.set_header("Content-Type", "application/problem+json")

@@ -49,6 +49,11 @@ class Script(msgspec.Struct):
 class ConsoleHandler(WindowHandler):
     """POST ``api/console/ACTION``. Closing the connection cancels the running statement."""
 
+    def authenticate(self) -> None:
+        super().authenticate()
+        # A script may use other databases or administer, for which the owner of this one lacks the caller's rights.
+        self.needs_engine = self.path_args[0] in ("complete", "schema", "diagram")
+
     async def post(self, action: str) -> None:
         try:
             request = msgspec.convert(await self.body(), Script)

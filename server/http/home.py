@@ -14,7 +14,7 @@ from memoradb.core.version import __version__
 
 from ..session import Access
 from .base import Handler
-from .window import sign_in
+from .window import opens, sign_in
 
 NAMES_MAX: Final = 12
 """Labels and relationship types that the page lists, the most frequent first."""
@@ -26,6 +26,8 @@ class HomeHandler(Handler):
     media_type = "text/html"
 
     def authenticate(self) -> None:
+        # A browser signs in at the server that it has reached.
+        self.needs_engine = not opens(self.endpoint, self.get_query_argument("token", ""))
         with suppress(AuthenticationError):
             super().authenticate()
 
@@ -42,7 +44,7 @@ class HomeHandler(Handler):
 class SchemaHandler(Handler):
     """GET /api/v1/schema: the text of ``db.schema.outline``."""
 
-    media_type = "text/plain"
+    media_type, needs_engine = "text/plain", True
 
     async def get(self) -> None:
         lines = await self.session.perform(lambda access: access.execute("CALL db.schema.outline()").column("line"))

@@ -16,6 +16,8 @@ from .base import DIGITS_MAX, Handler
 class ItemHandler(Handler):
     """Base class of the simple API's handlers."""
 
+    needs_engine = True
+
     async def perform(self, work: Callable[[Items], object]) -> None:
         """Run ``work`` in the request's session, and send its result as JSON."""
         await self.send_json(await self.session.perform(lambda access: work(Items(access))))

@@ -54,7 +54,7 @@ SPREAD_SECONDS: Final = 0.1
 
 def sign_in(handler: Handler, secret: str) -> bool:
     """If ``secret`` opens the window, answer with its cookie and a redirection. Return whether it does."""
-    if not _opens(handler.endpoint, secret):
+    if not opens(handler.endpoint, secret):
         return False
     path = f"{handler.prefix}/window/{hmac.digest(secret.encode(), b'place', 'sha256')[:8].hex()}/"
     # The cookie holds a token. With TLS, the browser must never send it unencrypted.
@@ -65,7 +65,7 @@ def sign_in(handler: Handler, secret: str) -> bool:
     return True
 
 
-def _opens(endpoint: Endpoint, secret: str) -> bool:
+def opens(endpoint: Endpoint, secret: str) -> bool:
     """Return whether ``secret`` is one of the server's tokens or, if it has none, the store's window key."""
     if endpoint.authority.required:
         try:
@@ -79,7 +79,7 @@ def _opens(endpoint: Endpoint, secret: str) -> bool:
 class WindowHandler(Handler):
     """Admits requests that come from the window's own page and carry its cookie."""
 
-    is_background = True
+    is_background = needs_engine = True
 
     def set_default_headers(self) -> None:
         self.set_header("Content-Security-Policy", POLICY)
@@ -97,7 +97,7 @@ class WindowHandler(Handler):
 
     def authenticate(self) -> None:
         secret = unquote(self.get_cookie(COOKIE) or "")
-        if not _opens(self.endpoint, secret):
+        if not opens(self.endpoint, secret):
             raise AuthenticationError("This browser is not signed in.", hint="Open the link from `memoradb window`.")
         address, options = self.request.remote_ip or "", self.request_options()
         self.session = Session(

@@ -118,8 +118,8 @@ class Handlers:
             return types.CallToolResult(content=[types.TextContent(text=error_text(error))], is_error=True)
         text, structured = both_forms(answer)
         if tool is QUERY:
-            session.record_question("query", arguments, text)
-        status = (await self._endpoint()).route.status()
+            await session.record_question("query", arguments, text)
+        status = session.status()
         meta = {"memoradb/bookmark": status.bookmark} if status.member else None
         return types.CallToolResult(content=[types.TextContent(text=text)], structured_content=structured, _meta=meta)
 
@@ -179,7 +179,7 @@ class Handlers:
         except MemoraDBError as error:
             code = types.INVALID_PARAMS if isinstance(error, EntityNotFound) else types.INTERNAL_ERROR
             raise MCPError(code, error_text(error), {"uri": params.uri}) from error
-        session.record_question("resource", {"uri": params.uri}, text)
+        await session.record_question("resource", {"uri": params.uri}, text)
         return resource_result(params.uri, text)
 
 

@@ -44,11 +44,11 @@ class AssistantHandler(Handler):
             text = await context_text(session, step.arguments, place)
         elif kind == "resource":
             text = await read_resource(session, step.name)
-            session.record_question("resource", {"uri": step.name}, text)
+            await session.record_question("resource", {"uri": step.name}, text)
         else:
             offered = tools_of(Client(step.tools, self.endpoint.config.mcp_read_only))
             tool = find({one.name: one for one in (*offered, REMIND)}, step.name)
             text, structured = both_forms(await call(session, tool, step.arguments, place, Origin()))
             if tool is QUERY:
-                session.record_question("query", step.arguments, text)
+                await session.record_question("query", step.arguments, text)
         await self.send_json({"text": text, "structured": structured})

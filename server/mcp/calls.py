@@ -25,7 +25,7 @@ from memoradb.memql.syntax.suggest import did_you_mean
 
 from ..options import DEFAULT_OPTIONS
 from ..request import Request
-from ..session import Session
+from ..session import Session, at_owner
 from .catalogue import QUERY, REMIND, SKIP, Tool
 from .core_tools import brief
 from .replies import first_part, model_value, shortened
@@ -67,15 +67,20 @@ async def call(
         text = await reminder(session, remind, {**arguments, **_here(remind, place), "brief": True}, REMINDER_MS)
         return {"hookSpecificOutput": {"hookEventName": "UserPromptSubmit", "additionalContext": text}} if text else {}
     if tool is QUERY:
-        guard(session)
+        await guard(session)
     work = _operation(tool, arguments, place) if tool.operation else _query(arguments)
     return await perform(session, work, tool.writes, origin, is_retry)
 
 
-def guard(session: Session) -> None:
+async def guard(session: Session) -> None:
     """Keep a model from withheld memories in the raw graph. Operations need them, to refuse a hidden text again."""
-    if needs_guard(session.snapshot()):
+    if await session.ask_owner(_needs_guard) == [True]:
         session.hide_withheld()
+
+
+@at_owner
+async def _needs_guard(session: Session) -> list[bool]:
+    return [needs_guard(session.snapshot())]
 
 
 async def perform(session: Session, work: Work, writes: bool, origin: Origin, is_retry: bool) -> dict[str, Any]:

@@ -13,7 +13,7 @@ from memoradb.memql.syntax.print_expressions import print_map_key, print_propert
 from memoradb.storage.view import Element, GraphView, IndexDefinition, IndexKind
 
 from ..request import Request
-from ..session import Session
+from ..session import Session, at_owner
 from .calls import guard, integer
 from .replies import first_part, json_text, model_value, shortened
 
@@ -30,9 +30,18 @@ async def read_resource(session: Session, uri: str) -> str:
         EntityNotFound: there is no resource at ``uri``.
         MemoraDBError: a query parameter is invalid.
     """
+    return (await session.ask_owner(_resource, uri))[0]
+
+
+@at_owner
+async def _resource(session: Session, uri: str) -> list[str]:
+    return [await _text(session, uri)]
+
+
+async def _text(session: Session, uri: str) -> str:
     address = urlsplit(uri)
     if address.netloc != "memories":
-        guard(session)
+        await guard(session)
     given = dict(parse_qsl(address.query))
     start = integer(given, "offset")
     match address.netloc, unquote(address.path.strip("/")):

@@ -91,12 +91,12 @@ class TlsListener:
     def __init__(
         self,
         listener: socket.socket,
-        certificate: Certificate,
+        context: Callable[[], ssl.SSLContext],
         secure: Secure,
         encode: Callable[[MemoraDBError], bytes],
     ) -> None:
         """``encode`` writes an error in the port's protocol."""
-        self._certificate, self._secure, self._encode = certificate, secure, encode
+        self._context, self._secure, self._encode = context, secure, encode
         self._greetings: set[asyncio.Task[None]] = set()
         self._stop = add_accept_handler(listener, self._accepted)
 
@@ -122,7 +122,7 @@ class TlsListener:
             finally:
                 connections.discard(connection)
             connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-            await self._secure(socket.socket(fileno=connection.detach()), self._certificate.context())
+            await self._secure(socket.socket(fileno=connection.detach()), self._context())
 
     def close(self) -> None:
         """Stop accepting, and drop the connections that are not secured yet. The socket stays open."""
@@ -144,15 +144,15 @@ async def _readable(connection: socket.socket) -> None:
 async def listen(
     listener: socket.socket,
     protocol: Callable[[], asyncio.Protocol],
-    certificate: Certificate | None,
+    context: Callable[[], ssl.SSLContext] | None,
     encode: Callable[[MemoraDBError], bytes],
 ) -> asyncio.Server | TlsListener:
-    """Serve a protocol until the result is closed, with TLS if there is a certificate."""
+    """Serve a protocol until the result is closed, with TLS if ``context`` returns the one for each connection."""
     loop = asyncio.get_running_loop()
 
     def secure(connection: socket.socket, context: ssl.SSLContext) -> Awaitable[object]:
         return loop.connect_accepted_socket(protocol, connection, ssl=context, ssl_handshake_timeout=HANDSHAKE_SECONDS)
 
-    if certificate is None:
+    if context is None:
         return await loop.create_server(protocol, sock=listener.dup())  # asyncio closes the socket that it listens on
-    return TlsListener(listener, certificate, secure, encode)
+    return TlsListener(listener, context, secure, encode)

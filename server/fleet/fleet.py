@@ -1,0 +1,121 @@
+"""A server's part in a fleet: it forwards requests, serves its share of the databases, and follows the catalogue."""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+from collections.abc import Callable
+from contextlib import suppress
+from functools import partial
+from typing import Final
+
+from msgspec import structs
+
+from memoradb.core.errors import MemoraDBError
+
+from ..attempts import in_doubt
+from ..databases import SYSTEM, Databases, check_name
+from ..endpoint import Endpoint
+from ..options import RequestOptions, ServerStatus
+from ..scheduler import Task
+from ..stored import StoredDatabases
+from ..transport.tls import TlsListener, listen
+from ..wire.listener import WireConnection, wire_refusal
+from .links import Links
+from .members import Members
+from .owner import OwnerConnection
+from .route import FleetRoute
+
+REFRESH_SECONDS: Final = 10.0
+"""Interval at which the store is asked for the catalogue, in case gossip has not told of a change."""
+
+RETRY_SECONDS: Final = 1.0
+
+TRUSTED_SECONDS: Final = 60
+"""Time after which a server that could not read the catalogue refuses all clients: one may have been revoked."""
+
+_log = logging.getLogger("memoradb.server")
+
+
+class Fleet:
+    """Takes over the routes of a server whose databases are in a store."""
+
+    def __init__(self, front: Endpoint, members: Members, connections: set[WireConnection]) -> None:
+        assert isinstance(front.databases, Databases) and isinstance(front.databases.store, StoredDatabases)
+        self._front, self._members = front, members
+        self._databases, self._stored = front.databases, front.databases.store
+        self._receiver = partial(OwnerConnection, front, connections)
+        self._links, self._is_behind = Links(members, self._receiver), asyncio.Event()
+        front.route, front.route_to = (
+            _SystemRoute(self._links, front, self._stored, self._is_behind.set),
+            self._route_to,
+        )
+        self._databases.owns = lambda name: members.owner(name).name == members.me.name
+        members.on_change(self._changed)
+
+    def _route_to(self, database: str, opens: bool) -> FleetRoute:
+        check_name(database)
+        return FleetRoute(self._links, self._front, database, opens)
+
+    def _changed(self) -> None:
+        self._databases.hand_over_disowned()
+        if any(int(member.notes.get(SYSTEM, 0)) > self._stored.catalogue_position for member in self._members.all()):
+            self._is_behind.set()
+
+    async def listen(self) -> asyncio.Server | TlsListener:
+        """Accept the links of other servers until the result is closed."""
+        return await listen(self._members.listener, self._receiver, lambda: self._members.keys.server, wire_refusal)
+
+    async def follow_catalogue(self) -> None:
+        """Keep the server's copy current, and tell the others of its position, until the server stops."""
+        loop, authority = asyncio.get_running_loop(), self._front.authority
+        clock, has_failed = self._front.core.database.query_engine.clock, False
+        authority.trusted_until_ns = clock.monotonic_ns() + TRUSTED_SECONDS * 10**9
+
+        def tell(position: int) -> None:
+            loop.call_soon_threadsafe(self._members.publish, SYSTEM, position)
+
+        self._stored.on_catalogue.append(tell)
+        try:
+            while not self._front.is_stopped:
+                self._is_behind.clear()
+                asked_ns = clock.monotonic_ns()
+                try:
+                    await asyncio.to_thread(self._stored.refresh_catalogue)
+                    authority.trusted_until_ns, has_failed = asked_ns + TRUSTED_SECONDS * 10**9, False
+                except MemoraDBError as error:
+                    if not has_failed:
+                        _log.warning("The users and tokens cannot be read: %s", error.message)
+                    has_failed = True
+                with suppress(TimeoutError):
+                    async with asyncio.timeout(RETRY_SECONDS if has_failed else REFRESH_SECONDS):
+                        await self._is_behind.wait()
+        finally:
+            self._stored.on_catalogue.remove(tell)
+
+
+class _SystemRoute(FleetRoute):
+    """The route of the server's own endpoint. It writes at the owner of ``system``, and reads the server's copy."""
+
+    def __init__(self, links: Links, front: Endpoint, stored: StoredDatabases, on_close: Callable[[], None]) -> None:
+        super().__init__(links, front, SYSTEM, opens=True)
+        self._authority, self._stored, self._on_close = front.authority, stored, on_close
+
+    async def freshen(self, options: RequestOptions, task: Task, position: int = 0) -> None:
+        try:
+            await asyncio.to_thread(self._stored.refresh_catalogue)
+        except MemoraDBError as error:
+            if task.is_shielded:  # the change has committed, but is not enforced here yet
+                raise in_doubt(error.message) from error
+            raise
+
+    def status(self) -> ServerStatus:
+        return structs.replace(super().status(), bookmark=0)  # a client would take it for its database's
+
+    def health(self) -> dict[str, object]:
+        state = "ok" if self._authority.is_trusted else "cannot read the store"
+        return super().health() | {"state": state}
+
+    def close(self) -> None:
+        self._links.close()
+        self._on_close()
