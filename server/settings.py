@@ -161,11 +161,13 @@ _DECLARED: Final = (
     Setting("restore_directory", None, "Let clients restore the backup into new folders of this one.", "DIRECTORY"),
     Setting("sync_directory", None, "Keep in this directory the files through which other stores sync.", "DIRECTORY"),
     Setting("sync_bytes_max", _SERVER.sync_bytes_max, "Maximum size of all those files.", bounds=(1, 1 << 50)),
-    Setting("join", None, "Join a cluster through these members; ignored once it has joined.", "HOST:PORT,..."),
+    Setting("join", None, "Members through which to join a cluster; with --store, further seeds.", "HOST:PORT,..."),
     Setting("expect", 0, "Form a new cluster of this many members with the machines in --join.", bounds=(0, 99)),
     Setting("join_token_file", None, "A file with the cluster's join token.", "FILE"),
-    Setting("listen", None, "Address to listen on for other members; the directory remembers it.", "HOST:PORT"),
+    Setting("listen", None, "Address to listen on for other members, or other servers of a --store.", "HOST:PORT"),
     Setting("advertise", None, "Address at which other members reach this one, if not --listen.", "HOST:PORT"),
+    Setting("weight", 1, "With --store and --listen, this server's relative share of the databases.", bounds=(1, 64)),
+    Setting("forward_port", 0, "Port for requests that those servers forward; 0 takes a free one.", bounds=_PORT),
     Setting("cluster_format", 0, "The newest format to offer other members; 0 is that of this release."),
 )
 SETTINGS: Final = {setting.name: setting for setting in _DECLARED}

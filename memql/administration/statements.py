@@ -41,6 +41,9 @@ def on_one_database(command: Command, parameters: Any) -> Command:
     """Return the command for a process with one database, where ``USE system`` leads to that database's catalogue."""
     if command.kind == "use" and command.fields["name"].lower() == "system":
         command = parse_administration(command.fields["rest"], parameters) or command
+    if command.kind in ("show_servers", "alter_server"):
+        hint = "Servers share databases with `memoradb serve --store --listen`. For a cluster, see `memoradb cluster`."
+        raise ConfigurationError("This is not one of several servers that share a store.", hint=hint)
     if command.kind in ON_DATABASES:
         raise ConfigurationError(
             "There is one database here.", hint="`memoradb serve --databases` serves several. A cluster has only one."

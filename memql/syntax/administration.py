@@ -1,4 +1,4 @@
-"""Parse the statements that administer users, roles, tokens and databases.
+"""Parse the statements that administer users, roles, tokens, databases and servers.
 
 They have no plan and may hold a password, so they stay out of the grammar and never reach a cache or the log as text.
 Each is one of the ``PATTERNS``, which are matched against the lexer's tokens.
@@ -30,6 +30,8 @@ PATTERNS: Final = {
     "create_database": "CREATE DATABASE <name> [IF NOT EXISTS:if_not_exists] [WAIT]",
     "drop_database": "DROP DATABASE <name> [IF EXISTS:if_exists] [WAIT]",
     "show_databases": "SHOW (DATABASES | DATABASE) [<name>]",
+    "show_servers": "SHOW SERVERS",
+    "alter_server": "ALTER SERVER <server> (DRAIN | RESUME:verb)",
     "create_user": f"CREATE USER <name> [IF NOT EXISTS:if_not_exists] {_SETTINGS}",
     "change_password": "ALTER CURRENT USER SET PASSWORD FROM <old_password> TO <password>",
     "alter_user": f"ALTER USER <name> [IF EXISTS:if_exists] {_SETTINGS}",
@@ -64,13 +66,13 @@ _LISTS: Final = {
     "spaces": _TEXTS,
     "read_spaces": _TEXTS,
 }
-_FIELDS: Final = _LISTS | dict.fromkeys(("password", "old_password", "space", "expires"), _TEXT)
+_FIELDS: Final = _LISTS | dict.fromkeys(("password", "old_password", "space", "expires", "server"), _TEXT)
 """The tokens that a field accepts, as ``_shape`` writes them. Other fields take one name."""
 
 _GAP: Final = r"(?:\s++|//[^\n]*+|/\*(?s:.*?)\*/)"
 _START: Final = re.compile(
     rf"{_GAP}*+(?:(USE){_GAP}++(\w+|`[^`]+`|\$\w+)(?=[\s;/]|$)|(GRANT|DENY|REVOKE|ALTER)\b|(CREATE|DROP|SHOW){_GAP}++"
-    rf"(USER|ROLE|TOKEN|DATABASE|PRIVILEGE|CURRENT)S?\b(?!{_GAP}*+=))",  # `CREATE user = (a)` names a path
+    rf"(USER|ROLE|TOKEN|DATABASE|SERVER|PRIVILEGE|CURRENT)S?\b(?!{_GAP}*+=))",  # `CREATE user = (a)` names a path
     re.IGNORECASE,
 )
 _PASSWORD: Final = re.compile(r"\b(SET\s++(?:\w++\s++)?PASSWORD)\b(?!\s*+(?:[.=:+]|CHANGE\b|\$))(?s:.*)", re.IGNORECASE)

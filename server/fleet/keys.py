@@ -17,7 +17,7 @@ from memoradb.core.errors import ConfigurationError
 from ..peers.authority import Authority
 from ..peers.tls import trusting
 
-OBJECT: Final = "fleet/keys"
+OBJECT: Final = "secrets/keys"
 
 
 class _Stored(msgspec.Struct):

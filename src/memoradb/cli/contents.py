@@ -22,6 +22,7 @@ SECTIONS: Final = {
         "token": "Manage the tokens that clients present.",
         "config": "Show the settings that `serve` would use.",
         "cluster": "Run one database on several machines.",
+        "servers": "Show and drain the servers that share a store.",
     },
     "Looking after a store": {
         "status": "Show which process has a store open.",

@@ -33,6 +33,7 @@ _ELSEWHERE: Final = {
     "cluster": ".cluster:cluster",
     "config": ".config:config",
     "serve": ".config:serve",
+    "servers": ".servers:servers",
     "encrypt": ".encryption:encrypt",
     "rekey": ".encryption:rekey",
     "fuzz": ".fuzz:fuzz",

@@ -10,12 +10,12 @@ import shutil
 import signal
 import sys
 from collections.abc import Callable, Mapping, Sequence
-from contextlib import ExitStack, suppress
+from contextlib import AsyncExitStack, suppress
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
 from socket import socket
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 import click
 
@@ -50,6 +50,9 @@ from .ending import signals
 from .examples import example_lines
 from .progress import load_sample, recovery_progress
 
+if TYPE_CHECKING:
+    from memoradb.server.fleet.members import Members
+
 KEEPING_SECONDS: Final = 60.0
 """Interval at which each of several databases checks its lock file. The usual half second adds up to much work."""
 
@@ -68,6 +71,9 @@ def run_server(settings: Settings) -> None:
     folder, location = settings.values["databases"], settings.values["store"]
     if folder is None and location is not None:
         raise ConfigurationError("--store needs --databases, a folder for its cache.")
+    for name in ("weight", "forward_port", *(("join", "advertise") if location else ())):
+        if settings.sources[name] != "default" and not (location and settings.values["listen"]):
+            raise ConfigurationError(f"{SETTINGS[name].flag} needs --store and --listen.")
     data = directory(settings.values["data"]) if folder is None else _system_in(folder, settings)
     config = settings.server_config()
     read_tokens(data)  # report damaged files now
@@ -82,7 +88,7 @@ def run_server(settings: Settings) -> None:
     handler = logging.StreamHandler()
     handler.setFormatter(LogFormatter("%(asctime)s %(levelname)s %(name)s: %(message)s"))
     logging.basicConfig(level=logging.WARNING, handlers=[handler])
-    if any(map(settings.values.get, _OF_MEMBERS)) or read_seat(RealVfs(), data):
+    if folder is None and (any(map(settings.values.get, _OF_MEMBERS)) or read_seat(RealVfs(), data)):
         from .member import run_member
 
         run_member(data, settings, config)
@@ -105,7 +111,8 @@ def run_server(settings: Settings) -> None:
 
 def _system_in(folder: str, settings: Settings) -> str:
     """Return the directory of the database ``system``, or raise if ``--databases`` does not fit the other settings."""
-    excluded = ["sample", "workers", "backup", "restore_directory", *_OF_MEMBERS]
+    excluded = ["sample", "workers", "backup", "restore_directory"]
+    excluded += _OF_MEMBERS if settings.values["store"] is None else ("expect", "join_token_file")
     excluded += (
         [] if settings.sources["data"].startswith("environment") else ["data"]
     )  # that names the user's own store
@@ -135,7 +142,7 @@ async def _serve_several(
 
     stopped = stopping()
     _allow_more_files()
-    with ExitStack() as stack:
+    async with AsyncExitStack() as stack:
         store: DatabaseStore
         if settings.values["store"] is None:
             place, database = (
@@ -151,11 +158,33 @@ async def _serve_several(
             place, database, system = root.location, store.front, f"{cache}/{FRONT}"
         server = Server(database, replace(config, mcp_memory_file=""), listeners)
         server.add_databases(store, settings.values["open_databases"])
+        title, *lines = announcement(config, system, contents_of(database), place)
+        members = None
+        if isinstance(store, StoredDatabases) and settings.values["listen"]:
+            members = await _join_fleet(server, store, settings.values, stack)
+            lines.insert(0, f"  server {members.me.name}, which has found {len(members.all()) - 1} more")
         await server.start()
-        click.echo("\n".join(announcement(config, system, contents_of(database), place)))
+        click.echo("\n".join([title, *lines]))
         await stopped.wait()
         click.echo("Stopping.")
+        if members is not None:
+            members.set_draining(True)  # the others take over while this server finishes its requests
         await server.stop()
+
+
+async def _join_fleet(
+    server: Server, store: StoredDatabases, values: Mapping[str, Any], stack: AsyncExitStack
+) -> Members:
+    from memoradb.server.fleet.gossip import gossiping  # needs an extra
+    from memoradb.server.fleet.statements import offer_servers
+
+    area, seeds = await asyncio.to_thread(store.bucket.area, "fleet"), (values["join"] or "").replace(",", " ").split()
+    members = await stack.enter_async_context(
+        gossiping(area, values["listen"], values["advertise"], seeds, values["weight"], values["forward_port"])
+    )
+    server.join_fleet(members)
+    offer_servers(server.endpoint, members)
+    return members
 
 
 def _allow_more_files() -> None:

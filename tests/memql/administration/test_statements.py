@@ -40,6 +40,8 @@ def db() -> Iterator[memoradb.Database]:
         ("CREATE TOKEN t FOR ada EXPIRES '2001-01-01'", "no time in the future"),
         ("CALL access.change('grant', '{}')", "Use statements"),
         ("SHOW DATABASES", "one database"),
+        ("SHOW SERVERS", "not one of several servers"),
+        ("ALTER SERVER 'a:1' DRAIN", "not one of several servers"),
     ],
 )
 def test_a_wrong_statement_says_why_and_changes_nothing(db: memoradb.Database, statement: str, problem: str) -> None:

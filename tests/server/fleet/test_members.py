@@ -40,7 +40,7 @@ def test_the_keys_are_encrypted_if_the_store_is(tmp_path):
 
 def test_damaged_keys_are_reported(tmp_path):
     Folder(str(tmp_path)).write(OBJECT, b"{}")
-    with pytest.raises(ConfigurationError, match=r"fleet/keys in .* is damaged"):
+    with pytest.raises(ConfigurationError, match=r"secrets/keys in .* is damaged"):
         Keys(Folder(str(tmp_path)))
 
 
