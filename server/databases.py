@@ -237,7 +237,8 @@ class Databases:
         """Start work that ends even if the request that needs it is cancelled."""
 
         def ended(task: asyncio.Task[T]) -> None:
-            del self._changing[name]
+            if self._changing[name] is task:  # otherwise it was handed over the moment it had opened
+                del self._changing[name]
             self._check_owned(name)  # the ring may have changed while it opened
             if not task.cancelled():
                 task.exception()  # the request may be gone

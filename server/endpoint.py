@@ -53,6 +53,8 @@ class Endpoint:
         """In a fleet, returns the route to a database's owner. The flag says whether that should open it."""
         self.application: Any = None
         """In a fleet, the HTTP routes for the requests that other servers relay."""
+        self.key_directory = database.storage.path
+        """Where the key of the window lies."""
         self.readers = None
         if self.config.workers:
             from .readers.pool import ReaderPool
@@ -100,7 +102,7 @@ class Endpoint:
 
     def window_key(self) -> str:
         """Return the secret in the link to the store's window, or an empty string if there is none."""
-        directory = self.system.core.database.storage.path
+        directory = self.system.key_directory
         return read_key(directory) if directory else ""
 
     def note_activity(self) -> None:

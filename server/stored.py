@@ -1,7 +1,7 @@
 """The databases of ``serve --store``, which live in a ``Bucket``.
 
-There, ``system`` is a database like any other, which this server may lose. So the server's own endpoint has a local
-*front* database with a copy of the catalogue, and a route that leads to ``system`` itself.
+There, ``system`` is a database like any other, which this server may lose. So the server's own endpoint has a
+*front* database in memory with a copy of the catalogue, and a route that leads to ``system`` itself.
 """
 
 from __future__ import annotations
@@ -9,12 +9,11 @@ from __future__ import annotations
 import asyncio
 import logging
 import os
-import shutil
 import threading
 from collections.abc import AsyncGenerator, Callable, Mapping
 from contextlib import ExitStack, asynccontextmanager
 from pathlib import Path
-from typing import Any, Final, TypeVar
+from typing import Any, Final, Self, TypeVar
 
 from msgspec import structs
 
@@ -43,6 +42,7 @@ from .writes import Write
 T = TypeVar("T")
 
 FRONT: Final = ".server"
+"""The folder of the cache that has the key of the window."""
 LOCATION: Final = ".store"
 """The file that says which store a cache has served. It tells an emptied store from a new one."""
 FENCED_SECONDS: Final = 1.0
@@ -51,7 +51,7 @@ FENCED_SECONDS: Final = 1.0
 _log = logging.getLogger("memoradb.server")
 
 
-class StoredDatabases(ExitStack):
+class StoredDatabases:
     """A ``DatabaseStore``. It has the cache for itself until its context ends."""
 
     def __init__(self, root: Target, cache: str, key: bytes | None = None, **settings: Any) -> None:
@@ -61,7 +61,6 @@ class StoredDatabases(ExitStack):
             ConfigurationError: the store cannot create an object only once, or the key is wrong.
             StorageError: the cache is in use, or the store is away, emptied or of a newer version.
         """
-        super().__init__()
         self._settings, self._owners = settings, dict[str, Owner]()
         self._copying, self._refreshing = threading.Lock(), threading.Lock()
         self.catalogue_position = 0
@@ -73,10 +72,17 @@ class StoredDatabases(ExitStack):
             stack.callback(vfs.lock(f"{cache}/.lock").release)
             self.bucket = Bucket(root, cache, key)
             self._begin(Path(cache, LOCATION))
-            shutil.rmtree(front := f"{cache}/{FRONT}", ignore_errors=True)
-            self.front = stack.enter_context(open_here(front, **settings | {"durability": "relaxed"}))
+            self._key_directory = os.path.abspath(f"{cache}/{FRONT}")
+            vfs.make_directory(self._key_directory)
+            self.front = stack.enter_context(open_here(None, **settings))
             self.refresh_catalogue()
-            self.push(stack.pop_all())
+            self._opened = stack.pop_all()
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self._opened.close()
 
     def _begin(self, served: Path) -> None:
         bucket, root = self.bucket, self.bucket.root
@@ -144,7 +150,7 @@ class StoredDatabases(ExitStack):
 
     def attach(self, databases: Databases, endpoint: Endpoint) -> None:
         if endpoint is endpoint.system:
-            endpoint.route = SystemRoute(endpoint, databases, self)
+            endpoint.route, endpoint.key_directory = SystemRoute(endpoint, databases, self), self._key_directory
             return
         name, loop = endpoint.name, asyncio.get_running_loop()
         endpoint.route = StoredRoute(endpoint, owner := self._owners[name])

@@ -335,7 +335,8 @@ class Repository:
 
     def leftovers(self) -> list[str]:
         """List what earlier epochs have left behind."""
-        unlisted = map(_OBJECT.fullmatch, sorted(self.target.list("objects") - self.objects().keys()))
+        listed = self._listed(self.catalog)  # also the inline ones, which a later epoch may have stored as objects
+        unlisted = map(_OBJECT.fullmatch, sorted(self.target.list("objects") - listed.keys()))
         names = [match[0] for match in unlisted if match and int(match[1]) < self._epoch]
         manifests = map(_MANIFEST.fullmatch, sorted(self.target.list("manifests")))
         names += (match[0] for match in manifests if match and int(match[1]) < self._epoch)

@@ -16,7 +16,7 @@ from memoradb.storage.checkpoint.beginning import PAST
 from memoradb.storage.checkpoint.container import decode_section
 from memoradb.storage.checkpoint.manifest import PACKED
 from memoradb.storage.checkpoint.packed import PackedBytes, cold_cache
-from memoradb.storage.disk.backup_targets import KnownTarget, known_target, record_target
+from memoradb.storage.disk.backup_targets import KnownTarget, known_target, record_problem, record_target
 from memoradb.storage.disk.cipher import FILE_MAGIC, check_sealed
 from memoradb.storage.disk.vfs import RealVfs, Vfs
 from memoradb.storage.log.boundaries import Boundary, uncompressed
@@ -32,6 +32,10 @@ from .work import THREADS, Meter, Progress, in_threads, rest
 
 ATTEMPTS: Final = 8
 """Tries before a backup gives way to other backups, or reports that the source cannot be read."""
+
+
+class _Undeleted(BackupError):
+    """Objects with erased data are still in the target."""
 
 
 class BackedUp(Struct, frozen=True):
@@ -147,9 +151,11 @@ class Sender:
         replaces = plan.base is not self.repository.catalog
         self._transfer(plan, set(), False)
         self.segment, self.purged = plan.segment, source.purged
-        self._tidy(replaces)
-        if is_news:
-            self._confirm()
+        if self._tidy(replaces) or is_news:
+            try:
+                self._confirm()
+            except _Undeleted as error:  # it keeps the erasure waiting until the next epoch, but not the writers
+                record_problem(self._vfs, self._path, self.repository.target.location, error.message)
 
     def _known(self) -> KnownTarget:
         return known_target(self._vfs, self._path, self.repository.target.location)
@@ -167,7 +173,7 @@ class Sender:
         if known.purged.get(begun, 0) < purged:
             repository.collect()
             if left := repository.leftovers():
-                raise BackupError(
+                raise _Undeleted(
                     f"{known.location} does not let {len(left):,} older objects be deleted, which hold erased data.",
                     hint="New commits were sent. Lift the target's lock against deletion, and back up again.",
                 )

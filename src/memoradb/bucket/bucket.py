@@ -69,7 +69,6 @@ class Bucket:
         """The time until which each fenced database is not claimed."""
         self._readers: dict[str, Repository] = {}
         shutil.rmtree(self._copies, ignore_errors=True)
-        _vfs.make_directory(self._copies)
 
     def area(self, folder: str) -> Target:
         """Return a folder of the store for other uses, encrypted like the databases."""
@@ -103,6 +102,7 @@ class Bucket:
             raise self.emptied()
         found = None
         if repository.refresh():
+            _vfs.make_directory(self._copies)
             with tempfile.TemporaryDirectory(prefix=".", dir=self._copies, ignore_cleanup_errors=True) as path:
                 copy_latest(repository, path, _vfs)
                 store = recover(_vfs, path, repository.catalog.database, postpones=True)[0]

@@ -1,7 +1,7 @@
 """The sequencer of a claimed database: an entry is committed when the store has a manifest that lists it.
 
-The first failure ends the ownership for good, whether a rival or the store caused it. The copy may then have entries
-that the store lacks, or the reverse, so it is discarded, and the next claim finds out what was committed.
+The first failure ends the ownership for good, whether a rival, the store or the local disk caused it. The copy may
+then have entries that the store lacks, or the reverse. It is discarded, and the next claim finds out which.
 """
 
 from __future__ import annotations
@@ -40,7 +40,7 @@ class Owner:
         self.failure: BaseException | None = None
         """What has ended the ownership."""
         self.on_failure: list[Callable[[], object]] = []
-        """Called once, in the thread that has met the failure."""
+        """Called in the thread that has met the failure."""
 
     @property
     def committed(self) -> int:
@@ -70,6 +70,8 @@ class Owner:
 
     def check(self) -> None:
         """Raise ``ProposalDropped`` if the ownership is known to have ended."""
+        if self.failure is None and (damage := self._writer.probe()):  # the cache was wiped, for example
+            self._end(damage)
         if self.failure is not None:
             raise ProposalDropped(self.reason, hint="The request had no effect. Send it again.")
 
@@ -106,12 +108,15 @@ class Owner:
             try:
                 yield
             except BaseException as error:
-                self.failure, self._writer.takes_checkpoints = error, False
-                for listener in self.on_failure:
-                    listener()
+                self._end(error)
                 if not isinstance(error, (Overtaken, MemoraDBError)):
                     raise
-            self.check()
+                self.check()
+
+    def _end(self, failure: BaseException) -> None:
+        self.failure, self._writer.takes_checkpoints = failure, False
+        for listener in self.on_failure:
+            listener()
 
     def close(self) -> None:
         """Send the last checkpoint and questions, if the store takes them. Every acknowledged commit is there."""

@@ -1,0 +1,253 @@
+"""Claims, commits, drops and erasures in a store in memory."""
+
+import base64
+import re
+import threading
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import ExitStack
+from itertools import count
+from unittest.mock import patch
+
+import pytest
+
+from memoradb.backup.encryption import unlock
+from memoradb.backup.repository import Emptied
+from memoradb.backup.verify import verify
+from memoradb.bucket.bucket import PAUSE_NS, Bucket
+from memoradb.bucket.places import below
+from memoradb.core import errors
+from memoradb.core.clock import ManualClock
+from memoradb.memql.session import QueryEngine
+from tests.backup.sites import Site, Store
+from tests.backup.test_erasure import ERASE, MARKER
+from tests.server.served import eventually
+from tests.traces import readings
+
+COUNT = "MATCH (n:N) RETURN count(n)"
+
+
+class Copy:
+    """A database that a server of its own has claimed. ``requests`` lists what that server has asked of the store."""
+
+    def __init__(self, bucket, name, requests, **options):
+        self.bucket, self.name, self.requests = bucket, name, requests
+        self.engine, self.owner = bucket.open(name, background=False, **options)
+        self.execute = QueryEngine(self.engine).execute
+
+    def count(self):
+        return next(iter(self.execute(COUNT).rows()))[0]
+
+    def close(self):
+        self.engine.close()
+        self.bucket.release(self.name, self.owner)
+
+
+class Servers(ExitStack):
+    def __init__(self, folder):
+        super().__init__()
+        self.folder, self.objects, self.clock, self.numbers = folder, {"names/system": b""}, ManualClock(), count()
+
+    def bucket(self, before=lambda *_: None, key=None):
+        return Bucket(Store(self.objects, before), f"{self.folder}/{next(self.numbers)}", key, self.clock)
+
+    def open(self, name="ada", key=None, **options):
+        requests = []
+        copy = Copy(self.bucket(lambda *request: requests.append(request), key), name, requests, **options)
+        self.callback(copy.engine.close)
+        return copy
+
+
+@pytest.fixture
+def servers(tmp_path):
+    with Servers(tmp_path) as found:
+        yield found
+
+
+def holds(objects):
+    """Return whether the marker is in an object, or in a piece that a manifest holds in Base64."""
+    texts = [text for data in objects for text in readings(data)]
+    inline = [piece for text in texts for piece in re.findall(rb'"objects/[\w-]+":"([^"]+)"', text)]
+    return any(MARKER.encode() in text for text in texts) or bool(inline and holds(map(base64.b64decode, inline)))
+
+
+@pytest.mark.parametrize(("key", "expected"), [(None, 2), (b"secret", 3)])
+def test_a_commit_takes_at_most_three_requests_and_syncs_no_file(servers, key, expected, monkeypatch):
+    monkeypatch.setattr("memoradb.storage.disk.vfs.sync_descriptor", lambda *_, **__: pytest.fail("a sync"))
+    ada = servers.open(create=True, key=key)
+    ada.requests.clear()
+    for _ in range(10):
+        ada.execute("CREATE (:N {text: $text})", {"text": MARKER})
+    assert len(ada.requests) == 10 * expected
+    ada.close()
+    assert holds(servers.objects.values()) == (key is None)
+    assert servers.open(key=key).count() == 10
+
+
+def test_closing_leaves_a_checkpoint_and_few_objects_to_read(servers):
+    ada = servers.open(create=True)
+    for _ in range(150):
+        ada.execute("CREATE (:N)")
+    ada.close()
+    taker = servers.open()
+    assert taker.count() == 150 and len(taker.requests) <= 12
+    assert taker.engine.checkpointer.checkpoint() is None, "it has replayed nothing"
+    assert next(iter(taker.execute(f"AS OF TRANSACTION 7 {COUNT}").rows())) == (7,)
+
+
+def test_writers_share_a_commit_that_nobody_sees_before_and_readers_share_a_listing(servers):
+    ada, gate = servers.open(create=True), threading.Event()
+    ada.bucket.root.before = lambda method, _: (ada.requests.append(method), gate.wait())
+    for work, group, method in [
+        (lambda: ada.execute("CREATE (:N)"), ada.owner._commits, "create"),
+        (ada.owner.confirm, ada.owner._confirmations, "list"),
+    ]:
+        gate.clear(), ada.requests.clear()
+        before = ada.count()
+        with ThreadPoolExecutor(8) as pool:
+            done = [pool.submit(work) for _ in range(8)]
+            eventually(lambda group=group: group.waiting == 7)
+            assert ada.count() == before and not any(future.done() for future in done)
+            gate.set()
+        assert not any(future.exception() for future in done) and ada.requests.count(method) <= 2
+    assert ada.count() == 8
+
+
+def test_a_fenced_owner_neither_commits_nor_confirms_and_waits_before_it_claims(servers):
+    first = servers.open(create=True)
+    first.execute("CREATE (:N)")
+    second = servers.open()
+    with pytest.raises(errors.OutcomeUnknown, match="taken the database over"):
+        first.execute("CREATE (:N)")
+    for attempt in (first.owner.confirm, lambda: first.execute("CREATE (:N)")):
+        with pytest.raises(errors.ProposalDropped):
+            attempt()
+    assert first.count() == second.count() == 1
+    first.close()
+    with pytest.raises(errors.DatabaseClosed, match="Another server"):
+        first.bucket.open("ada")
+    servers.clock.advance(PAUSE_NS)
+    first.bucket.open("ada").engine.close()
+
+
+def test_a_slow_collection_spares_the_pieces_that_the_next_owner_has_stored(servers, monkeypatch):
+    first = servers.open(create=True)
+    first.execute("CREATE (:N)")
+    (repository := first.owner._sender.repository).begin_epoch(repository.catalog)
+    monkeypatch.setattr("memoradb.backup.repository.INLINE_BYTES", 0)
+    (later := servers.open().owner._sender.repository).begin_epoch(later.catalog)
+    repository.collect()
+    assert servers.open().count() == 1
+
+
+def test_a_dropped_database_fences_its_owner_and_can_be_created_again(servers):
+    old, other = servers.open(create=True), servers.bucket()
+    old.execute("CREATE (:N {text: $text})", {"text": MARKER})
+    other.drop("ada")
+    assert not holds(servers.objects.values())
+    assert (other.names(), other.exists("ada"), other.open("ada")) == (["system"], False, None)
+    new = servers.open(create=True)
+    with pytest.raises(errors.OutcomeUnknown):
+        old.execute("CREATE (:N)")
+    assert new.count() == servers.open().count() == 0 and "ada" in other.names()
+
+
+def test_two_servers_that_create_a_database_get_one(servers):
+    for step in count():
+        steps, made, name = count(), [], f"db{step}"
+
+        def create(bucket, made=made, name=name):
+            if claimed := bucket.open(name, create=True, background=False):
+                made.append(claimed.engine.uuid)
+                claimed.engine.close()
+
+        create(servers.bucket(lambda *_, steps=steps, step=step: next(steps) == step and create(servers.bucket())))
+        assert made == [servers.open(name).engine.uuid]
+        if next(steps) <= step:
+            break
+
+
+def test_finding_and_listing_read_no_other_database(servers):
+    servers.objects |= {f"names/db{number}": b"" for number in range(20_000)}
+    requests = []
+    bucket = servers.bucket(lambda *request: requests.append(request))
+    assert bucket.exists("db7") and len(bucket.names()) == 20_001
+    assert requests == [("read", "names/db7"), ("list", "names")]
+
+
+@pytest.mark.parametrize("crashes", [False, True])
+def test_no_object_holds_erased_text_even_if_the_owner_ends_before_its_purge(servers, crashes):
+    ada = servers.open(create=True)
+    ada.execute("CREATE (:N), (:Secret {text: $text})", {"text": MARKER})
+    ada.close()
+    ada = servers.open()
+    ada.execute(ERASE)
+    ada = servers.open() if crashes else ada
+    assert holds(servers.objects.values()) and len(ada.engine.purger.waiting_for(1)) == 2
+    ada.engine.purger.run()
+    assert not holds(servers.objects.values()) and not ada.engine.purger.waiting_for(1)
+    later = servers.open()
+    later.execute("CREATE (:N)")
+    assert later.count() == 2 and not later.engine.purger.waiting_for(1)
+
+
+def test_a_store_that_deletes_nothing_keeps_an_erasure_waiting_but_not_the_writers(servers):
+    ada = servers.open(create=True)
+    ada.bucket.root.delete = lambda names: None
+    ada.execute("CREATE (:Secret)"), ada.execute(ERASE), ada.engine.purger.run(), ada.execute("CREATE (:N)")
+    assert "does not let" in ada.engine.purger.waiting_for(1)[0]
+
+
+@pytest.mark.parametrize("key", [None, b"secret"])
+def test_a_backup_is_adopted_and_stays_a_backup(servers, tmp_path, key):
+    site = Site().write(3, checkpoints=True)
+    site.back_up(target := unlock(below(Store(servers.objects), "databases/ada"), key, create=True))
+    assert servers.bucket(key=key).exists("ada")
+    ada = servers.open(key=key)
+    ada.execute("CREATE (:N)")
+    assert ada.count() == 2 and "ada" in ada.bucket.names() and verify(target).ok
+    with Store.restored(target, tmp_path / "restored") as engine:
+        assert engine.store.state_hash() == ada.engine.store.state_hash()
+
+
+def test_old_history_leaves_the_store(servers, monkeypatch):
+    monkeypatch.setattr("memoradb.storage.log.open_segment.SEGMENT_BYTES", 4_096)
+    for _ in range(3):
+        ada = servers.open(create=not servers.clock.now_ns(), history="1h", clock=servers.clock)
+        for _ in range(6):
+            servers.clock.advance(3_600 * 10**9)
+            ada.execute("CREATE (:N {text: $text})", {"text": "x" * 3_000})
+            ada.engine.checkpoint()
+        ada.close()
+    assert ada.owner.failure is None and ada.owner._sender.repository.catalog.newest.first.position > 6
+    assert servers.open().count() == 18
+
+
+def test_a_newer_format_is_refused_before_the_claim(servers):
+    ada, before = servers.open(create=True), dict(servers.objects)
+    with patch("memoradb.backup.repository.FORMAT", 1), pytest.raises(errors.BackupError, match="newer version"):
+        servers.open()
+    assert servers.objects == before
+    ada.execute("CREATE (:N)")
+
+
+def test_an_emptied_store_takes_no_commit_and_the_last_copy_is_kept(servers, tmp_path):
+    ada = servers.open(create=True)
+    ada.execute("CREATE (:N)")
+    servers.objects.clear()
+    with pytest.raises(errors.OutcomeUnknown, match="has lost manifests"):
+        ada.execute("CREATE (:N)")
+    ada.close()
+    assert list(tmp_path.glob("0/kept-ada-*/log/*"))
+    for attempt in (ada.bucket.names, lambda: ada.bucket.exists("bo"), lambda: ada.bucket.open("bo", create=True)):
+        with pytest.raises(Emptied, match="emptied"):
+            attempt()
+    with pytest.raises(errors.BackupError):
+        ada.bucket.open("ada")
+
+
+def test_a_database_whose_objects_are_gone_is_reported_until_it_is_dropped(servers):
+    servers.objects["names/ada"] = b""
+    with pytest.raises(Emptied, match="lost the database `ada`"):
+        servers.open()
+    servers.bucket().drop("ada")
+    assert servers.open(create=True).count() == 0
