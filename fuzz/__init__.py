@@ -6,7 +6,8 @@ passes each case to the checks in ``oracles/``. ``shrink`` minimises a failing c
 
 ``histories/`` checks recorded client histories for linearizability and serializability. ``simulator/`` runs a Raft
 cluster deterministically in one process and injects faults; ``processes/`` injects them into real members.
-``sync`` edits three stores offline and checks that syncing makes them equal.
+``sync`` edits three stores offline and checks that syncing makes them equal. ``takeovers`` lets servers fight over a
+database in an object store.
 """
 
 if __name__ != "memoradb.fuzz":
