@@ -8,10 +8,12 @@ from pathlib import Path
 import pytest
 
 import memoradb
+from memoradb.bucket.places import store_at
 from memoradb.server.app import running
 from memoradb.server.config import ServerConfig
 from memoradb.storage.opening.check import check
 from memoradb.storage.opening.directory import FORMAT
+from tests.bucket.test_served import serving
 from tests.cli.command import memoradb as command
 from tests.end_to_end.processes import Ports, served
 from tests.ports import free_port
@@ -116,6 +118,22 @@ def test_a_backup_of_an_earlier_version_is_restored_and_continued(name, key, tmp
         db.execute("CREATE (:Later)")
         db.backup(backup)
     assert backup.verify(tmp_path / "db").ok and check(str(tmp_path / "db")).ok
+
+
+def test_a_store_is_served_with_its_users_and_restored(tmp_path):
+    expected, query = (
+        unpack("bucket-killed", tmp_path),
+        "MATCH (m:Memory) RETURN m.id AS id, m.content AS content ORDER BY id",
+    )
+    memoradb.Backup(tmp_path / "store/databases/ada").restore(tmp_path / "db")
+    with (
+        memoradb.open(tmp_path / "db") as restored,
+        serving(store_at(f"{tmp_path}/store"), tmp_path / "cache") as server,
+        memoradb.connect(server.wire_url, database="ada", user="bo", password="the password of the sample") as bo,
+    ):
+        assert restored.execute(query).to_dicts() == bo.execute(query).to_dicts() == expected
+        assert bo.execute("SHOW DATABASES").column("name") == ["ada", "system"]
+        bo.execute("CREATE DATABASE gone")
 
 
 @pytest.mark.slow
