@@ -115,6 +115,12 @@ test-assistants: $(VENV)/.test
 	ASSISTANT_PROGRAMS='$(abspath $(NPM))/node_modules/.bin' $(ISOLATED) \
 		sh -c 'ip link set lo up && $(BIN)/python -m pytest -q tests/assistants/test_real_clients.py'
 
+# Runs the tests of `serve --store` against a real S3 server, SeaweedFS, instead of moto. Needs micromamba.
+.PHONY: test-objects
+test-objects: $(VENV)/.test
+	test -x $(VENV)/seaweedfs/bin/weed || micromamba create -q -y -p '$(abspath $(VENV))/seaweedfs' -c conda-forge seaweedfs
+	SEAWEEDFS='$(abspath $(VENV))/seaweedfs/bin/weed' $(BIN)/python -m pytest -q tests/bucket
+
 # Packs this checkout for Claude Desktop, as dist/memoradb.mcpb.
 bundle: $(VENV)/.made
 	rm -rf dist/bundle

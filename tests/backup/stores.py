@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import logging
 import os
 import ssl
@@ -23,6 +24,9 @@ from cryptography import x509
 from cryptography.hazmat.primitives.asymmetric import ec
 from cryptography.hazmat.primitives.hashes import SHA256
 from cryptography.hazmat.primitives.serialization import Encoding, NoEncryption, PrivateFormat
+
+from tests.end_to_end import processes
+from tests.ports import free_port
 
 KEY_ID, SECRET, TOKEN = "dummy-key-id", "dummy-secret", "dummy-session-token"
 
@@ -54,6 +58,29 @@ def moto() -> Generator[int]:
             connection.request("PUT", "/bucket")
             assert connection.getresponse().status == 200
         yield server.server_port
+
+
+@contextmanager
+def seaweedfs(program: str, folder: Path) -> Generator[int]:
+    """Run SeaweedFS with an empty bucket named ``bucket``, and yield the port of its S3 gateway."""
+    identity = {"name": "test", "credentials": [{"accessKey": KEY_ID, "secretKey": SECRET}], "actions": ["Admin"]}
+    (folder / "s3.json").write_text(json.dumps({"identities": [identity, {"name": "anonymous", "actions": ["Admin"]}]}))
+    ports = {
+        f"{part}.port{kind}": free_port() for part in ("master", "volume", "filer", "s3") for kind in ("", ".grpc")
+    }
+    options = {"ip": "127.0.0.1", "ip.bind": "127.0.0.1", "master.telemetry": "false", "s3.port.iceberg": 0, **ports}
+    options |= {"dir": folder, "s3.config": folder / "s3.json", "master.volumeSizeLimitMB": 64, "volume.max": 32}
+
+    def has_bucket() -> bool:
+        with suppress(OSError), closing(HTTPConnection("127.0.0.1", ports["s3.port"], timeout=10)) as connection:
+            connection.request("PUT", "/bucket")
+            return connection.getresponse().status == 200
+        return False
+
+    arguments = [program, "server", "-s3", *(f"-{name}={value}" for name, value in options.items())]
+    with processes.running(arguments, cwd=folder) as server:
+        assert any(has_bucket() or time.sleep(0.2) for _ in range(450)), server.output
+        yield ports["s3.port"]
 
 
 @contextmanager
