@@ -536,7 +536,11 @@ class Session:
     ) -> T:
         """Wait up to ``wait_ms`` for a commit after a log position, and return ``present`` of the page there."""
         if self.is_forwarding:
+            rights = self._rights
             values = await self.ask_owner(_changes, after, limit, wait_ms, options=options)
+            self._admit(continues=True)
+            if self._rights != rights:  # they have changed during the wait
+                return await self.changes(after, limit, 0, present, options)
             return await self.call(lambda: present(Page.from_values(values)))
         self._admit()
         storage, task = self._engine.storage, self.task()

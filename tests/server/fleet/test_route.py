@@ -7,6 +7,7 @@ import ssl
 import threading
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
+from functools import partial
 
 import httpx2
 import pytest
@@ -232,6 +233,32 @@ def test_rights_spaces_and_the_principal_hold_at_the_owner(shared, url):
             admin.execute(f"DROP USER {user}")
             assert status("a", "/api/v1/nodes/0") == 401
             eventually(lambda: status("b", "/api/v1/nodes/0") == 401, seconds=5)
+
+
+def test_a_follower_of_the_feed_gets_nothing_that_was_written_after_its_revocation(shared):
+    name = shared.create("b")
+    with shared.connect("a", name) as admin, ThreadPoolExecutor() as threads:
+        admin.execute("CREATE USER follower")
+        admin.execute("GRANT ROLE admin TO follower")
+        headers = {"Authorization": f"Bearer {admin.execute('CREATE TOKEN t FOR follower').single()['token']}"}
+        admin.execute("CREATE USER keeper")
+        admin.execute("GRANT ROLE admin TO keeper")
+        answer = threads.submit(
+            shared.served["a"].request, "GET", f"/db/{name}/api/v1/changes?wait_ms=9000", None, headers
+        )
+        eventually(lambda: shared.served["b"].server.endpoint.databases._open[name].users)
+        admin.execute("DROP USER follower")
+        admin.execute("CREATE ()")
+        assert answer.result().status == 401
+
+
+def test_large_requests_and_answers_pass(shared):
+    name, text, headers = shared.create("b"), "x" * 3_000_000, {"Authorization": f"Bearer {TOKEN}"}
+    with shared.connect("a", name) as client:
+        assert client.execute("RETURN $text", {"text": text}).value() == text
+    request = partial(shared.served["a"].request, headers=headers)
+    assert request("POST", f"/db/{name}/api/v1/nodes", {"id": 0, "text": text}).status == 201
+    assert request("GET", f"/db/{name}/api/v1/nodes/0").json()["properties"]["text"] == text
 
 
 def test_a_time_limit_and_a_disconnection_stop_the_statement_at_the_owner(shared):
