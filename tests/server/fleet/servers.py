@@ -17,9 +17,9 @@ from tests.server.served import Served, eventually
 
 
 class Servers(ExitStack):
-    def __init__(self, folder, **config):
+    def __init__(self, folder, objects=None, **config):
         super().__init__()
-        self._folder, self._config, self._objects = folder, config, {}
+        self._folder, self._config, self._objects = folder, config, objects or {}
         self.gossip = MemoryGossip(Keys(Store(self._objects)))
         self.served, self.members, self.stores, self._loops, self._running = {}, {}, {}, {}, {}
         self._numbers = count()

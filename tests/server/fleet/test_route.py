@@ -252,6 +252,17 @@ def test_a_follower_of_the_feed_gets_nothing_that_was_written_after_its_revocati
         assert answer.result().status == 401
 
 
+def test_a_new_server_without_the_token_knows_the_users_from_its_start(shared, tmp_path):
+    with shared.connect("a") as admin:
+        admin.execute("CREATE USER first")
+        admin.execute("GRANT ROLE admin TO first")
+        token = admin.execute("CREATE TOKEN t FOR first").single()["token"]
+    with Servers(tmp_path, shared.stores["a"].objects).start("c") as later:
+        assert later.served["c"].query("SHOW USERS").status == 401
+        with later.connect("c", token=token) as client:
+            assert "first" in client.execute("SHOW USERS").column("user")
+
+
 def test_large_requests_and_answers_pass(shared):
     name, text, headers = shared.create("b"), "x" * 3_000_000, {"Authorization": f"Bearer {TOKEN}"}
     with shared.connect("a", name) as client:
