@@ -12,6 +12,7 @@ import pytest
 
 from memoradb.backup.encryption import unlock
 from memoradb.backup.repository import Emptied
+from memoradb.backup.restore import copy_latest
 from memoradb.backup.verify import verify
 from memoradb.bucket.bucket import PAUSE_NS, Bucket
 from memoradb.bucket.places import below
@@ -126,6 +127,25 @@ def test_a_fenced_owner_neither_commits_nor_confirms_and_waits_before_it_claims(
     with pytest.raises(errors.DatabaseClosed, match="Another server"):
         first.bucket.open("ada")
     servers.clock.advance(PAUSE_NS)
+    first.bucket.open("ada").engine.close()
+
+
+def test_a_fenced_owner_leaves_its_rival_the_time_to_open_a_large_database(servers, monkeypatch):
+    def slowly(*arguments):
+        servers.clock.advance(10 * PAUSE_NS)
+        copy_latest(*arguments)
+
+    servers.open(create=True).close()
+    monkeypatch.setattr("memoradb.bucket.bucket.copy_latest", slowly)
+    first, second = servers.open(), servers.open()
+    with pytest.raises(errors.OutcomeUnknown):
+        first.execute("CREATE (:N)")
+    first.close()
+    servers.clock.advance(11 * PAUSE_NS)
+    with pytest.raises(errors.DatabaseClosed, match="Another server"):
+        first.bucket.open("ada")
+    second.execute("CREATE (:N)")
+    servers.clock.advance(10 * PAUSE_NS)
     first.bucket.open("ada").engine.close()
 
 

@@ -78,6 +78,7 @@ def post(served, query, **headers):
 )
 def test_a_server_that_was_replaced_unawares_answers_from_the_new_state(tmp_path, query, headers, monkeypatch):
     monkeypatch.setattr(bucket, "PAUSE_NS", 0)
+    monkeypatch.setattr(bucket, "PAUSE_OPENINGS", 0)
     store = Store()
     with serving(store, tmp_path / "1") as old:
         post(old, "CREATE DATABASE ada")
@@ -89,6 +90,7 @@ def test_a_server_that_was_replaced_unawares_answers_from_the_new_state(tmp_path
 
 def test_a_transaction_begins_on_the_new_state_and_a_key_holds_across_a_takeover(tmp_path, monkeypatch):
     monkeypatch.setattr(bucket, "PAUSE_NS", 0)
+    monkeypatch.setattr(bucket, "PAUSE_OPENINGS", 0)
     store, keyed = Store(), {"Idempotency-Key": "once"}
     with client(store, tmp_path / "1") as old, serving(Store(store.objects), tmp_path / "2") as new:
 

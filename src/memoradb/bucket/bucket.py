@@ -40,7 +40,9 @@ from .places import CacheVfs, below
 SYSTEM: Final = "system"
 """The database that every bucket in use has."""
 PAUSE_NS: Final = 2 * 10**9
-"""How long a fenced server waits before it claims again, so that two rivals each get work done."""
+"""The least time that a fenced server waits before it claims again, so that two rivals each get work done."""
+PAUSE_OPENINGS: Final = 2
+"""What it waits in addition, as a multiple of the time that it took to open the database."""
 THREADS: Final = 16
 """Concurrent requests of a takeover, which mostly waits for the store."""
 
@@ -176,11 +178,19 @@ class Bucket:
             owners.append(Owner(writer, sender, lambda segment: Hold(_vfs, path, segment=segment)))
             return owners[0]
 
+        started_ns = clock.monotonic_ns()
         self._discard(name)
         if repository.catalog.stretches:
             copy_latest(repository, path, _vfs)
         engine = Engine.open(path, sequencer=sequencer, **options)
-        owner = owners[0]
+        # The rival needs as long to open it. A claim before then would keep both from ever serving.
+        owner, pause_ns = owners[0], PAUSE_NS + PAUSE_OPENINGS * (clock.monotonic_ns() - started_ns)
+
+        def pause() -> None:
+            if isinstance(owner.failure, Overtaken):
+                self._paused[name] = clock.monotonic_ns() + pause_ns
+
+        owner.on_failure.append(pause)
         try:
             owner.send()  # this creates a new database, and deletes what an interrupted erasure has left
             self.root.write(f"names/{name}", b"", durable=True)
@@ -189,15 +199,10 @@ class Bucket:
                 engine.close()
             raise owner.failure or error from None
 
-        def pause() -> None:
-            if isinstance(owner.failure, Overtaken):
-                self._paused[name] = clock.monotonic_ns() + PAUSE_NS
-
         def send_purged() -> None:
             with suppress(ProposalDropped):  # the next owner purges again
                 owner.send()
 
-        owner.on_failure.append(pause)
         engine.purger.afterwards = send_purged
         return Claimed(engine, owner)
 
