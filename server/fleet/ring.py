@@ -16,6 +16,9 @@ import numpy as np
 POINTS: Final = 1024
 """Virtual nodes for each unit of weight. A server's share then deviates by about 3 % from the mean."""
 
+_POSITION: Final = 0xFFFF_FFFF_FFFF_0000
+"""The bits of a point that place it. The others number its server, so that one plain sort builds the ring."""
+
 
 class Ring:
     """An immutable ring of at least one server, given as names and weights."""
@@ -24,14 +27,14 @@ class Ring:
         self.weights = dict(weights)
         self._names = sorted(weights)
         points = np.frombuffer(b"".join(_points(name, weights[name]) for name in self._names), "<u8")
-        order = points.argsort()
-        self._points = points[order]
-        self._servers = np.repeat(np.arange(len(weights)), [POINTS * weights[name] for name in self._names])[order]
+        numbers = np.arange(len(weights), dtype=np.uint64).repeat([POINTS * weights[name] for name in self._names])
+        self._points = np.sort(points & np.uint64(_POSITION) | numbers)
 
     def owner(self, database: str) -> str:
         """Return the server with the first point at or after the database's."""
-        point = int.from_bytes(blake2b(database.encode(), digest_size=8).digest(), "little")
-        return self._names[self._servers[self._points.searchsorted(np.uint64(point)) % len(self._points)]]
+        point = int.from_bytes(blake2b(database.encode(), digest_size=8).digest(), "little") & _POSITION
+        found = self._points[self._points.searchsorted(np.uint64(point)) % len(self._points)]
+        return self._names[int(found) & ~_POSITION]
 
 
 @lru_cache(maxsize=2048)
