@@ -2,6 +2,7 @@
 
 import asyncio
 import ctypes
+import importlib
 import os
 import signal
 import socket
@@ -196,3 +197,11 @@ def test_a_held_interpreter_is_not_suspected_but_a_silent_server_is_dropped_unti
                 await until(lambda: name in names(a))
 
     asyncio.run(run())
+
+
+def test_a_missing_library_names_the_extra(monkeypatch):
+    monkeypatch.setitem(sys.modules, "kinship", None)
+    monkeypatch.delitem(sys.modules, gossip.__name__)
+    with pytest.raises(ConfigurationError) as raised:
+        importlib.import_module(gossip.__name__)
+    assert "memoradb[fleet]" in raised.value.hint
