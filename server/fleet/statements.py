@@ -21,7 +21,7 @@ def offer_servers(system: Endpoint, members: Members) -> None:
     assert databases is not None
 
     async def show_servers(session: Session, command: Command, request: Request) -> StatementResult:
-        session.authorize(Action.WATCH_SERVER, request)
+        session.authorize(Action.WATCH_CLUSTER, request)
         ring, servers = members.ring, members.all()
         counts = await session.call(lambda: Counter(map(ring.owner, databases.names())))
         rows = [(one.name, _state(one), one.weight, counts[one.name], one.release) for one in servers]
