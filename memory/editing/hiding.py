@@ -36,6 +36,11 @@ _DISTILLED: Final = """\
 MATCH (:Memory {id: $id})-[r:BASED_ON]-(m:Memory) WHERE startNode(r).distilled IS NOT NULL AND m.withheld IS NULL
 RETURN m.id, m.content, m.source, m.trust, m = startNode(r)"""
 _HIDE: Final = "MATCH (m:Memory {id: $id}) SET m += $values"
+_UNLINK_RETURNED: Final = """\
+UNWIND $ids AS id MATCH (m:Memory {id: id})-[r:SUPERSEDES]->(old:Memory)
+WHERE m.status = 'retracted' AND m.hidden IS NULL AND coalesce(old.ended_by, '') <> id
+DELETE r WITH m, collect(old.id) AS returned SET m.replaces = coalesce(m.replaces, []) + returned"""
+"""What returned when a memory was retracted must not end when that is hidden too, but only if it is restored."""
 _FIX_ENDS: Final = """\
 MATCH (old:Memory) WHERE old.ended_by IN $ids AND old.status <> 'archived' AND old.predicate IS NOT NULL
 SET old.ended_by = null, old.own_valid_to = null"""
@@ -55,6 +60,7 @@ def hide_all(call: Call, ids: Iterable[str]) -> dict[str, list[Similar]]:
     for id, memory in memories.items():  # search before writing, which is faster
         same[id] = [] if memory["withheld"] and call.is_by_model else _saying_the_same(call, memory, named)
         named.update(other.id for other in same[id])
+    call.rows(_UNLINK_RETURNED, ids=list(memories))
     for id, memory in memories.items():
         call.rows(_HIDE, id=id, values=retraction(memory) | {"withheld": True, "hidden": True})
     call.rows(_FIX_ENDS, ids=list(memories))

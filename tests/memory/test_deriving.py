@@ -92,6 +92,19 @@ def edit(db: memoradb.Database, chance: Random, made: list[int]) -> Any:
         made += filter(None, [getattr(result, "transaction", None)])
 
 
+def test_hiding_a_retracted_memory_leaves_in_use_what_had_returned() -> None:
+    with memoradb.open() as db:
+        old = db.memory.store("Ada lives in Lisbon").id
+        new = db.memory.store("Ada lives in Porto", supersedes=old).id
+        for mode in ("retract", "hide"):
+            db.memory.forget(new, mode)
+        within(db, assert_derivable)
+        assert db.memory.get(old).status == "active"
+        db.memory.revive(new)
+        within(db, assert_derivable)
+        assert (db.memory.get(old).status, db.memory.get(new).status) == ("ended", "active")
+
+
 @seeds(quick=0, long=1, soak=100)
 def test_derivation_changes_nothing_after_random_edits(seeds: range) -> None:
     for seed in seeds:
