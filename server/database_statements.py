@@ -2,15 +2,17 @@
 
 from __future__ import annotations
 
+import asyncio
 from functools import partial
 from typing import cast
 
 from memoradb.core.caller import Action
-from memoradb.core.errors import ConfigurationError
+from memoradb.core.errors import ConfigurationError, OutcomeUnknown
 from memoradb.memql.administration.statements import table
 from memoradb.memql.result import StatementResult
 from memoradb.memql.syntax.administration import Command
 
+from .attempts import COMMITTED
 from .databases import SYSTEM, Databases, not_found
 from .endpoint import Endpoint
 from .options import DEFAULT_OPTIONS
@@ -44,6 +46,12 @@ async def _change(session: Session, command: Command, request: Request) -> State
 @at_owner
 async def _apply(session: Session, kind: str, name: str) -> list[bool]:
     databases = cast(Databases, session.server.databases)
+    if kind == "drop_database" and session.options.repeated and await asyncio.to_thread(databases.store.exists, name):
+        raise OutcomeUnknown(
+            f"The answer to an earlier attempt was lost, and `{name}` exists. It may have been created again since.",
+            hint="Check that it is still the database that you mean, and drop it again.",
+            detail=COMMITTED,
+        )
     has_changed = await (databases.drop(name) if kind == "drop_database" else databases.create(name))
     return [has_changed or session.options.repeated]  # an earlier attempt may have done it
 

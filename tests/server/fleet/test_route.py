@@ -387,6 +387,13 @@ def test_a_statement_that_outlasts_a_move_starts_again_at_the_next_owner(pair):
         assert isinstance(long.exception(), errors.DatabaseNotFound)
 
 
+def test_a_repeated_drop_spares_a_database_that_may_be_a_new_one(pair):
+    name, again = pair.create("b"), {"Memoradb-Repeated": "true"}
+    drop = partial(pair.served["a"].request, "POST", "/query", {"query": f"DROP DATABASE {name}"})
+    assert "created again" in drop(again).json()["detail"] and pair.holders(name) == ["b"]
+    assert [drop().status, drop(again).status, drop().status] == [200, 200, 404]
+
+
 def test_servers_that_each_believe_the_other_to_be_the_owner_refuse(pair):
     name = pair.create("b")
     pair.members["b"]._gossip = type("Deaf", (), {"announce": lambda *_: None})()
