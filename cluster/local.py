@@ -1,4 +1,4 @@
-"""A cluster of real ``memoradb serve`` processes on this machine, for tests, benchmarks and the demo."""
+"""A cluster or fleet of real ``memoradb serve`` processes on this machine, for tests, benchmarks and the demos."""
 
 from __future__ import annotations
 
@@ -17,6 +17,7 @@ from pathlib import Path
 from typing import Any, Final, TypeVar
 
 from memoradb.consensus.raft.messages import FORMAT
+from memoradb.server.client import connect
 from memoradb.server.peers.authority import Authority
 
 from .management.bootstrap import init
@@ -40,7 +41,8 @@ def wait_for(condition: Callable[[], T | None], what: str = "a condition", secon
     raise TimeoutError(f"Waited {seconds:g} s for {what}.")
 
 
-def _free_port() -> int:
+def free_port() -> int:
+    """Return a port that nothing listens on, and that was not returned before."""
     while True:
         with suppress(OSError), socket.create_server(("127.0.0.1", port := next(_ports))):
             return port
@@ -49,7 +51,9 @@ def _free_port() -> int:
 class LocalMember:
     """One member's directory, addresses and processes. ``options`` and ``environment`` apply to its next start."""
 
-    def __init__(self, root: Path, number: int, host: str, port: Callable[[], int], has_mcp: bool) -> None:
+    def __init__(
+        self, root: Path, number: int, host: str, port: Callable[[], int], has_mcp: bool, store: str | None = None
+    ) -> None:
         self.number = number
         self.data = root / str(number) / "data"
         self.peer = f"{host}:{port()}"
@@ -57,9 +61,12 @@ class LocalMember:
         self.http = f"http://{host}:{http}"
         self.wire = f"memoradb://{host}:{wire}"
         self.mcp = f"http://{host}:{mcp}/mcp"
-        self.options = [f"--data={self.data}", f"--listen={self.peer}", f"--host={host}"]
+        self.options = [f"--data={self.data}"] if store is None else [f"--databases={self.data}", f"--store={store}"]
+        self.options += [f"--listen={self.peer}", f"--host={host}"]
         self.options += [f"--http-port={http}", f"--wire-port={wire}", f"--mcp-port={mcp}"]
         self.environment = {name: value for name, value in os.environ.items() if not name.startswith("MEMORADB_")}
+        self.group: int | None = None
+        """The id of the group that it runs in, by which a packet filter knows its sockets."""
         self.process: subprocess.Popen[bytes] | None = None
         self._log = root / f"{number}.log"
 
@@ -80,7 +87,13 @@ class LocalMember:
             command = [sys.executable, "-m", "memoradb", "serve", *self.options]
             with self._log.open("ab") as log:
                 self.process = subprocess.Popen(
-                    command, stdin=subprocess.DEVNULL, stdout=log, stderr=log, env=self.environment, process_group=0
+                    command,
+                    stdin=subprocess.DEVNULL,
+                    stdout=log,
+                    stderr=log,
+                    env=self.environment,
+                    process_group=0,
+                    group=self.group,
                 )
         if wait:
             wait_for(lambda: self.request("GET", "health"), f"member {self.number} to start")
@@ -140,7 +153,7 @@ class LocalCluster:
         root: str | Path,
         size: int = 3,
         *,
-        port: Callable[[], int] = _free_port,
+        port: Callable[[], int] = free_port,
         host: Callable[[int], str] = lambda number: "127.0.0.1",
         options: Sequence[str] = (),
         environment: Mapping[str, str] | None = None,
@@ -208,3 +221,68 @@ class LocalCluster:
             member.start(wait=False)
         size = len(self.members)
         wait_for(lambda: all(working_voters(m.status()) == size for m in self.members), f"{size} voters in {self.root}")
+
+
+class LocalFleet:
+    """A context manager that starts servers which share the databases in ``store``, and kills them at the end."""
+
+    def __init__(
+        self,
+        root: str | Path,
+        store: str,
+        size: int = 5,
+        *,
+        port: Callable[[], int] = free_port,
+        host: Callable[[int], str] = lambda number: "127.0.0.1",
+        prepare: Callable[[LocalMember], None] = lambda server: None,
+    ) -> None:
+        """Describe the fleet. ``prepare`` gets each server before its first start."""
+        self.servers: list[LocalMember] = []
+        self._root, self._store, self._size = Path(root), store, size
+        self._port, self._host, self._prepare = port, host, prepare
+
+    def __enter__(self) -> LocalFleet:
+        try:
+            for _ in range(self._size):
+                self.add()
+            self.settle()
+        except BaseException:
+            self.__exit__()
+            raise
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        for server in self.servers:
+            server.kill()
+
+    def add(self) -> LocalMember:
+        """Start another server, without waiting for it."""
+        number = len(self.servers) + 1
+        self.servers.append(
+            server := LocalMember(self._root, number, self._host(number), self._port, False, self._store)
+        )
+        self._prepare(server)
+        server.start(wait=False)
+        return server
+
+    @property
+    def running(self) -> list[LocalMember]:
+        """The servers that are alive."""
+        return [server for server in self.servers if server.is_running]
+
+    def settle(self) -> None:
+        """Wait until each running server knows exactly those."""
+        running = self.running
+
+        def knows_all(server: LocalMember) -> bool:
+            server.request("GET", "health")
+            with connect(server.wire) as client:
+                return sorted(client.execute("SHOW SERVERS").column("name")) == sorted(one.peer for one in running)
+
+        wait_for(lambda: all(map(knows_all, running)), f"{len(running)} servers in {self._root} to know each other")
+
+    def owners(self) -> dict[str, LocalMember]:
+        """Return the owner of each database, as the first running server sees it."""
+        by_name = {server.peer: server for server in self.servers}
+        with connect(self.running[0].wire) as client:
+            return {row["name"]: by_name[row["owner"]] for row in client.execute("SHOW DATABASES").to_dicts()}

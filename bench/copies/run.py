@@ -33,9 +33,9 @@ from bench.report import Row, alternate, publish
 from bench.served.run import BYSTANDERS, Server, repeating
 from bench.storage.run import make_large
 from memoradb.backup.object_store import ObjectStore
+from memoradb.fuzz.processes.store import environment
 from memoradb.server.app import running
 from memoradb.server.config import ServerConfig
-from tests.backup.stores import environment
 
 from . import campaign as kills
 

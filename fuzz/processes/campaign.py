@@ -10,14 +10,14 @@ import random
 import sys
 import time
 from collections import Counter
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from contextlib import ExitStack
 from pathlib import Path
 from typing import Final
 
 import msgspec
 
-from memoradb.cluster.local import LocalCluster, wait_for
+from memoradb.cluster.local import LocalCluster, LocalMember, wait_for
 
 from ..histories import Log, Operation, check_linearizable
 from .faults import KINDS, host_of
@@ -52,9 +52,9 @@ class Findings(msgspec.Struct, frozen=True):
         return (self.lost, self.doubled, self.verdict, self.states) == (0, 0, "valid", 1)
 
 
-def draw(seed: int, total: int) -> list[str]:
+def draw(seed: int, total: int, among: Iterable[str] = KINDS) -> list[str]:
     """Return ``total`` kinds of fault in random order, each about equally often."""
-    kinds = (list(KINDS) * total)[:total]
+    kinds = (list(among) * total)[:total]
     random.Random(seed).shuffle(kinds)
     return kinds
 
@@ -93,7 +93,7 @@ def _run(root: Path, choice: random.Random, kinds: list[str]) -> Findings:
     ):
         workload = Workload([member.wire for member in cluster.members])
         with workload.running():
-            _recover(cluster, workload)
+            recover(cluster.members, workload)
             while kinds:
                 leader = cluster.leader()
                 with ExitStack() as faults:
@@ -104,20 +104,20 @@ def _run(root: Path, choice: random.Random, kinds: list[str]) -> Findings:
                         print(f"{time.strftime('%X')} {kind}: {members[0].number}, leader {leader.number}", file=log)
                         faults.enter_context(KINDS[kind](sandbox, members))
                     time.sleep(choice.choice(HOLD_SECONDS))
-                print(f"recovered in {_recover(cluster, workload):.2f} s", file=log)
+                print(f"recovered in {recover(cluster.members, workload):.2f} s", file=log)
         for member in cluster.members:
             assert "Traceback" not in member.output(), member.output()
         return judge(workload.history, workload.read_all(), len({member.state_hash()[1] for member in cluster.members}))
 
 
-def _recover(cluster: LocalCluster, workload: Workload) -> float:
+def recover(members: Sequence[LocalMember], *workloads: Workload) -> float:
     """Start the dead members, wait until all clients are served again, and return the seconds that this took."""
     began = time.monotonic_ns()
 
     def has_recovered() -> bool:
-        for member in cluster.members:
+        for member in members:
             member.start(wait=False)
-        return workload.has_served_all(began)
+        return all(workload.has_served_all(began) for workload in workloads)
 
     wait_for(has_recovered, "every member to serve again")
     return (time.monotonic_ns() - began) / 1e9

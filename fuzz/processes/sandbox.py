@@ -35,6 +35,11 @@ def run_isolated(*command: str) -> bytes:
     return subprocess.run([*_UNSHARE, *command], env=environment, stdout=subprocess.PIPE, check=True).stdout
 
 
+def group_of(host: str) -> int:
+    """Return the id of the group whose unbound sockets count as those of a host."""
+    return 40_000 + int(host.rpartition(".")[2])
+
+
 def _namespaces() -> set[str]:
     return {os.readlink(f"/proc/self/ns/{kind}") for kind in ("net", "mnt")}
 
@@ -64,8 +69,14 @@ class Sandbox:
         """Drop a share of the packets on each link, given as (source address, destination address)."""
         table = f"table ip fault{next(self._tables)}"
         chance = f"numgen random mod 100 < {percent}" if percent < 100 else ""
-        rules = "".join(f"ip saddr {source} ip daddr {to} {chance} drop; " for source, to in links)
-        _run("nft", f"{table} {{ chain input {{ type filter hook input priority 0; {rules}}}; }}")
+        links = list(links)
+        bound = "".join(f"ip saddr {source} ip daddr {to} {chance} drop; " for source, to in links)
+        unbound = "".join(
+            f"meta skgid {group_of(source)} ip saddr {_CLIENT_HOST} ip daddr {to} {chance} drop; "
+            for source, to in links
+        )
+        for hook, rules in (("input", bound), ("output", unbound)):
+            _run("nft", f"{table} {{ chain {hook} {{ type filter hook {hook} priority 0; {rules}}}; }}")
         try:
             yield
         finally:

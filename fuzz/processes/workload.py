@@ -33,9 +33,9 @@ _READ: Final = "MATCH (l:List {key: $key}) RETURN l.values"
 class Workload:
     """A reader and a writer for each member that ask only that member, and one of each that fails over."""
 
-    def __init__(self, urls: Sequence[str]) -> None:
+    def __init__(self, urls: Sequence[str], pause_seconds: float = PAUSE_SECONDS) -> None:
         self.history: list[Operation] = []
-        self._urls = list(urls)
+        self._urls, self._pause_seconds = list(urls), pause_seconds
         self._values = count()
         self._key = 0
         self._ending = threading.Event()
@@ -61,12 +61,12 @@ class Workload:
         return min(self._served.values()) > since_ns
 
     def _run(self, process: int, request: Callable[[int, Database], Operation], urls: list[str]) -> None:
-        while not self._ending.wait(PAUSE_SECONDS):
+        while not self._ending.wait(self._pause_seconds):
             with (
                 suppress(MemoraDBError),  # a failed connection or read has no effect
                 connect(urls, read="linearizable", timeout=PATIENCE_SECONDS, retry_seconds=PATIENCE_SECONDS) as client,
             ):
-                while not self._ending.wait(PAUSE_SECONDS):
+                while not self._ending.wait(self._pause_seconds):
                     invoked = time.monotonic_ns()
                     operation = request(process, client)
                     self.history.append(replace(operation, invoked=invoked, returned=time.monotonic_ns()))

@@ -3,8 +3,6 @@
 from __future__ import annotations
 
 import json
-import logging
-import os
 import ssl
 import threading
 import time
@@ -25,39 +23,16 @@ from cryptography.hazmat.primitives.asymmetric import ec
 from cryptography.hazmat.primitives.hashes import SHA256
 from cryptography.hazmat.primitives.serialization import Encoding, NoEncryption, PrivateFormat
 
+from memoradb.fuzz.processes.store import KEY_ID, SECRET, running_store
 from tests.end_to_end import processes
 from tests.ports import free_port
-
-KEY_ID, SECRET, TOKEN = "dummy-key-id", "dummy-secret", "dummy-session-token"
-
-
-def environment(port: int) -> dict[str, str]:
-    """Return this process's variables, changed so that no library looks for credentials or a store elsewhere."""
-    return {name: value for name, value in os.environ.items() if not name.startswith(("AWS_", "REQUESTS_CA_"))} | {
-        "AWS_ENDPOINT_URL": f"http://127.0.0.1:{port}",
-        "AWS_ACCESS_KEY_ID": KEY_ID,
-        "AWS_SECRET_ACCESS_KEY": SECRET,
-        "AWS_SESSION_TOKEN": TOKEN,
-        "AWS_CONFIG_FILE": os.devnull,
-        "AWS_SHARED_CREDENTIALS_FILE": os.devnull,
-        "AWS_EC2_METADATA_DISABLED": "true",
-        "AWS_METADATA_ENDPOINT": f"http://127.0.0.1:{port}",
-        "NO_PROXY": "127.0.0.1",
-    }
 
 
 @contextmanager
 def moto() -> Generator[int]:
     """Run moto with an empty bucket named ``bucket``, and yield its port."""
-    from moto.server import create_backend_app
-    from werkzeug.serving import make_server
-
-    logging.getLogger("werkzeug").setLevel(logging.ERROR)
-    with running(make_server("127.0.0.1", 0, create_backend_app("s3"), threaded=True)) as server:
-        with closing(HTTPConnection("127.0.0.1", server.server_port)) as connection:
-            connection.request("PUT", "/bucket")
-            assert connection.getresponse().status == 200
-        yield server.server_port
+    with running_store() as store:
+        yield store.port
 
 
 @contextmanager

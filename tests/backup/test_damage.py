@@ -21,11 +21,12 @@ from memoradb.backup.scrub import TRUST_NS
 from memoradb.backup.sender import back_up
 from memoradb.backup.verify import verify
 from memoradb.core.errors import BackupError
+from memoradb.fuzz.processes.store import environment
 from memoradb.memql.session import QueryEngine
 from memoradb.storage.engine import Engine
 from memoradb.storage.opening.check import check
 from tests.backup.sites import Site, Store
-from tests.backup.stores import FaultyStore, environment, running
+from tests.backup.stores import FaultyStore, running
 
 DAMAGES = {
     "emptied": lambda data: b"",

@@ -15,8 +15,9 @@ import memoradb
 from memoradb.backup import follower, object_store
 from memoradb.core.caller import Caller
 from memoradb.core.errors import ArgumentError, BackupError, ConfigurationError, MemQLError, TargetUnavailable
+from memoradb.fuzz.processes.store import environment
 from memoradb.memql.options import Options
-from tests.backup.stores import FaultyStore, environment, running
+from tests.backup.stores import FaultyStore, running
 from tests.cli.command import memoradb as command
 from tests.end_to_end.processes import Ports, served
 from tests.server.served import eventually, serve

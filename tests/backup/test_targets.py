@@ -23,7 +23,8 @@ from memoradb.core.cancellation import CURRENT, Cancellation
 from memoradb.core.clock import ManualClock
 from memoradb.core.codec import compress
 from memoradb.core.errors import BackupError, Cancelled, ConfigurationError, DiskFull, MissingExtra, TargetUnavailable
-from tests.backup.stores import FaultyStore, environment, moto, private_tls, running
+from memoradb.fuzz.processes.store import environment
+from tests.backup.stores import FaultyStore, moto, private_tls, running
 from tests.backup.test_erasure import ERASE, MARKER, holds, waiting
 
 

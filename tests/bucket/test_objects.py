@@ -10,6 +10,7 @@ import pytest
 import memoradb
 from memoradb.bucket.places import store_at
 from memoradb.core import errors
+from memoradb.fuzz.processes.store import environment
 from memoradb.server.stored import StoredDatabases
 from tests.backup import stores
 from tests.backup.test_erasure import ERASE, MARKER, waiting
@@ -30,7 +31,7 @@ def port(tmp_path_factory):
 
 @pytest.fixture
 def s3(port):
-    variables = {name: value for name, value in stores.environment(port).items() if name != "AWS_SESSION_TOKEN"}
+    variables = {name: value for name, value in environment(port).items() if name != "AWS_SESSION_TOKEN"}
     with patch.dict(os.environ, variables, clear=True):
         yield
 
@@ -99,7 +100,7 @@ def test_a_store_that_ignores_the_condition_of_a_write_is_refused(tmp_path):
     with stores.running(stores.FaultyStore()) as store:
         store.overwrites = True
         with (
-            patch.dict(os.environ, stores.environment(store.server_port), clear=True),
+            patch.dict(os.environ, environment(store.server_port), clear=True),
             pytest.raises(errors.ConfigurationError, match="only once"),
         ):
             StoredDatabases(store_at("s3://bucket/any"), str(tmp_path))

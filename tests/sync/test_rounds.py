@@ -15,11 +15,12 @@ import memoradb
 from memoradb.assistants.hook import command as hook
 from memoradb.backup.folder import Folder
 from memoradb.core.errors import ArgumentError, ConfigurationError, DiskFull, ForeignDirectory, TargetUnavailable
+from memoradb.fuzz.processes.store import environment
 from memoradb.memory.sync import replica, segments
 from memoradb.sync import background, syncer
 from memoradb.sync.api import Round
 from memoradb.sync.files import Files
-from tests.backup.stores import environment, moto
+from tests.backup.stores import moto
 from tests.cli.command import memoradb as command
 
 SECRET = "The safe opens with quokka 4711"
