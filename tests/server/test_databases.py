@@ -33,7 +33,9 @@ def several(folder, *names, open_max=10, mcp=False, token=None, tls=None, **stor
     )
     with (
         opener(str(folder / "system")) as system,
-        running(system, config, lambda server: server.add_databases(databases.Subfolders(folder, opener), open_max)) as server,
+        running(
+            system, config, lambda server: server.add_databases(databases.Subfolders(folder, opener), open_max)
+        ) as server,
     ):
         served = Served(system, server)
         with memoradb.connect(config.wire_url(), token=token, ca_file=config.tls_certificate) as admin:
