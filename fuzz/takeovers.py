@@ -133,14 +133,15 @@ class _Simulation:
 
     def run(self, takeovers: int) -> None:
         self._favourite.open(create=True)
-        self._trouble = self.random.choice((0.01, 0.03, 0.06))
         while self.report.counts["takeovers"] < takeovers:
-            self._step()
+            self._trouble = self.random.choice((0.003, 0.01, 0.03, 0.06))
+            for _ in range(10):
+                self._step()
         self._trouble = 0
         for effect in self._late:
             effect()
         self.close()
-        self.clock.advance(100 * STEP_NS)
+        self.clock.advance(100 * self.clock.monotonic_ns())  # beyond the pause of any fenced server
         for key in range(KEYS):
             self._read(self._favourite, key)
         self.close()

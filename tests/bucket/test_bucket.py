@@ -11,7 +11,7 @@ from unittest.mock import patch
 import pytest
 
 from memoradb.backup.encryption import unlock
-from memoradb.backup.repository import Emptied
+from memoradb.backup.repository import Emptied, Repository
 from memoradb.backup.restore import copy_latest
 from memoradb.backup.verify import verify
 from memoradb.bucket.bucket import PAUSE_NS, Bucket
@@ -93,6 +93,14 @@ def test_closing_leaves_a_checkpoint_and_few_objects_to_read(servers):
     assert taker.count() == 150 and len(taker.requests) <= 12
     assert taker.engine.checkpointer.checkpoint() is None, "it has replayed nothing"
     assert next(iter(taker.execute(f"AS OF TRANSACTION 7 {COUNT}").rows())) == (7,)
+
+
+def test_takeovers_that_failed_after_their_claim_do_not_make_the_next_one_longer(servers):
+    servers.open(create=True).execute("CREATE (:N)")
+    for _ in range(50):
+        Repository(below(Store(servers.objects), "databases/ada")).claim()
+    (taker := servers.open()).execute("CREATE (:N)")
+    assert len(taker.requests) <= 15 and servers.open().count() == 2
 
 
 def test_writers_share_a_commit_that_nobody_sees_before_and_readers_share_a_listing(servers):

@@ -80,6 +80,9 @@ class _Manifest(_Formats, kw_only=True, omit_defaults=True):
     catalog: Catalog
     inline: dict[str, bytes] = {}
     """The contents of objects that are not stored separately, by name."""
+    claims: int = 0
+    """In a claim, how many claims are known to come just before it. Readers skip them, so that failed takeovers do not
+    make the next one longer."""
 
 
 class Repository:
@@ -152,11 +155,14 @@ class Repository:
             Overtaken: others kept writing, or have claimed since.
             BackupError: the backup is of a newer version, and was not changed; or it is damaged.
         """
-        raw = _encoded(_Manifest(FORMAT, directory.FORMAT, epoch=0, previous=0, catalog=Catalog()))
-        number = 0
+        seen = number = self._newest()
         try:
-            self._manifest(number := self._newest())  # refuses a newer format
+            last = self._manifest(seen)[0]  # refuses a newer format
             for _ in range(CLAIMS):
+                claims = last.claims + 1 if number == seen and not last.epoch else 0
+                raw = _encoded(
+                    _Manifest(FORMAT, directory.FORMAT, epoch=0, previous=0, catalog=Catalog(), claims=claims)
+                )
                 if self.target.create(manifest_names(number + 1)[0], raw):
                     if self._newest() == (number := number + 1):  # see ``_create``
                         return self._load(number)
@@ -193,11 +199,12 @@ class Repository:
 
     def _load(self, newest: int, read: Callable[[int], tuple[_Manifest, int]] | None = None) -> None:
         read = read or self._manifest
-        last = [read(newest)]
-        while not (epoch := last[0][0].epoch):
-            last.insert(0, read(newest - len(last)))
-        found = dict(enumerate([*in_threads(read, range(epoch, newest + 1 - len(last)), self.threads), *last], epoch))
-        for number in reversed(range(epoch, newest)):
+        found = {(last := newest): read(newest)}
+        while not (epoch := found[last][0].epoch):
+            last -= found[last][0].claims + 1
+            found = {last: read(last)} | found
+        found = dict(enumerate(in_threads(read, range(epoch, last), self.threads), epoch)) | found
+        for number in reversed(range(epoch, last)):
             if (following := found[number + 1][0]).epoch and found[number][1] != following.previous:
                 found[number] = self._manifest(number, following.previous)
         self._inline = {name: data for manifest, _ in found.values() for name, data in manifest.inline.items()}

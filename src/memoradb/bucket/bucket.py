@@ -20,7 +20,7 @@ from typing import Any, Final, NamedTuple
 from memoradb.backup.catalog import Catalog
 from memoradb.backup.encryption import unlock
 from memoradb.backup.keep import Keep
-from memoradb.backup.repository import Emptied, Overtaken, Repository
+from memoradb.backup.repository import Damaged, Emptied, Overtaken, Repository
 from memoradb.backup.restore import copy_latest
 from memoradb.backup.scrub import Scrub
 from memoradb.backup.sender import Sender
@@ -181,7 +181,11 @@ class Bucket:
         started_ns = clock.monotonic_ns()
         self._discard(name)
         if repository.catalog.stretches:
-            copy_latest(repository, path, _vfs)
+            try:
+                copy_latest(repository, path, _vfs)
+            except Damaged:
+                repository.confirm()  # a later owner may have removed the piece
+                raise
         engine = Engine.open(path, sequencer=sequencer, **options)
         # The rival needs as long to open it. A claim before then would keep both from ever serving.
         owner, pause_ns = owners[0], PAUSE_NS + PAUSE_OPENINGS * (clock.monotonic_ns() - started_ns)
