@@ -1,0 +1,148 @@
+"""The description of a graph that is stored as Parquet tables.
+
+A node stands in the table of each of its labels; the nodes without labels have a table with the name ``""``. A
+relationship stands in one table of its type. The lowering trusts the description: ids are unique and not null, both
+ends of every relationship exist, and a flag that is false is false for every row.
+"""
+
+from __future__ import annotations
+
+from typing import Final
+
+from msgspec import Struct
+
+from memoradb.core.semantics import type_name
+from memoradb.core.temporal import Date, DateTime, LocalDateTime
+from memoradb.core.values import Value
+
+ENCODED: Final = "ENCODED"
+"""The type of a binary column that holds ``core.serde.encode(value)``, for values that no other column can hold."""
+
+LISTED: Final = ("BOOLEAN", "INTEGER", "FLOAT", "STRING")
+"""The types of which a column can hold lists."""
+
+EXACT_MAX: Final = 1 << 53
+"""The magnitude up to which every integer is a float."""
+
+DAYS: Final = range(-141_427, 2_932_897)
+"""The days since 1970 that all readers of Parquet agree on: from 1582-10-15 to 9999-12-31."""
+
+
+class Column(Struct, frozen=True, omit_defaults=True):
+    """The values of one property key that have one type. A row has a value in at most one column of a key.
+
+    ``type`` is a result of ``column_type``. The column is cast when it is read, so it may be narrower in the files.
+    """
+
+    name: str
+    key: str
+    type: str
+    nan: bool = False
+    """Whether a float, or a float in a list, may be NaN."""
+    large: bool = False
+    """Whether an integer, or an integer in a list, may be beyond ``EXACT_MAX``."""
+
+
+class Id(Struct, frozen=True, omit_defaults=True):
+    """How a column gives ids: its integer plus ``offset``, which keeps apart the keys of different tables.
+
+    With ``salt`` the column holds strings, and the integer is the first 15 hexadecimal digits of the MD5 of
+    ``salt + value``.
+    """
+
+    column: str
+    offset: int = 0
+    salt: str | None = None
+
+
+class File(Struct, frozen=True, omit_defaults=True):
+    """A Parquet file. ``path`` is absolute, a URL, or relative to ``Schema.location``."""
+
+    path: str
+    rows: int = 0
+    fixed: dict[str, str | int | None] = {}
+    """The table's columns that the file lacks, each with its value in all rows: null, or a partition's value."""
+
+
+class Table(Struct, frozen=True, kw_only=True, omit_defaults=True):
+    """What the tables of nodes and of relationships share. ``name`` is the label or type."""
+
+    name: str
+    files: tuple[File, ...] = ()
+    columns: tuple[Column, ...] = ()
+
+    @property
+    def rows(self) -> int:
+        """The number of rows."""
+        return sum(file.rows for file in self.files)
+
+
+class NodeTable(Table, frozen=True, kw_only=True, omit_defaults=True):
+    """All nodes with one label."""
+
+    id: Id = Id("_id")
+    labels: str | None = "_labels"
+    """The column with the list of all labels of a node; None if no node has another label."""
+    home: str | None = "_home"
+    """The column that is true in exactly one of a node's tables; None if it would be true in all rows."""
+
+
+class RelationshipTable(Table, frozen=True, kw_only=True, omit_defaults=True):
+    """Relationships of one type; a type may have several tables."""
+
+    id: Id | None = Id("_id")
+    """Without a column of ids, a relationship's id is ``first_id`` plus its position in the table's files."""
+    first_id: int = 0
+    start: Id = Id("_src")
+    end: Id = Id("_dst")
+    start_labels: tuple[str, ...] = ()
+    """Labels that every start node has. Each saves a join in patterns that ask for it."""
+    end_labels: tuple[str, ...] = ()
+
+
+class VectorIndex(Struct, frozen=True, omit_defaults=True):
+    """A vector index by its declaration; a search compares all vectors. ``label`` may be a relationship type."""
+
+    name: str
+    label: str
+    key: str
+    dimensions: int
+    similarity: str = "cosine"
+    on_relationships: bool = False
+
+
+class Schema(Struct, frozen=True, omit_defaults=True):
+    """A set of tables. ``uuid`` is the part of an element id that names the database."""
+
+    nodes: tuple[NodeTable, ...] = ()
+    relationships: tuple[RelationshipTable, ...] = ()
+    vector_indexes: tuple[VectorIndex, ...] = ()
+    uuid: str = ""
+    location: str = ""
+    """The folder or URL at which the engine finds the files."""
+
+
+def column_type(value: Value) -> str:
+    """Return the type of the column that holds a property's value.
+
+    DATE is Parquet's date; LOCAL DATETIME and ZONED DATETIME are its timestamps in microseconds, the second adjusted to
+    UTC. VECTOR is a list of float32. Lists have no nulls. An empty list may stand in any of the key's columns of lists.
+
+    >>> column_type(1), column_type(["a"]), column_type([]), column_type([1, 0.5])
+    ('INTEGER', 'LIST<STRING>', 'LIST<>', 'ENCODED')
+    """
+    match value:
+        case list():
+            kinds = set(map(column_type, value))
+            return f"LIST<{''.join(kinds)}>" if len(kinds) <= 1 and kinds.issubset(LISTED) else ENCODED
+        case Date():
+            fits = value.days in DAYS
+        case LocalDateTime():
+            fits = value.days in DAYS and value.ns % 1000 == 0
+        case DateTime():
+            fits = value.days in DAYS and value.ns % 1000 == 0 and value.offset == 0 and not value.zone
+        case str():
+            fits = value.isascii() or not any("\ud800" <= character <= "\udfff" for character in value)
+        case _:
+            fits = type_name(value) in (*LISTED, "BYTES", "VECTOR")
+    return type_name(value) if fits else ENCODED
