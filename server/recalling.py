@@ -19,6 +19,9 @@ from .scheduler import Task
 DATABASES_MAX: Final = 64
 """Databases in one recall. Each is opened for it."""
 
+FIT_POWER: Final = 0.75
+"""How much a database's ``fit`` counts beside a hit's score. Chosen on LoCoMo and BEAM, each cut in two ways."""
+
 REVIEW_SECONDS: Final = 0.05
 """Interval at which a recall that waits notices its cancellation."""
 
@@ -64,14 +67,14 @@ async def recall_in_each(
 
 
 def _merged(results: Mapping[str, StatementResult], start: int, end: int) -> StatementResult:
-    """Order the hits by score times fit: a database that knows nothing about the question has high scores too."""
+    """Order the hits by score and fit: a database that knows nothing about the question has high scores too."""
     first = next(iter(results.values()))
     hits = [
         dict(zip(result.columns, row, strict=True), database=name)
         for name, result in results.items()
         for row in result.rows()
     ]
-    hits.sort(key=lambda hit: -cast(float, hit["score"]) * cast(float, hit["fit"]))
+    hits.sort(key=lambda hit: -cast(float, hit["score"]) * cast(float, hit["fit"]) ** FIT_POWER)
     hits = hits[start:end]
     values = [[hit[column] for hit in hits] for column in first.columns]
     notes = [note for result in results.values() for note in result.summary.notifications]

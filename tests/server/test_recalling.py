@@ -3,6 +3,7 @@
 import pytest
 
 import memoradb
+from memoradb.server.recalling import FIT_POWER
 from memoradb.core import errors
 from memoradb.server.tokens import add_token
 from tests.cli.command import memoradb as cli
@@ -32,7 +33,7 @@ def test_the_hits_of_all_are_merged_by_score_and_fit_and_name_their_database(ser
     each = []
     for name in TEXTS:
         with memoradb.connect(getattr(served, url), database=name, token="admin") as client:
-            each += [(-hit.score * hit.fit, name, hit.id) for hit in client.memory.recall(ASKED)]
+            each += [(-hit.score * hit.fit**FIT_POWER, name, hit.id) for hit in client.memory.recall(ASKED)]
     with memoradb.connect(getattr(served, url), token="admin") as client:
         found = client.memory.recall(ASKED, databases=[*TEXTS, "ada"])
         assert [(hit.database, hit.id) for hit in found] == [hit[1:] for hit in sorted(each)]
