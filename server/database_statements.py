@@ -46,7 +46,7 @@ async def _change(session: Session, command: Command, request: Request) -> State
 @at_owner
 async def _apply(session: Session, kind: str, name: str) -> list[bool]:
     databases = cast(Databases, session.server.databases)
-    if kind == "drop_database" and session.options.repeated and await asyncio.to_thread(databases.store.exists, name):
+    if kind == "drop_database" and session.options.repeated and await asyncio.to_thread(databases.names, name):
         raise OutcomeUnknown(
             f"The answer to an earlier attempt was lost, and `{name}` exists. It may have been created again since.",
             hint="Check that it is still the database that you mean, and drop it again.",
@@ -62,7 +62,7 @@ async def _show(
     identity, wanted = session.identity, command.fields.get("name")
     if session.caller.is_model:  # its token may be that of a service with many customers
         wanted = session.database_name
-    names = [name for name in await session.call(databases.names) if wanted in (None, name)]
+    names = await session.call(partial(databases.names, wanted))
     home = identity and identity.home
     rows = [
         (name, "system" if name == SYSTEM else "standard", databases.is_open(name), name == home)

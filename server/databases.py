@@ -142,9 +142,11 @@ class Databases:
         system.name, system.databases = SYSTEM, self
         store.attach(self, system)
 
-    def names(self) -> list[str]:
-        """List the databases. It reads the store, so call it in a worker."""
-        return sorted(self.store.names())
+    def names(self, only: str | None = None) -> list[str]:
+        """List the databases, or ``only`` that one if it exists. It reads the store, so call it in a worker."""
+        if only is None:
+            return sorted(self.store.names())
+        return [only] if _NAME.fullmatch(only) and self.store.exists(only) else []
 
     def is_open(self, name: str) -> bool:
         """Return whether a database is in memory."""

@@ -3,8 +3,8 @@
 import pytest
 
 import memoradb
-from memoradb.server.recalling import FIT_POWER
 from memoradb.core import errors
+from memoradb.server.recalling import FIT_POWER
 from memoradb.server.tokens import add_token
 from tests.cli.command import memoradb as cli
 
