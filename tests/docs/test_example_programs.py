@@ -45,7 +45,7 @@ EXPECTED = {
 
 
 def test_every_program_is_run() -> None:
-    assert {p.name for p in EXAMPLES.glob("*.py")} == {*EXPECTED, "chatbot.py"}
+    assert {p.name for p in EXAMPLES.glob("*.py")} == {*EXPECTED, "chatbot.py", "gossip.py"}  # run elsewhere
 
 
 @pytest.mark.slow
