@@ -424,6 +424,13 @@ class HistoryUnavailable(StorageError):
         return super().to_dict() | {"horizon": self.horizon}
 
 
+class TablesChanged(StorageError):
+    """The files of a set of open tables are no longer those that its manifest lists."""
+
+    code = "Neo.ClientError.General.TablesChanged"
+    gqlstatus = "50N00"
+
+
 class BackupError(StorageError):
     """A backup cannot be written, read or restored. The database itself is unaffected."""
 

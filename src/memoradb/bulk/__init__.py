@@ -13,6 +13,7 @@ Imports work in *parts*: columnar batches of rows, each committed as one transac
   ``kuzu`` Kuzu's exports. ``foreign`` explains the rest, and ``wording`` adapts messages to Python.
 - Detection: ``charsets`` finds the encoding, ``csv_layout`` the dialect and header, ``guessing`` the types and their
   ``spellings``, and ``links`` the keys of tables. ``csv_options`` override it, and ``archives`` opens zip files.
-- Export: ``graph_export`` reads a snapshot in batches for the other ``*_export`` modules.
+- Export: ``graph_export`` reads a snapshot in batches for the other ``*_export`` modules. ``open_tables``
+  writes and describes the tables that other engines query.
 - Conventions for both directions: ``header``, ``text_values``, ``typed_json`` and ``file_groups``.
 """

@@ -4,9 +4,10 @@ from __future__ import annotations
 
 import os
 from collections.abc import Callable, Iterable, Mapping
-from typing import TYPE_CHECKING, Any, TypeAlias
+from typing import TYPE_CHECKING, Any, TypeAlias, cast
 
 from memoradb.core.errors import ArgumentError, ConfigurationError
+from memoradb.core.extras import import_extra
 from memoradb.core.values import Value
 
 from .imports import forwarded
@@ -155,6 +156,38 @@ class Exports:
         from .graphml_export import export_graphml
 
         return export_graphml(self._selection(query, parameters, transaction), self._outside(path, replace), progress)
+
+    @forwarded
+    def export_tables(
+        self, directory: PathLike, *, spaces: str | Iterable[str] | None = None, progress: Report = None
+    ) -> Exported:
+        """Write the graph as Parquet tables with Iceberg's metadata, one for each label and relationship type.
+
+        A further export to the same place writes only the files whose rows have changed, and deletes those that it
+        supersedes. The result's ``files`` are the data files that were written. They are never encrypted.
+
+        Args:
+            directory: a folder, or a URL such as ``s3://bucket/prefix``, that is empty or holds an earlier export.
+            spaces: export only what a caller with these spaces sees. ``""`` is the default space.
+            progress: called with the current phase and the fraction complete.
+
+        Raises:
+            ForeignDirectory: the directory holds other files, or an export of another database or of other spaces.
+            TablesChanged: another export to the directory finished first.
+        """
+        self._check_open()
+        for module in ("pyarrow", "pyiceberg"):
+            import_extra(module, "tables", "An export of tables")
+        from memoradb.backup.location import locate
+        from memoradb.core.spaces import Spaces
+
+        from .open_tables.export import export_tables
+
+        if os.path.isabs(location := locate(directory)):
+            self._outside(location)
+        scope = None if spaces is None else Spaces.of(spaces)
+        now_ms = cast("Any", self).backend.clock.now_ns() // 1_000_000
+        return export_tables(self.storage.snapshot(), location, scope, progress, now_ms)
 
     def _outside(self, target: PathLike, replace: bool = True) -> str:
         """Return the target path after checking that it is outside the database directory and may be written."""

@@ -110,14 +110,19 @@ class TableExport:
                 return self._arrow.nulls(count, self._type(slot))
             return self._arrow.array(column.data, self._type(slot), mask=column.mask)
         if isinstance(column, VectorColumn) and _types(column) == {(type, is_list)} and column.others is None:
-            cells: list[Any] = [None] * count
-            for block, positions, rows in column.by_block():
-                matrix = block.read(rows).astype(np.float64 if is_list else np.float32, copy=False)
-                for position, numbers in zip(positions.tolist(), matrix, strict=True):
-                    cells[position] = numbers
-            return self._arrow.array(cells, self._type(slot))
+            return self._arrow.array(vector_cells(column, is_list), self._type(slot))
         values = [v if v is not None and _type_of(v) == (type, is_list) else None for v in column.values()]
         return self._arrow.array([None if v is None else _cell(v, type, is_list) for v in values], self._type(slot))
+
+
+def vector_cells(column: VectorColumn, is_list: bool) -> list[Any]:
+    """Return the numbers of each row, or None: float64 for lists, and float32 for vectors."""
+    cells: list[Any] = [None] * len(column)
+    for block, positions, rows in column.by_block():
+        matrix = block.read(rows).astype(np.float64 if is_list else np.float32, copy=False)
+        for position, numbers in zip(positions.tolist(), matrix, strict=True):
+            cells[position] = numbers
+    return cells
 
 
 def _types(column: Column) -> set[tuple[str, bool]]:

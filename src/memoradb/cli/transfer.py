@@ -195,9 +195,13 @@ def import_command(
 @click.option("--param", "params", multiple=True, metavar="NAME=VALUE", help="Value of $NAME of the query, as JSON.")
 @click.option("--transaction", type=click.IntRange(min=0), help="Export the graph as of this transaction.")
 @click.option("--replace/--no-replace", default=True, help="Replace an existing file and say so (default), or fail.")
+@click.option("--tables", is_flag=True, help="Write or update open tables: Parquet with Iceberg's metadata.")
+@click.option("--space", "spaces", multiple=True, help="With --tables, export only this space. May be repeated.")
 def export_command(
     target: str,
     data: str,
+    tables: bool,
+    spaces: tuple[str, ...],
     form: str | None,
     query: str | None,
     params: tuple[str, ...],
@@ -210,10 +214,16 @@ def export_command(
     and Arrow. It must be outside the database directory. Importing the output reproduces the graph. Neo4j's import
     tool can also read the CSV files.
 
+    With --tables, TARGET is a directory or a URL such as s3://bucket/prefix, for `memoradb query --tables` and other
+    tools. A further export to it writes only what has changed, and deletes the files that it supersedes.
+
+    No export is encrypted, even if the database is.
+
     \b
     Examples:
       memoradb export --data d graph.jsonl
       memoradb export --data d --format parquet tables
+      memoradb export --data d --tables lake
       memoradb export --data d --query "MATCH p = (:Person)-[:KNOWS]->() RETURN p" friends.graphml
     """  # noqa: D301
     from memoradb.sharing import bulk
@@ -221,6 +231,12 @@ def export_command(
     from .progress import finished, progress
     from .target import parse_parameters
 
+    if tables:
+        if form or query is not None or params or transaction is not None:
+            raise click.UsageError("--tables writes the current graph, without --format, --query or --transaction.")
+        return _export_tables(target, data, spaces)
+    if spaces:
+        raise click.UsageError("--space is for --tables. `memoradb memory export --space` writes a space's memories.")
     found = form or _format_of([target])
     options: dict[str, Any] = {"query": query, "transaction": transaction}
     if query is not None:
@@ -236,6 +252,19 @@ def export_command(
         if replaces:
             click.echo(f"Replaced the existing {target}; --no-replace prevents that.", err=True)
         done(f"Exported {_elements(written)} to {target}")
+
+
+def _export_tables(target: str, data: str, spaces: tuple[str, ...]) -> None:
+    from memoradb.backup.location import locate
+    from memoradb.sharing import bulk
+
+    from .progress import finished, progress
+
+    options = {"directory": locate(target), "spaces": list(spaces) or None}
+    with finished() as done:
+        with progress("Exporting") as report:
+            written = bulk.run(data, "export_tables", options, report)
+        done(f"Exported {_elements(written)} to {target}, writing {_counted(len(written['files']), 'data file')}")
 
 
 def _default_place() -> str:

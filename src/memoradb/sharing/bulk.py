@@ -85,7 +85,7 @@ def forward_method(holder: Connection, operation: str, arguments: Mapping[str, A
             operation = "import_tables" if operation == "import_csv" else operation
             return file
         if isinstance(value, (str, os.PathLike)):
-            return Path(value)
+            return value if isinstance(value, str) and "://" in value else Path(value)
         if isinstance(value, Mapping):
             return {name: files(group) for name, group in value.items()}
         return list(map(files, value)) if isinstance(value, Iterable) else value
@@ -96,6 +96,8 @@ def forward_method(holder: Connection, operation: str, arguments: Mapping[str, A
 
     with TemporaryDirectory() as folder:
         given = {name: files(value) if name in _FILES else value for name, value in arguments.items()}
+        if isinstance(spaces := given.get("spaces"), Iterable) and not isinstance(spaces, str):
+            given["spaces"] = list(spaces)
         progress = given.pop("progress", None)
         done = _forward(holder, operation, given, report)
     fields: dict[str, Any] = {name: tuple(value) if type(value) is list else value for name, value in done.items()}

@@ -1,0 +1,5 @@
+"""A graph as Parquet tables that other engines query. docs/architecture/open-tables.md has the format.
+
+- ``manifest`` lists the files of a set of tables; start there. ``places`` reads and writes folders and object stores.
+- ``export`` writes a snapshot, with the columns of ``arrays``, and ``iceberg`` describes it for other tools.
+"""

@@ -1,0 +1,150 @@
+"""The numbered manifests of a directory of tables. A reader uses only the files that the newest one lists."""
+
+from __future__ import annotations
+
+import os
+import re
+from typing import Final
+
+import msgspec
+from msgspec import Struct
+from msgspec.structs import replace
+
+from memoradb.backup.location import locate
+from memoradb.backup.target import Target
+from memoradb.core.errors import ArgumentError, ConfigurationError, CorruptionError, ForeignDirectory, TablesChanged
+from memoradb.memql.lower.schema import Schema
+
+from .places import place_at
+
+FORMAT: Final = 1
+FOLDER: Final = "_memoradb"
+"""Spark, Hive and our own import skip names with an underscore."""
+
+OWN_FILES: Final = re.compile(rf"{FOLDER}/[^/]+|(nodes|relationships)-[^/]+/(data|metadata)/[^/]+")
+_NAME: Final = re.compile(rf"{FOLDER}/\d{{10}}\.json")
+
+
+class _Header(Struct, frozen=True):
+    format: int
+
+
+class Manifest(_Header, frozen=True, omit_defaults=True):
+    """One state of the tables."""
+
+    number: int
+    schema: Schema
+    sizes: dict[str, int]
+    """The bytes of each data file, by its ``File.path``."""
+    position: int | None = None
+    """The log position of an export; None for files that were only described."""
+    spaces: tuple[str, ...] | None = None
+    """The spaces of an export, sorted; None for all."""
+
+    @property
+    def origin(self) -> str:
+        """What the tables hold, in words. It is the same for all manifests of a directory."""
+        return origin_of(None if self.position is None else self.schema.uuid, self.spaces)
+
+
+def origin_of(uuid: str | None, spaces: tuple[str, ...] | None = None) -> str:
+    """Name the export of a database, or without one the description of files."""
+    if uuid is None:
+        return "a description of other files"
+    scope = "all spaces" if spaces is None else f"the spaces {list(spaces)}"
+    return f"an export of {scope} of the database {uuid}"
+
+
+def read_manifest(directory: str | os.PathLike[str]) -> Schema:
+    """Return the newest schema in a folder or object store, after checking that its files are unchanged.
+
+    Call it before a query. If it returns the same after the query, no file has changed meanwhile.
+
+    Raises:
+        ArgumentError: the directory holds no tables.
+        TablesChanged: a file is missing or has changed.
+        ConfigurationError, CorruptionError: the manifest is of a newer format, or damaged.
+    """
+    place = place_at(locate(directory))
+    manifest = newest(place)
+    while manifest is not None:
+        changed = _changed_file(place, manifest)
+        if changed is None:
+            return replace(manifest.schema, location=place.location)
+        checked, manifest = manifest, newest(place)
+        if manifest == checked:  # otherwise an export has replaced the file
+            again = "tables create" if checked.position is None else "export --tables"
+            raise TablesChanged(
+                f"The tables in {place.location} have changed: {changed}.", hint=f"Run `memoradb {again}` again."
+            )
+    raise ArgumentError(
+        f"{place.location} holds no complete tables.",
+        hint="`memoradb export --tables` writes them, and `memoradb tables create` describes Parquet files.",
+    )
+
+
+def _changed_file(place: Target, manifest: Manifest) -> str | None:
+    found = {name: stat.size for name, stat in place.stat("").items()}
+    for path, size in manifest.sizes.items():
+        if found.get(path) != size:
+            return f"{path} has {found[path]:,} bytes instead of {size:,}" if path in found else f"{path} is missing"
+    return None
+
+
+def name_of(number: int) -> str:
+    """Return the name of a manifest."""
+    return f"{FOLDER}/{number:010d}.json"
+
+
+def newest_name(place: Target) -> str | None:
+    """Return the name of the manifest with the highest number."""
+    return max(filter(_NAME.fullmatch, place.list(FOLDER)), default=None)
+
+
+def newest(place: Target) -> Manifest | None:
+    """Read the manifest with the highest number."""
+    name, data = None, None
+    while data is None:  # an export may delete it after the listing
+        missed, name = name, newest_name(place)
+        if name is None or name == missed:
+            return None
+        data = place.read(name)
+    try:
+        if (format := msgspec.json.decode(data, type=_Header).format) > FORMAT:
+            raise ConfigurationError(
+                f"The tables in {place.location} have format {format}, and this version reads up to {FORMAT}.",
+                hint="Upgrade MemoraDB.",
+            )
+        return msgspec.json.decode(data, type=Manifest)
+    except ValueError as error:
+        hint = "Write the tables again, into an empty directory."
+        raise CorruptionError(f"The manifest {place.location}/{name} is damaged: {error}. {hint}") from None
+
+
+def previous(place: Target, origin: str) -> Manifest | None:
+    """Return the manifest to continue from. Raise ``ForeignDirectory`` if the place holds anything else."""
+    hint = "Use an empty directory."
+    if os.path.isfile(place.location):
+        raise ForeignDirectory(f"{place.location} is a file.", hint=hint)
+    if (manifest := newest(place)) is None:
+        for name in place.stat(""):
+            if not (OWN_FILES.fullmatch(name) or name == "probe" or name.startswith(".")):
+                raise ForeignDirectory(f"{place.location} is not empty: it holds `{name}`.", hint=hint)
+    elif manifest.origin != origin:
+        raise ForeignDirectory(f"{place.location} holds {manifest.origin}, and this is {origin}.", hint=hint)
+    return manifest
+
+
+def publish(place: Target, manifest: Manifest) -> None:
+    """Make a manifest the newest. Raise ``TablesChanged`` if another writer was first."""
+    name = name_of(manifest.number)
+    if not place.create(name, msgspec.json.format(msgspec.json.encode(manifest), indent=1)):
+        raise overtaken(place)
+    if newest_name(place) != name:  # the number was free again, since later writers had deleted it
+        place.delete([name])
+        raise overtaken(place)
+
+
+def overtaken(place: Target) -> TablesChanged:
+    """Return the error for the slower of two writers."""
+    return TablesChanged(f"Another process wrote tables to {place.location} meanwhile.", hint="Run it again.")

@@ -1,0 +1,53 @@
+"""Folders and object stores that hold tables. They are the targets of backups, with files at any depth."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Callable, Sequence
+from contextlib import suppress
+
+from memoradb.backup.folder import Folder
+from memoradb.backup.location import target_at
+from memoradb.backup.target import Stat, Target
+from memoradb.storage.disk.vfs import translate
+
+
+def place_at(location: str) -> Target:
+    """Return the place at a location that ``backup.location.locate`` returned. ``stat("")`` lists all its files."""
+    return _Tree(location) if os.path.isabs(location) else target_at(location)
+
+
+class _Tree(Folder):
+    """Unlike a backup, its files follow the umask, since an engine may run as another user."""
+
+    def _store(self, name: str, data: bytes | memoryview, publish: Callable[[str, str], None]) -> bool:
+        def published(temporary: str, path: str) -> None:
+            with suppress(OSError):  # some file systems have no modes
+                os.chmod(temporary, os.stat(folder).st_mode & 0o666)
+            publish(temporary, path)
+
+        folder = os.path.dirname(f"{self.location}/{name}")
+        try:
+            os.makedirs(folder, exist_ok=True)
+        except OSError as error:
+            raise translate(error, folder) from error
+        return super()._store(name, data, published)
+
+    def stat(self, folder: str) -> dict[str, Stat]:
+        found: dict[str, Stat] = {}
+        for parent, _, names in os.walk(os.path.join(self.location, folder)):
+            for name in names:
+                with suppress(FileNotFoundError):  # removed since the listing
+                    stat = os.stat(path := os.path.join(parent, name))
+                    found[os.path.relpath(path, self.location).replace(os.sep, "/")] = Stat(stat.st_size, None)
+        return found
+
+    def delete(self, names: Sequence[str]) -> None:
+        """Also remove the folders that become empty, since they are named after labels."""
+        for name in names:
+            self._vfs.remove(f"{self.location}/{name}")
+        for folder in sorted(set(map(os.path.dirname, names))):
+            self._vfs.sync_directory(f"{self.location}/{folder}")  # an erasure counts on their being gone
+            while folder:
+                self._vfs.remove_directory(f"{self.location}/{folder}")
+                folder = os.path.dirname(folder)
