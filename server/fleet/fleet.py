@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 import asyncio
+import hmac
 import logging
+import os
 from collections.abc import Callable
 from contextlib import suppress
 from functools import partial
@@ -34,6 +36,8 @@ RETRY_SECONDS: Final = 1.0
 TRUSTED_SECONDS: Final = 60
 """Time after which a server that could not read the catalogue refuses all clients: one may have been revoked."""
 
+_TOKEN: Final = "token"
+"""The note by which servers compare their administrator's token. Only who has the fleet's keys can test a guess."""
 _log = logging.getLogger("memoradb.server")
 
 
@@ -51,7 +55,11 @@ class Fleet:
             self._route_to,
         )
         self._databases.owns = lambda name: members.owner(name).name == members.me.name
+        self._warned: set[str] = set()
         members.on_change(self._changed)
+        members.publish(
+            _TOKEN, hmac.digest(members.keys.gossip, os.fsencode(front.config.token or ""), "sha256")[:4].hex()
+        )
 
     def _route_to(self, database: str, opens: bool) -> FleetRoute:
         check_name(database)
@@ -61,6 +69,13 @@ class Fleet:
         self._databases.hand_over_disowned()
         if any(int(member.notes.get(SYSTEM, 0)) > self._stored.catalogue_position for member in self._members.all()):
             self._is_behind.set()
+        own = self._members.me.notes.get(_TOKEN)
+        for member in self._members.all():
+            if member.notes.get(_TOKEN, own) != own and member.name not in self._warned:
+                self._warned.add(member.name)  # no refusal, so that the token can be changed one server at a time
+                _log.warning(
+                    "This server and %s differ in MEMORADB_TOKEN, so they admit different clients.", member.name
+                )
 
     async def listen(self) -> asyncio.Server | TlsListener:
         """Accept the links of other servers until the result is closed."""

@@ -13,6 +13,7 @@ import pytest
 from memoradb.backup.encryption import unlock
 from memoradb.backup.repository import Emptied, Repository
 from memoradb.backup.restore import copy_latest
+from memoradb.backup.sender import back_up
 from memoradb.backup.verify import verify
 from memoradb.bucket.bucket import PAUSE_NS, Bucket
 from memoradb.bucket.places import below
@@ -271,6 +272,20 @@ def test_an_emptied_store_takes_no_commit_and_the_last_copy_is_kept(servers, tmp
             attempt()
     with pytest.raises(errors.BackupError):
         ada.bucket.open("ada")
+
+
+def test_a_copy_that_was_only_read_is_kept_too_and_can_be_moved_into_a_new_store(servers, tmp_path):
+    ada = servers.open(create=True)
+    ada.execute("CREATE (:N)")
+    ada.close()
+    ada = servers.open()
+    ada.owner._sender.repository.begin_epoch(ada.owner._sender.repository.catalog)  # closing has nothing to write
+    servers.objects.clear()
+    ada.close()
+    (kept,) = tmp_path.glob("1/kept-ada-*")
+    servers.objects["names/system"] = b""
+    back_up(str(kept), unlock(below(Store(servers.objects), "databases/ada"), None, create=True))
+    assert servers.open().count() == 1
 
 
 def test_a_database_whose_objects_are_gone_is_reported_until_it_is_dropped(servers):

@@ -196,7 +196,7 @@ def _master(target: Target, number: int, raw: bytes, key: bytes | None) -> bytes
             raise ConfigurationError(f"{backup} is encrypted.", hint=f"Give its key file or command, or {VARIABLE}.")
         return None
     if not slot.sealed:
-        raise ConfigurationError(f"{backup} is not encrypted.", hint="Leave out the key, or back up to a new target.")
+        raise ConfigurationError(f"{backup} is not encrypted.", hint="Leave out the key, or begin in a new place.")
     if (master := unseal(stretched(key, slot.salt), "", slot.sealed)) is None:
         raise ConfigurationError(f"This is the wrong key for the backup in {target.location}.")
     return master

@@ -115,7 +115,8 @@ class Bucket:
     def emptied(self, name: str = SYSTEM) -> Emptied:
         """Return the error for a database whose objects are gone."""
         hint = "Check the location, or bring its objects back. "
-        hint += "To begin again, empty the store and the cache." if name == SYSTEM else "DROP DATABASE gives it up."
+        hint += "To begin again, give --store a new prefix. " if name == SYSTEM else "DROP DATABASE gives it up. "
+        hint += "The folders kept-* in the servers' caches may be the last copies of some databases."
         return Emptied(f"{self.root.location} has lost the database `{name}`: it was emptied or replaced.", hint=hint)
 
     def _repository(self, name: str, create: bool = False, is_owner: bool = True) -> Repository | None:

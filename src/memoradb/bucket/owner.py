@@ -129,6 +129,8 @@ class Owner:
                     with self._owning():
                         repository.begin_epoch(repository.catalog)
                         repository.collect()
+                else:
+                    self._confirm()  # if the store was emptied, the copy must not be discarded
         finally:
             if self._hold is not None:
                 self._hold.release()

@@ -394,6 +394,13 @@ def test_a_repeated_drop_spares_a_database_that_may_be_a_new_one(pair):
     assert [drop().status, drop(again).status, drop().status] == [200, 200, 404]
 
 
+def test_servers_with_different_tokens_say_so(pair, caplog):
+    assert "MEMORADB_TOKEN" not in caplog.text
+    pair._config["token"] = "another"
+    pair.start("c")
+    eventually(lambda: caplog.text.count("differ in MEMORADB_TOKEN") == 4)
+
+
 def test_servers_that_each_believe_the_other_to_be_the_owner_refuse(pair):
     name = pair.create("b")
     pair.members["b"]._gossip = type("Deaf", (), {"announce": lambda *_: None})()
