@@ -86,11 +86,16 @@ class _Table:
         return tuple(found)
 
 
-def export_tables(view: Snapshot, location: str, spaces: Spaces | None, report: Report, now_ms: int) -> Exported:
-    """Run ``Database.export_tables``. ``location`` is an absolute path or a URL."""
+def export_tables(
+    view: Snapshot, location: str, spaces: Spaces | None, report: Report, now_ms: int, with_iceberg: bool = True
+) -> Exported:
+    """Run ``Database.export_tables``. ``location`` is an absolute path or a URL.
+
+    Iceberg's metadata takes most of the time for a tiny graph, so the fuzzer exports without it.
+    """
     place, view = place_at(location), view.guarded(spaces)
     try:
-        return _Export(view, place, report).run(spaces and tuple(sorted(spaces.read.names)), now_ms)
+        return _Export(view, place, report).run(spaces and tuple(sorted(spaces.read.names)), now_ms, with_iceberg)
     except Overtaken:  # another export has removed a temporary file
         raise overtaken(place) from None
 
@@ -102,7 +107,7 @@ class _Export:
         self._sizes: dict[str, int] = {}
         self._written: list[str] = []
 
-    def run(self, spaces: tuple[str, ...] | None, now_ms: int) -> Exported:
+    def run(self, spaces: tuple[str, ...] | None, now_ms: int, with_iceberg: bool) -> Exported:
         view, place, uuid = self._view, self._place, str(self._view.store.uuid)
         last = previous(place, origin_of(uuid, spaces))
         number, present = last.number + 1 if last else 1, place.stat("")
@@ -132,7 +137,7 @@ class _Export:
         schema = Schema(tuple(nodes), tuple(relationships), _vector_indexes(view), uuid)
         publish(place, Manifest(FORMAT, number, schema, self._sizes, view.position, spaces))
         kept = {name_of(number), *self._sizes}
-        for folder, (fields, files) in folders.items():
+        for folder, (fields, files) in folders.items() if with_iceberg else ():
             kept.update(iceberg.describe(place, folder, fields, files, self._sizes, uuid, number, now_ms))
         self._sweep(kept, number)
         return Exported(view.node_count(), view.relationship_count(), tuple(self._written))
