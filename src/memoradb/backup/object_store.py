@@ -76,6 +76,10 @@ class ObjectStore:
 
         return self._retried(get)
 
+    def read_range(self, name: str, start: int, stop: int) -> bytes:
+        """Return some bytes of an object."""
+        return self._retried(lambda client: bytes(client.get_range(name, start=start, end=stop)))
+
     def write(self, name: str, data: bytes | memoryview, durable: bool = False) -> None:
         self._retried(lambda client: client.put(name, data, use_multipart=False), len(data))
 

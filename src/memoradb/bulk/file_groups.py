@@ -96,10 +96,10 @@ def files_at(path: str) -> list[str]:
         if member[1] in names:
             return [path]
         inner = member[1].rstrip("/") or "*"
-        found = _data_files(member[0], [*fnmatch.filter(names, inner), *fnmatch.filter(names, f"{inner}/*")])
+        found = data_files(member[0], [*fnmatch.filter(names, inner), *fnmatch.filter(names, f"{inner}/*")])
     elif os.path.isdir(path):
         names = glob.glob("**", root_dir=path, recursive=True)
-        found = _data_files(path, [name for name in names if os.path.isfile(os.path.join(path, name))])
+        found = data_files(path, [name for name in names if os.path.isfile(os.path.join(path, name))])
     elif not os.path.lexists(path) and (matches := _matches(path)):
         found = {file for match in matches for file in files_at(match)}
     else:
@@ -115,7 +115,7 @@ def files_at(path: str) -> list[str]:
     return sorted(found, key=_order)
 
 
-def _data_files(folder: str, names: Sequence[str]) -> set[str]:
+def data_files(folder: str, names: Sequence[str]) -> set[str]:
     """Drop markers such as ``_SUCCESS``, and files of no known format if there are others."""
     visible = [name for name in names if not re.search(r"(^|[/\\])[._][^=/\\]*([/\\]|$)", name)]
     known = [name for name in visible if ending_of(name) in FORMATS and ending_of(name) not in ENDINGS]

@@ -44,8 +44,10 @@ class Links:
 NO_LINKS: Final = Links()
 
 
-def link(headers: Sequence[Header], links: Links, note: Callable[[str], None]) -> list[Header]:
+def link(headers: Sequence[Header], links: Links, note: Callable[[str], None], all_keyed: bool = False) -> list[Header]:
     """Complete the headers in place, and return them with one more for each foreign key.
+
+    With ``all_keyed``, even a table of nodes that nothing refers to gets a key.
 
     Raises:
         ArgumentError, ConfigurationError: a header is invalid, or the options do not fit the files.
@@ -72,7 +74,9 @@ def link(headers: Sequence[Header], links: Links, note: Callable[[str], None]) -
                 note(f"{header.where}: `{name}` is the type of the relationships")
     for header in headers:
         check_header(header)
-    if not relationships and not links.foreign_keys:
+    if all_keyed:
+        linker.use(ANY_SPACE)
+    elif not relationships and not links.foreign_keys:
         linker.suggest_foreign_keys()
     return [*headers, *(header for option in links.foreign_keys for header in linker.foreign_key(option))]
 
@@ -140,7 +144,7 @@ class _Linker:
         header.fields[place] = replace(one, key_of=space) if is_stored else Field("", Role.ID, space=space)
         self._note(f"{header.where}: `{one.name or place + 1}` identifies the nodes (--key sets this)")
 
-    def _use(self, space: str) -> str:
+    def use(self, space: str) -> str:
         """Give every table of a space a key, and return the space."""
         for header in self._nodes:
             if space in (ANY_SPACE, _space(header)) and _key(header) is None:
@@ -148,7 +152,7 @@ class _Linker:
         return space
 
     def _space_of(self, label: str) -> str:
-        return self._use(label if label in self._spaces else _space(self._labelled(label)[0]))
+        return self.use(label if label in self._spaces else _space(self._labelled(label)[0]))
 
     def _named_by(self, column: str) -> set[str]:
         """Return the spaces whose label or key a column name such as ``customer_id`` contains."""
@@ -160,7 +164,7 @@ class _Linker:
     def _infer(self, header: Header, end: Field) -> str:
         found = self._named_by(end.name) or set(self._spaces)
         if len(found) == 1:
-            return self._use(found.pop())
+            return self.use(found.pop())
         if not found:
             raise ArgumentError(
                 f"{header.where}: there are no nodes for `{end.name}` to refer to.",
@@ -168,7 +172,7 @@ class _Linker:
             )
         if self._matched:
             raise _unclear(header, end, sorted(found))
-        return self._use(ANY_SPACE)
+        return self.use(ANY_SPACE)
 
     def follow(self, header: Header, place: int) -> None:
         """Let an annotated end refer to plain tables, unless its space is declared elsewhere."""
@@ -177,7 +181,7 @@ class _Linker:
         if self._nodes and not end.space and not declared:
             header.fields[place] = replace(end, space=self._infer(header, end))
         elif end.space not in declared:
-            self._use(end.space)
+            self.use(end.space)
 
     def choose_end(self, header: Header, side: int, options: Sequence[str]) -> None:
         """Make a column the start (side 0) or the end, as one of the options says or else by its name."""
@@ -210,7 +214,7 @@ class _Linker:
             raise ConfigurationError(f"{option!r} is not a foreign key; write TYPE=LABEL.COLUMN:LABEL.")
         type, label, column, target = found.groups()
         for header in self._labelled(label):
-            space, place = self._use(_space(header)), _require(header, column)
+            space, place = self.use(_space(header)), _require(header, column)
             fields, key = [IGNORED] * len(header.fields), _likely_key(header)
             fields[key] = Field("", Role.START_ID, space=space)
             fields[place] = Field(column, Role.END_ID, space=self._space_of(target), selects=True)

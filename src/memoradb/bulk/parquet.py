@@ -6,7 +6,8 @@ import io
 import os
 import re
 import struct
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
+from functools import partial
 from typing import TYPE_CHECKING, Any, Final
 
 from .blocks import open_file, size_of
@@ -25,12 +26,16 @@ _SERIAL: Final = re.compile(rb"(\x15\x04\x25[\x00\x02]\x18.[^\x00]*?\x25)\x2c\x0
 class ParquetParts(TableParts):
     """A Parquet file, read row group by row group. It is open only while it is read."""
 
-    def __init__(self, path: str | os.PathLike[str]) -> None:
+    def __init__(self, path: str | os.PathLike[str], remote: Callable[[], Any] | None = None) -> None:
+        """``remote`` opens a file that is not on this machine; ``path`` then only names it."""
         require_pyarrow("Reading Parquet")
+        from pyarrow import parquet
+
         self.where = where = os.fspath(path)
+        self._source = remote or partial(arrow_file, where)
         with opening(where, "Parquet"):
-            self._metadata = _metadata(where)
-            size = size_of(where)
+            self._metadata = parquet.read_metadata(remote()) if remote else _metadata(where)
+            size = remote().seek(0, os.SEEK_END) if remote else size_of(where)
             with self._open("us") as file:
                 schema, leaves = file.schema_arrow, list(file.schema)
         self._logical_types = [str(leaf.logical_type).upper() for leaf in leaves]
@@ -46,13 +51,16 @@ class ParquetParts(TableParts):
             if isinstance(index, dict) and index["name"] not in (None, *schema.names)
             if len(numbers := range(index["start"], index["stop"], index["step"])) == rows
         }
+        self.restored = {*self._periods, *self._ranges}
+        """The columns that need pandas' metadata."""
         super().__init__(where, self._restored(empty_batch(schema), 0).schema, rows, size)
 
     def _open(self, int96_unit: str) -> Any:
         from pyarrow import parquet
 
+        # With `pre_buffer`, pyarrow would keep all that it has read of the file in memory.
         return parquet.ParquetFile(
-            arrow_file(self.where), metadata=self._metadata, coerce_int96_timestamp_unit=int96_unit
+            self._source(), metadata=self._metadata, coerce_int96_timestamp_unit=int96_unit, pre_buffer=False
         )
 
     def _read(self, rows: int, int96_unit: str) -> Iterator[Any]:

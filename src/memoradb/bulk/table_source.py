@@ -38,7 +38,7 @@ if TYPE_CHECKING:
     import pyarrow
 
 T = TypeVar("T")
-_PANDAS_INDEX: Final = "__index_level_0__"
+PANDAS_INDEX: Final = "__index_level_0__"
 
 
 def table_at(path: Any) -> TableParts:
@@ -85,7 +85,7 @@ class TableGroup:
 
     def _flat(self, batch: Any) -> Iterator[tuple[str, Any]]:
         for name, array in zip(batch.schema.names, batch.columns, strict=True):
-            if name == _PANDAS_INDEX and array.type == "int64":
+            if name == PANDAS_INDEX and array.type == "int64":
                 self._note(f"`{name}`, the row number of pandas, is left out")
             elif ":" in name:  # an annotated column means what its header says
                 yield name, array

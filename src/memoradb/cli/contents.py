@@ -14,6 +14,7 @@ SECTIONS: Final = {
         "query": "Run one statement and print its rows.",
         "shell": "Run statements interactively.",
         "export": "Write the graph to files.",
+        "tables": "Describe Parquet files as a graph.",
         "sample": "Load a sample graph or sample memories.",
     },
     "Servers": {

@@ -39,6 +39,7 @@ _ELSEWHERE: Final = {
     "fuzz": ".fuzz:fuzz",
     "memory": ".memory:memory",
     "sync": ".sync:sync",
+    "tables": ".tables:tables",
     "token": ".tokens:token",
     "import": ".transfer:import_command",
     "export": ".transfer:export_command",

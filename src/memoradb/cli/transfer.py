@@ -130,7 +130,7 @@ def import_command(
 
     if bool(sources) == bool(nodes or relationships):
         raise click.UsageError("Give files or a directory, or else --nodes and --relationships.")
-    paths = sources or [path for group in (*nodes, *relationships) for path in _split(group)[1]]
+    paths = sources or [path for group in (*nodes, *relationships) for path in split_group(group)[1]]
     files = [file for path in paths for file in files_at(path)]
     if sources and (
         missing := [file for file in files if not (os.path.exists(file) or split_archive(file) or split_workbook(file))]
@@ -173,7 +173,7 @@ def import_command(
             click.echo(printable(line, keep=""), err=True)
         left_out = f"; {_counted(loaded['bad_rows'], 'bad row')} left out" if loaded["bad_rows"] else ""
         where = f" (see {bad_rows})" if left_out and bad_rows else ""
-        done(f"Imported {_elements(loaded)}{left_out}{where}")
+        done(f"Imported {elements(loaded)}{left_out}{where}")
     if data is None and (loaded["nodes"] or loaded["relationships"]):
         click.echo(
             f"The data is in ./{place}. To look at it:\n  memoradb window --data {place}\n"
@@ -251,7 +251,7 @@ def export_command(
             written = bulk.run(data, f"export_{found}", options, report)
         if replaces:
             click.echo(f"Replaced the existing {target}; --no-replace prevents that.", err=True)
-        done(f"Exported {_elements(written)} to {target}")
+        done(f"Exported {elements(written)} to {target}")
 
 
 def _export_tables(target: str, data: str, spaces: tuple[str, ...]) -> None:
@@ -264,7 +264,7 @@ def _export_tables(target: str, data: str, spaces: tuple[str, ...]) -> None:
     with finished() as done:
         with progress("Exporting") as report:
             written = bulk.run(data, "export_tables", options, report)
-        done(f"Exported {_elements(written)} to {target}, writing {_counted(len(written['files']), 'data file')}")
+        done(f"Exported {elements(written)} to {target}, writing {_counted(len(written['files']), 'data file')}")
 
 
 def _default_place() -> str:
@@ -279,7 +279,8 @@ def _counted(number: int, noun: str) -> str:
     return f"{number:,} {noun}{'' if number == 1 else 's'}"
 
 
-def _elements(done: dict[str, Any]) -> str:
+def elements(done: dict[str, Any]) -> str:
+    """Put the counts of nodes and relationships into words."""
     return f"{_counted(done['nodes'], 'node')} and {_counted(done['relationships'], 'relationship')}"
 
 
@@ -298,7 +299,8 @@ def _format_of(paths: list[str], default: str | None = None) -> str:
     return found.pop()
 
 
-def _split(group: str) -> tuple[str, list[str]]:
+def split_group(group: str) -> tuple[str, list[str]]:
+    """Split ``[NAMES=]FILE[,FILE...]``."""
     names, mark, files = group.partition("=")
     if not mark or os.path.exists(group):
         names, files = "", group
@@ -309,7 +311,7 @@ def _groups(options: tuple[str, ...]) -> list[Any]:
     """Parse ``--nodes`` or ``--relationships`` into the file groups of ``Database.import_csv``."""
     groups: list[Any] = []
     for option in options:
-        names, files = _split(option)
+        names, files = split_group(option)
         if not files:
             raise click.UsageError(f"{option!r} names no file; write [LABELS=]FILE[,FILE...].")
         groups.append({names: [Path(file) for file in files]})

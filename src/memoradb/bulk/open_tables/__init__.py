@@ -2,4 +2,6 @@
 
 - ``manifest`` lists the files of a set of tables; start there. ``places`` reads and writes folders and object stores.
 - ``export`` writes a snapshot, with the columns of ``arrays``, and ``iceberg`` describes it for other tools.
+- ``describe`` checks foreign files: ``sources`` finds them, ``foreign_columns`` judges their values, and ``key_check``
+  their keys.
 """

@@ -40,6 +40,10 @@ class Manifest(_Header, frozen=True, omit_defaults=True):
     """The log position of an export; None for files that were only described."""
     spaces: tuple[str, ...] | None = None
     """The spaces of an export, sorted; None for all."""
+    sources: tuple[str, ...] = ()
+    """The files, folders and patterns that were described."""
+    versions: dict[str, str] = {}
+    """The modification time or entity tag of each described file. An export never writes one name twice."""
 
     @property
     def origin(self) -> str:
@@ -84,10 +88,24 @@ def read_manifest(directory: str | os.PathLike[str]) -> Schema:
 
 
 def _changed_file(place: Target, manifest: Manifest) -> str | None:
-    found = {name: stat.size for name, stat in place.stat("").items()}
+    if manifest.sources:
+        from .sources import files_of
+
+        try:
+            found = {path: stamp for source in manifest.sources for path, stamp in files_of(source).items()}
+        except ArgumentError as error:
+            return error.message.removesuffix(".")
+        if added := found.keys() - manifest.sizes.keys():
+            return f"{min(added)} is new"
+    else:
+        found = {name: (stat.size, None) for name, stat in place.stat("").items()}
     for path, size in manifest.sizes.items():
-        if found.get(path) != size:
-            return f"{path} has {found[path]:,} bytes instead of {size:,}" if path in found else f"{path} is missing"
+        if path not in found:
+            return f"{path} is missing"
+        if found[path][0] != size:
+            return f"{path} has {found[path][0]:,} bytes instead of {size:,}"
+        if found[path][1] != manifest.versions.get(path):
+            return f"{path} was written again"
     return None
 
 

@@ -1,0 +1,69 @@
+"""The ``memoradb tables`` commands."""
+
+from __future__ import annotations
+
+import click
+
+from memoradb.core.printable import printable
+
+from .transfer import elements, split_group
+
+
+@click.group()
+def tables() -> None:
+    """Describe Parquet files as a graph."""
+
+
+@tables.command()
+@click.argument("directory", type=click.Path())
+@click.option(
+    "--nodes",
+    multiple=True,
+    required=True,
+    metavar="LABEL=PATH[,PATH...]",
+    help="Parquet files, folders or patterns, local or in an object store. May be repeated.",
+)
+@click.option("--relationships", multiple=True, metavar="TYPE=PATH[,PATH...]", help="Likewise, for relationships.")
+@click.option("--key", multiple=True, metavar="[LABEL=]COLUMN", help="The column that identifies a table's nodes.")
+@click.option("--from", "source", multiple=True, metavar="[TYPE=]COLUMN[:LABEL]", help="The column of the start nodes.")
+@click.option("--to", "target", multiple=True, metavar="[TYPE=]COLUMN[:LABEL]", help="The column of the end nodes.")
+@click.option(
+    "--ignore", multiple=True, metavar="COLUMN", help="Leave a column out. May be repeated, like all options."
+)
+def create(
+    directory: str,
+    nodes: tuple[str, ...],
+    relationships: tuple[str, ...],
+    key: tuple[str, ...],
+    source: tuple[str, ...],
+    target: tuple[str, ...],
+    ignore: tuple[str, ...],
+) -> None:
+    """Describe Parquet files for `query --tables`, without copying them.
+
+    DIRECTORY receives a small manifest. It is empty, or holds an earlier description. Keys and ends are found as by
+    `memoradb import`. All files are read once, to check them; run the command again when they have changed.
+
+    \b
+    Example:
+      memoradb tables create graph --nodes Person=people --relationships KNOWS=knows --from a --to b
+    """  # noqa: D301
+    from memoradb.core.extras import import_extra
+
+    for module in ("pyarrow", "duckdb"):
+        import_extra(module, "tables", "Describing tables")
+    from memoradb.bulk.links import Links
+    from memoradb.bulk.open_tables.describe import describe_tables
+
+    from .progress import finished, progress
+
+    for option in (*nodes, *relationships):
+        if not all(split_group(option)):
+            raise click.UsageError(f"{option!r} needs a label or type, and a path; write NAME=PATH.")
+    groups = [split_group(option) for option in nodes], [split_group(option) for option in relationships]
+    with finished() as done:
+        with progress("Checking") as report:
+            described = describe_tables(directory, *groups, Links(key, source, target), ignore, report)
+        for note in described.notes:
+            click.echo(printable(note, keep=""), err=True)
+        done(f"Described {elements(vars(described))} in {directory}")
