@@ -1,4 +1,8 @@
 """Lowering: a reading statement becomes one SQL text over Parquet tables, for DuckDB or Spark.
 
-``schema`` describes the tables, and needs no extra.
+Start with ``statement``. ``schema`` describes the tables, and is the only module that needs no sqlglot.
+
+- ``operators`` lowers the logical plan to ``relations``, using ``patterns``, ``scans`` and ``grouping``.
+- ``expressions`` lowers expressions to typed ``terms``, using ``comparison`` and ``functions``.
+- ``sql`` builds the trees, and spells them in a dialect.
 """

@@ -1,0 +1,171 @@
+"""The four relations of ``core.semantics`` in SQL: equality, comparability, orderability and equivalence."""
+
+from __future__ import annotations
+
+from functools import partial
+from typing import Final
+
+from msgspec import UNSET
+from sqlglot import exp
+
+from . import sql as s
+from .schema import ENCODED
+from .sql import Sql, refusal
+from .terms import ELEMENTS, NULL, NUMBERS, ORDERED, Term, boolean, described, distributed, each, only, unpacked, when
+
+INTEGERS_END: Final = float(2**63)
+"""The least float above all integers."""
+
+_NEVER_ENCODED: Final = (*NUMBERS, *ELEMENTS, "BOOLEAN", "BYTES", "VECTOR", "MAP", "PROPERTIES", "PATH")
+
+
+def truth(term: Term) -> Sql:
+    """Return the SQL of a condition."""
+    return only(term, "BOOLEAN").sql
+
+
+def as_float(number: Term) -> Sql:
+    return number.sql if number.kind == "FLOAT" else s.cast(number.sql, "DOUBLE")
+
+
+def size(items: Term) -> Sql:
+    return s.call("array_length", items.sql)
+
+
+def all_true(tests: Term) -> Sql:
+    """Return the three-valued AND of a list of booleans."""
+    ranks = s.transformed(tests.sql, lambda test: s.coalesce(s.op(s.cast(test, "INT"), "*", 2), 1))
+    return s.cast(s.call("nullif", s.coalesce(s.call("list_min", ranks), 2), 1), "BOOLEAN")
+
+
+def _numbers(operator: str, a: Term, b: Term) -> Term:
+    if a.kind == b.kind == "INTEGER":
+        return boolean(s.op(a.sql, operator, b.sql))
+    x, y = as_float(a), as_float(b)
+    test = s.op(x, operator, y)
+    if any(one.kind == "INTEGER" and one.large for one in (a, b)):  # the conversion may have rounded it
+        i, j = (s.cast(one.sql, "BIGINT") if one.kind == "FLOAT" else one.sql for one in (a, b))
+        beyond = s.op(int(a.kind == "FLOAT"), operator, int(b.kind == "FLOAT"))
+        exact = s.case((s.op(x, ">=", INTEGERS_END), beyond), otherwise=s.op(i, operator, j))
+        test = s.case((s.op(x, "=", y), exact), otherwise=test)
+    # In SQL, NaN equals itself and is above all numbers: the test can hold only if NaN is on the larger side.
+    larger, other = (a, b) if ">" in operator else (b, a)
+    if larger.kind == "FLOAT" and larger.nan and (operator != "=" or (other.kind == "FLOAT" and other.nan)):
+        test = s.op(test, "and", s.op(s.op(larger.sql, "<>", float("nan")), "or", s.is_null(other.sql)))
+    return boolean(test)
+
+
+def _equal(a: Term, b: Term) -> Term:
+    kinds, both = {a.kind, b.kind}, s.all_of((a.present(), b.present()))
+    if kinds <= set(NUMBERS):
+        return _numbers("=", a, b)
+    if (ENCODED in kinds and kinds.isdisjoint(_NEVER_ENCODED)) or kinds in ({"PROPERTIES"}, {"PROPERTIES", "MAP"}):
+        raise refusal(f"Comparing {described(a, b)}")
+    if a.kind != b.kind or (a.kind == "MAP" and a.parts.keys() != b.parts.keys()):
+        return when(both, boolean(False))
+    if a.kind in ("MAP", "PATH"):
+        return when(both, boolean(s.all_of(truth(equal(part, b.parts[key])) for key, part in a.parts.items())))
+    if a.kind == "LIST":
+
+        def pair(item: Sql, i: Sql) -> Sql:
+            other = s.call("item", b.sql, s.call("position", i))
+            return truth(equal(unpacked(item, a.items), unpacked(other, b.items)))
+
+        same = all_true(Term("LIST", s.call("list_transform", a.sql, s.function(pair, 2))))
+        return when(both, boolean(s.op(s.op(size(a), "=", size(b)), "and", same)))
+    return boolean(s.op(a.sql, "=", b.sql))
+
+
+def equal(a: Term, b: Term) -> Term:
+    """Return ``a = b``."""
+    return distributed(_equal, a, b)
+
+
+def _compared(operator: str, a: Term, b: Term) -> Term:
+    kinds = {a.kind, b.kind}
+    if kinds <= set(NUMBERS):
+        return _numbers(operator, a, b)
+    if a.kind == b.kind and a.kind in ORDERED:
+        return boolean(s.op(a.sql, operator, b.sql))
+    if kinds == {"LIST"} or (ENCODED in kinds and kinds.isdisjoint(_NEVER_ENCODED)):
+        raise refusal(f"Comparing {described(a, b)}")
+    return NULL
+
+
+def compared(operator: str, a: Term, b: Term) -> Term:
+    """Return ``a < b``, or another of the four inequalities."""
+    return distributed(partial(_compared, operator), a, b)
+
+
+def member(a: Term, items: Term) -> Term:
+    """Return ``a IN items``."""
+    items = only(items, "LIST")
+    if items.value is not UNSET and a.kind == items.items.kind and a.kind in ORDERED and a.kind != "FLOAT":
+        if isinstance(items.sql, exp.Array):
+            return boolean(exp.Paren(this=exp.In(this=a.sql, expressions=list(items.sql.expressions))))
+    differs = each(items, lambda item: boolean(s.negated(truth(equal(a, item)))))
+    return when(items.present(), boolean(s.negated(all_true(differs))))
+
+
+def is_mixed_number(term: Term) -> bool:
+    return term.kind == "ANY" and term.parts.keys() >= set(NUMBERS)
+
+
+def _refused_key(term: Term, one: Term, action: str) -> Sql:
+    error = refusal(f"{action} {described(one)}")
+    if term is one:
+        raise error
+    return s.case((one.present(), s.failure(error)), otherwise=False)
+
+
+def _number_keys(term: Term) -> list[Sql]:
+    """Return keys for integers and floats together: the nearest float, and an integer's distance from it."""
+    whole, real = term.parts["INTEGER"], term.parts["FLOAT"]
+    keys = [s.coalesce(as_float(whole), real.sql)]
+    if whole.large:
+        rest = s.case(
+            (s.op(as_float(whole), ">=", INTEGERS_END), s.op(s.op(whole.sql, "-", 2**63 - 1), "-", 1)),
+            otherwise=s.op(whole.sql, "-", s.cast(as_float(whole), "BIGINT")),
+        )
+        keys.append(s.coalesce(rest, 0))
+    return keys
+
+
+def sort_keys(term: Term) -> list[Sql]:
+    """Return the keys that sort a term in ascending order, each with nulls last."""
+    ranks = ("LIST", *ORDERED)
+    keys: list[Sql] = []
+    for one in sorted(term.alternatives(), key=lambda one: ranks.index(one.kind) if one.kind in ranks else -1):
+        if one.kind == "LIST":  # the engines differ in where they put the nulls within a list
+
+            def item_key(item: Sql, like: Term = one.items) -> Sql:
+                inner = sort_keys(unpacked(item, like)) or [s.node(True)]
+                return s.struct(part for key in inner for part in (s.is_null(key), key))
+
+            keys.append(s.transformed(one.sql, item_key))
+        elif one.kind not in ORDERED:
+            keys.append(_refused_key(term, one, "Sorting by"))
+        elif one.kind not in NUMBERS or not is_mixed_number(term):
+            keys.append(one.sql)
+    return keys + _number_keys(term) if is_mixed_number(term) else keys
+
+
+def equivalence_keys(term: Term, exact: bool = False) -> list[Sql]:
+    """Return keys that agree for equivalent values, or with ``exact`` for values that nothing can tell apart."""
+    merged = is_mixed_number(term) and not exact
+    keys = _number_keys(term) if merged else []
+    for one in term.alternatives():
+        if merged and one.kind in NUMBERS:
+            continue
+        if not exact and (one.kind == ENCODED or (one.kind == "PROPERTIES" and one is not term)):
+            keys.append(_refused_key(term, one, "Grouping by"))
+        elif one.kind == "LIST" and one.items.kind not in ("NULL", "INTEGER", "STRING"):
+            inner = one.items
+            keys.append(s.transformed(one.sql, lambda x, i=inner: s.struct(equivalence_keys(unpacked(x, i), exact))))
+        else:
+            keys.append(one.sql)
+            if one.kind == "FLOAT" and exact:  # the sign of zero
+                keys.append(s.op(s.call("power", one.sql, -1.0), "<", 0.0))
+            if one.kind not in ELEMENTS:
+                keys += (key for part in one.parts.values() for key in equivalence_keys(part, exact))
+    return keys

@@ -1,0 +1,144 @@
+"""Lower grouping, DISTINCT and the aggregate functions.
+
+Where SQL's GROUP BY is not enough, a window numbers the rows of a group first: to collect in order, to keep the order
+of the groups, to find the first of equivalent values such as 1 and 1.0, and for min and max across types.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from msgspec import Struct
+from msgspec.structs import replace
+from sqlglot import exp
+
+from memoradb.core.spans import Span
+
+from . import sql as s
+from .comparison import as_float, equivalence_keys, is_mixed_number
+from .relations import Builder, Relation
+from .sql import PLACE, Sql, refusal
+from .terms import (
+    NULL,
+    NUMBERS,
+    ORDERED,
+    Term,
+    boolean,
+    chosen,
+    described,
+    distributed,
+    integer,
+    packed,
+    sql_type,
+    when,
+)
+
+
+class Aggregate(Struct, frozen=True):
+    """A function of the column of the same name. ``gather`` is ``collect`` that keeps nulls."""
+
+    function: str
+    distinct: bool = False
+    span: Span | None = None
+
+
+def grouped(builder: Builder, rows: Relation, keys: Sequence[str], aggregates: dict[str, Aggregate]) -> Relation:
+    """Group closed rows by their domain and the columns ``keys``, and replace other columns by their aggregates."""
+    builder.is_reduced = True
+    rows = replace(rows, columns={name: rows.columns[name] for name in (*keys, *aggregates)})
+
+    def within(*names: str) -> list[Sql]:
+        return [key for name in (*keys, *names) for key in equivalence_keys(rows.columns[name])]
+
+    within()  # refuses the keys that cannot be compared
+    loose = [name for name in keys if rows.columns[name].has(lambda t: is_mixed_number(t) or t.kind == "ENCODED")]
+    collects = any(a.function in ("collect", "gather") for a in aggregates.values())
+    builder.has_choices |= collects
+    if loose or (rows.order and keys) or (collects and (rows.order or builder.is_repeatable)):
+        rows = builder.ranked(rows, " rank", within())
+    for name, a in aggregates.items():
+        token, term = PLACE.set(a.span), rows.columns[name]
+        if a.function in ("min", "max"):
+            if term.kind not in (*ORDERED, "NULL"):
+                best = ((boolean(term.present()), True), (term, a.function == "max"))
+                rows = builder.ranked(rows, f" first {name}", within(), best)
+        elif a.distinct and (a.function != "count" or len(equivalence_keys(term)) != 1):
+            rows = builder.ranked(rows, f" first {name}", within(name))
+        PLACE.reset(token)
+    columns = rows.columns
+
+    def first(term: Term, rank: str = " rank") -> Term:
+        return when(s.op(columns[rank].sql, "=", 1), term)
+
+    made = {name: _only_value(first(columns[name])) if name in loose else columns[name] for name in keys}
+    by = [leaf.sql for term in (*rows.domain, *(made[n] for n in keys if n not in loose)) for leaf in term.leaves()]
+    by += (key for name in loose for key in equivalence_keys(columns[name]))
+    for name, a in aggregates.items():
+        token, is_ranked = PLACE.set(a.span), f" first {name}" in columns
+        term = first(columns[name], f" first {name}") if is_ranked else columns[name]
+        made[name] = _aggregated(a.function, term, a.distinct and not is_ranked, columns.get(" rank"))
+        PLACE.reset(token)
+    if keys and not by:  # the keys are null in all rows, but no rows must give no group
+        clauses = {"having": exp.Having(this=s.op(s.call("count", exp.Star()), ">", 0))}
+    else:
+        clauses = {"group": exp.Group(expressions=list({id(key): key for key in by}.values()))} if by else {}
+    if not by:
+        made[" rows"] = integer(s.call("count", exp.Star()))
+    order = tuple((_only_value(first(term)), down) for term, down in rows.order) if keys else ()
+    found = builder.closed(replace(rows, columns=made, order=order), **clauses)
+    return replace(found, columns={name: found.columns[name] for name in (*keys, *aggregates)})
+
+
+def _only_value(term: Term) -> Term:
+    """Aggregate a term that is null in all rows of a group but one."""
+    return term.mapped(lambda leaf: s.call("max", leaf.sql))
+
+
+def _aggregated(function: str, term: Term, distinct: bool, rank: Term | None) -> Term:
+    if function == "count":
+        if distinct:
+            counted = exp.Distinct(expressions=equivalence_keys(term))
+        else:
+            counted = term.sql if len(term.alternatives()) == 1 else s.case((term.present(), True))
+        return integer(s.call("count", counted))
+    if function in ("min", "max"):
+        return term.mapped(lambda leaf: s.call(function, leaf.sql)) if term.kind in ORDERED else _only_value(term)
+    if function in ("collect", "gather"):
+        # Spark's lists leave out nulls, so each item is in a struct.
+        items = s.call("list", s.struct([rank.sql, packed(term)] if rank else [packed(term)]))
+        if function == "collect":
+            items = exp.Filter(this=items, expression=exp.Where(this=term.present()))
+        items = s.transformed(s.call("list_sort", items) if rank else items, lambda x: s.field(x, int(bool(rank))))
+        made = Term("LIST", item=term)
+        return replace(made, sql=s.coalesce(items, s.cast(s.array(()), sql_type(made))))
+    if function not in ("sum", "avg", "stdev", "stdevp"):
+        raise refusal(f"`{function}`")
+    return _summed(function, distributed(lambda one: _number(function, one), term))
+
+
+def _number(function: str, term: Term) -> Term:
+    if term.kind not in NUMBERS:
+        raise refusal(f"`{function}` of {described(term)}")
+    return term
+
+
+def _summed(function: str, term: Term) -> Term:
+    numbers = {one.kind: one for one in term.alternatives()}
+    whole, real = numbers.get("INTEGER"), numbers.get("FLOAT")
+    if function.startswith("stdev"):
+        value = s.coalesce(*map(as_float, numbers.values())) if numbers else s.cast(None, "DOUBLE")
+        deviation = s.call("stddev_pop" if function == "stdevp" else "stddev_samp", value)
+        return Term("FLOAT", s.coalesce(deviation, 0.0), summed=True)
+    total = s.node(0)
+    if whole:  # only the final sum must fit 64 bits
+        wide = s.cast(whole.sql, s.data_type("DECIMAL", s.node(28), s.node(0))) if whole.large else whole.sql
+        total = s.coalesce(s.call("sum", wide), 0)
+    floats = s.op(s.call("sum", real.sql), "+", s.cast(total, "DOUBLE")) if real else s.cast(None, "DOUBLE")
+    if function == "avg":
+        count = s.call("nullif", _aggregated("count", term, False, None).sql, 0)
+        mean = s.op(s.coalesce(floats, s.cast(total, "DOUBLE")), "/", count)
+        return Term("FLOAT", mean, nan=bool(real), summed=bool(real)) if numbers else NULL
+    integers = Term("INTEGER", s.cast(total, "BIGINT"), large=bool(whole))
+    if not real:
+        return integers
+    return chosen([Term("FLOAT", floats, summed=True), when(s.is_null(floats), integers)], s.coalesce)

@@ -1,0 +1,275 @@
+"""Builders of sqlglot trees, and their spelling in a dialect.
+
+Trees are built without a dialect and may share subtrees. Functions are called by DuckDB's names, or by names of our own
+where the engines differ in more than the name. sqlglot's own translation of functions is not used, because it does not
+keep their treatment of nulls and positions.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Callable, Iterable
+from contextvars import ContextVar
+from itertools import count, islice
+from typing import Any, Final, Literal, TypeAlias
+
+from sqlglot import exp
+
+from memoradb.core.errors import MemoraDBError, UnsupportedFeature
+from memoradb.core.spans import Span
+
+Dialect: TypeAlias = Literal["duckdb", "spark"]
+Sql: TypeAlias = Any
+"""A node of a sqlglot tree. Builders also take None, booleans, integers, floats and strings, as constants."""
+
+NODES_MAX: Final = 400_000
+"""The nodes of one statement's tree. Guards repeat their operands, so nesting can multiply the size."""
+
+PLACE: Final[ContextVar[Span | None]] = ContextVar("PLACE", default=None)
+"""The place of the expression that is being lowered."""
+
+_numbers = count()
+
+
+class NotLowered(UnsupportedFeature):
+    """SQL cannot give the exact answer. ``phase`` is "runtime" if only the data could tell."""
+
+
+def refusal(what: str, span: Span | None = None) -> NotLowered:
+    """Return the error for something that has no exact SQL."""
+    hint = "Run the statement on a database, or leave this part to the program that reads the rows."
+    return NotLowered(f"{what} cannot run on tables.", span=span or PLACE.get(), hint=hint)
+
+
+def fresh(prefix: str) -> Sql:
+    """Return a new name. ``written`` renumbers the names, so that equal statements give equal texts."""
+    return exp.Identifier(this=f"{prefix}{next(_numbers)}", quoted=False)
+
+
+def column(name: Sql) -> Sql:
+    return exp.Column(this=name)
+
+
+def quoted(name: str) -> Sql:
+    """Return an identifier of any spelling that SQL can hold."""
+    if "${" in name or not name.isprintable() or not name:  # Spark substitutes variables even between quotes
+        raise refusal(f"The name {name!r}")
+    return exp.Identifier(this=name, quoted=True)
+
+
+def data_type(name: str, *parts: Sql) -> Sql:
+    return exp.DataType(this=exp.DataType.Type[name], expressions=list(parts), nested=name in ("ARRAY", "STRUCT"))
+
+
+def node(value: Sql) -> Sql:
+    """Return a constant as a tree, and a tree as it is."""
+    match value:
+        case None:
+            return exp.Null()
+        case bool():
+            return exp.Boolean(this=value)
+        case int():
+            return exp.Literal.number(value) if value >= 0 else exp.Paren(this=exp.Literal.number(value))
+        case float():  # as a number, it would be read as a decimal first
+            return cast({"nan": "NaN", "inf": "Infinity", "-inf": "-Infinity"}.get(repr(value), repr(value)), "DOUBLE")
+        case str():
+            return call("text", exp.Literal.string(value))
+        case _:
+            return value
+
+
+def call(name: str, *arguments: Sql) -> Sql:
+    return exp.Anonymous(this=name, expressions=list(map(node, arguments)))
+
+
+def cast(value: Sql, to: Sql) -> Sql:
+    to = data_type(to) if isinstance(to, str) else to
+    return value if isinstance(value, exp.Cast) and value.to == to else exp.Cast(this=node(value), to=to)
+
+
+_OPERATORS: Final = {
+    **{"=": exp.EQ, "<>": exp.NEQ, "<": exp.LT, "<=": exp.LTE, ">": exp.GT, ">=": exp.GTE, "same": exp.NullSafeEQ},
+    **{"+": exp.Add, "-": exp.Sub, "*": exp.Mul, "/": exp.Div, "//": exp.IntDiv, "%": exp.Mod, "||": exp.DPipe},
+    **{"and": exp.And, "or": exp.Or, "is": exp.Is},
+}
+
+
+def op(left: Sql, operator: str, right: Sql) -> Sql:
+    return exp.Paren(this=_OPERATORS[operator](this=node(left), expression=node(right)))
+
+
+def _connected(operator: str, terms: list[Sql]) -> Sql:
+    if len(terms) <= 1:
+        return node(terms[0] if terms else operator == "and")
+    half = len(terms) // 2  # a balanced tree stays within the engines' limits of depth
+    return op(_connected(operator, terms[:half]), operator, _connected(operator, terms[half:]))
+
+
+def all_of(terms: Iterable[Sql]) -> Sql:
+    return _connected("and", list(terms))
+
+
+def any_of(terms: Iterable[Sql]) -> Sql:
+    return _connected("or", list(terms))
+
+
+def negated(value: Sql) -> Sql:
+    return exp.Paren(this=exp.Not(this=node(value)))
+
+
+def is_null(value: Sql) -> Sql:
+    return op(value, "is", None)
+
+
+def not_null(value: Sql) -> Sql:
+    return negated(is_null(value))
+
+
+def case(*branches: tuple[Sql, Sql], otherwise: Sql = None) -> Sql:
+    tests = [exp.If(this=node(test), true=node(value)) for test, value in branches]
+    return exp.Case(ifs=tests, default=None if otherwise is None else node(otherwise))
+
+
+def coalesce(*values: Sql) -> Sql:
+    return values[0] if len(values) == 1 else call("coalesce", *values)
+
+
+def failure(error: MemoraDBError) -> Sql:
+    """Return an expression that ends the statement with ``error`` when a row reaches it."""
+    error.span, error.phase = error.span or PLACE.get(), "runtime"
+    made = call("error")
+    made.meta["error"] = error
+    return made
+
+
+def can_fail(value: Sql) -> bool:
+    """Return whether a ``failure`` is within an expression."""
+    return any(type(part) is exp.Anonymous and part.this == "error" for part in islice(value.walk(), NODES_MAX))
+
+
+def in_turn(tests: Iterable[Sql], decisive: bool) -> Sql:
+    """Return AND, or OR if ``decisive`` is true. A test that can fail runs only if no earlier one has decided."""
+    connect, made = any_of if decisive else all_of, []
+    for test in tests:
+        if made and can_fail(test):
+            test = case((op(connect(made), "=", decisive), decisive), otherwise=test)
+        made.append(test)
+    return connect(made)
+
+
+def array(items: Iterable[Sql]) -> Sql:
+    return exp.Array(expressions=list(map(node, items)))
+
+
+def field_name(index: int) -> Sql:
+    return exp.Identifier(this=f"f{index}", quoted=False)
+
+
+def struct(fields: Iterable[Sql]) -> Sql:
+    return exp.Struct(expressions=[exp.PropertyEQ(this=field_name(i), expression=f) for i, f in enumerate(fields)])
+
+
+def field(value: Sql, index: int) -> Sql:
+    return exp.Dot(this=value if isinstance(value, exp.Column) else exp.Paren(this=value), expression=field_name(index))
+
+
+def function(body: Callable[..., Sql], parameters: int = 1) -> Sql:
+    """Return a lambda. A second parameter, where it is the position in a list, must go through ``position``."""
+    names = [fresh("x") for _ in range(parameters)]
+    return exp.Lambda(this=node(body(*map(column, names))), expressions=names, colon=True)
+
+
+def transformed(items: Sql, body: Callable[[Sql], Sql]) -> Sql:
+    return call("list_transform", items, function(body))
+
+
+def ordered(keys: Iterable[tuple[Sql, bool]]) -> Sql:
+    """Return ORDER BY for pairs of key and whether it descends. Null is the largest value."""
+    return exp.Order(expressions=[exp.Ordered(this=key, desc=down or None, nulls_first=down) for key, down in keys])
+
+
+def _text(literal: Sql, special: str, decoded: Callable[[Sql], Sql]) -> Sql:
+    text = literal.this
+    if text.isprintable() and not any(mark in text for mark in special):
+        return literal
+    return decoded(call("unhex", exp.Literal.string(text.encode().hex())))
+
+
+def _sum_of_pairs(a: Sql, b: Sql, term: Callable[[Sql, Sql], Sql]) -> Sql:
+    zero = cast(0, "DOUBLE")
+    return call("aggregate", call("zip_with", a, b, function(term, 2)), zero, function(lambda s, x: op(s, "+", x), 2))
+
+
+_SPELLINGS: Final[dict[Dialect, dict[str, str | Callable[..., Sql]]]] = {
+    "duckdb": {
+        "text": lambda literal: _text(literal, "", lambda raw: call("decode", raw)),
+        "position": lambda i: op(i, "-", 1),
+        "item": lambda items, i: call("list_extract", items, op(i, "+", 1)),
+        "fold": lambda items, first, step: call("list_reduce", items, step, first),
+        "hexadecimal": lambda digits: cast(op(exp.Literal.string("0x"), "||", digits), "BIGINT"),
+        "squared_distance": lambda a, b: call("power", call("list_distance", a, b), 2),
+    },
+    "spark": {
+        # How Spark reads quotes, backslashes and ${name} in a string depends on the session's settings.
+        "text": lambda literal: _text(literal, "'\\$", lambda raw: cast(raw, "TEXT")),
+        "position": lambda i: i,
+        "item": lambda items, i: call("get", items, cast(i, "INT")),
+        "fold": "aggregate",
+        "hexadecimal": lambda digits: cast(call("conv", digits, 16, 10), "BIGINT"),
+        "squared_distance": lambda a, b: _sum_of_pairs(a, b, lambda x, y: op(op(x, "-", y), "*", op(x, "-", y))),
+        "list_dot_product": lambda a, b: _sum_of_pairs(a, b, lambda x, y: op(x, "*", y)),
+        "error": "raise_error",
+        "unnest": "explode",
+        "array_length": "array_size",
+        "list": "collect_list",
+        "list_concat": "concat",
+        "list_contains": "array_contains",
+        "list_filter": "filter",
+        "list_min": "array_min",
+        "list_reverse": "reverse",
+        "list_sort": "sort_array",
+        "list_transform": "transform",
+        "generate_series": "sequence",
+        "starts_with": "startswith",
+        "ends_with": "endswith",
+        "regexp_matches": "regexp_like",
+        "string_split_regex": "split",
+        "epoch_us": "unix_micros",
+        "make_timestamptz": "timestamp_micros",
+    },
+}
+
+
+def written(tree: Sql, dialect: Dialect) -> tuple[str, list[MemoraDBError]]:
+    """Return the text of a tree, and the errors that it can raise, by the numbers in its messages."""
+    spellings, errors = _SPELLINGS[dialect], []
+    names: dict[str, str] = {}
+    used: Counter[str] = Counter()
+    sizes = count()
+
+    def copied(part: Any) -> Any:
+        if type(part) is list:
+            return list(map(copied, part))
+        if not isinstance(part, exp.Expression):
+            return part
+        if next(sizes) > NODES_MAX:
+            raise refusal("A statement whose SQL is so long")
+        made = type(part)(**{key: copied(value) for key, value in part.args.items()})
+        if type(made) is not exp.Anonymous:
+            return made
+        if made.this == "error":
+            error = part.meta["error"]
+            if error not in errors:
+                errors.append(error)
+            made.set("expressions", [exp.Literal.string(f"MemoraDB error {errors.index(error)}.")])
+        spelling = spellings.get(made.this, made.this)
+        return call(spelling, *made.expressions) if isinstance(spelling, str) else spelling(*made.expressions)
+
+    tree = copied(tree)
+    for name in {id(name): name for name in tree.find_all(exp.Identifier, bfs=False)}.values():
+        if not name.args["quoted"] and (prefix := name.this[0]) in "ctx":
+            if name.this not in names:
+                used[prefix] += 1
+                names[name.this] = f"{prefix}{used[prefix]}"
+            name.set("this", names[name.this])
+    return tree.sql(dialect, copy=False, normalize_functions=False), errors
