@@ -126,6 +126,15 @@ test-objects: $(VENV)/.test
 	test -x $(VENV)/seaweedfs/bin/weed || micromamba create -q -y -p '$(abspath $(VENV))/seaweedfs' -c conda-forge seaweedfs
 	SEAWEEDFS='$(abspath $(VENV))/seaweedfs/bin/weed' $(BIN)/python -m pytest -q tests/bucket
 
+# Runs statements on real Spark, with a master and two workers on the loopback address. Needs Java 17 and 4 GB of memory.
+.PHONY: test-spark
+test-spark: RUN := $(VENV)/spark/bin/python
+test-spark: $(VENV)/.made
+	$(PYTHON) -m venv $(VENV)/spark
+	$(RUN) -m pip install -q -e '.[spark,tables,test]'
+	test -d $(VENV)/spark/server || $(RUN) -m pip install -q --no-deps --target $(VENV)/spark/server pyspark==4.3.0
+	TEST_SPARK_HOME='$(abspath $(VENV))/spark/server/pyspark' $(RUN) -m pytest -q tests/remote/test_spark.py
+
 # Packs this checkout for Claude Desktop, as dist/memoradb.mcpb.
 bundle: $(VENV)/.made
 	rm -rf dist/bundle

@@ -18,6 +18,7 @@ if TYPE_CHECKING:
     from memoradb.core.errors import QueryWarning as QueryWarning
     from memoradb.core.origin import Origin as Origin
     from memoradb.database import Database as Database
+    from memoradb.remote.tables import tables as tables
     from memoradb.result import Record as Record
     from memoradb.result import Result as Result
     from memoradb.server.client import connect as connect
@@ -33,6 +34,7 @@ _HOMES = {
     "Result": "memoradb.result",
     "connect": "memoradb.server.client",
     "open": "memoradb.sharing.open",
+    "tables": "memoradb.remote.tables",
 }
 
 __all__ = [
@@ -46,6 +48,7 @@ __all__ = [
     "__version__",
     "connect",
     "open",
+    "tables",
 ]
 
 

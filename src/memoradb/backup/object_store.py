@@ -76,6 +76,10 @@ class ObjectStore:
 
         return self._retried(get)
 
+    def size(self, name: str) -> int:
+        """Return the bytes of an object."""
+        return self._retried(lambda client: client.head(name)["size"])
+
     def read_range(self, name: str, start: int, stop: int) -> bytes:
         """Return some bytes of an object."""
         return self._retried(lambda client: bytes(client.get_range(name, start=start, end=stop)))

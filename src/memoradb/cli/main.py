@@ -134,6 +134,11 @@ def window(data: str | None, port: int | None, no_browser: bool, remote: Any) ->
     help="Write the plan of EXPLAIN or PROFILE to FILE as JSON; - is standard output, instead of the rows.",
 )
 @read_option
+@click.option("--tables", metavar="DIRECTORY", help="Read these Parquet tables instead of a database.")
+@click.option("--engine", metavar="sc://HOST:PORT", help="With --tables: run on Spark Connect instead of DuckDB.")
+@click.option("--memory-limit", metavar="SIZE", help="With --tables: the limit for DuckDB and the result, such as 2GB.")
+@click.option("--sql", is_flag=True, help="With --tables: print the SQL instead of running it.")
+@click.option("--into", metavar="PATH", help="With --tables: leave the rows as Parquet at this new path.")
 def query(
     text: str,
     data: str | None,
@@ -144,6 +149,8 @@ def query(
     form: str,
     plan_file: str | None,
     read: str | None,
+    tables: str | None,
+    **on_tables: Any,
 ) -> None:
     """Run one statement and print its rows, or what it changed.
 
@@ -156,6 +163,7 @@ def query(
       memoradb query --data d 'MATCH (p:Person {name: $who}) RETURN p' --param who=Ada
       memoradb query --url http://127.0.0.1:8080 --format csv - < report.memql
       memoradb query --data d --plan plan.json 'PROFILE VERBOSE MATCH (p:Person)-->(q) RETURN count(*)'
+      memoradb query --tables t --engine sc://spark:15002 'MATCH (p:Person)-->(q) RETURN count(*)'
     """  # noqa: D301
     from .output import show, write_plan
     from .target import opened, parse_parameters
@@ -166,6 +174,15 @@ def query(
             text = sys.stdin.buffer.read().decode("utf-8")
         except UnicodeDecodeError as error:
             raise click.UsageError(f"Standard input is not UTF-8: {error}.") from None
+    if tables is not None:
+        from .query_tables import query_tables
+
+        if any((data, url, import_directory, plan_file, read)):
+            raise click.UsageError("--tables does not go with --data, --url, --import-directory, --plan or --read.")
+        query_tables(tables, text, parameters, form, **on_tables)
+        return
+    if given := [name for name, value in on_tables.items() if value]:
+        raise click.UsageError(f"--{given[0].replace('_', '-')} needs --tables.")
     with opened(data, url, token, import_directory, read, "on writing") as database:
         result = database.execute(text, parameters)
         if plan_file is not None:

@@ -89,10 +89,18 @@ class RemoteFiles:
 
     def open(self, url: str, size: int) -> io.RawIOBase:
         """Return a file that can seek."""
+        return _Object(*self._place(url), size)
+
+    def size(self, url: str) -> int:
+        """Return the bytes of an object."""
+        store, name = self._place(url)
+        return store.size(name)
+
+    def _place(self, url: str) -> tuple[ObjectStore, str]:
         bucket, name = _split(url)
         if bucket not in self._stores:
             self._stores[bucket] = ObjectStore(bucket)
-        return _Object(self._stores[bucket], name, size)
+        return self._stores[bucket], name
 
 
 class _Object(io.RawIOBase):
@@ -100,6 +108,9 @@ class _Object(io.RawIOBase):
         self._store, self._name, self._size, self._position = store, name, size, 0
 
     def readable(self) -> bool:
+        return True
+
+    def seekable(self) -> bool:
         return True
 
     def seek(self, offset: int, whence: int = os.SEEK_SET) -> int:

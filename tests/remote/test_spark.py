@@ -1,0 +1,79 @@
+"""Statements on real Spark; run with ``make test-spark``."""
+
+import os
+from unittest.mock import PropertyMock, patch
+
+import pytest
+
+import memoradb
+from memoradb.core import errors
+from memoradb.memql.lower.schema import Schema
+from memoradb.memql.lower.statement import lower
+from memoradb.remote.spark import Spark
+from tests.external import OPENCYPHER_KIT
+from tests.kit.kit_queries import kit_scenarios
+from tests.memql.lower import judge, traps
+from tests.ports import free_port
+from tests.remote.spark import cluster
+from tests.remote.test_tables import Common, database, directory, tables  # noqa: F401
+
+HOME = os.environ.get("TEST_SPARK_HOME")
+if not HOME:
+    pytest.skip("run `make test-spark`", allow_module_level=True)
+pytestmark = pytest.mark.timeout(3_600)
+
+
+@pytest.fixture(scope="module")
+def engine(tmp_path_factory):
+    if HOME.startswith("sc://127.0.0.1:"):  # one that is kept running between attempts
+        yield HOME
+        return
+    with cluster(HOME, tmp_path_factory.mktemp("spark")) as (address, workers):
+        yield address
+    assert all("Finished task" in log.read_text() for work in workers for log in [next(work.glob("*/*/stderr"))])
+
+
+@pytest.fixture(scope="module")
+def judged(engine):
+    spark = Spark(engine)
+    spark.prepare(False, lower("RETURN 1", {}, Schema(), "spark").settings)
+
+    def run(sql):
+        return [row for batch in spark.read(sql) for row in zip(*(c.to_pylist() for c in batch.columns), strict=True)]
+
+    yield judge.Engine("spark", run)
+    spark.close()
+
+
+@pytest.fixture(scope="module")
+def trapped(tmp_path_factory):
+    with traps.graph() as graph:
+        yield graph, judge.exported(graph, tmp_path_factory.mktemp("traps") / "a 'b' [c]*?{d,e}%20$")
+
+
+class TestSpark(Common):
+    def test_a_server_that_is_away_or_too_old_is_named(self, directory, engine):  # noqa: F811
+        away = f"sc://127.0.0.1:{free_port()}"
+        with memoradb.tables(directory, away) as absent, pytest.raises(errors.ConnectionLost, match=away):
+            absent.execute("RETURN 1")
+        with (
+            patch("pyspark.sql.connect.session.SparkSession.version", PropertyMock(return_value="3.5.6")),
+            memoradb.tables(directory, engine) as old,
+            pytest.raises(errors.ConfigurationError, match=r"Spark 3\.5\.6"),
+        ):
+            old.execute("RETURN 1")
+
+
+@pytest.mark.parametrize("trap", traps.TRAPS, ids=range(1, len(traps.TRAPS) + 1))
+def test_a_trap_has_its_expected_outcome(trap, trapped, judged):
+    traps.check(trap, *trapped, judged)
+
+
+@OPENCYPHER_KIT.required
+def test_the_kits_queries_give_the_expected_answers(judged, tmp_path):
+    about_clauses = [one for one in kit_scenarios() if one.id.startswith("clauses/")]
+    others = [one for one in kit_scenarios() if not one.id.startswith("clauses/")]
+    counts, failures = judge.run_kit([*about_clauses, *others[::10]], judged, tmp_path)
+    print(counts)
+    assert not failures, "\n".join(failures)
+    assert counts["equal"] >= 500, counts
