@@ -3,17 +3,18 @@
 from __future__ import annotations
 
 import os
-from datetime import date
+from datetime import UTC, date, datetime
 from decimal import Decimal
 from pathlib import Path
 from typing import Any
 from unittest.mock import patch
 
 import pytest
-from click.testing import CliRunner
 
-from memoradb.cli.main import commands
+import memoradb
 from memoradb.core.errors import ArgumentError, ForeignDirectory, TablesChanged
+from tests.bulk.graph_content import content
+from tests.cli import command
 
 pytest.importorskip("duckdb")
 import pyarrow as pa
@@ -74,7 +75,7 @@ def test_the_command_describes_the_folders_of_spark_without_copying_them(knows):
     write_as_spark()
     line = f"tables create graph --nodes Person=people --relationships KNOWS={knows} --from a --to b"
     for _ in range(2):
-        assert "Described 3 nodes and 3 relationships" in CliRunner().invoke(commands, line.split()).output
+        assert "Described 3 nodes and 3 relationships" in command.memoradb(*line.split()).output
     check_sparks(read_manifest("graph"))
     assert [path.name for path in Path("graph").rglob("*.*")] == ["0000000002.json"]
 
@@ -243,3 +244,47 @@ def test_a_description_and_an_export_do_not_share_a_directory(db):
     db.export_tables("lake")
     with pytest.raises(ForeignDirectory, match="holds an export"):
         describe_tables("lake", [("Person", ["people"])], [], Links())
+
+
+def write_many_types() -> None:
+    moment = datetime(2020, 1, 2, 3, 4, 5, 6000)
+    people = {
+        "id": pa.array([1, 2], pa.uint64()),
+        "a name": pa.array(["Ana", None]).dictionary_encode(),
+        "single": pa.array([0.1, float("inf")], pa.float32()),
+        "price": [Decimal("0.10"), Decimal("123456.78")],
+        "whole": [Decimal(7), None],
+        "born": [date(1990, 5, 1), None],
+        "coarse": pa.array([moment, None], pa.timestamp("ms")),
+        "fine": pa.array([moment, None], pa.timestamp("ns")),
+        "zoned": [moment.replace(tzinfo=UTC), None],
+        "raw": pa.array([b"\xff\0", None], pa.binary(2)),
+        "tags": pa.array([["a"], []], pa.large_list(pa.large_string())),
+        "numbers": pa.array([[1, 2], [3, 4]], pa.list_(pa.int16(), 2)),
+        "v:vector": pa.array([[0.1, 0.2], None], pa.list_(pa.float32())),
+        "nothing": [None, None],
+    }
+    write("people/on=true/day=2024-01-31/zip=007/0.parquet", people)
+    write("people/on=false/day=2024-02-01/zip=a%20b/0.parquet", {"nothing": [5], "id": pa.array([3], pa.uint64())})
+    write("cities[1]/0.parquet", {"id": [1, 2], "at": [moment, datetime.max]}, use_deprecated_int96_timestamps=True)
+    write("cities[1]/1.parquet", {"id": pa.array([], pa.int64())})
+    write("lives/city=2/0.parquet", {"person_id": pa.array([1, 1, 3], pa.int8()), "id": [9, 9, 9]})
+
+
+def write_annotated() -> None:
+    write("people", {"number:ID(P)": [1, 2], "age:long": [30, 40], "x:IGNORE": [{"a": 1}, None]})
+    write("cities[1]", {":ID(C)": ["1", "São"], "name": ["one", "two"]})
+    write("lives", {":START_ID(P)": [1, 2], ":END_ID(C)": ["São", "1"]})
+
+
+@pytest.mark.parametrize("write_files", [write_many_types, write_annotated])
+def test_a_description_gives_the_same_graph_as_an_import(db, write_files):
+    pytest.importorskip("sqlglot")
+    write_files()
+    nodes, relationships = {"Person": "people", "City": "cities[1]"}, {"LIVES_IN": "lives"}
+    assert not db.import_tables(nodes=nodes, relationships=relationships).bad_rows
+    described(nodes, relationships)
+    with memoradb.tables("graph") as tables:
+        for query in ("MATCH (n) RETURN n AS x", "MATCH ()-[x]->() RETURN x"):
+            assert len({one.id for one in tables.execute(query).column("x")}) == len(db.execute(query).rows)
+        assert content(tables) == content(db)

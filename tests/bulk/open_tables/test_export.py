@@ -20,6 +20,7 @@ from memoradb.core.errors import (
     TablesChanged,
 )
 from memoradb.core.serde import decode
+from tests.cli import command
 
 pytest.importorskip("pyiceberg")
 from pyarrow import parquet
@@ -270,6 +271,10 @@ def test_the_holder_of_a_store_exports_for_another_process(tmp_path, monkeypatch
     with memoradb.open("db") as holder, memoradb.open("db") as joined:
         holder.execute("CREATE (:A {space: 'ada'}), (:A)")
         assert joined.backend.role and joined.export_tables("lake", spaces={"ada"}).nodes == 1
+        line = "export --data db --tables lake --space ada"
+        assert "1 node and 0 relationships to lake, writing 0 data files" in command.memoradb(*line.split()).output
+        for wrong in (f"{line} --transaction 1", "export --data db all.jsonl --space ada"):
+            assert command.memoradb(*wrong.split()).exit_code == 2
     assert len(rows_of(tmp_path / "lake", "A")) == 1
 
 

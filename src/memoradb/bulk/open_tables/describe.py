@@ -152,7 +152,7 @@ class _Table:
                 hint = f'Give each its own files, as NAME=PATH, and pass --ignore "{name}".'
                 raise ArgumentError(f"{where}: the column `{name}` cannot choose labels or types here.", hint=hint)
             if name in origin.file.restored:
-                raise _unfit(where, name, "is an index or a period that only pandas can read")
+                raise _unfit(where, name, "is a period, or an index that pandas stores only with index=True")
             # An engine would cast to the type in the first file, or fail.
             first, other = self._types.setdefault(name, (kind := stored_type(kind), where))
             if first != kind:
