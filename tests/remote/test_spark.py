@@ -52,6 +52,7 @@ def trapped(tmp_path_factory):
 
 
 class TestSpark(Common):
+    @pytest.mark.filterwarnings("ignore:.RETRIES_EXCEEDED")
     def test_a_server_that_is_away_or_too_old_is_named(self, directory, engine):  # noqa: F811
         away = f"sc://127.0.0.1:{free_port()}"
         with memoradb.tables(directory, away) as absent, pytest.raises(errors.ConnectionLost, match=away):

@@ -94,7 +94,7 @@ class Common:
         query = "MATCH (a:Person), (b:Person) WHERE b.n < 10 RETURN a.name AS name, b.born AS `born, day`"
         with pytest.raises(errors.QueryMemoryExceeded, match="too large"):
             tables.execute(query, options=Options(memory_bytes_max=100_000))
-        path = tmp_path / "pairs.parquet"
+        path = tmp_path / "pairs [1].parquet"
         assert tables.write(path, query) == 3_000
         with pytest.raises(errors.ArgumentError, match="exists"):
             tables.write(path, query)

@@ -69,8 +69,8 @@ class Spark:
             yield from part.to_batches() if hasattr(part, "to_batches") else ()  # the schema comes first
 
     def write(self, sql: str, path: str) -> int:
-        self._session.sql(sql).write.parquet(path, mode="errorifexists", compression="zstd")
-        return self._session.read.parquet(path).count()
+        self._session.sql(sql).write.parquet(path, mode="error", compression="zstd")
+        return self._session.read.parquet(re.sub(r"[*?[\]{}\\]", r"\\\g<0>", path)).count()  # it takes a pattern
 
     def share(self) -> float:
         return self._share
