@@ -11,7 +11,21 @@ from sqlglot import exp
 from . import sql as s
 from .schema import ENCODED
 from .sql import Sql, refusal
-from .terms import ELEMENTS, NULL, NUMBERS, ORDERED, Term, boolean, described, distributed, each, only, unpacked, when
+from .terms import (
+    ELEMENTS,
+    NULL,
+    NUMBERS,
+    ORDERED,
+    Term,
+    boolean,
+    constant,
+    described,
+    distributed,
+    each,
+    only,
+    unpacked,
+    when,
+)
 
 INTEGERS_END: Final = float(2**63)
 """The least float above all integers."""
@@ -25,10 +39,12 @@ def truth(term: Term) -> Sql:
 
 
 def as_float(number: Term) -> Sql:
+    """Return the SQL of a number as a float."""
     return number.sql if number.kind == "FLOAT" else s.cast(number.sql, "DOUBLE")
 
 
 def size(items: Term) -> Sql:
+    """Return the number of items of a list or vector."""
     return s.call("array_length", items.sql)
 
 
@@ -101,13 +117,14 @@ def member(a: Term, items: Term) -> Term:
     """Return ``a IN items``."""
     items = only(items, "LIST")
     if items.value is not UNSET and a.kind == items.items.kind and a.kind in ORDERED and a.kind != "FLOAT":
-        if isinstance(items.sql, exp.Array):
-            return boolean(exp.Paren(this=exp.In(this=a.sql, expressions=list(items.sql.expressions))))
+        listed = items if isinstance(items.sql, exp.Array) else constant(items.value)
+        return boolean(exp.Paren(this=exp.In(this=a.sql, expressions=list(listed.sql.expressions))))
     differs = each(items, lambda item: boolean(s.negated(truth(equal(a, item)))))
     return when(items.present(), boolean(s.negated(all_true(differs))))
 
 
 def is_mixed_number(term: Term) -> bool:
+    """Return whether a term is an integer in some rows and a float in others."""
     return term.kind == "ANY" and term.parts.keys() >= set(NUMBERS)
 
 

@@ -10,7 +10,6 @@ from msgspec import UNSET, Struct
 from msgspec.structs import replace
 
 from memoradb.core.errors import MemoraDBError
-from memoradb.core.spans import NOWHERE
 from memoradb.core.values import Value
 
 from ..functions.registry import lookup
@@ -19,7 +18,7 @@ from ..syntax.ast_expr import QuantifierKind
 from . import sql as s
 from .comparison import all_true, compared, equal, member, size, truth
 from .functions import applied
-from .sql import PLACE, NotLowered, Sql, refusal
+from .sql import NotLowered, Sql, refusal
 from .terms import (
     ELEMENTS,
     NULL,
@@ -66,12 +65,8 @@ class Expressions(Struct):
 
     def term(self, expr: e.Expr, columns: Columns) -> Term:
         """Return the term of an expression over ``columns``."""
-        span = getattr(expr, "span", NOWHERE)
-        token = PLACE.set(PLACE.get() if span == NOWHERE else span)
-        try:
+        with s.placed(getattr(expr, "span", None)):
             return self._term(expr, columns)
-        finally:
-            PLACE.reset(token)
 
     def test(self, expr: e.Expr, columns: Columns) -> Sql:
         """Return the SQL of a condition."""
@@ -176,8 +171,8 @@ class Expressions(Struct):
             case "elementid", a:
                 return distributed(self._element_id, a)
             case _, a, b if name in _TEXT_TESTS:
-                texts = ("STRING", "ENCODED")
-                return distributed(lambda x, y: applied(name, x, y) if x.kind == y.kind in texts else NULL, a, b)
+                texts = {"STRING", "ENCODED"}
+                return distributed(lambda x, y: applied(name, x, y) if {x.kind, y.kind} <= texts else NULL, a, b)
             case _:
                 if name in ("valuetype", "has labels", "label names"):  # these are not null for null
                     raise refusal(f"`{name}`")

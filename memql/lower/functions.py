@@ -44,10 +44,10 @@ _VECTORS: Final = ("LIST", "VECTOR")
 _POSITION_MAX: Final = 2**30
 """A position beyond the end of every string and list, which still fits the engines' 32 bits."""
 
-_SPACE: Final = (
-    r"[\x{9}-\x{d}\x{1c}-\x{20}\x{85}\x{a0}\x{1680}\x{2000}-\x{200a}\x{2028}\x{2029}\x{202f}\x{205f}\x{3000}]+"
-)
-_CASED_ALIKE: Final = (
+SPACE: Final = r"\x{9}-\x{d}\x{1c}-\x{20}\x{85}\x{a0}\x{1680}\x{2000}-\x{200a}\x{2028}\x{2029}\x{202f}\x{205f}\x{3000}"
+"""The characters that ``trim`` removes, as the inside of a regular expression's class."""
+
+CASED_ALIKE: Final = (
     r"\x{0}-\x{de}\x{e0}-\x{12f}\x{131}-\x{148}\x{14a}-\x{17f}\x{391}-\x{3a1}\x{3a4}-\x{3af}\x{3b1}-\x{3ce}"
     r"\x{400}-\x{4ff}\x{590}-\x{109f}\x{1ea0}-\x{1eff}\x{2000}-\x{20ff}\x{3000}-\x{9fff}\x{ac00}-\x{d7a3}"
     r"\x{1f000}-\x{1faff}"
@@ -218,7 +218,7 @@ def _joined(a: Term, b: Term) -> Term:
 
 
 def _recased(name: str, a: Term) -> Term:
-    other = s.call("regexp_matches", a.sql, f"[^{_CASED_ALIKE}]")
+    other = s.call("regexp_matches", a.sql, f"[^{CASED_ALIKE}]")
     return guarded(_string(s.call(name, a.sql)), other, refusal("Changing the case of one of this text's characters"))
 
 
@@ -253,9 +253,9 @@ for _names, _name in (("starts with", "starts_with"), ("ends with", "ends_with")
     lowers(_names, _S, _S)(lambda a, b, name=_name: boolean(s.call(name, a.sql, b.sql)))
 lowers("tolower,lower", _S)(partial(_recased, "lower"))
 lowers("toupper,upper", _S)(partial(_recased, "upper"))
-lowers("trim,btrim", _S)(partial(_trimmed, (rf"\A{_SPACE}", rf"{_SPACE}\z")))
-lowers("ltrim", _S)(partial(_trimmed, (rf"\A{_SPACE}",)))
-lowers("rtrim", _S)(partial(_trimmed, (rf"{_SPACE}\z",)))
+lowers("trim,btrim", _S)(partial(_trimmed, (rf"\A[{SPACE}]+", rf"[{SPACE}]+\z")))
+lowers("ltrim", _S)(partial(_trimmed, (rf"\A[{SPACE}]+",)))
+lowers("rtrim", _S)(partial(_trimmed, (rf"[{SPACE}]+\z",)))
 lowers("left", _S, _I)(lambda a, count: _string(s.call("substring", a.sql, 1, _characters(count))))
 lowers("right", _S, _I)(lambda a, count: _both(a, count, _string(s.call("right", a.sql, _characters(count)))))
 lowers("replace", _S, _S, _S)(lambda a, old, new: _string(s.call("replace", a.sql, old.sql, new.sql)))

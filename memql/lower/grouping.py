@@ -17,7 +17,7 @@ from memoradb.core.spans import Span
 from . import sql as s
 from .comparison import as_float, equivalence_keys, is_mixed_number
 from .relations import Builder, Relation
-from .sql import PLACE, Sql, refusal
+from .sql import Sql, refusal
 from .terms import (
     NULL,
     NUMBERS,
@@ -57,14 +57,14 @@ def grouped(builder: Builder, rows: Relation, keys: Sequence[str], aggregates: d
     if loose or (rows.order and keys) or (collects and (rows.order or builder.is_repeatable)):
         rows = builder.ranked(rows, " rank", within())
     for name, a in aggregates.items():
-        token, term = PLACE.set(a.span), rows.columns[name]
-        if a.function in ("min", "max"):
-            if term.kind not in (*ORDERED, "NULL"):
-                best = ((boolean(term.present()), True), (term, a.function == "max"))
-                rows = builder.ranked(rows, f" first {name}", within(), best)
-        elif a.distinct and (a.function != "count" or len(equivalence_keys(term)) != 1):
-            rows = builder.ranked(rows, f" first {name}", within(name))
-        PLACE.reset(token)
+        term = rows.columns[name]
+        with s.placed(a.span):
+            if a.function in ("min", "max"):
+                if term.kind not in (*ORDERED, "NULL"):
+                    best = ((boolean(term.present()), True), (term, a.function == "max"))
+                    rows = builder.ranked(rows, f" first {name}", within(), best)
+            elif a.distinct and (a.function != "count" or len(equivalence_keys(term)) != 1):
+                rows = builder.ranked(rows, f" first {name}", within(name))
     columns = rows.columns
 
     def first(term: Term, rank: str = " rank") -> Term:
@@ -74,10 +74,10 @@ def grouped(builder: Builder, rows: Relation, keys: Sequence[str], aggregates: d
     by = [leaf.sql for term in (*rows.domain, *(made[n] for n in keys if n not in loose)) for leaf in term.leaves()]
     by += (key for name in loose for key in equivalence_keys(columns[name]))
     for name, a in aggregates.items():
-        token, is_ranked = PLACE.set(a.span), f" first {name}" in columns
+        is_ranked = f" first {name}" in columns
         term = first(columns[name], f" first {name}") if is_ranked else columns[name]
-        made[name] = _aggregated(a.function, term, a.distinct and not is_ranked, columns.get(" rank"))
-        PLACE.reset(token)
+        with s.placed(a.span):
+            made[name] = _aggregated(a.function, term, a.distinct and not is_ranked, columns.get(" rank"))
     if keys and not by:  # the keys are null in all rows, but no rows must give no group
         clauses = {"having": exp.Having(this=s.op(s.call("count", exp.Star()), ">", 0))}
     else:

@@ -6,7 +6,7 @@ and is joined back by them (Neumann and Kemper 2015). A single relationship betw
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 from typing import Final
 
 from msgspec import UNSET
@@ -15,6 +15,7 @@ from sqlglot import exp
 
 from memoradb.core.errors import MemQLSyntaxError
 from memoradb.core.limits import KNN_K_MAX
+from memoradb.core.spans import Span
 from memoradb.storage.view import Element
 
 from ..plan import expr as e
@@ -23,7 +24,7 @@ from ..plan.pattern import PatternGraph, PatternNode, PatternRelationship
 from ..plan.properties import argument_variables
 from ..syntax.ast_expr import SubqueryKind
 from . import sql as s
-from .comparison import equivalence_keys
+from .comparison import equivalence_keys, sort_keys
 from .expressions import subquery_column
 from .functions import applied, search_score
 from .grouping import Aggregate, grouped
@@ -46,10 +47,10 @@ def _same(outer: Iterable[Term], inner: Relation, operator: str = "same") -> lis
 
 
 class Operators:
-    """Lowers the plan of one statement."""
+    """Lowers the plan of one statement. ``sort_places`` tells where it sorts by a variable, which a plan does not."""
 
-    def __init__(self, builder: Builder) -> None:
-        self._builder, self._expressions = builder, builder.expressions
+    def __init__(self, builder: Builder, sort_places: Mapping[str, Span]) -> None:
+        self._builder, self._expressions, self._sort_places = builder, builder.expressions, sort_places
 
     def relation(self, node: n.LogicalNode, argument: Relation) -> Relation:
         """Return the rows of a plan whose leaves give the rows ``argument``."""
@@ -71,10 +72,7 @@ class Operators:
             case n.Aggregation():
                 return self._aggregated(node, argument)
             case n.Sort(input, keys):
-                items = [(f" key {i}", key.expression) for i, key in enumerate(keys)]
-                rows = self._projected(self.relation(input, argument), items, True)
-                order = tuple((rows.columns[name], key.descending) for (name, _), key in zip(items, keys, strict=True))
-                return replace(rows, order=order + rows.order)
+                return self._sorted(self.relation(input, argument), keys)
             case n.Limit(n.Skip(input, skip), limit):
                 return self._cut(self.relation(input, argument), self._count(skip), self._count(limit))
             case n.Limit(input, limit):
@@ -127,6 +125,16 @@ class Operators:
             found = self._builder.closed(replace(found, columns={}, order=()))
             rows = rows.joined(found, _same(keys, found, operator), kind)
         return rows
+
+    def _sorted(self, rows: Relation, keys: tuple[n.SortKey, ...]) -> Relation:
+        items = {f" key {i}": key.expression for i, key in enumerate(keys)}
+        rows = self._projected(rows, items.items(), True)
+        for name, key in items.items():
+            place = self._sort_places.get(key.name.partition("@")[0]) if isinstance(key, e.Variable) else None
+            with s.placed(getattr(key, "span", place)):
+                sort_keys(rows.columns[name])  # refuses a key here, rather than where the order is applied
+        order = tuple((rows.columns[name], key.descending) for name, key in zip(items, keys, strict=True))
+        return replace(rows, order=order + rows.order)
 
     def _count(self, count: e.Expr) -> int:
         value = self._expressions.term(count, {}).value

@@ -4,8 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterable, Iterator, Sequence
-from itertools import accumulate
-from os.path import commonprefix
+from itertools import accumulate, takewhile
 from typing import Final
 
 from msgspec import Struct
@@ -16,7 +15,7 @@ from . import sql as s
 from .relations import Builder, Relation
 from .schema import Column, File, Id, NodeTable, RelationshipTable, Table
 from .sql import Sql, refusal
-from .terms import NULL, WHOLE, Origin, Term, absent, chosen, constant, integer, list_of, sql_type
+from .terms import NULL, WHOLE, Origin, Term, absent, chosen, constant, converted, integer, list_of, sql_type
 
 _NAMES: Final = Term("LIST", item=Term("STRING"))
 _ROW_NUMBERS: Final = {"duckdb": ("file_row_number", "file_index"), "spark": ("_metadata",)}
@@ -57,7 +56,8 @@ class _Files(Struct):
             flags = {"hive_partitioning": False, "can_have_nan": any(column.nan for column in self.table.columns)}
             options = (exp.EQ(this=exp.Var(this=name), expression=s.node(flag)) for name, flag in flags.items())
             return Relation(source=exp.Table(this=s.call("read_parquet", names, *options), alias=alias))
-        folder = commonprefix(paths).rpartition("/")[0] + "/"
+        folders = zip(*(path.split("/")[:-1] for path in paths), strict=False)
+        folder = "".join(f"{part}/" for part, *_ in takewhile(lambda parts: len(set(parts)) == 1, folders))
         folder, *names = (re.sub(r"[*?\[\]{},\\]", r"\\\g<0>", p) for p in (folder, *(p[len(folder) :] for p in paths)))
         pattern = folder + (names[0] if len(names) == 1 else f"{{{','.join(names)}}}")
         return Relation(source=exp.Table(this=s.quoted(pattern), db=exp.Var(this="parquet"), alias=alias))
@@ -143,7 +143,7 @@ def nodes(builder: Builder, labels: frozenset[str], checked: Iterable[str], orig
     parts = []
     for table in tables:
         for files in _groups(builder, table):
-            own = list_of([constant(table.name)] if table.name else [])
+            own = converted(list_of([constant(table.name)] if table.name else []), _NAMES)
             names = files.read(table.labels, _NAMES) if table.labels else own
             rows = files.rows().filtered(
                 *(s.call("list_contains", names.sql, label) for label in sorted(checked) if label != table.name),

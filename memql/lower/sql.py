@@ -8,15 +8,17 @@ keep their treatment of nulls and positions.
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Iterator
+from contextlib import contextmanager
 from contextvars import ContextVar
+from functools import cache
 from itertools import count, islice
 from typing import Any, Final, Literal, TypeAlias
 
 from sqlglot import exp
 
 from memoradb.core.errors import MemoraDBError, UnsupportedFeature
-from memoradb.core.spans import Span
+from memoradb.core.spans import NOWHERE, Span
 
 Dialect: TypeAlias = Literal["duckdb", "spark"]
 Sql: TypeAlias = Any
@@ -35,6 +37,16 @@ class NotLowered(UnsupportedFeature):
     """SQL cannot give the exact answer. ``phase`` is "runtime" if only the data could tell."""
 
 
+@contextmanager
+def placed(span: Span | None) -> Iterator[None]:
+    """Give a place to the refusals and failures that are made meanwhile."""
+    token = PLACE.set(span if span not in (None, NOWHERE) else PLACE.get())
+    try:
+        yield
+    finally:
+        PLACE.reset(token)
+
+
 def refusal(what: str, span: Span | None = None) -> NotLowered:
     """Return the error for something that has no exact SQL."""
     hint = "Run the statement on a database, or leave this part to the program that reads the rows."
@@ -47,6 +59,7 @@ def fresh(prefix: str) -> Sql:
 
 
 def column(name: Sql) -> Sql:
+    """Return the reference to a column or to the parameter of a lambda."""
     return exp.Column(this=name)
 
 
@@ -58,7 +71,14 @@ def quoted(name: str) -> Sql:
 
 
 def data_type(name: str, *parts: Sql) -> Sql:
+    """Return a type by sqlglot's name."""
     return exp.DataType(this=exp.DataType.Type[name], expressions=list(parts), nested=name in ("ARRAY", "STRUCT"))
+
+
+@cache
+def plain_type(name: str) -> Sql:
+    """Return a type without parts."""
+    return data_type(name)
 
 
 def node(value: Sql) -> Sql:
@@ -79,11 +99,13 @@ def node(value: Sql) -> Sql:
 
 
 def call(name: str, *arguments: Sql) -> Sql:
+    """Return a call of a function."""
     return exp.Anonymous(this=name, expressions=list(map(node, arguments)))
 
 
 def cast(value: Sql, to: Sql) -> Sql:
-    to = data_type(to) if isinstance(to, str) else to
+    """Return a cast to a type, or to the type of a name."""
+    to = plain_type(to) if isinstance(to, str) else to
     return value if isinstance(value, exp.Cast) and value.to == to else exp.Cast(this=node(value), to=to)
 
 
@@ -95,6 +117,7 @@ _OPERATORS: Final = {
 
 
 def op(left: Sql, operator: str, right: Sql) -> Sql:
+    """Return a binary operation in parentheses."""
     return exp.Paren(this=_OPERATORS[operator](this=node(left), expression=node(right)))
 
 
@@ -106,31 +129,38 @@ def _connected(operator: str, terms: list[Sql]) -> Sql:
 
 
 def all_of(terms: Iterable[Sql]) -> Sql:
+    """Return the AND of any number of tests."""
     return _connected("and", list(terms))
 
 
 def any_of(terms: Iterable[Sql]) -> Sql:
+    """Return the OR of any number of tests."""
     return _connected("or", list(terms))
 
 
 def negated(value: Sql) -> Sql:
+    """Return NOT."""
     return exp.Paren(this=exp.Not(this=node(value)))
 
 
 def is_null(value: Sql) -> Sql:
+    """Return IS NULL."""
     return op(value, "is", None)
 
 
 def not_null(value: Sql) -> Sql:
+    """Return IS NOT NULL."""
     return negated(is_null(value))
 
 
 def case(*branches: tuple[Sql, Sql], otherwise: Sql = None) -> Sql:
+    """Return CASE for pairs of test and value."""
     tests = [exp.If(this=node(test), true=node(value)) for test, value in branches]
     return exp.Case(ifs=tests, default=None if otherwise is None else node(otherwise))
 
 
 def coalesce(*values: Sql) -> Sql:
+    """Return the first value that is not null."""
     return values[0] if len(values) == 1 else call("coalesce", *values)
 
 
@@ -158,18 +188,22 @@ def in_turn(tests: Iterable[Sql], decisive: bool) -> Sql:
 
 
 def array(items: Iterable[Sql]) -> Sql:
+    """Return an array of items of one type."""
     return exp.Array(expressions=list(map(node, items)))
 
 
 def field_name(index: int) -> Sql:
+    """Return the name of a struct's field."""
     return exp.Identifier(this=f"f{index}", quoted=False)
 
 
 def struct(fields: Iterable[Sql]) -> Sql:
+    """Return a struct whose fields are named by their positions."""
     return exp.Struct(expressions=[exp.PropertyEQ(this=field_name(i), expression=f) for i, f in enumerate(fields)])
 
 
 def field(value: Sql, index: int) -> Sql:
+    """Return a field of a struct."""
     return exp.Dot(this=value if isinstance(value, exp.Column) else exp.Paren(this=value), expression=field_name(index))
 
 
@@ -180,6 +214,7 @@ def function(body: Callable[..., Sql], parameters: int = 1) -> Sql:
 
 
 def transformed(items: Sql, body: Callable[[Sql], Sql]) -> Sql:
+    """Return the array of ``body`` for each item."""
     return call("list_transform", items, function(body))
 
 
@@ -196,8 +231,10 @@ def _text(literal: Sql, special: str, decoded: Callable[[Sql], Sql]) -> Sql:
 
 
 def _sum_of_pairs(a: Sql, b: Sql, term: Callable[[Sql, Sql], Sql]) -> Sql:
-    zero = cast(0, "DOUBLE")
-    return call("aggregate", call("zip_with", a, b, function(term, 2)), zero, function(lambda s, x: op(s, "+", x), 2))
+    names = [exp.Identifier(this=name, quoted=False) for name in "ab"]
+    x, y = map(column, names)
+    terms = call("zip_with", a, b, exp.Lambda(this=term(x, y), expressions=names))
+    return call("aggregate", terms, cast(0, "DOUBLE"), exp.Lambda(this=op(x, "+", y), expressions=names))
 
 
 _SPELLINGS: Final[dict[Dialect, dict[str, str | Callable[..., Sql]]]] = {
@@ -242,34 +279,30 @@ _SPELLINGS: Final[dict[Dialect, dict[str, str | Callable[..., Sql]]]] = {
 
 def written(tree: Sql, dialect: Dialect) -> tuple[str, list[MemoraDBError]]:
     """Return the text of a tree, and the errors that it can raise, by the numbers in its messages."""
-    spellings, errors = _SPELLINGS[dialect], []
-    names: dict[str, str] = {}
+    spellings = _SPELLINGS[dialect]
+    errors: dict[MemoraDBError, int] = {}
+    names: dict[str, Sql] = {}
     used: Counter[str] = Counter()
     sizes = count()
 
     def copied(part: Any) -> Any:
         if type(part) is list:
             return list(map(copied, part))
-        if not isinstance(part, exp.Expression):
+        if not isinstance(part, exp.Expression) or type(part) is exp.DataType:
             return part
         if next(sizes) > NODES_MAX:
             raise refusal("A statement whose SQL is so long")
-        made = type(part)(**{key: copied(value) for key, value in part.args.items()})
-        if type(made) is not exp.Anonymous:
-            return made
-        if made.this == "error":
-            error = part.meta["error"]
-            if error not in errors:
-                errors.append(error)
-            made.set("expressions", [exp.Literal.string(f"MemoraDB error {errors.index(error)}.")])
-        spelling = spellings.get(made.this, made.this)
-        return call(spelling, *made.expressions) if isinstance(spelling, str) else spelling(*made.expressions)
-
-    tree = copied(tree)
-    for name in {id(name): name for name in tree.find_all(exp.Identifier, bfs=False)}.values():
-        if not name.args["quoted"] and (prefix := name.this[0]) in "ctx":
-            if name.this not in names:
+        if type(part) is exp.Identifier and not part.quoted and (prefix := part.this[0]) in "ctx":
+            if part.this not in names:
                 used[prefix] += 1
-                names[name.this] = f"{prefix}{used[prefix]}"
-            name.set("this", names[name.this])
-    return tree.sql(dialect, copy=False, normalize_functions=False), errors
+                names[part.this] = exp.Identifier(this=f"{prefix}{used[prefix]}", quoted=False)
+            return names[part.this]
+        if type(part) is not exp.Anonymous:
+            return type(part)(**{key: copied(value) for key, value in part.args.items()})
+        arguments, spelling = copied(part.expressions), spellings.get(part.this, part.this)
+        if part.this == "error":
+            number = errors.setdefault(part.meta["error"], len(errors))
+            arguments = [exp.Literal.string(f"MemoraDB error {number}.")]
+        return call(spelling, *arguments) if isinstance(spelling, str) else spelling(*arguments)
+
+    return copied(tree).sql(dialect, copy=False, normalize_functions=False, comments=False), list(errors)

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from typing import Any, Final
 
 from msgspec import Struct
@@ -25,7 +25,7 @@ from ..bind.statement import plan_statement
 from ..depth import too_complex
 from ..functions.registry import FunctionDefinition, all_functions, lookup
 from ..optimize.catalog import names_in
-from ..plan.nodes import ProduceResults
+from ..plan.nodes import LogicalNode, ProduceResults
 from ..syntax import ast as a
 from ..syntax import ast_expr, ast_pattern
 from ..syntax.parser import parse
@@ -39,7 +39,7 @@ from .patterns import HOPS_MAX
 from .relations import Builder, Relation, keys_of
 from .scans import with_node
 from .schema import Schema
-from .sql import PLACE, Dialect, NotLowered, Sql, refusal
+from .sql import Dialect, NotLowered, Sql, refusal
 from .terms import ELEMENTS, ORDERED, WHOLE, Origin, Term, decoded
 
 __all__ = ["Dialect", "Lowered", "NotLowered", "lower"]
@@ -49,7 +49,8 @@ _SETTINGS: Final[dict[Dialect, dict[str, str]]] = {
     "spark": {"spark.sql.ansi.enabled": "true", "spark.sql.session.timeZone": "UTC"},
 }
 _OVERFLOW: Final = re.compile(
-    r"Out of Range Error: Overflow|Conversion Error: .*(out of range|to type INT64)|\[(BINARY_)?ARITHMETIC_OVERFLOW|\[CAST_OVERFLOW"
+    r"Out of Range Error: Overflow|Conversion Error: .*(out of range|to type INT64)"
+    r"|\[(BINARY_)?ARITHMETIC_OVERFLOW|\[CAST_OVERFLOW"
 )
 
 
@@ -95,23 +96,26 @@ def lower(
     """
     text = statement_text(text)
     statement = parse(text, lambda name: names_in(parameters.get(name)))
-    token = PLACE.set(Span(len(text) - len(text.lstrip()), len(text.rstrip())))
+    whole = Span(len(text) - len(text.lstrip()), len(text.rstrip()))
     try:
-        _check_syntax(statement)
-        plan = plan_statement(statement, text, _Catalog(schema))
-        for part in walk(statement):
-            if isinstance(part, ast_expr.Parameter) and part.name not in parameters:
-                raise ParameterMissing(f"Expected parameter: {part.name}.", span=part.span)
-        assert isinstance(plan.root, ProduceResults)
-        expressions = Expressions(parameters, (clock or SystemClock()).now_ns(), schema.uuid)
-        tree, terms = _attempts(plan.root, schema, dialect, expressions, flat)
-        sql, errors = s.written(tree, dialect)
+        with s.placed(whole):
+            _check_syntax(statement)
+            plan = plan_statement(statement, text, _Catalog(schema))
+            sort_places: dict[str, Span] = {}
+            for part in walk(statement):
+                if isinstance(part, ast_expr.Parameter) and part.name not in parameters:
+                    raise ParameterMissing(f"Expected parameter: {part.name}.", span=part.span)
+                if isinstance(part, a.SortItem) and isinstance(part.expression, ast_expr.Variable):
+                    sort_places.setdefault(part.expression.name, part.span)
+            expressions = Expressions(parameters, (clock or SystemClock()).now_ns(), schema.uuid)
+            tree, terms = _repeated(
+                lambda origins: _select(Builder(schema, dialect, expressions, origins), plan.root, sort_places, flat)
+            )
+            sql, errors = s.written(tree, dialect)
     except MemQLError as error:
         raise error.located(text) from None
     except RecursionError:
-        raise too_complex(PLACE.get()).located(text) from None
-    finally:
-        PLACE.reset(token)
+        raise too_complex(whole).located(text) from None
     return Lowered(sql, plan.columns, _SETTINGS[dialect], terms, [x.located(text) for x in errors], schema.uuid)
 
 
@@ -141,9 +145,7 @@ def _check_syntax(statement: a.Statement) -> None:
                 pass
 
 
-def _attempts(
-    root: ProduceResults, schema: Schema, dialect: Dialect, expressions: Expressions, flat: bool
-) -> tuple[Sql, list[Term]]:
+def _repeated(attempt: Callable[[dict[object, Origin]], tuple[Sql, list[Term]]]) -> tuple[Sql, list[Term]]:
     """Lower a plan until every scan reads all the parts that later steps turned out to need."""
     origins: dict[object, Origin] = {}
     while True:
@@ -151,7 +153,7 @@ def _attempts(
         for origin in origins.values():
             origin.missed = False
         try:
-            found = _select(Builder(schema, dialect, expressions, origins), root, flat)
+            found = attempt(origins)
             if not any(origin.missed for origin in origins.values()):
                 return found
             error = refusal("Reading a property in this place")
@@ -161,8 +163,9 @@ def _attempts(
             raise error
 
 
-def _select(builder: Builder, root: ProduceResults, flat: bool) -> tuple[Sql, list[Term]]:
-    rows = Operators(builder).relation(root.input, Relation())
+def _select(builder: Builder, root: LogicalNode, sort_places: dict[str, Span], flat: bool) -> tuple[Sql, list[Term]]:
+    assert isinstance(root, ProduceResults)
+    rows = Operators(builder, sort_places).relation(root.input, Relation())
     terms = []
     for _, variable in root.columns:
         term = rows.columns[variable]

@@ -126,6 +126,7 @@ NULL: Final = Term("NULL", value=None)
 
 
 def boolean(sql: Sql) -> Term:
+    """Return the term of a condition."""
     return Term("BOOLEAN", s.node(sql))
 
 
@@ -139,7 +140,7 @@ def sql_type(term: Term) -> Sql:
     if term.kind == "VECTOR":
         return s.data_type("ARRAY", s.data_type("DOUBLE"))
     if term.kind != "LIST":
-        return s.data_type(_SQL_TYPES[term.kind])
+        return s.plain_type(_SQL_TYPES[term.kind])
     types = list(map(sql_type, term.items.leaves())) or [sql_type(NULL)]
     fields = (exp.ColumnDef(this=s.field_name(i), kind=kind) for i, kind in enumerate(types))
     return s.data_type("ARRAY", types[0] if len(types) == 1 else s.data_type("STRUCT", *fields))
@@ -164,6 +165,7 @@ def unpacked(sql: Sql, like: Term) -> Term:
 
 
 def _tag(term: Term) -> str:
+    """Return what tells the alternatives of a value apart."""
     return f"MAP{sorted(term.parts)}" if term.kind == "MAP" else term.kind
 
 
@@ -194,6 +196,7 @@ def _common(same: list[Term]) -> Term:
 
 
 def layout(term: Term) -> object:
+    """Return what must be equal for two terms to be packed alike."""
     return term.kind, [(key, layout(part)) for key, part in term.parts.items()], term.item and layout(term.item)
 
 
@@ -265,12 +268,14 @@ def described(*terms: Term) -> str:
 
 
 def list_of(terms: Sequence[Term]) -> Term:
+    """Return the list of some terms."""
     made = Term("LIST", item=common(terms))
     items = s.array(packed(converted(term, made.items)) for term in terms)
     return replace(made, sql=items if terms else s.cast(items, sql_type(made)))
 
 
 def map_of(entries: dict[str, Term]) -> Term:
+    """Return the map of some terms."""
     return Term("MAP", s.node(True), {f".{key}": term for key, term in entries.items()}, whole=True)
 
 

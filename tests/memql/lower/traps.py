@@ -10,17 +10,20 @@ Each line of ``traps.txt`` starts with what must happen:
 
 from __future__ import annotations
 
+import hashlib
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
 
+import pyarrow
+import pyarrow.parquet
 import pytest
 
 import memoradb
 from memoradb.core.errors import MemQLError
-from memoradb.memql.lower.schema import Schema
+from memoradb.memql.lower.schema import Column, File, Id, NodeTable, RelationshipTable, Schema
 from memoradb.memql.lower.statement import NotLowered
-from tests.memql.lower.judge import TOLERANCE, Engine, is_close, plain
+from tests.memql.lower.judge import TOLERANCE, Engine, exported, is_close, plain
 
 SPELLINGS = [
     "a'b",
@@ -46,7 +49,7 @@ GRAPH = [
         (c:V:W {i: 9223372036854775807, f: 0.5, s: 'B', u: 'é', l: []}), (:W), (),
         (a)-[:R {w: 1}]->(b), (b)-[:R {w: 2}]->(a), (a)-[:R]->(a), (a)-[:S]->(c),
         (:T {at: localdatetime('2020-03-08T02:30:00.000001'), utc: datetime('2020-01-01T00:00Z'), span: duration('P1D'),
-             far: date('0001-01-01'), l: [1, 0.5]}), (:T {l: ['a']}), (:T {l: [true]})""",
+             far: date('0001-01-01'), l: [1, 0.5]}), (:T {l: ['a']}), (:T {l: [true]}), ()-[:S]->()""",
     """CREATE (a:Doc {k: 1, e: [1.0, 0.1]}), (b:Doc {k: 2, e: vector([0.5, 0.5])}), (c:Doc {k: 3, e: [-1, 2]}),
         (:Doc {k: 4, e: [0.0, 0.0]}), (:Doc {k: 5, e: [1.0, 0.0, 0.0]}), (:Doc {k: 6, e: 'text'}),
         (a)-[:NEAR {e: [1.0, 2.0]}]->(b), (b)-[:NEAR {e: [0.0, 0.0]}]->(c)""",
@@ -63,20 +66,9 @@ class Trap:
     parameters: dict[str, Any] = field(default_factory=dict)
 
 
-def _name(spelling: str) -> str:
-    return "`" + spelling.replace("\\", "\\u005c").replace("`", "``") + "`"
-
-
-def _spelled(spelling: str) -> Trap:
-    name = _name(spelling)
-    text = f"MATCH (n:{name} {{{name}: $value}})-[r:{name}]->(m) WHERE m:{name} "
-    return Trap("equal", f"{text}RETURN n, r, {{{name}: $value + type(r)}} AS {name}", {"value": spelling})
-
-
 _LINES = Path(__file__).with_name("traps.txt").read_text("utf-8").splitlines()
 TRAPS = [
     *(Trap(*line.split(maxsplit=1)) for line in _LINES),
-    *map(_spelled, SPELLINGS),
     Trap("equal", "MATCH (x:V) WHERE x.i IN $ids RETURN x.s, $raw", {"ids": list(range(2000)), "raw": b"\0'\xff"}),
     Trap("ordered", "UNWIND $rows AS r MATCH (x:V {s: r.s}) RETURN r, x.i", {"rows": [{"s": "a", "n": 1}, {"s": "1"}]}),
 ]
@@ -86,9 +78,6 @@ def graph() -> memoradb.Database:
     database = memoradb.open(None)
     for statement in GRAPH:
         database.execute(statement)
-    for spelling in SPELLINGS:
-        name = _name(spelling)
-        database.execute(f"CREATE (n:{name} {{{name}: $value}})-[:{name} {{{name}: 1}}]->(n)", {"value": spelling})
     return database
 
 
@@ -115,3 +104,63 @@ def check(trap: Trap, database: memoradb.Database, schema: Schema, engine: Engin
     expected = arranged(database.execute(trap.text, trap.parameters))
     found = arranged(engine.execute(schema, trap.text, trap.parameters))
     assert is_close(found, expected, 1e-6 if trap.expected == "search" else TOLERANCE), f"{found}\nnot {expected}"
+
+
+def check_spellings(folder: Path, engine: Engine) -> None:
+    """Assert that each of ``SPELLINGS`` stays a label, a type, a key, an alias and a value, in an odd folder."""
+    names = ["`" + spelling.replace("\\", "\\u005c").replace("`", "``") + "`" for spelling in SPELLINGS]
+    with memoradb.open(None) as database:
+        for name, spelling in zip(names, SPELLINGS, strict=True):
+            database.execute(f"CREATE (n:{name} {{{name}: $v}})-[:{name} {{{name}: 1}}]->(n)", {"v": spelling})
+        schema = exported(database, folder / "a 'b' [c]*?{d,e}%20`$")
+        for name, spelling in zip(names, SPELLINGS, strict=True):
+            text = f"MATCH (n:{name} {{{name}: $v}})-[r:{name}]->(m) WHERE m:{name} "
+            text += f"RETURN n, r, {{{name}: $v + type(r)}} AS {name}"
+            check(Trap("equal", text, {"v": spelling}), database, schema, engine)
+
+
+def check_foreign_files(folder: Path, name: str, engine: Engine) -> None:
+    """Write files as another program would, each called ``name`` with a number, and assert the answers on them."""
+    paths = (folder / "year=1" / name.format(number) for number in range(9))
+
+    def file(fixed: dict[str, Any] | None = None, **columns: Any) -> File:
+        path, table = next(paths), pyarrow.table(columns)
+        path.parent.mkdir(parents=True, exist_ok=True)
+        pyarrow.parquet.write_table(table, path)
+        return File(str(path), len(table), fixed or {})
+
+    person, city, alone = Id("c1", offset=100), Id("the `code`", salt="City"), {"labels": None, "home": None}
+    keys = pyarrow.array([1, 2], pyarrow.int8())
+    people = file({"year": 2020, "age": None}, c1=keys), file({"year": 2021}, c1=[3], age=[30])
+    columns = Column("c1", "key", "STRING"), Column("year", "year", "INTEGER"), Column("age", "age", "INTEGER")
+    knows = file(a=[1, 1], b=[2, 2]), file(a=[2, 3], b=[3, 3])
+    schema = Schema(
+        (
+            NodeTable(name="Person", files=people, columns=columns, id=person, **alone),
+            NodeTable(name="City", files=(file(**{city.column: ["1", "é"]}),), id=city, **alone),
+        ),
+        (
+            RelationshipTable(name="KNOWS", files=knows, id=None, start=Id("a", 100), end=Id("b", 100)),
+            RelationshipTable(
+                name="IN",
+                files=(file(a=[3], b=["é"]),),
+                id=None,
+                first_id=4,
+                start=Id("a", 100),
+                end=Id("b", 0, "City"),,
+            ),
+        ),
+    )
+
+    def rows(text: str) -> list[Any]:
+        return engine.execute(schema, text).rows
+
+    assert rows("MATCH (p:Person) RETURN p.key, p.year, p.age ORDER BY p.key") == [
+        ["1", 2020, None],
+        ["2", 2020, None],
+        ["3", 2021, 30],
+    ]
+    assert rows("MATCH ()-[r]->() RETURN id(r) ORDER BY id(r)") == [[0], [1], [2], [3], [4]]
+    assert rows("MATCH (p:Person {key: '1'})-[:KNOWS]-()-[:KNOWS]-(p) RETURN count(*)") == [[2]]
+    salted = int(hashlib.md5("Cityé".encode()).hexdigest()[:15], 16)
+    assert rows("MATCH (p:Person)-[:IN]->(c:City) RETURN id(p), id(c)") == [[103, salted]]
