@@ -1,12 +1,16 @@
 """Query fuzzing campaigns: ``quick`` uses Hypothesis, ``stress`` a seeded generator, ``regression`` saved scripts.
 
+``tables`` is like ``stress``, with cases that are made for DuckDB or Spark to judge.
+
 A seed determines the cases and, apart from timings, the report. Each finding is shrunk and saved as a script.
 """
 
 from __future__ import annotations
 
+import itertools
 import time
 from collections.abc import Collection, Iterator
+from contextlib import closing
 from dataclasses import dataclass, field
 from hashlib import sha256
 from pathlib import Path
@@ -18,9 +22,10 @@ from memoradb.core.extras import import_extra
 from .examine import MODES, Tally, examine
 from .oracles.agreement import Finding, Verdict
 from .oracles.engine import Bench
+from .oracles.on_tables import RAN
 from .oracles.round_trip import encoded
 from .script import Script, read_script, script_of
-from .shrink import shrink
+from .shrink import ATTEMPTS, shrink
 from .strategies.drawing import RandomDraw
 from .strategies.graphs import GraphSpec, generate_graph
 from .strategies.queries import Query, generate_query
@@ -30,8 +35,17 @@ QUERIES_PER_GRAPH: Final = 20
 REOPEN_EVERY: Final = 200
 """Number of cases between two runs of the ``reopen`` oracle, which costs as much as many queries."""
 
+QUERIES_PER_EXPORT: Final = 60
+ORDINARY_EVERY: Final = 8
+"""In the ``tables`` campaign, one graph of this many comes with the ordinary mix of values and queries."""
+
+GENERATED_PER_RUN_MAX: Final = 10
+"""Ends a ``tables`` campaign in which nearly all queries are refused."""
+
 FINDINGS_MAX: Final = 20
 """Number of findings after which a campaign stops, since further ones usually share a cause."""
+
+_RARE: Final = frozenset({"reopen", "tables"})
 
 REGRESSIONS: Final = Path(__file__).parent / "regressions"
 """The folder with scripts that reproduce past bugs."""
@@ -43,6 +57,7 @@ class Settings:
 
     ``smallest`` and ``largest`` bound the node count of a graph. ``timeout_seconds`` limits the whole campaign.
     ``modes`` names the oracles to run. If ``save_dir`` is set, findings are saved there as scripts.
+    ``engine`` is the address of a Spark Connect server, which the ``tables`` campaign then uses instead of DuckDB.
     """
 
     iterations: int = 200
@@ -52,6 +67,7 @@ class Settings:
     modes: Collection[str] = MODES
     save_dir: Path | None = None
     seed: int = 0
+    engine: str | None = None
 
     def check(self) -> None:
         """Raise ConfigurationError if the size range is empty or a mode is unknown."""
@@ -82,12 +98,16 @@ class Report:
         """Format the report for the terminal."""
         tally = self.tally
         parts = [f"{count} {verdict.value}" for verdict in Verdict if (count := tally.verdicts[verdict])]
-        lines = [
-            f"{self.name}, seed {self.seed}: {tally.queries} queries in {self.seconds:.0f} s, {tally.comparisons} "
-            f"comparisons; {100 * self.rows_share:.1f} % return rows, {tally.errors} are errors.",
-            f"Against the reference: {', '.join(parts) or 'nothing compared'}.",
-        ]
-        if coverage and tally.queries:
+        lines = [f"{self.name}, seed {self.seed}: {tally.queries} queries in {self.seconds:.0f} s"]
+        if parts or not tally.on_tables:
+            lines[0] += f", {tally.comparisons} comparisons; {100 * self.rows_share:.1f} % return rows, "
+            lines[0] += f"{tally.errors} are errors"
+            lines.append(f"Against the reference: {', '.join(parts) or 'nothing compared'}.")
+        lines[0] += "."
+        for title, counts in (("On tables", tally.on_tables), ("Of those that ran", tally.of_those_run)):
+            if counts:
+                lines.append(f"{title}: {', '.join(f'{count} {what}' for what, count in counts.most_common())}.")
+        if coverage and parts:
             lines.append(tally.coverage.text())
         for i, (script, finding) in enumerate(self.findings):
             where = f" (saved as {self.saved[i]})" if i < len(self.saved) else ""
@@ -153,26 +173,34 @@ def stress(settings: Settings) -> Report:
 def _modes(wanted: Collection[str], i: int) -> list[str]:
     """Return the oracles for case ``i``: all cheap ones, and the expensive ones in rotation."""
     turn = ("batch", "rules", "kernels", "index", "past", "with", "rename")
-    modes = [m for m in wanted if m not in turn and m != "reopen"]
+    modes = [m for m in wanted if m not in turn and m not in _RARE]
     if turn[i % len(turn)] in wanted:
         modes.append(turn[i % len(turn)])
     if "reopen" in wanted and i % REOPEN_EVERY == 0:
         modes.append("reopen")
+    if "tables" in wanted and (len(wanted) == 1 or i // QUERIES_PER_GRAPH % 5 == 4):  # one export serves a graph
+        modes.append("tables")
     return modes
 
 
 def _smaller(
-    graph: GraphSpec, query: Query, decisions: list[int], modes: Collection[str], finding: Finding
+    graph: GraphSpec,
+    query: Query,
+    decisions: list[int],
+    modes: Collection[str],
+    finding: Finding,
+    lowerable: bool = False,
+    engine: str | None = None,
 ) -> tuple[GraphSpec, Query, Finding]:
     """Shrink a failing case and return it with its finding."""
 
     def found(graph: GraphSpec, query: Query) -> Finding | None:
-        bench = Bench(graph.statement())
+        bench = Bench(graph.statement(), sql_engine=engine)
         try:
             now = examine(bench, query, modes)
         finally:
             bench.close()
-        if now is None or now.oracle != finding.oracle:
+        if now is None or now.oracle != finding.oracle or (now.oracle == "tables" and now.what != finding.what):
             return None
         # A crash must keep its exception type while shrinking.
         same = now.oracle != "crash" or now.found.split("(")[0] == finding.found.split("(")[0]
@@ -180,15 +208,56 @@ def _smaller(
 
     if found(graph, query) is None:
         return graph, query, finding
-    small, less = shrink(graph, decisions, lambda g, q: found(g, q) is not None)
+    attempts = ATTEMPTS // 5 if finding.oracle == "tables" else ATTEMPTS  # each exports its graph
+    small, less = shrink(graph, decisions, lambda g, q: found(g, q) is not None, attempts, lowerable)
     return small, less, found(small, less) or finding
+
+
+# --- tables ------------------------------------------------------------------
+
+
+def tables(settings: Settings) -> Report:
+    """Generate cases until ``iterations`` queries have run as SQL. Only the oracle ``tables`` judges them.
+
+    Raises:
+        MissingExtra: the extra ``tables`` or ``spark`` is not installed.
+    """
+    settings.check()
+    for module in ("pyarrow", "sqlglot", "pyspark" if settings.engine else "duckdb"):
+        import_extra(module, "spark" if module == "pyspark" else "tables", "Fuzzing on tables")
+    report, started = Report("tables", settings.seed), time.monotonic()
+    tally, modes = report.tally, ("tables",)
+
+    def is_done() -> bool:
+        report.seconds = time.monotonic() - started
+        return (
+            tally.on_tables[RAN] >= settings.iterations
+            or tally.queries >= GENERATED_PER_RUN_MAX * settings.iterations
+            or len(report.findings) >= FINDINGS_MAX
+            or (settings.timeout_seconds is not None and report.seconds > settings.timeout_seconds)
+        )
+
+    for number in itertools.takewhile(lambda _: not is_done(), itertools.count(1)):
+        lowerable = number % ORDINARY_EVERY != 0
+        draw = RandomDraw(f"tables {settings.seed} {number}")
+        graph = generate_graph(draw, settings.smallest, settings.largest, lowerable)
+        with closing(Bench(graph.statement(), sql_engine=settings.engine)) as bench:
+            for i in itertools.takewhile(lambda _: not is_done(), range(QUERIES_PER_EXPORT)):
+                draw = RandomDraw(f"tables {settings.seed} {number} {i}")
+                query = generate_query(draw, lowerable)
+                if not query.writes and (finding := examine(bench, query, modes, tally)) is not None:
+                    small, query, finding = _smaller(
+                        graph, query, draw.decisions, modes, finding, lowerable, settings.engine
+                    )
+                    report.add(small.statement(), query, finding, settings.save_dir)
+    return report
 
 
 # --- quick -------------------------------------------------------------------
 
 
 def quick(settings: Settings) -> Report:
-    """Run cases generated and shrunk by Hypothesis. All oracles except ``reopen`` check every case.
+    """Run cases generated and shrunk by Hypothesis. All oracles except ``reopen`` and ``tables`` check every case.
 
     Raises:
         MissingExtra: Hypothesis is not installed.
@@ -223,7 +292,7 @@ def quick(settings: Settings) -> Report:
             modes = _modes(settings.modes, report.tally.queries)
             bench = Bench(graph.statement())
             try:
-                finding = examine(bench, query, set(settings.modes) - {"reopen"} | set(modes), report.tally)
+                finding = examine(bench, query, set(settings.modes) - _RARE | set(modes), report.tally)
             finally:
                 bench.close()
         if finding is not None:

@@ -12,6 +12,7 @@ from .coverage import Coverage
 from .oracles.agreement import Comparison, Finding, Verdict
 from .oracles.engine import Bench, Prepared
 from .oracles.metamorphic import VARIANTS, partitioning
+from .oracles.on_tables import on_tables
 from .oracles.reference.run import Exhausted
 from .oracles.round_trip import printed
 from .strategies.queries import Query
@@ -28,6 +29,7 @@ MODES: Final = (
     "reopen",
     "with",
     "rename",
+    "tables",
 )
 """The names of the oracles. ``reference`` compares with the reference interpreter, as do the metamorphic variants."""
 
@@ -42,6 +44,9 @@ class Tally:
     comparisons: int = 0
     verdicts: Counter[Verdict] = field(default_factory=Counter)
     coverage: Coverage = field(default_factory=Coverage)
+    on_tables: Counter[str] = field(default_factory=Counter)
+    """How many queries ran as SQL, were refused, or hit a guard."""
+    of_those_run: Counter[str] = field(default_factory=Counter)
 
 
 def examine(bench: Bench, query: Query, modes: Collection[str], tally: Tally | None = None) -> Finding | None:
@@ -61,6 +66,10 @@ def examine(bench: Bench, query: Query, modes: Collection[str], tally: Tally | N
 def _examine(bench: Bench, query: Query, modes: Collection[str], tally: Tally) -> Finding | None:
     prepared = Prepared.of(query)
     tally.queries += 1
+    if "tables" in modes and not query.writes:
+        finding = on_tables(bench, prepared, tally.on_tables, tally.of_those_run)
+        if finding is not None or len(modes) == 1:
+            return finding
     if prepared.statement is not None:
         bench.fired_rules(query)
         tally.coverage.note(prepared.statement)

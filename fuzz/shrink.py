@@ -8,9 +8,10 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
+from functools import partial
 from typing import Any, Final
 
-from .strategies.drawing import ReplayDraw
+from .strategies.drawing import Draw, ReplayDraw
 from .strategies.graphs import GraphSpec
 from .strategies.queries import Query, generate_query
 
@@ -32,34 +33,37 @@ class _Budget:
 
 
 def shrink(
-    graph: GraphSpec, decisions: Sequence[int], fails: Fails, attempts: int = ATTEMPTS
+    graph: GraphSpec, decisions: Sequence[int], fails: Fails, attempts: int = ATTEMPTS, lowerable: bool = False
 ) -> tuple[GraphSpec, Query]:
     """Return the smallest failing graph and query found within ``attempts`` tries."""
     budget = _Budget(attempts)
-    query = generate_query(ReplayDraw(decisions))
+    generate = partial(generate_query, lowerable=lowerable)
+    query = generate(ReplayDraw(decisions))
     while budget.left > 0:
         smaller = _shrink_graph(graph, lambda g, q=query: fails(g, q), budget)
-        fewer = _shrink_decisions(list(decisions), lambda q, g=smaller: fails(g, q), budget)
+        fewer = _shrink_decisions(list(decisions), generate, lambda q, g=smaller: fails(g, q), budget)
         done = smaller == graph and list(fewer) == list(decisions)
         graph, decisions = smaller, fewer
-        query = generate_query(ReplayDraw(decisions))
+        query = generate(ReplayDraw(decisions))
         if done:
             break
     return graph, query
 
 
-def _shrink_decisions(decisions: list[int], fails: Callable[[Query], bool], budget: _Budget) -> list[int]:
+def _shrink_decisions(
+    decisions: list[int], generate: Callable[[Draw], Query], fails: Callable[[Query], bool], budget: _Budget
+) -> list[int]:
     tried: set[str] = set()
 
     def still(candidate: list[int]) -> bool:
-        query = generate_query(ReplayDraw(candidate))
+        query = generate(ReplayDraw(candidate))
         if query.text in tried or budget.spent():
             return False
         tried.add(query.text)
         return fails(query)
 
     draw = ReplayDraw(decisions)
-    tried.add(generate_query(draw).text)
+    tried.add(generate(draw).text)
     decisions = decisions[: draw.used]
     size = max(len(decisions) // 2, 1)
     while size:

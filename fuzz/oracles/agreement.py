@@ -12,11 +12,12 @@ from __future__ import annotations
 import random
 from dataclasses import dataclass
 from enum import Enum
+from functools import partial
 from typing import Final
 
 from .engine import Bench, Prepared
 from .outcomes import Outcome, same, similar
-from .reference.run import Exhausted
+from .reference.run import Exhausted, StandIn
 
 SHUFFLES: Final = 24
 SHUFFLES_OF_SIMILAR: Final = 400
@@ -54,12 +55,12 @@ class Finding:
 class Comparison:
     """Caches the reference's results for one query on one graph, and checks engine results against them."""
 
-    def __init__(self, bench: Bench, prepared: Prepared) -> None:
+    def __init__(self, bench: Bench, prepared: Prepared, stand_in: StandIn = ()) -> None:
         self._bench = bench
-        self._prepared = prepared
+        self._reference = partial(bench.reference, prepared, stand_in=stand_in)
         self._shuffled: list[Outcome] = []
         self._computed: Outcome | None = None
-        self.expected = bench.reference(prepared)
+        self.expected = self._reference()
 
     def judge(self, found: Outcome) -> Verdict:
         """Decide whether ``found`` is a legal result of the query."""
@@ -73,7 +74,7 @@ class Comparison:
         for i in range(SHUFFLES_OF_SIMILAR if is_similar else SHUFFLES):
             if i == len(self._shuffled):
                 try:
-                    self._shuffled.append(self._bench.reference(self._prepared, random.Random(i)))
+                    self._shuffled.append(self._reference(random.Random(i)))
                 except Exhausted:
                     return Verdict.EXHAUSTED
             other = self._shuffled[i]
@@ -89,7 +90,7 @@ class Comparison:
     def _eager(self) -> Outcome:
         if self._computed is None:
             try:
-                self._computed = self._bench.reference(self._prepared, eager=True)
+                self._computed = self._reference(eager=True)
             except Exhausted:
                 self._computed = self.expected
         return self._computed

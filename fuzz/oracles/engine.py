@@ -4,26 +4,33 @@ from __future__ import annotations
 
 import random
 from collections.abc import Sequence
-from contextlib import closing
+from contextlib import ExitStack, closing
 from dataclasses import dataclass
-from typing import Any, Final
+from functools import cached_property
+from tempfile import TemporaryDirectory
+from typing import TYPE_CHECKING, Any, Final
 
 import memoradb
-from memoradb.core.clock import ManualClock
+from memoradb.core.clock import ManualClock, SystemClock
 from memoradb.core.errors import MemoraDBError, TransactionError
+from memoradb.core.limits import QUERY_MEMORY_BYTES
 from memoradb.core.rng import SeededRandom
 from memoradb.core.values import Node, Path, Relationship
 from memoradb.memql.parameters import normalise_parameters
 from memoradb.memql.session import Options
 from memoradb.memql.syntax import ast as a
 from memoradb.memql.syntax.parser import parse
+from memoradb.result import Result
 
 from ..strategies.queries import Query
 from .outcomes import Known, Outcome
 from .reference.graph import NodeRecord, PlainGraph, RelationshipRecord
 from .reference.interpreter import Reference
 from .reference.loading import IMPORT_DIRECTORY
-from .reference.run import Exhausted
+from .reference.run import Exhausted, StandIn
+
+if TYPE_CHECKING:
+    from memoradb.remote.tables import Tables
 
 
 def _numbers(up_to: int | None) -> list[dict[str, Any]]:
@@ -54,6 +61,13 @@ STEPS_MAX: Final = 150_000
 """Maximum nodes and relationships that the reference interpreter visits per query; a fraction of a second."""
 
 
+class _FixedDate(SystemClock):
+    """Always tells ``NOW_NS``, but lets deadlines pass."""
+
+    def now_ns(self) -> int:
+        return NOW_NS
+
+
 @dataclass(frozen=True)
 class Prepared:
     """A query parsed once for all oracles. ``statement`` is None if it has a syntax error."""
@@ -76,9 +90,14 @@ class Bench:
     ``fired`` collects the rewrite rules that were applied.
     """
 
-    def __init__(self, graph: str, path: str | None = None) -> None:
-        """Open a database and run the CREATE statement ``graph``, unless ``path`` already contains nodes."""
+    def __init__(self, graph: str, path: str | None = None, sql_engine: str | None = None) -> None:
+        """Open a database and run the CREATE statement ``graph``, unless ``path`` already contains nodes.
+
+        ``sql_engine`` is the address of the Spark that ``tables`` uses instead of DuckDB.
+        """
         self.graph = graph
+        self.sql_engine = sql_engine
+        self._resources = ExitStack()
         self.fired: set[str] = set()
         self._changed: tuple[Bench, int] | None = None
         self.database = memoradb.open(
@@ -105,8 +124,26 @@ class Bench:
     def close(self) -> None:
         """Close the database."""
         self.database.close()
+        self._resources.close()
         if self._changed is not None:
             self._changed[0].close()
+
+    @cached_property
+    def tables(self) -> Tables:
+        """The graph, exported to a temporary folder and opened with an SQL engine."""
+        from memoradb.bulk.open_tables.export import export_tables  # needs Arrow
+        from memoradb.remote.duck import DuckDB
+        from memoradb.remote.spark import Spark
+        from memoradb.remote.tables import Tables
+
+        folder = self._resources.enter_context(TemporaryDirectory(prefix="memoradb-fuzz-"))
+        export_tables(self.database.storage.snapshot(), folder, None, None, 0, with_iceberg=False)
+        if self.sql_engine:
+            engine = Spark(self.sql_engine)
+        else:
+            engine = DuckDB(QUERY_MEMORY_BYTES)
+            engine.prepare(False, {"threads": "1"})  # quicker for tiny tables, and a seed then determines the rows
+        return self._resources.enter_context(Tables(folder, engine, QUERY_MEMORY_BYTES, _FixedDate()))
 
     # --- time travel
 
@@ -147,8 +184,6 @@ class Bench:
             run = self.database.query_engine.execute
 
             def written() -> Any:
-                from memoradb.result import Result
-
                 return Result(run(query.text, query.parameters, transaction=storage, options=options))
 
             outcome = self._outcome(written)
@@ -165,7 +200,11 @@ class Bench:
         except TransactionError:
             raise
         except MemoraDBError as error:
-            return Outcome(_error(error))
+            return error_outcome(error)
+        return self.outcome_of(result)
+
+    def outcome_of(self, result: Result) -> Outcome:
+        """Normalise the rows of a result."""
         shown = [tuple(row) for row in result.rows]
         return Outcome(None, tuple(result.columns), self._forms(shown), None, None, shown)
 
@@ -184,7 +223,9 @@ class Bench:
 
     # --- the reference
 
-    def reference(self, prepared: Prepared, shuffle: random.Random | None = None, eager: bool = False) -> Outcome:
+    def reference(
+        self, prepared: Prepared, shuffle: random.Random | None = None, eager: bool = False, stand_in: StandIn = ()
+    ) -> Outcome:
         """Run a query on the reference interpreter. Writes go to a copy of the graph.
 
         Raises:
@@ -197,10 +238,15 @@ class Bench:
             reference.procedures.register(*procedure)
         try:
             answer = reference.execute(
-                query.text, query.parameters, statement=prepared.statement, shuffle=shuffle, eager=eager
+                query.text,
+                query.parameters,
+                statement=prepared.statement,
+                shuffle=shuffle,
+                eager=eager,
+                stand_in=stand_in,
             )
         except MemoraDBError as error:
-            return Outcome(_error(error))
+            return error_outcome(error)
         _check_size(answer.rows)
         # New elements sort by id, which depends on row order, so after a write rows are compared as a multiset.
         keys = None if query.writes else answer.keys
@@ -236,5 +282,6 @@ def whole(graph: PlainGraph) -> tuple[list[Node], list[Relationship]]:
     return nodes, [graph.value(RelationshipRef(r)) for r in graph.relationships]
 
 
-def _error(error: MemoraDBError) -> str:
-    return f"{type(error).__name__} at {error.phase}"
+def error_outcome(error: MemoraDBError) -> Outcome:
+    """Reduce an error to what two executions must agree on."""
+    return Outcome(f"{type(error).__name__} at {error.phase}")

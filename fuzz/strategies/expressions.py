@@ -7,15 +7,16 @@ occasionally ignores them to test that errors agree too. Optional parentheses ar
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Final, TypeVar
 
 from .drawing import Draw
-from .values import VALUES, Kind, literal_text
-from .vocabulary import COMPONENTS, FUNCTIONS, ID_KEY, KEYS, LABELS, MIXED_KEY, PARAMETERS, TYPES, WORDS
+from .values import EDGES, VALUES, Kind, literal_text, text_of
+from .vocabulary import COMPONENTS, FUNCTIONS, ID_KEY, KEYS, LABELS, MIXED_KEY, PARAMETERS, TYPES, UNLOWERED, WORDS
 
 if TYPE_CHECKING:
     from .patterns import Patterns
 
+T = TypeVar("T")
 Env = Mapping[str, Kind]
 """The kind of each variable in scope."""
 
@@ -46,8 +47,10 @@ class Expressions:
 
     patterns: Patterns
 
-    def __init__(self, draw: Draw, wild: bool = False) -> None:
+    def __init__(self, draw: Draw, wild: bool = False, lowerable: bool = False) -> None:
         self.draw = draw
+        self.lowerable = lowerable
+        """Whether to prefer what runs as SQL: forms that are lowered, and properties rather than constants."""
         self._wild = wild
         self._fresh = 0
         self.keyword_names = False
@@ -73,10 +76,22 @@ class Expressions:
         self._fresh += 1
         return (self.keyword_names and _KEYWORD_NAMES.get(self._fresh)) or f"{stem}{self._fresh}"
 
+    def preferred(self, make: Callable[[], T]) -> T:
+        """Call ``make``; if ``lowerable``, up to five times until its result has no form that is refused."""
+        made = make()
+        for _ in range(4 if self.lowerable else 0):
+            if not UNLOWERED.search(str(made)):
+                break
+            made = make()
+        return made
+
     # --- entry points
 
     def expression(self, kind: Kind, env: Env, depth: int = 2) -> str:
         """Generate an expression of ``kind``. ``any``, ``list``, ``num`` and ``scalar`` are unions of kinds."""
+        return self.preferred(lambda: self._expression(kind, env, depth))
+
+    def _expression(self, kind: Kind, env: Env, depth: int) -> str:
         draw = self.draw
         match kind:
             case "num":
@@ -120,7 +135,7 @@ class Expressions:
                     return f"NOT ({left})" if draw.chance(50) else f"(NOT {left} OR {right})"
         if patterns and self.reading and draw.chance(8) and (pattern := self.patterns.predicate(env)) is not None:
             return pattern
-        return self._condition("bool", env, depth)
+        return self.preferred(lambda: self._condition("bool", env, depth))
 
     def where(self, env: Env, depth: int = 2, patterns: bool = True) -> str:
         """Generate a WHERE condition, biased towards true so that most queries return rows."""
@@ -142,8 +157,10 @@ class Expressions:
         held = [name for name, of in env.items() if of == kind]
         if held and draw.chance(50 if kind not in ELEMENTS else 95):
             return draw.choice(held)
-        if draw.chance(55) and (found := self._property(kind, env)) is not None:
+        if draw.chance(75 if self.lowerable else 55) and (found := self._property(kind, env)) is not None:
             return found
+        if self.lowerable and kind in EDGES and draw.chance(15):
+            return f"({text_of(draw.choice(EDGES[kind]))})"
         given = [name for name, of in PARAMETERS.items() if of == kind]
         if given and draw.chance(12):
             return f"${draw.choice(given)}"

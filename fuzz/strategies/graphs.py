@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any, Final
 
 from .drawing import Draw
-from .values import generate_value, name_text, text_of
+from .values import Kind, generate_value, name_text, text_of
 from .vocabulary import ID_KEY, KEYS, LABELS, MIXED, MIXED_KEY, TYPES, VECTOR_KEY
 
 _FLOATS: Final = (1.0, 0.5, 2.0, -1.5, 4.0)
@@ -40,24 +41,34 @@ def _map(properties: dict[str, Any]) -> str:
     return f" {text_of(properties)}" if properties else ""
 
 
-def _properties(draw: Draw, percent: int) -> dict[str, Any]:
-    found = {key: generate_value(draw, kind) for key, kind in KEYS.items() if draw.chance(percent)}
+def _properties(draw: Draw, percent: int, mixed: Sequence[Kind], edges: Mapping[str, int]) -> dict[str, Any]:
+    found = {key: generate_value(draw, kind, edges.get(key, 0)) for key, kind in KEYS.items() if draw.chance(percent)}
     if draw.chance(percent):
         found[VECTOR_KEY] = [draw.choice(_FLOATS), draw.choice(_FLOATS)]
     if draw.chance(40):
-        found[MIXED_KEY] = generate_value(draw, draw.choice(MIXED))
+        found[MIXED_KEY] = generate_value(draw, draw.choice(mixed), edges.get(MIXED_KEY, 0))
     return found
 
 
-def generate_graph(draw: Draw, smallest: int = 1, largest: int = 8) -> GraphSpec:
-    """Generate a graph with ``smallest`` to ``largest`` nodes and at most twice as many relationships."""
+def generate_graph(draw: Draw, smallest: int = 1, largest: int = 8, lowerable: bool = False) -> GraphSpec:
+    """Generate a graph with ``smallest`` to ``largest`` nodes and at most twice as many relationships.
+
+    In a ``lowerable`` graph each key mostly has one type, and some keys have values from ``EDGES``. Others have none,
+    because the SQL for a column without NaN or large integers is different. Most have only the first labels and types,
+    since the time of a query grows with the number of tables.
+    """
+    mixed = [draw.choice(MIXED[:7])] if lowerable and draw.chance(85) else MIXED
+    few = ((6, 1), (3, 2), (1, 3))
+    labels, types = (names[: draw.weighted(few)] if lowerable else names for names in (LABELS, TYPES))
+    edges = {key: draw.choice((0, 0, 15, 50)) for key in (*KEYS, MIXED_KEY) if lowerable}
     # Take the larger of two draws, since most patterns do not match in very small graphs.
     count = max(draw.integer(smallest, largest), draw.integer(smallest, largest))
     nodes = tuple(
-        (tuple(x for x in LABELS if draw.chance(45)), {**_properties(draw, 60), ID_KEY: i}) for i in range(count)
+        (tuple(x for x in labels if draw.chance(45)), {**_properties(draw, 60, mixed, edges), ID_KEY: i})
+        for i in range(count)
     )
     relationships = []
     for _ in range(draw.integer(count * 3 // 4, 2 * count) if count else 0):
         source, target = draw.integer(0, count - 1), draw.integer(0, count - 1)
-        relationships.append((source, target, draw.choice(TYPES), _properties(draw, 35)))
+        relationships.append((source, target, draw.choice(types), _properties(draw, 35, mixed, edges)))
     return GraphSpec(nodes, tuple(relationships))

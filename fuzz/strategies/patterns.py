@@ -163,7 +163,7 @@ class Patterns:
         draw = self.draw
         if not draw.chance(percent):
             return ""
-        one, other = draw.choice(LABELS), draw.choice(LABELS)
+        one, other = self._mostly_first(LABELS), draw.choice(LABELS)
         forms = (
             f":{one}",
             ":%",
@@ -181,7 +181,8 @@ class Patterns:
         found.size *= 1.2 if left == "<-" or right == "->" else 2.2
         length = ""
         if not plain and draw.chance(18):
-            length = draw.choice(("*1..2", "*0..1", "*", "*2", "*..2", "*0..", "*1..", "*2..1"))
+            longer = ("*0..2", "*1..3", "*0") if self.expressions.lowerable else ("*", "*0..", "*1..")
+            length = draw.choice(("*1..2", "*0..1", longer[0], "*2", "*..2", *longer[1:], "*2..1"))
             found.size *= 3
         name = ""
         lists = [other for other, kind in scope.items() if kind == "list of rel" and other not in found.new]
@@ -206,7 +207,7 @@ class Patterns:
         draw = self.draw
         if draw.chance(75):
             return ""
-        one, other = draw.choice(TYPES), draw.choice(TYPES)
+        one, other = self._mostly_first(TYPES), draw.choice(TYPES)
         return draw.weighted(
             (
                 (5, f":{one}"),
@@ -216,6 +217,10 @@ class Patterns:
                 (1, f":!{one}"),
             )
         )
+
+    def _mostly_first(self, names: tuple[str, ...]) -> str:
+        """Pick a label or type. Lowerable graphs often have only the first."""
+        return names[0] if self.expressions.lowerable and self.draw.chance(60) else self.draw.choice(names)
 
     def _map(self, scope: Env) -> str:
         key, kind = self.draw.choice((("x", "int"), ("y", "int"), ("s", "str"), ("b", "bool")))

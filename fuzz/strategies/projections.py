@@ -130,7 +130,7 @@ class Projections:
 
     def _aggregate(self, env: Env, named: dict[str, Kind], items: list[tuple[str, str]]) -> tuple[str, Kind]:
         draw = self.draw
-        form, of, kind = draw.choice(_AGGREGATES)
+        form, of, kind = self.expressions.preferred(lambda: draw.choice(_AGGREGATES))
         call = form.format(self.expressions.expression(of, env, 1))
         keys = [name for name, written in items if name == written and named.get(name) == "int"]
         if kind == "int" and draw.chance(20):
@@ -141,6 +141,8 @@ class Projections:
     def _page(self, shown: list[str], names: list[str], visible: Env) -> str:
         """Generate ORDER BY, SKIP and LIMIT. For determinism, a limited result is nearly always totally ordered."""
         draw = self.draw
+        if self.expressions.lowerable and not draw.chance(5):
+            names = [name for name in names if not visible[name].endswith((*ELEMENTS, "path", "map"))]
         if not names or not draw.chance(30):
             return f" LIMIT {draw.integer(0, 8)}" if self.cutting and draw.chance(1) else ""
         total = len(names) == len(shown)

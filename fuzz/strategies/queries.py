@@ -36,26 +36,27 @@ class State:
     rows: float = 1.0
 
 
-def generate_query(draw: Draw) -> Query:
-    """Generate a query of a random form, with values for its parameters."""
+def generate_query(draw: Draw, lowerable: bool = False) -> Query:
+    """Generate a query of a random form, with values for its parameters. Most ``lowerable`` ones run as SQL."""
     wild = draw.chance(3)
-    expressions = Expressions(draw, wild)
+    expressions = Expressions(draw, wild, lowerable)
     expressions.keyword_names = draw.chance(25)
     generator = _Queries(draw, expressions)
+    others = 0 if lowerable else 1
     form: Callable[[], Query] = draw.weighted(
         (
             (66, generator.reading),
-            (14, generator.writing),
+            (14 * others, generator.writing),
             (9, generator.partitioned),
             (6, generator.union),
             (3, generator.nearest),
             (2, generator.grouped),
             (1, generator.searched),
-            (1, generator.batched),
-            (2, generator.loading),
+            (others, generator.batched),
+            (2 * others, generator.loading),
         )
     )
-    query = form()
+    query = expressions.preferred(form)
     named = generate_parameters(draw, query.text)
     if "p" in named:
         named["p"] = draw.integer(0, 5)
@@ -84,7 +85,8 @@ class _Queries:
     def reading(self) -> Query:
         """Generate reading clauses followed by RETURN."""
         state = State()
-        clauses = self._clauses(state, self.draw.weighted(((4, 1), (4, 2), (2, 3), (1, 4))))
+        single = 10 if self.expressions.lowerable else 4
+        clauses = self._clauses(state, self.draw.weighted(((single, 1), (4, 2), (2, 3), (1, 4))))
         clauses.append(self.projections.returning(state.env))
         return Query("\n".join(clauses))
 
@@ -192,9 +194,16 @@ class _Queries:
         """Generate ``count`` reading clauses, updating ``state``."""
         draw = self.draw
         clauses: list[str] = []
+        matches, calls = (30, 0) if self.expressions.lowerable else (8, 1)
         for i in range(count):
             if i == 0:
-                makers = ((8, self._match), (1, self._unwind), (1, self._with), (1, self._optional), (1, self._call))
+                makers = (
+                    (matches, self._match),
+                    (1, self._unwind),
+                    (1, self._with),
+                    (1, self._optional),
+                    (calls, self._call),
+                )
             else:
                 makers = (
                     (4, self._with),
@@ -202,7 +211,7 @@ class _Queries:
                     (4, self._optional),
                     (3, self._unwind),
                     (2, self._subquery),
-                    (1, self._call),
+                    (calls, self._call),
                 )
             make: Callable[[State], str] = draw.weighted(makers)
             if state.rows > ROWS_MAX / 8 and make in (self._match, self._optional, self._unwind, self._subquery):

@@ -59,6 +59,17 @@ VALUES: Final[tuple[Kind, ...]] = (
 _STRINGS: Final = ("a", "b", "ab", "", "B", "a b", "ä", "1", "true", "o'x")
 _FLOATS: Final = (0.5, -1.5, 2.0, 1e10, 0.1, math.nan, math.inf, -math.inf)
 
+EDGES: Final[dict[Kind, tuple[Any, ...]]] = {
+    "int": (0, 2**31, -(2**31), 2**53, 2**53 + 1, -(2**53) - 1, 2**62, 2**63 - 1, -(2**63)),
+    "float": (0.0, -0.0, -0.0, math.nan, math.nan, math.inf, 2.5, -0.5, 1e-7, 5e-324, 2.0**53, 2.0**63, 1e21, 1.7e308),
+    "str": (
+        *("%", "_", "a\\b", "\\", '"', "${a}", "a\0", " a\t", "\n", "\xa0a"),
+        *("ß", "İ", "e\u0301", "\uff5a", "\U0001f600"),
+        *("1.5", " 1", "1e3", "0x1F", "NaN", "TRUE", "null"),
+    ),
+}
+"""Values that SQL engines tend to compare, convert or quote in another way than MemQL."""
+
 
 def literal_text(draw: Draw, kind: Kind) -> str:
     """Generate a literal or a constructor call of ``kind``."""
@@ -78,8 +89,10 @@ def literal_text(draw: Draw, kind: Kind) -> str:
     raise AssertionError(f"{kind} has no literal")
 
 
-def generate_value(draw: Draw, kind: Kind) -> Any:
-    """Generate a Python value of ``kind``."""
+def generate_value(draw: Draw, kind: Kind, edges: int = 0) -> Any:
+    """Generate a Python value of ``kind``. ``edges`` is the percentage of numbers and strings from ``EDGES``."""
+    if edges and kind in EDGES and draw.chance(edges):
+        return draw.choice(EDGES[kind])
     match kind:
         case "int":
             return draw.integer(-3, 9) if not draw.chance(1) else draw.choice((2**63 - 1, -(2**63), 2**53 + 1, 2**31))
@@ -112,7 +125,7 @@ def generate_value(draw: Draw, kind: Kind) -> Any:
             return {k: generate_value(draw, draw.choice(VALUES[:4])) for k in draw.some(("a", "b", "k"), 3)}
         case _:
             inner = kind.removeprefix("list of ")
-            return [generate_value(draw, inner) for _ in range(draw.integer(0, 3))]
+            return [generate_value(draw, inner, edges) for _ in range(draw.integer(0, 3))]
 
 
 NOW: Final = temporal_build.datetime({"year": 2024, "month": 5, "day": 17, "hour": 9}, None)  # pyright: ignore[reportArgumentType]

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from typing import Final
 
 from .values import Kind
@@ -254,3 +255,9 @@ COMPONENTS: Final[dict[Kind, tuple[str, ...]]] = {
     "duration": ("years", "months", "days", "seconds", "hours", "nanosecondsOfSecond", "minutesOfHour"),
 }
 """Integer components of temporal values."""
+
+UNLOWERED: Final = re.compile(
+    r"(?i)shortest|rand|percentile|=~|time|duration|point|date\.|\.\*,|(ascii|normalize|valueType|List|keys|_norm)\("
+    r"|\b(tan|cot|asin|acos|atan2|sinh|cosh|tanh|coth|degrees|radians|haversin|distance)\(|\$(any)?\("
+)
+"""Finds the forms that ``memql.lower`` usually refuses. A mistake here only changes the mix of generated queries."""

@@ -37,7 +37,7 @@ def test_the_same_seed_gives_the_same_campaign():
 
 @pytest.mark.parametrize("path", sorted(scripts_in(REGRESSIONS)), ids=lambda path: path.stem)
 def test_what_was_found_stays_fixed(path):
-    _, finding = replay(path)
+    _, finding = replay(path, set(MODES) - {"tables"})  # what that oracle finds becomes a trap of the lowering
     assert finding is None, finding.text()
 
 

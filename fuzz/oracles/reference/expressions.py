@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any
 
-from memoradb.core.errors import ArgumentError, TypeMismatch
+from memoradb.core.errors import ArgumentError, MemoraDBError, TypeMismatch
 from memoradb.core.semantics import and_, equals, index, or_, property_of, slice_list, truth, type_name
 from memoradb.core.values import NodeRef, RelationshipRef, Value
 from memoradb.memql.bind.aggregation import AGGREGATES
@@ -86,7 +86,12 @@ class Expressions:
 
     def evaluate(self, expr: e.Expression, row: Row, group: list[Row] | None = None) -> Value:
         """Evaluate ``expr`` on ``row``. Aggregates range over the rows in ``group``."""
-        return self._methods[type(expr)](expr, row, group)
+        try:
+            return self._methods[type(expr)](expr, row, group)
+        except MemoraDBError:
+            if not self._run.stand_in:
+                raise
+            return self._run.stand_in[0]
 
     def holds(self, expr: e.Expression | None, row: Row) -> bool:
         """Return whether a predicate is true. A missing predicate counts as true."""

@@ -24,7 +24,7 @@ from .clauses import Clauses, updates_in
 from .expressions import Expressions
 from .graph import PlainGraph
 from .matching import Matcher
-from .run import Run, read
+from .run import Run, StandIn, read
 
 
 @dataclass(frozen=True, slots=True)
@@ -103,6 +103,7 @@ class Reference:
         statement: a.Statement | None = None,
         shuffle: random.Random | None = None,
         eager: bool = False,
+        stand_in: StandIn = (),
     ) -> Answer:
         """Execute one statement atomically.
 
@@ -112,18 +113,24 @@ class Reference:
             statement: its syntax tree, if already parsed.
             shuffle: randomises every order that the language leaves unspecified.
             eager: also evaluate projected values that are never used.
+            stand_in: the value of an expression that fails, if it is not to raise an error.
 
         Raises:
             MemoraDBError: in the same cases as the engine.
             Exhausted: matching exceeded ``steps_max``.
         """
         try:
-            return self._execute(statement or parse(query), parameters or {}, shuffle, eager)
+            return self._execute(statement or parse(query), parameters or {}, shuffle, eager, stand_in)
         except MemQLError as error:
             raise error.located(query) from None
 
     def _execute(
-        self, statement: a.Statement, parameters: Mapping[str, Any], shuffle: random.Random | None, eager: bool
+        self,
+        statement: a.Statement,
+        parameters: Mapping[str, Any],
+        shuffle: random.Random | None,
+        eager: bool,
+        stand_in: StandIn,
     ) -> Answer:
         body = statement.body
         if not isinstance(body, (a.SingleQuery, a.Union)) or statement.mode is not a.StatementMode.EXECUTE:
@@ -137,7 +144,7 @@ class Reference:
         before = self.graph.copy() if updates_in(body) else None
         try:
             run = self._run(given, checks, shuffle)
-            run.eager = eager
+            run.eager, run.stand_in = eager, stand_in
             return self._rows(run, body, columns)
         except BaseException:
             if before is not None:

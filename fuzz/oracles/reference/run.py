@@ -24,6 +24,9 @@ if TYPE_CHECKING:
 Row: TypeAlias = dict[str, Value]
 """The values of the variables in scope. A lazily evaluated value is a ``Later``."""
 
+StandIn: TypeAlias = tuple[Value] | tuple[()]
+"""The value that an expression takes instead of raising an error, if any."""
+
 T = TypeVar("T")
 
 
@@ -98,6 +101,7 @@ class Run:
     shuffle: random.Random | None = None
     steps_max: int | None = None
     eager: bool = False
+    stand_in: StandIn = ()
     steps: int = 0
     expressions: Expressions = field(init=False)
     matcher: Matcher = field(init=False)

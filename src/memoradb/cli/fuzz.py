@@ -21,7 +21,7 @@ def fuzz() -> None:
     """
 
 
-def _options(iterations: int | None) -> Any:
+def _options(iterations: int | None, modes: bool = True) -> Any:
     """Return a decorator that adds the shared campaign options. None omits ``--iterations``."""
     options = [
         click.option("--seed", default=0, show_default=True, help="The same seed gives the same cases."),
@@ -35,7 +35,7 @@ def _options(iterations: int | None) -> Any:
             "modes",
             multiple=True,
             help="Run only this oracle; may be repeated: reference, batch, rules, kernels, index, partition, print, "
-            "past, reopen, with, rename.",
+            "past, reopen, with, rename, tables.",
         ),
         click.option("--timeout", type=click.FloatRange(min=0), metavar="SECONDS", help="Time limit for the campaign."),
         click.option(
@@ -45,6 +45,8 @@ def _options(iterations: int | None) -> Any:
             "--min-size", "smallest", type=click.IntRange(min=0), default=2, show_default=True, help="Minimum nodes."
         ),
     ]
+    if not modes:
+        del options[2]
     if iterations is not None:
         count = click.IntRange(min=1)
         options.append(
@@ -87,6 +89,19 @@ def stress(**given: Any) -> None:
     from memoradb.fuzz.campaign import stress as campaign
 
     _end(campaign(_settings(**given)))
+
+
+@fuzz.command()
+@_options(2_000, modes=False)
+@click.option("--engine", metavar="sc://HOST:PORT", help="A Spark Connect server on this machine, instead of DuckDB.")
+def tables(**given: Any) -> None:
+    """Run cases as SQL on exported tables, and compare the answers.
+
+    Most cases are made so that they are not refused, and only those that run count as iterations.
+    """
+    from memoradb.fuzz.campaign import tables as campaign
+
+    _end(campaign(_settings((), **given)))
 
 
 @fuzz.command()

@@ -1,0 +1,69 @@
+"""A second judge: the query is lowered to SQL, and DuckDB or Spark runs it on the exported graph.
+
+The lowering shares only parser, binder and the evaluation of constants with MemoraDB, so a difference may be a bug of
+either, or of the export. A refusal, or an error from one of the lowering's guards, is only counted.
+
+SQL does not say on which rows an expression is evaluated. An engine may therefore give rows where an expression fails
+in MemoraDB, but only if they do not depend on its value: the reference must give them with any of ``STAND_INS``.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from importlib.util import find_spec
+from typing import Final
+
+from memoradb.core.errors import MemoraDBError, UnsupportedFeature
+
+from .agreement import Comparison, Finding, Verdict
+from .engine import TIMEOUT_MS, Bench, Prepared, error_outcome
+from .outcomes import Outcome
+from .reference.run import Exhausted
+
+RAN: Final = "ran"
+REFUSED: Final = "were refused"
+GUARDED: Final = "hit a guard"
+SKIPPED: Final = 'were skipped (pip install "memoradb[tables]")'
+WITH_ROWS: Final = "have a MATCH and rows"
+
+STAND_INS: Final = (None, 1, -1_000, True, False, "a")
+"""The values that replace an expression that fails, to see whether a result depends on it."""
+
+
+def on_tables(bench: Bench, prepared: Prepared, counts: Counter[str], details: Counter[str]) -> Finding | None:
+    """Judge a reading query's result on tables. Note its fate in ``counts``, and more about a run in ``details``."""
+    if not all(map(find_spec, ("pyarrow", "sqlglot", "pyspark" if bench.sql_engine else "duckdb"))):
+        counts[SKIPPED] += 1
+        return None
+    query, message = prepared.query, ""
+    try:
+        found = bench.outcome_of(bench.tables.execute(query.text, query.parameters, timeout_ms=6 * TIMEOUT_MS))
+    except UnsupportedFeature as error:
+        counts[GUARDED if error.phase == "runtime" else REFUSED] += 1
+        return None
+    except MemoraDBError as error:
+        if type(error) is MemoraDBError:  # wrong even if the reference cannot decide
+            return Finding("tables", "The engine rejects the SQL.", "rows, or an error of the query", error.message)
+        found, message = error_outcome(error), f"\n{error}"
+    counts[RAN] += 1
+    details[WITH_ROWS] += bool(found.rows) and "MATCH" in query.text
+    try:
+        comparison = Comparison(bench, prepared)
+        verdict = comparison.judge(found)
+        if verdict is Verdict.WRONG and comparison.expected.error and _unaffected(bench, prepared, found):
+            details["did not need a value that fails"] += 1
+            return None
+    except Exhausted:
+        details[Verdict.EXHAUSTED.value] += 1
+        return None
+    details[verdict.value] += 1
+    if verdict is not Verdict.WRONG:
+        return None
+    what = "The answer on tables differs." if found.error is None else f"It fails on tables: {found.error}."
+    return Finding("tables", what, comparison.expected.text(), found.text() + message)
+
+
+def _unaffected(bench: Bench, prepared: Prepared, found: Outcome) -> bool:
+    tried = [Comparison(bench, prepared, (value,)) for value in STAND_INS]
+    fitting = [one for one in tried if one.expected.error is None]  # a value of another type may fail in a clause
+    return len(fitting) > 1 and all(one.judge(found) is not Verdict.WRONG for one in fitting)
