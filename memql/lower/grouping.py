@@ -78,6 +78,7 @@ def grouped(builder: Builder, rows: Relation, keys: Sequence[str], aggregates: d
         term = first(columns[name], f" first {name}") if is_ranked else columns[name]
         with s.placed(a.span):
             made[name] = _aggregated(a.function, term, a.distinct and not is_ranked, columns.get(" rank"))
+    clauses: dict[str, Sql]
     if keys and not by:  # the keys are null in all rows, but no rows must give no group
         clauses = {"having": exp.Having(this=s.op(s.call("count", exp.Star()), ">", 0))}
     else:

@@ -89,7 +89,9 @@ class _Files(Struct):
             row, name = (exp.Dot(this=row, expression=s.quoted(part)) for part in ("row_index", "file_name"))
             file = [s.op(s.call("array_position", s.array(map(_base_name, self.files)), name), "-", 1)]
         starts = [s.cast(first + start, "BIGINT") for start in self.firsts]
-        return s.op(starts[0] if len(starts) == 1 else s.call("item", s.array(starts), s.cast(*file, "INT")), "+", row)
+        return s.op(
+            starts[0] if len(starts) == 1 else s.call("item", s.array(starts), s.cast(file[0], "INT")), "+", row
+        )
 
     def properties(self, wanted: set[str]) -> dict[str, Term]:
         found: dict[str, list[Term]] = {key: [] for key in sorted(wanted) if key[0] == "."}

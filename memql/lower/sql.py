@@ -288,7 +288,7 @@ def written(tree: Sql, dialect: Dialect) -> tuple[str, list[MemoraDBError]]:
     def copied(part: Any) -> Any:
         if type(part) is list:
             return list(map(copied, part))
-        if not isinstance(part, exp.Expression) or type(part) is exp.DataType:
+        if not isinstance(part, exp.Expr) or type(part) is exp.DataType:
             return part
         if next(sizes) > NODES_MAX:
             raise refusal("A statement whose SQL is so long")
@@ -299,7 +299,7 @@ def written(tree: Sql, dialect: Dialect) -> tuple[str, list[MemoraDBError]]:
             return names[part.this]
         if type(part) is not exp.Anonymous:
             return type(part)(**{key: copied(value) for key, value in part.args.items()})
-        arguments, spelling = copied(part.expressions), spellings.get(part.this, part.this)
+        arguments, spelling = copied(part.expressions), spellings.get(part.name, part.name)
         if part.this == "error":
             number = errors.setdefault(part.meta["error"], len(errors))
             arguments = [exp.Literal.string(f"MemoraDB error {number}.")]

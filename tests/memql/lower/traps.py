@@ -147,7 +147,7 @@ def check_foreign_files(folder: Path, name: str, engine: Engine) -> None:
                 id=None,
                 first_id=4,
                 start=Id("a", 100),
-                end=Id("b", 0, "City"),,
+                end=Id("b", 0, "City"),
             ),
         ),
     )
