@@ -26,7 +26,7 @@ PIP := $(BIN)/python -m pip install -q --disable-pip-version-check
 # tests/conftest.py orders the files. The workers use all processors, so more BLAS threads would only spin.
 PYTEST := OPENBLAS_NUM_THREADS=1 $(BIN)/python -m pytest -q -n $(WORKERS) --dist loadfile --no-loadscope-reorder
 
-.PHONY: test-embed run demo-memory test test-long soak lint types unit test-memory-kit sweep bench-social bench-engine bench-forms bench-point bench-storage bench-against bench-language bench-memory bench-assistants bench-public bench-retrieval bench-served bench-databases bench-fleet bench-simulator sweep-storage sweep-sharing clean
+.PHONY: test-embed run demo-memory test test-long soak lint types unit test-memory-kit sweep bench-social bench-engine bench-forms bench-point bench-storage bench-against bench-language bench-memory bench-assistants bench-public bench-retrieval bench-served bench-databases bench-fleet bench-tables bench-simulator sweep-storage sweep-sharing clean
 
 run: $(VENV)/.run
 	@echo "To use the command memoradb in another terminal: . $(BIN)/activate"
@@ -243,6 +243,9 @@ bench-databases: $(VENV)/.test
 
 bench-fleet: $(VENV)/.test
 	$(BIN)/python -m bench fleet $(if $(LOCOMO),--locomo '$(LOCOMO)')
+
+bench-tables: $(VENV)/.test
+	$(BIN)/python -m bench tables
 
 bench-simulator: $(VENV)/.test
 	$(BIN)/python -m bench simulator
