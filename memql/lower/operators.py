@@ -164,7 +164,12 @@ class Operators:
     def _aggregated(self, node: n.Aggregation, argument: Relation) -> Relation:
         builder = self._builder
         items = [*node.keys, *((a.variable, a.arguments[0] if a.arguments else e.TRUE) for a in node.aggregates)]
-        rows = builder.closed(self._projected(self.relation(node.input, argument), items, False))
+        rows = self._projected(self.relation(node.input, argument), items, False)
+        counted = [a.variable for a in node.aggregates if a.function.lower() == "count" and not a.distinct]
+        # Counting rows reads no ids.
+        rows = builder.closed(
+            rows.with_columns({name: boolean(True) for name in counted if rows.columns[name].matched})
+        )
         if rows.domain and not node.keys:  # arguments without rows have a result too
             padded = argument.joined(rows, _same(argument.domain, rows), "LEFT")
             columns = {name: _varying(term) for name, term in rows.columns.items()}

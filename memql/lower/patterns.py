@@ -107,7 +107,7 @@ class Matcher:
             self._rows = self._rows.joined(found, [] if id is None else [s.op(id, "=", node.sql)])
         else:
             self._rows, node = with_node(self._builder, self._rows, id, labels, origin)
-        self._nodes[name] = replace(bound or node, labels=labels)
+        self._nodes[name] = replace(bound or node, labels=labels, matched=True)
 
     def _expand(self, r: PatternRelationship, start: str) -> None:
         step = relationships(self._builder, self._ways(r, start), r.variable)
@@ -118,7 +118,7 @@ class Matcher:
             bound = only(self._rows.columns[r.variable], "RELATIONSHIP")
             on.append(s.op(bound.sql, "=", element.sql))
             element = bound
-        self._rows = self._rows.joined(step, on).with_columns({r.variable: element})
+        self._rows = self._rows.joined(step, on).with_columns({r.variable: replace(element, matched=True)})
         self._hops[r.variable] = [element]
         for end, name in ends.items():
             if end not in reached:

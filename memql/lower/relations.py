@@ -119,7 +119,7 @@ class Builder(Struct):
                 items[id(leaf.sql)] = alias, s.column(alias.args["alias"])
             return items[id(leaf.sql)][1]
 
-        terms = [replace(term.mapped(column), value=term.value) for term in rows.terms()]
+        terms = [replace(term.mapped(column), value=term.value, matched=term.matched) for term in rows.terms()]
         query = rows.select((alias for alias, _ in items.values()), **clauses)
         return rows.with_terms(terms, self.named(query, materialized))
 

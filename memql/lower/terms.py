@@ -76,6 +76,8 @@ class Term(Struct, frozen=True, eq=False):
     """Whether the value comes from a sum of floats, whose last digits may differ between two evaluations."""
     value: Value = UNSET
     """The value, if it is the same in all rows."""
+    matched: bool = False
+    """Whether an element comes from a pattern that is not optional, so that it is never null."""
     origins: frozenset[Origin] = frozenset()
     labels: frozenset[str] = frozenset()
     """Labels that a node is known to have."""
@@ -94,11 +96,12 @@ class Term(Struct, frozen=True, eq=False):
             yield from part.leaves()
 
     def mapped(self, change: Callable[[Term], Sql]) -> Term:
-        """Return the term with other SQL for each leaf, in the order of ``leaves``, and no longer as a constant."""
+        """Return the term with other SQL for each leaf, in the order of ``leaves``, and without what held in all rows."""
         if self.kind == "NULL":
             return self
         sql = None if self.kind == "ANY" else change(self)
-        return replace(self, sql=sql, parts={key: part.mapped(change) for key, part in self.parts.items()}, value=UNSET)
+        parts = {key: part.mapped(change) for key, part in self.parts.items()}
+        return replace(self, sql=sql, parts=parts, value=UNSET, matched=False)
 
     def alternatives(self) -> list[Term]:
         """Return a term for each kind that the value may have."""
