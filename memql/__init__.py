@@ -8,6 +8,7 @@ plans. ``functions`` and ``procedures`` declare what queries can call, in terms 
 - ``options`` and ``parameters`` are a statement's inputs; ``result`` and ``notifications`` are its outputs.
 - ``activity`` registers the running statements, so that they can be listed and terminated.
 - ``administration`` holds users, roles and tokens, and runs the statements about them.
+- ``lower`` turns a reading statement into SQL for DuckDB or Spark.
 - ``nested`` runs the statements that procedures issue.
 - ``batched`` runs CALL { } IN TRANSACTIONS; ``carried`` keeps its rows valid between transactions.
 - ``as_of`` and ``past`` implement time travel, and ``changes`` the change feed; ``visible_changes`` filters both.
