@@ -94,6 +94,8 @@ class Builder(Struct):
     origins: dict[object, Origin]
     tables: list[Sql] = field(default_factory=list)
     """The common table expressions so far."""
+    files: dict[object, Sql] = field(default_factory=dict)
+    """The names of those that read files, for Spark."""
     has_choices: bool = False
     """Whether a step so far leaves the engine a choice of rows or of their order."""
     reads_files: bool = False

@@ -60,7 +60,13 @@ class _Files(Struct):
         folder = "".join(f"{part}/" for part, *_ in takewhile(lambda parts: len(set(parts)) == 1, folders))
         folder, *names = (re.sub(r"[*?\[\]{},\\]", r"\\\g<0>", p) for p in (folder, *(p[len(folder) :] for p in paths)))
         pattern = folder + (names[0] if len(names) == 1 else f"{{{','.join(names)}}}")
-        return Relation(source=exp.Table(this=s.quoted(pattern), db=exp.Var(this="parquet"), alias=alias))
+        # Spark lists the files and starts a job to read their schema for each mention of a path.
+        is_numbered = isinstance(self.table, RelationshipTable) and self.table.id is None
+        if (key := (pattern, is_numbered)) not in self.builder.files:
+            stored = Relation(source=exp.Table(this=s.quoted(pattern), db=exp.Var(this="parquet")))
+            items = [exp.Star(), *[s.column(s.quoted("_metadata"))] * is_numbered]
+            self.builder.files[key] = self.builder.named(stored.select(items)).this
+        return Relation(source=exp.Table(this=self.builder.files[key], alias=alias))
 
     def read(self, name: str, like: Term) -> Term:
         fixed = self.files[0].fixed

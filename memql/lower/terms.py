@@ -96,7 +96,7 @@ class Term(Struct, frozen=True, eq=False):
             yield from part.leaves()
 
     def mapped(self, change: Callable[[Term], Sql]) -> Term:
-        """Return the term with other SQL for each leaf, in the order of ``leaves``, and without what held in all rows."""
+        """Return the term with other SQL for each of its ``leaves``, and without what held in all rows."""
         if self.kind == "NULL":
             return self
         sql = None if self.kind == "ANY" else change(self)
