@@ -70,8 +70,11 @@ def grouped(builder: Builder, rows: Relation, keys: Sequence[str], aggregates: d
     def first(term: Term, rank: str = " rank") -> Term:
         return when(s.op(columns[rank].sql, "=", 1), term)
 
-    made = {name: _only_value(first(columns[name])) if name in loose else columns[name] for name in keys}
-    by = [leaf.sql for term in (*rows.domain, *(made[n] for n in keys if n not in loose)) for leaf in term.leaves()]
+    made = {
+        name: _only_value(first(columns[name])) if name in loose else builder.grouping_key(columns[name])
+        for name in keys
+    }
+    by = [leaf.sql for term in (*rows.domain, *(columns[n] for n in keys if n not in loose)) for leaf in term.leaves()]
     by += (key for name in loose for key in equivalence_keys(columns[name]))
     for name, a in aggregates.items():
         is_ranked = f" first {name}" in columns
@@ -82,7 +85,7 @@ def grouped(builder: Builder, rows: Relation, keys: Sequence[str], aggregates: d
     if keys and not by:  # the keys are null in all rows, but no rows must give no group
         clauses = {"having": exp.Having(this=s.op(s.call("count", exp.Star()), ">", 0))}
     else:
-        clauses = {"group": exp.Group(expressions=list({id(key): key for key in by}.values()))} if by else {}
+        clauses = {"group": s.grouping(by)} if by else {}
     if not by:
         made[" rows"] = integer(s.call("count", exp.Star()))
     order = tuple((_only_value(first(term)), down) for term, down in rows.order) if keys else ()

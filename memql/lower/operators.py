@@ -223,8 +223,10 @@ class Operators:
         outer = len(rows.domain)
         rows = builder.closed(replace(rows, domain=(*rows.domain, *keys)), materialized=builder.dialect == "duckdb")
         keys, rows = rows.domain[outer:], replace(rows, domain=rows.domain[:outer])
-        domain = Relation({name: rows.columns[name] for name in names}, rows.source, domain=keys)
-        return rows, self.relation(plan, builder.closed(domain, distinct=exp.Distinct())), keys, "same"
+        by = [leaf.sql for term in (*keys, *(rows.columns[name] for name in names)) for leaf in term.leaves()]
+        domain = Relation({name: builder.grouping_key(rows.columns[name]) for name in names}, rows.source, domain=keys)
+        domain = builder.closed(domain, group=s.grouping(by)) if by else Relation(domain.columns)
+        return rows, self.relation(plan, domain), keys, "same"
 
     def _single_step(self, rows: Relation, plan: n.LogicalNode, names: tuple[str, ...]) -> Relation | None:
         """Return all matches of a subquery that is one relationship from its arguments, or None for any other."""

@@ -125,6 +125,16 @@ class Builder(Struct):
         query = rows.select((alias for alias, _ in items.values()), **clauses)
         return rows.with_terms(terms, self.named(query, materialized))
 
+    def grouping_key(self, term: Term) -> Term:
+        """Return what a SELECT shows of a term by whose leaves it groups. Spark would show -0.0 as 0.0."""
+
+        def has_floats(leaf: Term) -> bool:
+            return leaf.kind == "FLOAT" or any(map(has_floats, leaf.items.leaves()))
+
+        if self.dialect != "spark" or not any(map(has_floats, term.leaves())):
+            return term
+        return term.mapped(lambda leaf: s.call("first", leaf.sql) if has_floats(leaf) else leaf.sql)
+
     def united(self, parts: Sequence[Relation]) -> Relation:
         """Concatenate relations that have the same variables, domain and directions of order."""
         shapes = [common(terms) for terms in zip(*(part.terms() for part in parts), strict=True)]

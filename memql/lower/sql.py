@@ -223,6 +223,11 @@ def ordered(keys: Iterable[tuple[Sql, bool]]) -> Sql:
     return exp.Order(expressions=[exp.Ordered(this=key, desc=down or None, nulls_first=down) for key, down in keys])
 
 
+def grouping(keys: Iterable[Sql]) -> Sql:
+    """Return GROUP BY."""
+    return exp.Group(expressions=list({id(key): key for key in keys}.values()))
+
+
 def _text(literal: Sql, special: str, decoded: Callable[[Sql], Sql]) -> Sql:
     text = literal.this
     if text.isprintable() and not any(mark in text for mark in special):
