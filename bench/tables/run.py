@@ -125,6 +125,14 @@ def on_tables(folder: str, name: str) -> dict[str, Any]:
         return measured(lambda: tables.execute(QUERIES[name][0]).rows)
 
 
+def on_spark(folder: Path, engine: str, name: str) -> dict[str, Any]:
+    """Time a query's second run by the clock, since other processes do the work."""
+    with memoradb.tables(folder / "graph", engine) as tables:
+        tables.execute(QUERIES[name][0])
+        result = tables.execute(QUERIES[name][0])
+    return {"result": result.rows, "s": result.summary.time_ns / 1e9}
+
+
 @part
 def by_hand(folder: str, name: str) -> dict[str, Any]:
     import duckdb
@@ -165,7 +173,7 @@ def compared(name: str, ours: dict[str, Any], other: dict[str, Any], other_name:
     return [Row(name, ours[unit], other[unit], other_name, unit) for unit in units]
 
 
-def run(folder: Path, share: float, with_memoradb: bool) -> list[Row]:
+def run(folder: Path, share: float, with_memoradb: bool, engine: str | None) -> list[Row]:
     def step(name: str, *arguments: str) -> dict[str, Any]:
         return alone(__name__, name, str(folder), *arguments)
 
@@ -178,6 +186,8 @@ def run(folder: Path, share: float, with_memoradb: bool) -> list[Row]:
         rows += compared(f"{size}: {name}", ours, step("by_hand", name), "hand-written SQL", "s", "MB")
         if own:
             rows += compared(f"{size}: {name}", ours, own[name], "MemoraDB", "s")
+        if own and engine:
+            rows += compared(f"{size}: {name}, on Spark", on_spark(folder, engine, name), ours, "DuckDB", "s")
     if own:
         plain = step("export", "export_parquet")
         for name in ("first export", "export without changes"):
@@ -190,11 +200,13 @@ def run(folder: Path, share: float, with_memoradb: bool) -> list[Row]:
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--scale", type=float, default=1.0, help="a share of the full size; then nothing is saved")
-    scale, rows = parser.parse_args().scale, []
+    parser.add_argument("--engine", help="a Spark Connect server on this machine, for the smaller size")
+    given, rows = parser.parse_args(), []
+    scale = given.scale
     for share in (scale / 10, scale):
         folder = home("tables")
         try:
-            rows += run(folder, share, with_memoradb=share < scale)
+            rows += run(folder, share, share < scale, given.engine)
         finally:
             shutil.rmtree(folder, ignore_errors=True)
     publish("tables", "MemQL on open tables: processor time and peak memory", rows, write=scale == 1)

@@ -7,9 +7,11 @@ import pytest
 
 import memoradb
 from memoradb.core import errors
+from memoradb.fuzz import campaign
 from memoradb.memql.lower.schema import Schema
 from memoradb.memql.lower.statement import lower
 from memoradb.remote.spark import Spark
+from tests.campaigns import SOAK_SEED
 from tests.external import OPENCYPHER_KIT
 from tests.kit.kit_queries import kit_scenarios
 from tests.memql.lower import judge, traps
@@ -68,6 +70,21 @@ class TestSpark(Common):
 @pytest.mark.parametrize("trap", traps.TRAPS, ids=range(1, len(traps.TRAPS) + 1))
 def test_a_trap_has_its_expected_outcome(trap, trapped, judged):
     traps.check(trap, *trapped, judged)
+
+
+def test_names_and_values_of_any_spelling_stay_names_and_values(judged, tmp_path):
+    traps.check_spellings(tmp_path, judged)
+
+
+@pytest.mark.parametrize("name", ["part-{}.parquet", "same name/{}/a[1].parquet"])
+def test_foreign_files_give_exact_patterns(judged, tmp_path, name):
+    traps.check_foreign_files(tmp_path, name, judged)
+
+
+def test_no_generated_query_differs_or_is_rejected(engine):
+    report = campaign.tables(campaign.Settings(iterations=200, seed=SOAK_SEED, engine=engine))
+    print(report.text(coverage=False))
+    assert not report.findings
 
 
 @OPENCYPHER_KIT.required
