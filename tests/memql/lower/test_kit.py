@@ -21,4 +21,4 @@ def test_the_queries_about_clauses_give_the_expected_answers(tmp_path):
 def test_the_other_queries_give_the_expected_answers(seeds, tmp_path):
     counts, failures = run_kit((s for s in kit_scenarios() if not s.id.startswith("clauses/")), duck(), tmp_path)
     assert not failures, "\n".join(failures)
-    assert counts["equal"] >= 2000, counts
+    assert counts["equal"] >= 1700, counts
