@@ -28,6 +28,7 @@ from .terms import (
     described,
     distributed,
     integer,
+    only,
     packed,
     sql_type,
     when,
@@ -65,6 +66,8 @@ def grouped(builder: Builder, rows: Relation, keys: Sequence[str], aggregates: d
                     rows = builder.ranked(rows, f" first {name}", within(), best)
             elif a.distinct and (a.function != "count" or len(equivalence_keys(term)) != 1):
                 rows = builder.ranked(rows, f" first {name}", within(name))
+            if a.function.startswith("stdev"):
+                rows = _moved_to_zero(builder, rows, keys, name, a.function)
     columns = rows.columns
 
     def first(term: Term, rank: str = " rank") -> Term:
@@ -93,6 +96,15 @@ def grouped(builder: Builder, rows: Relation, keys: Sequence[str], aggregates: d
     return replace(found, columns={name: found.columns[name] for name in (*keys, *aggregates)})
 
 
+def _moved_to_zero(builder: Builder, rows: Relation, keys: Sequence[str], name: str, function: str) -> Relation:
+    """Subtract each group's least number, because the engines' deviations lose digits far from zero."""
+    floats = distributed(lambda one: Term("FLOAT", as_float(_number(function, one))), rows.columns[name])
+    rows = builder.closed(rows.with_columns({name: only(floats, "FLOAT")}))
+    rows, window = builder.window(rows, name, [key for by in keys for key in equivalence_keys(rows.columns[by])])
+    moved = rows.columns[name].mapped(lambda x: s.op(x.sql, "-", window(this=s.call("min", x.sql))))
+    return builder.closed(rows.with_columns({name: moved}))
+
+
 def _only_value(term: Term) -> Term:
     """Aggregate a term that is null in all rows of a group but one."""
     return term.mapped(lambda leaf: s.call("max", leaf.sql))
@@ -115,7 +127,11 @@ def _aggregated(function: str, term: Term, distinct: bool, rank: Term | None) ->
         items = s.transformed(s.call("list_sort", items) if rank else items, lambda x: s.field(x, int(bool(rank))))
         made = Term("LIST", item=term)
         return replace(made, sql=s.coalesce(items, s.cast(s.array(()), sql_type(made))))
-    if function not in ("sum", "avg", "stdev", "stdevp"):
+    if function.startswith("stdev"):
+        deviation = s.call("stddev_pop" if function == "stdevp" else "stddev_samp", term.sql)
+        nan = s.op(s.call("max", term.sql), "*", 0.0)  # DuckDB gives 0 for a single number even if it is not finite
+        return Term("FLOAT", s.coalesce(s.op(deviation, "+", nan), 0.0), summed=True)
+    if function not in ("sum", "avg"):
         raise refusal(f"`{function}`")
     return _summed(function, distributed(lambda one: _number(function, one), term))
 
@@ -129,10 +145,6 @@ def _number(function: str, term: Term) -> Term:
 def _summed(function: str, term: Term) -> Term:
     numbers = {one.kind: one for one in term.alternatives()}
     whole, real = numbers.get("INTEGER"), numbers.get("FLOAT")
-    if function.startswith("stdev"):
-        value = s.coalesce(*map(as_float, numbers.values())) if numbers else s.cast(None, "DOUBLE")
-        deviation = s.call("stddev_pop" if function == "stdevp" else "stddev_samp", value)
-        return Term("FLOAT", s.coalesce(deviation, 0.0), summed=True)
     total = s.node(0)
     if whole:  # only the final sum must fit 64 bits
         wide = s.cast(whole.sql, s.data_type("DECIMAL", s.node(28), s.node(0))) if whole.large else whole.sql

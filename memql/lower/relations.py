@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Callable, Iterable, Sequence
+from functools import partial
 from typing import Self
 
 from msgspec import Struct, field
@@ -173,7 +174,13 @@ class Builder(Struct):
     ) -> Relation:
         """Add each closed row's position, from 1, among those that agree on the domain and on ``within``."""
         order = self.ordering(rows, first) if function == "row_number" else keys_of(first)
-        order = order or [(s.cast(0, "BIGINT"), False)]
+        rows, window = self.window(rows, name, within, order or [(s.cast(0, "BIGINT"), False)])
+        return self.closed(rows.with_columns({name: integer(window(this=s.call(function)))}))
+
+    def window(
+        self, rows: Relation, name: str, within: Sequence[Sql], order: Sequence[tuple[Sql, bool]] = ()
+    ) -> tuple[Relation, Callable[..., Sql]]:
+        """Return closed rows, and what puts a call over those that agree on the domain and on ``within``."""
         keys = [*within, *(key for key, _ in order)]
         if not all(isinstance(key, exp.Column) for key in keys):  # DuckDB allows no guard in a window
             names = [f" key {name} {i}" for i in range(len(keys))]
@@ -181,6 +188,5 @@ class Builder(Struct):
             keys = [rows.columns[n].sql for n in names]
             rows = replace(rows, columns={n: term for n, term in rows.columns.items() if n not in names})
         partition = [*(key.sql for key in rows.domain), *keys[: len(within)]]
-        by = s.ordered(zip(keys[len(within) :], (down for _, down in order), strict=True))
-        rank = exp.Window(this=s.call(function), partition_by=partition, order=by, over="OVER")
-        return self.closed(rows.with_columns({name: integer(rank)}))
+        by = s.ordered(zip(keys[len(within) :], (down for _, down in order), strict=True)) if order else None
+        return rows, partial(exp.Window, partition_by=partition, order=by, over="OVER")
