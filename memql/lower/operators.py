@@ -24,14 +24,14 @@ from ..plan.pattern import PatternGraph, PatternNode, PatternRelationship
 from ..plan.properties import argument_variables
 from ..syntax.ast_expr import SubqueryKind
 from . import sql as s
-from .comparison import equivalence_keys, sort_keys
+from .comparison import equivalence_keys, is_mixed_number, sort_keys
 from .expressions import subquery_column
 from .functions import applied, search_score
 from .grouping import Aggregate, grouped
 from .patterns import Matcher
 from .relations import Builder, Relation
 from .sql import Sql, refusal
-from .terms import NULL, Term, boolean, constant, distributed, integer, list_of, only, sql_type, unpacked, when
+from .terms import NULL, Term, boolean, common, constant, distributed, integer, list_of, only, sql_type, unpacked, when
 
 _ROWS_MAX: Final = 2**31 - 1
 """The largest sum of LIMIT and OFFSET that Spark takes."""
@@ -199,6 +199,8 @@ class Operators:
     def _united(self, node: n.Union, argument: Relation) -> Relation:
         parts = [self.relation(part, argument) for part in node.inputs]
         is_ordered = any(part.order for part in parts) or not self._builder.reads_files
+        if not node.all:  # of 1 and 1.0, the earlier part's stays
+            is_ordered |= any(common([p.columns[name] for p in parts]).has(is_mixed_number) for name in node.columns)
         aligned = []
         for i, part in enumerate(parts):
             keys = [(key if other is part else NULL, down) for other in parts for key, down in other.order]
