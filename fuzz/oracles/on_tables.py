@@ -14,6 +14,9 @@ from importlib.util import find_spec
 from typing import Final
 
 from memoradb.core.errors import MemoraDBError, UnsupportedFeature
+from memoradb.memql.syntax.ast import Projection
+from memoradb.memql.syntax.ast_expr import PatternComprehension, PatternExpression, SubqueryExpression
+from memoradb.memql.syntax.walk import walk
 
 from .agreement import Comparison, Finding, Verdict
 from .engine import TIMEOUT_MS, Bench, Prepared, error_outcome
@@ -28,6 +31,9 @@ WITH_ROWS: Final = "have a MATCH and rows"
 
 STAND_INS: Final = (None, 1, -1_000, True, False, "a")
 """The values that replace an expression that fails, to see whether a result depends on it."""
+
+_FAULTS: Final = ("ArithmeticOverflow at runtime", "DivisionByZero at runtime")
+_SUBQUERIES: Final = (SubqueryExpression, PatternComprehension, PatternExpression)
 
 
 def on_tables(bench: Bench, prepared: Prepared, counts: Counter[str], details: Counter[str]) -> Finding | None:
@@ -56,11 +62,25 @@ def on_tables(bench: Bench, prepared: Prepared, counts: Counter[str], details: C
     except Exhausted:
         details[Verdict.EXHAUSTED.value] += 1
         return None
+    if verdict is Verdict.WRONG and _is_left_open(prepared, comparison.expected, found):
+        verdict = Verdict.UNDECIDED
     details[verdict.value] += 1
     if verdict is not Verdict.WRONG:
         return None
     what = "The answer on tables differs." if found.error is None else f"It fails on tables: {found.error}."
     return Finding("tables", what, comparison.expected.text(), found.text() + message)
+
+
+def _is_left_open(prepared: Prepared, expected: Outcome, found: Outcome) -> bool:
+    """Return whether a difference may have a legal cause that the reference does not reproduce."""
+    if prepared.statement is None or expected.error:
+        return False
+    parts = walk(prepared.statement)
+    if found.error:  # SQL computes a subquery before its expression, even in a branch that no row takes
+        return found.error in _FAULTS and any(isinstance(part, _SUBQUERIES) for part in parts)
+    # A LIMIT without ORDER BY may keep rows that shuffling hardly ever puts first.
+    is_cut = any(isinstance(part, Projection) and part.limit and not part.order_by for part in parts)
+    return is_cut and len(expected.rows) == len(found.rows)
 
 
 def _unaffected(bench: Bench, prepared: Prepared, found: Outcome) -> bool:

@@ -97,3 +97,9 @@ def test_without_the_extra_the_mode_is_skipped_and_the_campaign_refused(monkeypa
     assert 'skipped (pip install "memoradb[tables]")' in stress(Settings(iterations=3, modes=("tables",))).text()
     with pytest.raises(MissingExtra, match="duckdb"):
         tables(Settings())
+
+
+def test_a_subquery_that_fails_only_on_tables_is_undecided():
+    finding, tally = judged("MATCH (n) RETURN CASE WHEN n.x > 5 THEN COUNT { MATCH (m) WHERE 6 / m.x > 0 } END")
+    assert finding is None
+    assert tally.of_those_run["undecided"] == 1
