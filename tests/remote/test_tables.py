@@ -2,6 +2,7 @@
 
 import os
 import sys
+from contextlib import closing
 from datetime import UTC, date, datetime
 from unittest.mock import patch
 
@@ -13,6 +14,7 @@ from memoradb.core.cancellation import Cancellation
 from memoradb.core.clock import SystemClock
 from memoradb.fuzz.processes.store import environment, running_store
 from memoradb.memql.options import Options
+from memoradb.remote.duck import DuckDB
 from tests.cli.command import memoradb as cli
 
 GRAPH = """UNWIND range(0, 299) AS i CREATE (p:Person {n: i, name: 'P' + i})
@@ -143,6 +145,16 @@ class TestDuckDB(Common):
         query = "MATCH (a:Person), (b:Person), (c:Person) RETURN collect(a.name + b.name + c.name)"
         with memoradb.tables(directory, memory_limit="20MB") as tables, pytest.raises(errors.QueryMemoryExceeded):
             tables.execute(query)
+
+    def test_an_internal_error_leaves_it_usable(self):
+        bug = """SELECT list_reduce(l, lambda t, i: CASE WHEN s IN ('a', 'c') THEN t + i ELSE t END, 0)
+            FROM (VALUES ([1, 2]), ([1, 3]), ([])) x(l), (VALUES ('a'), ('b')) y(s)"""  # fails in DuckDB 2.0
+        with closing(DuckDB(1 << 27)) as engine:
+            try:
+                list(engine.read(bug))
+            except Exception as error:
+                engine.translated(error)
+            assert next(engine.read("SELECT 1")).num_rows == 1
 
     @pytest.mark.slow
     def test_tables_in_an_object_store_are_read(self, database):

@@ -28,7 +28,10 @@ class DuckDB:
     def __init__(self, memory_bytes: int) -> None:
         self._duckdb, self._memory_bytes = import_extra("duckdb", "tables", "A query on tables"), memory_bytes
         self._spills = tempfile.TemporaryDirectory(prefix="memoradb-tables-")
-        config = {"memory_limit": f"{memory_bytes}B", "temp_directory": self._spills.name}
+        self._connect()
+
+    def _connect(self) -> None:
+        config = {"memory_limit": f"{self._memory_bytes}B", "temp_directory": self._spills.name}
         off = dict.fromkeys(("autoinstall_known_extensions", "enable_external_file_cache"), False)
         self._connection = self._duckdb.connect(config=config | off)
         self._connection.execute("SET enable_progress_bar = true; SET enable_progress_bar_print = false")
@@ -67,6 +70,8 @@ class DuckDB:
     def translated(self, error: Exception) -> MemoraDBError | None:
         if not isinstance(error, (self._duckdb.Error, OSError)):  # Arrow's reader turns DuckDB's into OSError
             return None
+        if str(error).startswith(("INTERNAL Error", "FATAL Error")):  # the connection would refuse all later statements
+            self._connect()
         if "Out of Memory Error" in str(error):
             hint = "Raise the limit, make room in the folder for temporary files, or run it on Spark."
             message = "DuckDB ran out of memory."
