@@ -185,8 +185,8 @@ class Expressions(Struct):
     def _reduced(self, expr: e.Reduce, columns: Columns) -> Term:
         items, first = only(self.term(expr.source, columns), "LIST"), self.term(expr.initial, columns)
 
-        def step(total: Term, item: Term) -> Term:
-            return self.term(expr.step, {**columns, expr.accumulator: total, expr.variable: item})
+        def step(total: Term, item: Term, outer: Columns = columns) -> Term:
+            return self.term(expr.step, {**outer, expr.accumulator: total, expr.variable: item})
 
         def tried(total: Term) -> Term:
             return common([total, step(unpacked(s.node(None), total), unpacked(s.node(None), items.items))])
@@ -195,15 +195,22 @@ class Expressions(Struct):
         if layout(total) != layout(tried(total)):
             raise refusal("`reduce` whose value changes its type with each step")
         # DuckDB wants the items and the total to have one type, so both are pairs of a total and an item.
-        shape = map_of({"total": total, "item": items.items})
+        # It also fails on columns within the step, so each item carries those that the step reads.
+        free = e.free_variables(expr.step) - {expr.accumulator, expr.variable}
+        names = {*free, *map(subquery_column, e.subqueries_in(expr.step))}
+        names.update(trail_column(name) + end for name in free for end in ("", " length"))
+        read = {name: term for name, term in columns.items() if name in names}
+        shape = map_of({"total": total, "item": items.items, "read": map_of(read)})
 
-        def pair(total: Term, item: Term) -> Term:
-            return converted(map_of({"total": total, "item": item}), shape)
+        def pair(total: Term, item: Term, read: Term = NULL) -> Term:
+            return converted(map_of({"total": total, "item": item, "read": read}), shape)
 
         def body(before: Sql, this: Sql) -> Sql:
-            return packed(pair(step(unpacked(before, shape).part(".total"), unpacked(this, shape).part(".item")), NULL))
+            item, carried = (unpacked(this, shape).part(key) for key in (".item", ".read"))
+            outer = {name: replace(carried.part(f".{name}"), value=term.value) for name, term in read.items()}
+            return packed(pair(step(unpacked(before, shape).part(".total"), item, outer), NULL))
 
-        pairs = each(items, lambda item: pair(NULL, item))
+        pairs = each(items, lambda item: pair(NULL, item, map_of(read)))
         return unpacked(s.call("fold", pairs.sql, packed(pair(first, NULL)), s.function(body, 2)), shape).part(".total")
 
 
