@@ -84,6 +84,11 @@ def _is_left_open(prepared: Prepared, expected: Outcome, found: Outcome) -> bool
 
 
 def _unaffected(bench: Bench, prepared: Prepared, found: Outcome) -> bool:
+    # DuckDB turns ``x + 1 > 0`` into ``x > -1``, which answers as if integers had no limit.
+    if bench.reference(prepared).error == _FAULTS[0] and any(
+        Comparison(bench, prepared, (beyond,)).judge(found) is not Verdict.WRONG for beyond in (2**64, -(2**64))
+    ):
+        return True
     tried = [Comparison(bench, prepared, (value,)) for value in STAND_INS]
     fitting = [one for one in tried if one.expected.error is None]  # a value of another type may fail in a clause
     return len(fitting) > 1 and all(one.judge(found) is not Verdict.WRONG for one in fitting)

@@ -103,3 +103,7 @@ def test_a_subquery_that_fails_only_on_tables_is_undecided():
     finding, tally = judged("MATCH (n) RETURN CASE WHEN n.x > 5 THEN COUNT { MATCH (m) WHERE 6 / m.x > 0 } END")
     assert finding is None
     assert tally.of_those_run["undecided"] == 1
+
+
+def test_a_comparison_may_get_its_true_answer_where_a_sum_overflows():
+    assert judged("MATCH (n) RETURN n.x + 9223372036854775807 > 5")[0] is None
