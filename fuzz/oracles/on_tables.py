@@ -14,8 +14,8 @@ from importlib.util import find_spec
 from typing import Final
 
 from memoradb.core.errors import MemoraDBError, UnsupportedFeature
+from memoradb.memql.syntax import ast_expr as e
 from memoradb.memql.syntax.ast import Projection
-from memoradb.memql.syntax.ast_expr import PatternComprehension, PatternExpression, SubqueryExpression
 from memoradb.memql.syntax.walk import walk
 
 from .agreement import Comparison, Finding, Verdict
@@ -33,7 +33,6 @@ STAND_INS: Final = (None, 1, -1_000, True, False, "a")
 """The values that replace an expression that fails, to see whether a result depends on it."""
 
 _FAULTS: Final = ("ArithmeticOverflow at runtime", "DivisionByZero at runtime")
-_SUBQUERIES: Final = (SubqueryExpression, PatternComprehension, PatternExpression)
 
 
 def on_tables(bench: Bench, prepared: Prepared, counts: Counter[str], details: Counter[str]) -> Finding | None:
@@ -76,11 +75,20 @@ def _is_left_open(prepared: Prepared, expected: Outcome, found: Outcome) -> bool
     if prepared.statement is None or expected.error:
         return False
     parts = walk(prepared.statement)
-    if found.error:  # SQL computes a subquery before its expression, even in a branch that no row takes
-        return found.error in _FAULTS and any(isinstance(part, _SUBQUERIES) for part in parts)
+    if found.error:
+        return found.error in _FAULTS and any(map(_is_computed_ahead, parts))
     # A LIMIT without ORDER BY may keep rows that shuffling hardly ever puts first.
     is_cut = any(isinstance(part, Projection) and part.limit and not part.order_by for part in parts)
     return is_cut and len(expected.rows) == len(found.rows)
+
+
+def _is_computed_ahead(part: object) -> bool:
+    """Return whether SQL may evaluate what MemQL skips: a subquery, or the later operand of a condition."""
+    match part:
+        case e.Binary(operator="AND" | "OR") | e.Comparison(operands=(_, _, _, *_)):
+            return True
+        case _:
+            return isinstance(part, (e.SubqueryExpression, e.PatternComprehension, e.PatternExpression))
 
 
 def _unaffected(bench: Bench, prepared: Prepared, found: Outcome) -> bool:
