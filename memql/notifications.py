@@ -6,13 +6,14 @@ categories and GQLSTATUS values are compatible with Neo4j's drivers.
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from enum import Enum
 from typing import Any, NamedTuple
 
 from msgspec import Struct
 
-from memoradb.core.spans import Position, Span
+from memoradb.core.cancellation import check_cancelled
+from memoradb.core.spans import Position, Span, position_of
 
 
 class _Kind(NamedTuple):
@@ -162,3 +163,22 @@ class Notification(Struct, frozen=True):
         position = fields.get("position")
         texts = (str(fields.get(k, "")) for k in ("code", "gqlstatus", "severity", "category", "title", "description"))
         return cls(*texts, position=None if position is None else Position(**position))
+
+
+def placed(
+    remarks: Iterable[Remark], text: str, place: Callable[[Span], Span] | None = None
+) -> list[tuple[Remark, Notification]]:
+    """Pair each remark with its notification. ``place`` finds a span in ``text``, if another text was bound."""
+    notifications = []
+    position = Position(0, 1, 1)
+    for remark in remarks:
+        check_cancelled()
+        spans = (remark.span, *remark.quoted)
+        at, *quoted = spans if place is None else map(place, spans)
+        parts = [" ".join(text[s.start : s.end].split()) for s in quoted]
+        # Remarks are in source order, so only the text since the last one is scanned.
+        step = position_of(text[position.offset : at.start], at.start - position.offset)
+        column = step.column if step.line > 1 else position.column + step.offset
+        position = Position(at.start, position.line + step.line - 1, column)
+        notifications.append((remark, Notification.of(remark, position, parts)))
+    return notifications

@@ -16,10 +16,8 @@ from typing import Final
 from msgspec import Struct, field
 from msgspec.structs import replace
 
-from memoradb.core.cancellation import check_cancelled
 from memoradb.core.errors import Cancelled, DeadlineExceeded, MemoraDBError, MemQLError, QueryTooComplex
 from memoradb.core.limits import PLAN_CACHE_TEXT_BYTES, STATEMENT_DEPTH_MAX
-from memoradb.core.spans import Position, position_of
 from memoradb.core.values import Value
 from memoradb.storage.view import GraphView
 
@@ -28,7 +26,7 @@ from .cost.constants import DEFAULT_COSTS, Costs
 from .cost.corrections import Applied
 from .depth import SHALLOW_CHARACTERS, SHALLOW_DEPTH, STACK_ROOM, too_complex
 from .functions.registry import FunctionRegistry
-from .notifications import Notification, NotificationKind, Remark
+from .notifications import Notification, NotificationKind, Remark, placed
 from .optimize.catalog import names_in
 from .optimize.feedback import Feedback
 from .optimize.plan_cache import PlanCache
@@ -290,17 +288,6 @@ def _size(view: GraphView) -> int:
 
 def _prepared(text: str, plan: PhysicalPlan, literals: Mapping[str, Value], fingerprinted: bool) -> Prepared:
     """Attach a plan to ``text``, resolving the positions of its remarks in that text."""
-    notifications = []
-    place = places_in_text(text) if fingerprinted and plan.logical.remarks else None
-    position = Position(0, 1, 1)
-    for remark in plan.logical.remarks:
-        check_cancelled()
-        spans = (remark.span, *remark.quoted)
-        at, *quoted = spans if place is None else map(place, spans)
-        parts = [" ".join(text[s.start : s.end].split()) for s in quoted]
-        # Remarks are in source order, so only the text since the last one is scanned.
-        step = position_of(text[position.offset : at.start], at.start - position.offset)
-        column = step.column if step.line > 1 else position.column + step.offset
-        position = Position(at.start, position.line + step.line - 1, column)
-        notifications.append((remark, Notification.of(remark, position, parts)))
+    remarks = plan.logical.remarks
+    notifications = placed(remarks, text, places_in_text(text) if fingerprinted else None) if remarks else []
     return Prepared(plan, literals, fingerprinted, notifications)

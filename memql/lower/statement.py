@@ -24,6 +24,7 @@ from memoradb.storage.view import Element, IndexDefinition, IndexKind
 from ..bind.statement import plan_statement
 from ..depth import too_complex
 from ..functions.registry import FunctionDefinition, all_functions, lookup
+from ..notifications import Notification, placed
 from ..optimize.catalog import names_in
 from ..plan.nodes import LogicalNode, ProduceResults
 from ..syntax import ast as a
@@ -60,6 +61,7 @@ class Lowered(Struct, frozen=True):
     sql: str
     columns: tuple[str, ...]
     settings: dict[str, str]
+    notifications: list[Notification]
     _terms: list[Term]
     _errors: list[MemoraDBError]
     _uuid: str
@@ -116,7 +118,8 @@ def lower(
         raise error.located(text) from None
     except RecursionError:
         raise too_complex(whole).located(text) from None
-    return Lowered(sql, plan.columns, _SETTINGS[dialect], terms, [x.located(text) for x in errors], schema.uuid)
+    notifications, errors = [note for _, note in placed(plan.remarks, text)], [x.located(text) for x in errors]
+    return Lowered(sql, plan.columns, _SETTINGS[dialect], notifications, terms, errors, schema.uuid)
 
 
 def _check_syntax(statement: a.Statement) -> None:
@@ -134,7 +137,9 @@ def _check_syntax(statement: a.Statement) -> None:
             case a.Call() | a.LoadCsv():
                 raise refusal("A procedure" if isinstance(part, a.Call) else "LOAD CSV", part.span)
             case ast_pattern.Range() if part.high is None or part.high > HOPS_MAX:
-                raise refusal(f"A path without a bound of at most {HOPS_MAX} relationships", part.span)
+                error = refusal(f"A path without a bound of at most {HOPS_MAX} relationships", part.span)
+                error.hint = "Give it an upper bound, as in *1..4."
+                raise error
             case ast_pattern.PathPattern() if part.selector and part.selector.kind is not ast_pattern.SelectorKind.ALL:
                 raise refusal("A search for shortest or single paths", part.span)
             case ast_pattern.QuantifiedPath():

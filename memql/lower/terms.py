@@ -267,7 +267,8 @@ def only(term: Term, kind: str) -> Term:
 
 def described(*terms: Term) -> str:
     """Name the kinds of terms for a message."""
-    return " and ".join("a value without a column type" if term.kind == ENCODED else term.kind for term in terms)
+    encoded = "a value without a column type, such as a duration or a point,"
+    return " and ".join(encoded if term.kind == ENCODED else term.kind for term in terms)
 
 
 def list_of(terms: Sequence[Term]) -> Term:

@@ -4,6 +4,7 @@ import os
 import sys
 from contextlib import closing
 from datetime import UTC, date, datetime
+from functools import partial
 from unittest.mock import patch
 
 import pytest
@@ -141,6 +142,13 @@ class Common:
 
 
 class TestDuckDB(Common):
+    def test_a_misspelt_name_is_pointed_out(self, tables, directory, tmp_path):
+        query = "MATCH (p:Persn) RETURN count(p) AS n"
+        for run in (tables.execute, partial(tables.write, tmp_path / "count")):
+            with pytest.warns(memoradb.QueryWarning, match="Did you mean `Person`"):
+                run(query)
+        assert "Did you mean `Person`" in cli("query", "--tables", str(directory), query).output
+
     def test_it_spills_beyond_its_memory_limit_or_says_so(self, directory):
         query = "MATCH (a:Person), (b:Person), (c:Person) RETURN collect(a.name + b.name + c.name)"
         with memoradb.tables(directory, memory_limit="20MB") as tables, pytest.raises(errors.QueryMemoryExceeded):

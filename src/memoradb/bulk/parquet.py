@@ -39,7 +39,8 @@ class ParquetParts(TableParts):
             with self._open("us") as file:
                 schema, leaves = file.schema_arrow, list(file.schema)
         self._logical_types = [str(leaf.logical_type).upper() for leaf in leaves]
-        self._has_int96 = any(leaf.physical_type == "INT96" for leaf in leaves)
+        self.int96 = [leaf.path.partition(".")[0] for leaf in leaves if leaf.physical_type == "INT96"]
+        """The columns with Spark's old kind of timestamp, which does not say that it is in UTC."""
         rows = self._metadata.num_rows
         pandas = schema.pandas_metadata or {}
         kinds = {one.get("field_name"): str(one.get("numpy_type")) for one in pandas.get("columns", ())}
@@ -70,7 +71,7 @@ class ParquetParts(TableParts):
 
     def _batches(self, rows: int) -> Iterator[pyarrow.RecordBatch]:
         batches = self._read(rows, "us")
-        if self._has_int96:
+        if self.int96:
             batches = map(_finest, batches, self._read(rows, "ns"))
         done = 0
         for batch in batches:

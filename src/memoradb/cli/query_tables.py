@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import sys
+import warnings
 from contextlib import nullcontext
 from typing import Any
 
@@ -28,6 +29,7 @@ def query_tables(
     """Print a statement's rows or its SQL, or store the rows."""
     if sql and into is not None:
         raise click.UsageError("Give either --sql or --into.")
+    warnings.filterwarnings("ignore", module="pyspark")  # our error says the same
     with memoradb.tables(directory, engine, memory_limit=memory_limit) as tables:
         if sql:
             shown = tables.sql(text, parameters)

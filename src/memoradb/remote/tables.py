@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import threading
+import warnings
 from collections.abc import Callable, Mapping
 from concurrent.futures import ThreadPoolExecutor, wait
 from functools import partial
@@ -12,9 +13,17 @@ from typing import TYPE_CHECKING, Any, Final, TypeAlias, TypeVar
 from memoradb.bulk.open_tables.manifest import read_manifest
 from memoradb.core.cancellation import Cancellation
 from memoradb.core.clock import Clock, SystemClock
-from memoradb.core.errors import ArgumentError, DatabaseClosed, MemoraDBError, QueryMemoryExceeded, TablesChanged
+from memoradb.core.errors import (
+    ArgumentError,
+    DatabaseClosed,
+    MemoraDBError,
+    QueryMemoryExceeded,
+    QueryWarning,
+    TablesChanged,
+)
 from memoradb.core.extras import import_extra
 from memoradb.core.limits import QUERY_MEMORY_BYTES
+from memoradb.core.printable import printable
 from memoradb.core.values import Value
 from memoradb.database import options_of
 from memoradb.local import machine_memory
@@ -117,6 +126,7 @@ class Tables:
         read = partial(self._rows, lowered, options.memory_bytes_max or self._result_bytes_max, stop)
         rows = self._run(read, schema, lowered, stop, progress)
         summary = Summary(query, "r", Counters(), time_ns=self._clock.monotonic_ns() - began, compile_ns=compile_ns)
+        summary.notifications = lowered.notifications
         values = [[row[place] for row in rows] for place in range(len(lowered.columns))]
         return Result(StatementResult(tuple(lowered.columns), values, len(rows), summary))
 
@@ -139,6 +149,9 @@ class Tables:
         path = path if "://" in (path := os.fspath(path)) else os.path.abspath(path)
         if os.path.lexists(path):
             raise ArgumentError(f"{path} exists.", hint="Delete it, or choose a new name.")
+        for note in lowered.notifications:
+            if note.is_misspelling:  # a number of rows has no place for it
+                warnings.warn(printable(note.description), QueryWarning, stacklevel=2)
         return self._run(partial(self._engine.write, lowered.sql, path), schema, lowered, stop, progress)
 
     def sql(self, query: str, parameters: Mapping[str, Any] | None = None) -> str:

@@ -271,6 +271,12 @@ def write_many_types() -> None:
     write("lives/city=2/0.parquet", {"person_id": pa.array([1, 1, 3], pa.int8()), "id": [9, 9, 9]})
 
 
+def test_a_timestamp_as_spark_writes_it_gets_a_note():
+    write("people", {"id": [1], "seen": [datetime(2024, 1, 1, tzinfo=UTC)]}, use_deprecated_int96_timestamps=True)
+    (note,) = (n for n in describe_tables("graph", [("Person", ["people"])], [], Links()).notes if "INT96" in n)
+    assert "`seen`" in note and "localdatetime()" in note
+
+
 def write_annotated() -> None:
     write("people", {"number:ID(P)": [1, 2], "age:long": [30, 40], "x:IGNORE": [{"a": 1}, None]})
     write("cities[1]", {":ID(C)": ["1", "São"], "name": ["one", "two"]})

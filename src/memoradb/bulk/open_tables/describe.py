@@ -118,6 +118,11 @@ def _headers(
     first = files[0].where
     for file, partitioned in zip(files, with_partitions(files, lambda text: note(f"{first}: {text}")), strict=True):
         table = Derived(partitioned, kept)
+        for column in (column for column in file.int96 if column not in ignored):
+            note(
+                f"{first}: `{column}` is INT96, which has no zone. Compare it with localdatetime(), in UTC if Spark "
+                "wrote it. For datetimes, write it with spark.sql.parquet.outputTimestampType=TIMESTAMP_MICROS."
+            )
         yield from parse_headers(_Origin(file, table), first, table.names, names, relationships, note, file.where)
 
 

@@ -81,8 +81,9 @@ def read_manifest(directory: str | os.PathLike[str]) -> Schema:
             raise TablesChanged(
                 f"The tables in {place.location} have changed: {changed}.", hint=f"Run `memoradb {again}` again."
             )
+    is_missing = os.path.isabs(place.location) and not os.path.exists(place.location)
     raise ArgumentError(
-        f"{place.location} holds no complete tables.",
+        f"{place.location} {'does not exist, so it ' * is_missing}holds no complete tables.",
         hint="`memoradb export --tables` writes them, and `memoradb tables create` describes Parquet files.",
     )
 
