@@ -24,7 +24,7 @@ unexport PYTHONDONTWRITEBYTECODE
 
 PIP := $(BIN)/python -m pip install -q --disable-pip-version-check
 # tests/conftest.py orders the files. The workers use all processors, so more BLAS threads would only spin.
-PYTEST := OPENBLAS_NUM_THREADS=1 $(BIN)/python -m pytest -q -n $(WORKERS) --dist loadfile --no-loadscope-reorder
+PYTEST = OPENBLAS_NUM_THREADS=1 $(BIN)/python -m pytest -q -n $(WORKERS) --dist loadfile --no-loadscope-reorder
 
 .PHONY: test-embed run demo-memory test test-long soak lint types unit test-memory-kit sweep bench-social bench-engine bench-forms bench-point bench-storage bench-against bench-language bench-memory bench-assistants bench-public bench-retrieval bench-served bench-databases bench-fleet bench-tables bench-simulator sweep-storage sweep-sharing clean
 
@@ -67,6 +67,8 @@ types: $(VENV)/.test
 unit: $(VENV)/.test
 	$(PYTEST) -m 'walk or not slow' --quick --durations=25
 
+# Many of these wait for servers and browsers, so one more worker keeps the processors busy.
+test-long: WORKERS := 3
 test-long: $(VENV)/.test
 	$(PYTEST) -m 'slow and not walk' --durations=25
 
