@@ -37,7 +37,7 @@ class Store:
     """A WSGI application in front of moto. Its attributes may be changed at any time."""
 
     def __init__(self, seed: int) -> None:
-        from moto.server import create_backend_app
+        from moto.moto_server.werkzeug_app import create_backend_app
 
         self.port = 0
         self.requests = 0

@@ -43,13 +43,12 @@ class Spark:
 
     def prepare(self, reads_objects: bool, settings: Mapping[str, str]) -> None:
         self._share = 0.0
-        if self._session is None:
-            self._connect()
-        for name, value in (_SETTINGS | settings).items() - self._settings.items():
-            self._session.conf.set(name, value)
+        session = self._session or self._connect()
+        for name, value in {**_SETTINGS, **settings}.items() - self._settings.items():
+            session.conf.set(name, value)
             self._settings[name] = value
 
-    def _connect(self) -> None:
+    def _connect(self) -> Any:
         retries = import_extra("pyspark.sql.connect.client.retries", "spark", "A query on Spark")
         self._session = self._sessions.SparkSession(self._address)
         self._session.client.set_retry_policies([retries.DefaultPolicy(max_retries=RETRIES)])
@@ -57,6 +56,7 @@ class Spark:
         if int((version := self._session.version).partition(".")[0]) < VERSION_MIN:
             self.close()
             raise ConfigurationError(f"{self._shown} runs Spark {version}.", hint=f"Use {VERSION_MIN}.0 or later.")
+        return self._session
 
     def _note_progress(self, stages: Iterable[Any] | None, *_: object, **__: object) -> None:
         tasks = [(stage.num_completed_tasks, stage.num_tasks) for stage in stages or ()]
