@@ -1,7 +1,8 @@
-"""Statements on real Spark; run with ``make test-spark``."""
+"""Statements on real Spark; run with ``make test-spark``. A MEMORADB_CAMPAIGN_SCALE below 1 takes a sample."""
 
+import math
 import os
-from unittest.mock import PropertyMock, patch
+from unittest.mock import Mock, PropertyMock, patch
 
 import pytest
 
@@ -11,7 +12,7 @@ from memoradb.fuzz import campaign
 from memoradb.memql.lower.schema import Schema
 from memoradb.memql.lower.statement import lower
 from memoradb.remote.spark import Spark
-from tests.campaigns import SOAK_SEED
+from tests.campaigns import SOAK_SCALE, SOAK_SEED
 from tests.external import OPENCYPHER_KIT
 from tests.kit.kit_queries import kit_scenarios
 from tests.memql.lower import judge, traps
@@ -54,6 +55,12 @@ def trapped(tmp_path_factory):
 
 
 class TestSpark(Common):
+    def test_a_statement_that_does_not_stop_is_given_up(self, tables):  # noqa: F811
+        tables.execute("RETURN 1")
+        with patch("memoradb.remote.tables.INTERRUPTS_MAX", 0), pytest.raises(KeyboardInterrupt):
+            tables.execute("MATCH ()-[*1..8]->() RETURN count(*)", progress=Mock(side_effect=KeyboardInterrupt))
+        assert tables.execute("MATCH (p) RETURN count(p)").value() == 300
+
     @pytest.mark.filterwarnings("ignore:.RETRIES_EXCEEDED")
     def test_a_server_that_is_away_or_too_old_is_named(self, directory, engine):  # noqa: F811
         away = f"sc://127.0.0.1:{free_port()}"
@@ -81,8 +88,9 @@ def test_foreign_files_give_exact_patterns(judged, tmp_path, name):
     traps.check_foreign_files(tmp_path, name, judged)
 
 
-def test_no_generated_query_differs_or_is_rejected(engine):
-    report = campaign.tables(campaign.Settings(iterations=200, seed=SOAK_SEED, engine=engine))
+def test_no_generated_query_differs_or_is_rejected(engine, monkeypatch):
+    monkeypatch.setattr(campaign, "ATTEMPTS", 0)  # shrinking would take an hour
+    report = campaign.tables(campaign.Settings(iterations=round(200 * SOAK_SCALE), seed=SOAK_SEED, engine=engine))
     print(report.text(coverage=False))
     assert not report.findings
 
@@ -91,7 +99,7 @@ def test_no_generated_query_differs_or_is_rejected(engine):
 def test_the_kits_queries_give_the_expected_answers(judged, tmp_path):
     about_clauses = [one for one in kit_scenarios() if one.id.startswith("clauses/")]
     others = [one for one in kit_scenarios() if not one.id.startswith("clauses/")]
-    counts, failures = judge.run_kit([*about_clauses, *others[::10]], judged, tmp_path)
+    counts, failures = judge.run_kit([*about_clauses, *others[::10]][:: math.ceil(1 / SOAK_SCALE)], judged, tmp_path)
     print(counts)
     assert not failures, "\n".join(failures)
-    assert counts["equal"] >= 500, counts
+    assert counts["equal"] >= 500 // math.ceil(1 / SOAK_SCALE), counts

@@ -64,7 +64,7 @@ class DuckDB:
     def share(self) -> float:
         return max(0.0, self._connection.query_progress() / 100)
 
-    def interrupt(self) -> None:
+    def interrupt(self, insists: bool) -> None:
         self._connection.interrupt()
 
     def translated(self, error: Exception) -> MemoraDBError | None:

@@ -33,8 +33,8 @@ class Engine(Protocol):
         """Estimate how much of the statement is done, from 0 to 1."""
         ...
 
-    def interrupt(self) -> None:
-        """Ask the statement to stop."""
+    def interrupt(self, insists: bool) -> None:
+        """Ask the statement to stop. If the caller ``insists``, give it up without waiting for a server."""
         ...
 
     def translated(self, error: Exception) -> MemoraDBError | None:

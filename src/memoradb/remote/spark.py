@@ -21,7 +21,10 @@ RETRIES: Final = 4
 """Further attempts at a server that is away, which take about five seconds. The client's default is ten minutes."""
 
 _ADDRESS: Final = re.compile(r"(sc://[\w.\[\]:-]+)(/.*)?", re.ASCII)
-_SETTINGS: Final = {"spark.sql.parquet.outputTimestampType": "TIMESTAMP_MICROS"}
+_SETTINGS: Final = {
+    "spark.sql.parquet.outputTimestampType": "TIMESTAMP_MICROS",
+    "spark.sql.constraintPropagation.enabled": "false",  # its time is exponential in the aliases of a filtered column
+}
 
 
 class Spark:
@@ -75,9 +78,12 @@ class Spark:
     def share(self) -> float:
         return self._share
 
-    def interrupt(self) -> None:
+    def interrupt(self, insists: bool) -> None:
         with suppress(Exception):  # if the server is away, the statement fails too
-            self._session.interruptAll()
+            if insists:  # Spark does not stop while it plans
+                self._forget()
+            else:
+                self._session.interruptAll()
 
     def translated(self, error: Exception) -> MemoraDBError | None:
         if not type(error).__module__.startswith(("pyspark.", "grpc")):
@@ -89,9 +95,9 @@ class Spark:
         return failed("Spark", str(error))
 
     def _forget(self) -> None:
-        if self._session is not None:
-            self._session.client.close()
-        self._session, self._settings = None, {}
+        session, self._session, self._settings = self._session, None, {}
+        if session is not None:
+            session.client.close()
 
     def close(self) -> None:
         with suppress(Exception):  # the server ends an idle session by itself

@@ -8,6 +8,7 @@ import warnings
 from collections.abc import Callable, Mapping
 from concurrent.futures import ThreadPoolExecutor, wait
 from functools import partial
+from itertools import count
 from typing import TYPE_CHECKING, Any, Final, TypeAlias, TypeVar
 
 from memoradb.bulk.open_tables.manifest import read_manifest
@@ -47,6 +48,9 @@ Progress: TypeAlias = Callable[[str, float], None]
 
 CHECK_SECONDS: Final = 0.1
 """Interval at which a statement reports its progress and notices its cancellation."""
+
+INTERRUPTS_MAX: Final = 30
+"""How often an engine is asked to stop before its statement is given up."""
 
 VALUE_BYTES: Final = 64
 """About what a value takes in Python, beyond its size in Arrow."""
@@ -208,9 +212,10 @@ class Tables:
                         progress(engine.name, engine.share())
             except BaseException:
                 stop.cancel()
-                engine.interrupt()
-                while not wait([running], CHECK_SECONDS).done:  # it may not have reached the engine yet
-                    engine.interrupt()
+                for attempt in count():  # the statement may not have reached the engine yet
+                    engine.interrupt(insists=attempt >= INTERRUPTS_MAX)
+                    if wait([running], CHECK_SECONDS).done:
+                        break
                 raise
             if read_manifest(self._location) != schema:  # the cause of a failure, or of wrong rows
                 raise TablesChanged(f"The tables in {schema.location} were replaced meanwhile.", hint="Run it again.")
