@@ -6,6 +6,8 @@ from collections.abc import Mapping
 
 from msgspec import Struct, field
 
+from ..families import family_of
+from ..functions.registry import lookup
 from ..plan.nodes import Aggregate
 from ..syntax import ast_expr as e
 from ..syntax.walk import walk
@@ -24,9 +26,16 @@ class Aggregation(Struct):
     """Keyed by the ``repr`` of the call, which distinguishes 1, 1.0 and true."""
 
 
+def is_aggregate(name: str) -> bool:
+    """Return whether a function aggregates."""
+    if "." in name and family_of(name):
+        return (found := lookup(name)) is not None and found.aggregate
+    return name.lower() in AGGREGATES
+
+
 def contains_aggregate(expr: e.Expression) -> bool:
     """Return whether ``expr`` calls an aggregate function outside of subqueries."""
-    return any(type(x) is e.FunctionCall and x.name.lower() in AGGREGATES for x in walk(expr, _OF_THEIR_OWN))
+    return any(type(x) is e.FunctionCall and is_aggregate(x.name) for x in walk(expr, _OF_THEIR_OWN))
 
 
 _OF_THEIR_OWN = (e.SubqueryExpression, e.PatternComprehension, e.PatternExpression)

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 from memoradb.core.caller import Action
 from memoradb.core.errors import ProcedureError, SemanticError
 
+from ..families import instead
 from ..plan import expr as b
 from ..plan import nodes
 from ..plan.nodes import ApplyKind, LogicalNode
@@ -37,7 +38,7 @@ class CallBuilder:
     def _procedure(self, clause: a.Call) -> Procedure:
         found = self._builder.catalog.procedure(clause.procedure)
         if found is None:
-            hint = did_you_mean(clause.procedure, self._builder.catalog.procedure_names())
+            hint = instead(clause.procedure) or did_you_mean(clause.procedure, self._builder.catalog.procedure_names())
             hint = hint or "SHOW PROCEDURES lists what there is."
             raise ProcedureError(f"There is no procedure `{clause.procedure}`.", span=clause.span, hint=hint)
         self.calls_undeclared |= found.mode == UNDECLARED

@@ -8,13 +8,14 @@ from msgspec.structs import replace
 
 from memoradb.core.errors import SemanticError
 
+from ..families import instead
 from ..plan import expr as b
 from ..plan.nodes import Aggregate
 from ..syntax import ast_expr as e
 from ..syntax.ast_pattern import PathPattern
 from ..syntax.suggest import did_you_mean_function
 from ..types import Type, require
-from .aggregation import AGGREGATES, Aggregation, contains_aggregate
+from .aggregation import AGGREGATES, Aggregation, contains_aggregate, is_aggregate
 from .scope import Scope
 
 if TYPE_CHECKING:
@@ -32,7 +33,7 @@ class FunctionBinder:
 
     def call(self, expr: e.FunctionCall, scope: Scope, aggregation: Aggregation | None, predicate: bool) -> Bound:
         name = expr.name.lower()
-        if name in AGGREGATES:
+        if is_aggregate(name):
             return self.aggregate(expr, name, scope, aggregation)
         if name == "coalesce" and expr.arguments:
             bound = [self._expressions.bind(a, scope, aggregation) for a in expr.arguments]
@@ -42,7 +43,7 @@ class FunctionBinder:
             return b.Coalesce(tuple(x for x, _ in bound)), kind
         definition = self._expressions.catalog.function(name)
         if definition is None or " " in name or not name[0].isalpha():
-            hint = did_you_mean_function(expr.name, self._expressions.catalog.function_names())
+            hint = instead(name) or did_you_mean_function(expr.name, self._expressions.catalog.function_names())
             hint = hint or "SHOW FUNCTIONS lists what there is."
             raise SemanticError(
                 f"Unknown function `{expr.name}`.",
@@ -95,9 +96,9 @@ class FunctionBinder:
         assert definition is not None
         if expr.star and name != "count":
             raise SemanticError(f"Only count takes *, not {expr.name}.", span=expr.span)
-        if not expr.star and len(expr.arguments) != definition.required:
+        if not expr.star and not definition.required <= len(expr.arguments) <= len(definition.parameters):
             raise SemanticError(
-                f"{definition.name}() takes {arity(definition.required, definition.required)}.",
+                f"{definition.name}() takes {arity(definition.required, len(definition.parameters))}.",
                 span=expr.span,
                 detail="InvalidNumberOfArguments",
             )
@@ -110,13 +111,20 @@ class FunctionBinder:
                     "An aggregate of random values has no meaning.", span=expr.span, detail="NonConstantExpression"
                 )
             arguments.append(bound)
-        call = repr((name, arguments, expr.distinct))
-        if (known := aggregation.found.get(call)) is not None:
-            return b.Variable(known.variable), definition.result
-        column = self._expressions.names.fresh(name)
-        aggregation.found[call] = Aggregate(column, name, tuple(arguments), expr.distinct, expr.span)
+        if name not in AGGREGATES:  # a family's aggregate is a function of its collected arguments
+            rows = self._aggregated("collect", (b.ListOf(tuple(arguments)),), expr, aggregation)
+            return b.Call(name, (rows,), expr.span), definition.result
         result = Type.INTEGER if name == "count" else Type.LIST if name == "collect" else definition.result
-        return b.Variable(column), result
+        return self._aggregated(name, tuple(arguments), expr, aggregation), result
+
+    def _aggregated(
+        self, name: str, arguments: tuple[b.Expr, ...], expr: e.FunctionCall, aggregation: Aggregation
+    ) -> b.Variable:
+        call = repr((name, arguments, expr.distinct))
+        if call not in aggregation.found:
+            column = self._expressions.names.fresh(name)
+            aggregation.found[call] = Aggregate(column, name, arguments, expr.distinct, expr.span)
+        return b.Variable(aggregation.found[call].variable)
 
 
 def counted_pattern(expr: e.Expression) -> PathPattern | None:

@@ -15,6 +15,7 @@ from msgspec import Struct
 
 from memoradb.core.values import Value
 
+from .. import families
 from ..types import Type
 
 
@@ -27,6 +28,7 @@ class FunctionDefinition(Struct, frozen=True):
         null_propagates: a null argument yields null without calling ``evaluate``.
         needs_context: ``evaluate`` takes the statement's context as its first argument.
         volatile: the same arguments may give different results.
+        aggregate: if it belongs to a family, ``evaluate`` takes the list of a group's argument lists.
     """
 
     name: str
@@ -74,6 +76,7 @@ def function(
     needs_context: bool = False,
     volatile: bool = False,
     aliases: tuple[str, ...] = (),
+    aggregate: bool = False,
 ) -> Callable[[Callable[..., Value]], Callable[..., Value]]:
     """Register the decorated function under ``name`` and ``aliases``, which are case-insensitive."""
 
@@ -90,7 +93,8 @@ def function(
                 evaluate,
                 needs_context,
                 volatile,
-                description=description,
+                aggregate,
+                description,
             )
             _FUNCTIONS[shown.lower()] = definition
         return evaluate
@@ -135,15 +139,18 @@ def _load(name: str | None = None) -> None:
 def lookup(name: str) -> FunctionDefinition | None:
     """Look up a built-in function or operator by case-insensitive name."""
     name = name.lower()
-    if _unloaded and name not in _FUNCTIONS:
-        _load(name)
+    if name not in _FUNCTIONS:
+        if family := families.family_of(name):
+            families.load(family)
+        elif _unloaded:
+            _load(name)
     return _FUNCTIONS.get(name)
 
 
 def all_functions() -> Iterator[FunctionDefinition]:
-    """Iterate over all built-in functions and operators, sorted by name."""
+    """Iterate over all built-in functions and operators outside the families, sorted by name."""
     _load()
-    return iter(sorted(_FUNCTIONS.values(), key=lambda f: f.name.lower()))
+    return (f for name, f in sorted(_FUNCTIONS.copy().items()) if not families.family_of(name))
 
 
 class FunctionRegistry:
@@ -161,4 +168,7 @@ class FunctionRegistry:
         return self._added.get(name.lower()) or lookup(name)
 
     def __iter__(self) -> Iterator[FunctionDefinition]:
-        return iter(sorted([*all_functions(), *self._added.values()], key=lambda f: f.name.lower()))
+        _load()
+        for family in families.FAMILIES:
+            families.load(family)
+        return iter(sorted([*_FUNCTIONS.values(), *self._added.values()], key=lambda f: f.name.lower()))

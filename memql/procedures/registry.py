@@ -19,6 +19,7 @@ from memoradb.core.semantics import type_name
 from memoradb.core.values import INTEGER_MAX, Node, NodeRef, Relationship, RelationshipRef, Value
 from memoradb.storage.view import Element, GraphView
 
+from .. import families
 from ..types import Type
 
 if TYPE_CHECKING:
@@ -305,7 +306,11 @@ class ProcedureRegistry:
         name = name.lower()
         if self.further:
             self._make_further(name.partition(".")[0])
-        return self._procedures.get(name)
+        found = self._procedures.get(name)
+        if found is None and (family := families.family_of(name)):
+            families.load(family)
+            return _OF_FAMILIES.get(name)
+        return found
 
     def stages(self, name: str, view: GraphView) -> Iterable[tuple[str, str]]:
         """Return the stages that a procedure would run on a view, if it declares any."""
@@ -315,7 +320,10 @@ class ProcedureRegistry:
     def __iter__(self) -> Iterator[Procedure]:
         for prefix in tuple(self.further):
             self._make_further(prefix)
-        listed = (p for p in self._procedures.values() if p.action is not Action.ADMINISTER)  # statements call those
+        for family in families.FAMILIES:
+            families.load(family)
+        known = _OF_FAMILIES | self._procedures
+        listed = (p for p in known.values() if p.action is not Action.ADMINISTER)  # statements call those
         return iter(sorted(listed, key=lambda p: p.name))
 
 
@@ -352,6 +360,9 @@ Rows: TypeAlias = Iterator[dict[str, Value]]
 BUILTINS: Final[list[Procedure]] = []
 """The procedures declared with ``@procedure``. The list is complete once ``builtin`` has been imported."""
 
+_OF_FAMILIES: Final[dict[str, Procedure]] = {}
+"""Those that belong to one of the ``families`` instead, by lower-case name."""
+
 _Function = TypeVar("_Function", bound=Callable[..., Rows])
 
 
@@ -373,9 +384,11 @@ def procedure(
 
     def declare(function: _Function) -> _Function:
         description = " ".join(f"{function.__doc__ or ''} {notes}".split())
-        BUILTINS.append(
-            make_procedure(name, inputs, outputs, function, mode, description, True, optional, action=action)
-        )
+        made = make_procedure(name, inputs, outputs, function, mode, description, True, optional, action=action)
+        if families.family_of(name):
+            _OF_FAMILIES[name.lower()] = made
+        else:
+            BUILTINS.append(made)
         return function
 
     return declare
