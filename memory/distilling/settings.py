@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Final
 import msgspec
 
 from memoradb.core.temporal import Date
+from memoradb.storage.store.snapshot import Snapshot
 
 from ..fields import Choice
 from ..local_time import local
@@ -78,8 +79,10 @@ class Usage(msgspec.Struct):
 
 
 def note(call: Call, name: str) -> str | None:
-    """Return the text of a committed note."""
-    return text if isinstance(text := call.layer.engine.storage.store.notes.get(name), str) else None
+    """Return the text of a committed note. A reader gets it from its snapshot, so that it agrees with the runs."""
+    view = call.context.view
+    notes = (view if isinstance(view, Snapshot) else call.layer.engine.storage.store).notes
+    return text if isinstance(text := notes.get(name), str) else None
 
 
 def settings_of(call: Call) -> Settings | None:

@@ -93,7 +93,7 @@ class Distiller:
                     pause = self._outage(error)
 
     def _orders(self) -> tuple[object, object]:
-        notes = self._engine.storage.store.notes
+        notes = self._engine.storage.store.snapshot().notes
         return notes.get(MODEL), notes.get(ASKED)
 
     def step(self) -> float:
