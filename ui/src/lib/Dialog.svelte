@@ -12,9 +12,14 @@
     dialog.querySelector<HTMLElement>('input, textarea')?.focus();
     return () => setTimeout(() => document.activeElement === document.body && before?.focus());
   }
+
+  /** `close` is fired later than `cancel`, when a quick key may have opened the next dialog. */
+  function close(event: Event & { currentTarget: HTMLDialogElement }) {
+    if (event.target === event.currentTarget && event.currentTarget.isConnected) store.dialog = '';
+  }
 </script>
 
-<dialog {@attach show} aria-label={title} onclose={() => (store.dialog = '')}>
+<dialog {@attach show} aria-label={title} oncancel={close} onclose={close}>
   <div>
     <h2>{title}</h2>
     <button class="quiet only" aria-label="Close" onclick={() => (store.dialog = '')}><Icon name="close" /></button>
