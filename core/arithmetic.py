@@ -44,9 +44,9 @@ def add(a: Value, b: Value) -> Value:
         return a + b if len(a) + len(b) <= SHORT_LIST else joined_list((a, b), "Concatenation")
     if (ta is int or ta is float) and (tb is int or tb is float):
         return a + b
-    if ta is str and (tb is int or tb is float or tb is bool):
+    if ta is str and (tb is int or tb is float or tb is bool or tb is Duration or isinstance(b, _TEMPORALS)):
         return concatenated(a, to_string(b))
-    if tb is str and (ta is int or ta is float or ta is bool):
+    if tb is str and (ta is int or ta is float or ta is bool or ta is Duration or isinstance(a, _TEMPORALS)):
         return concatenated(to_string(a), b)
     if ta is Duration:
         if tb is Duration:

@@ -118,7 +118,7 @@ def zone(name: str) -> ZoneInfo:
 
     # Use the tzdata package rather than the system's files, so that every machine has the same zone rules.
     by_folded = _zone_names()
-    known = by_folded.get(name[:200].lower())
+    known = by_folded.get(name[:200].lower().replace(" ", "_"))
     if known is None:
         raise ArgumentError(f"Unknown time zone `{name[:200]}`.")
     with files("tzdata").joinpath("zoneinfo", *known.split("/")).open("rb") as file:

@@ -53,6 +53,8 @@ class Caller(Struct, frozen=True):
     """The user that it has signed in as."""
     lacks: Need = Need.NOTHING
     """The roles that its user or token does not have."""
+    import_hosts: str = ""
+    """The hosts that its LOAD CSV may read from, separated by commas."""
 
     @property
     def name(self) -> str:
@@ -79,6 +81,7 @@ class Action(Enum):
     WATCH_SERVER = "see the server's metrics", Need.ALL_SPACES
     CHECKPOINT = "write a checkpoint", Need.WRITER | Need.ALL_SPACES | Need.ADMIN
     SEE_OTHERS = "see the transactions of others", Need.WRITER | Need.ALL_SPACES | Need.ADMIN
+    SEE_SETTINGS = "see the settings", Need.NO_MODEL | Need.ALL_SPACES | Need.ADMIN
     WATCH_CLUSTER = "look at the cluster", Need.NO_MODEL | Need.ALL_SPACES | Need.ADMIN
     OPERATE_CLUSTER = "operate the cluster", Need.WRITER | Need.NO_MODEL | Need.ALL_SPACES | Need.ADMIN
     BACK_UP = "work with backups", Need.WRITER | Need.NO_MODEL | Need.ALL_SPACES | Need.ADMIN

@@ -49,6 +49,9 @@ class ServerConfig:
     restore_directory: str | None = None
     sync_directory: str | None = None
     sync_bytes_max: int = 4 << 30
+    import_hosts: str | None = None
+    shown: dict[str, tuple[object, str]] = field(default_factory=dict, repr=False, compare=False)
+    """The values and descriptions of all settings but secrets, for SHOW SETTINGS."""
 
     def check(self, has_named_tokens: bool = False) -> None:
         """Raise ``ConfigurationError`` if a port is invalid or a non-loopback host has no token."""

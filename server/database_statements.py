@@ -8,12 +8,12 @@ from typing import cast
 
 from memoradb.core.caller import Action
 from memoradb.core.errors import ConfigurationError, OutcomeUnknown
-from memoradb.memql.administration.statements import table
+from memoradb.memql.administration.statements import ALIAS, databases_table, table
 from memoradb.memql.result import StatementResult
 from memoradb.memql.syntax.administration import Command
 
 from .attempts import COMMITTED
-from .databases import SYSTEM, Databases, not_found
+from .databases import Databases, not_found
 from .endpoint import Endpoint
 from .options import DEFAULT_OPTIONS
 from .request import Request
@@ -31,8 +31,12 @@ async def _change(session: Session, command: Command, request: Request) -> State
     session.authorize(Action.ADMINISTER, request)
     if request.transaction is not None or request.as_of is not None:
         raise ConfigurationError("A database is created or dropped outside transactions, and without AS OF.")
+    if command.fields.keys() >= {"replaces", "if_not_exists"}:
+        raise ConfigurationError("OR REPLACE and IF NOT EXISTS contradict each other.")
     name = command.fields["name"]
     options = session.options if request.options is DEFAULT_OPTIONS else request.options
+    if "replaces" in command.fields:
+        await session.ask_owner(_apply, "drop_database", name, options=options, writes=True, about=name)
     (has_changed,) = await session.ask_owner(_apply, command.kind, name, options=options, writes=True, about=name)
     if command.kind == "drop_database":
         if not has_changed and "if_exists" not in command.fields:
@@ -63,10 +67,5 @@ async def _show(
     if session.caller.is_model:  # its token may be that of a service with many customers
         wanted = session.database_name
     names = await session.call(partial(databases.names, wanted))
-    home = identity and identity.home
-    rows = [
-        (name, "system" if name == SYSTEM else "standard", databases.is_open(name), name == home)
-        for name in names
-        if system.authority.may_access(identity, name)
-    ]
-    return table(command, ("name", "type", "open", "home"), rows)
+    found = [(name, databases.is_open(name)) for name in names if system.authority.may_access(identity, name)]
+    return databases_table(command, found, (identity and identity.home) or "", ALIAS)

@@ -41,6 +41,7 @@ class Endpoint:
         self._system = system
         self.authority: Authority = system.authority if system else Authority(database, config)
         self.config.check(self.authority.required)
+        database.query_engine.settings |= self.config.shown
         self.name = ONLY_DATABASE
         """The database's name in grants and tokens."""
         self.statements: dict[str, Callable[[Any, Command, Request], Awaitable[StatementResult]]] = (

@@ -14,7 +14,6 @@ from __future__ import annotations
 
 import asyncio
 import copy
-import re
 from collections.abc import Awaitable, Callable, Hashable, Mapping
 from contextlib import suppress
 from functools import partial
@@ -37,7 +36,8 @@ from memoradb.database import Database
 from memoradb.memory.activity.question_log import Asked
 from memoradb.memory.attribute import HasMemory
 from memoradb.memql.administration.catalogue import ALL_RIGHTS, Rights
-from memoradb.memql.administration.statements import on_one_database
+from memoradb.memql.administration.statements import blanked, inside_use, on_one_database, table, with_tail
+from memoradb.memql.options import Options
 from memoradb.memql.result import StatementResult
 from memoradb.memql.syntax.administration import Command, parse_administration
 from memoradb.result import Result
@@ -99,6 +99,7 @@ class Session:
         forwarded: Caller | None = None,
         needs_access: bool = True,
         database: str = "",
+        import_hosts: str = "",
     ) -> None:
         """Authenticate a client.
 
@@ -115,6 +116,7 @@ class Session:
             forwarded: a caller that another server has authenticated. For a connection, that sets the time limits.
             needs_access: whether to refuse at once a client that may not use the database. If not, each request does.
             database: the database that the client names. The default is its home, if it has one.
+            import_hosts: the hosts that go with ``import_directory``.
 
         Raises:
             AuthenticationError: a credential is required, and this one is not valid or has no access.
@@ -137,6 +139,7 @@ class Session:
             is_model=is_model,
             import_directory=import_directory if endpoint.is_local else endpoint.config.import_directory or "",
             user=name if identity and identity.user else None,
+            import_hosts=import_hosts if endpoint.is_local else endpoint.config.import_hosts or "",
         )
         if database and endpoint.databases is None:
             hint = "Name none, or start the server with --databases."
@@ -254,8 +257,7 @@ class Session:
     async def _use(self, command: Command, request: Request, present: Callable[[StatementResult], T], task: Task) -> T:
         """Run the rest of a ``USE`` statement, with the rights that the caller has in that database."""
         name, rest = command.fields["name"], command.fields["rest"]
-        # Blanks keep the positions in errors right.
-        request = structs.replace(request, text=re.sub(".", " ", request.text.rstrip().removesuffix(rest)) + rest)
+        request = structs.replace(request, text=blanked(request.text, rest))
         if name == self.database_name:
             return await self._dispatch(request, present, task, may_use=False)
         if self.caller.is_model or request.transaction is not None:
@@ -404,6 +406,9 @@ class Session:
                 if not (may_use and command.fields["rest"]):
                     raise ConfigurationError("USE needs one statement after it.", hint="USE ada MATCH (n) RETURN n")
                 return await self._use(command, request, present, task)
+            if command.kind == "use":
+                if isinstance(command := inside_use(command, request.text, request.parameters), str):
+                    return await self._dispatch(structs.replace(request, text=command), present, task, may_use=False)
             return present(await self._administer(command, request, task))
         if self._endpoint.databases is not None and names_databases(request):
             return present(await recall_in_each(request, task, partial(self.run, present=lambda result: result)))
@@ -413,13 +418,18 @@ class Session:
         started, endpoint = self._engine.clock.monotonic_ns(), self._endpoint
         options = self.options if request.options is DEFAULT_OPTIONS else check_options(request.options)
         try:
-            if (handler := endpoint.statements.get(command.kind)) is not None:
-                work = handler(self, command, request)
-            else:
-                command = on_one_database(command, request.parameters)
+            if command.is_explained:
+                result = table(command)
+            elif (handler := endpoint.statements.get(command.kind)) is not None:
+                # Dropping its own database must not wait for it.
+                result = await self._awaited(task, handler(self, command, request), endpoint.system)
+            elif (result := on_one_database(command)) is None:
                 request = structs.replace(request, options=options)
                 work = administer(endpoint, self._within(options), self.identity, command, request, task)
-            result = await self._awaited(task, work, endpoint.system)  # dropping its own database must not wait for it
+                result = await self._awaited(task, work, endpoint.system)
+            if command.tail and not command.is_explained:
+                tailed = partial(with_tail, command, result, request.parameters, Options(cancellation=task))
+                result = await self._in_worker(task, tailed)
         except BaseException as error:
             self._record(command.text, started, error=error)
             raise

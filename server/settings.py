@@ -153,6 +153,7 @@ _DECLARED: Final = (
     ),
     Setting("log_file", None, "Append the statement log to this file instead of standard error.", "FILE"),
     Setting("import_directory", None, "Let all clients read the files in this directory with LOAD CSV.", "DIRECTORY"),
+    Setting("import_hosts", None, "Let all clients LOAD CSV from these https hosts, separated by commas.", "HOSTS"),
     Setting("backup", None, "Back up continuously to this folder or object store.", "TARGET"),
     Setting("backup_keep", None, "Drop from the backup what is older than a duration (36h, 7d)."),
     Setting("backup_key", None, "The key that encrypts the backup or the store. It has no flag.", is_secret=True),
@@ -241,6 +242,8 @@ class Settings:
             "tls_key",
         ):
             values[name] = os.path.abspath(values[name]) if values[name] else None
+        public = (one for one in SETTINGS.values() if not one.is_secret and one.metavar != "COMMAND")
+        values["shown"] = {one.name: (values[one.name], one.help) for one in public}
         values["mcp_memory_file"] = os.environ.get("MEMORY_FILE_PATH", "")
         return ServerConfig(**{field.name: values[field.name] for field in fields(ServerConfig)})
 

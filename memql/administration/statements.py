@@ -5,28 +5,38 @@ A SHOW is answered from the catalogue. Any other is ``lowered`` to a call of ``c
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable, Iterable, Sequence
+from contextlib import closing
 from datetime import UTC, datetime
 from typing import Any, Final
 
 import msgspec
 
 from memoradb.core.caller import Action, Caller, refusal
-from memoradb.core.errors import ArgumentError, ConfigurationError, OutcomeUnknown
+from memoradb.core.errors import ArgumentError, ConfigurationError, DatabaseNotFound, OutcomeUnknown
 from memoradb.core.temporal import from_python
 from memoradb.core.values import Value
+from memoradb.storage.engine import Engine
 from memoradb.storage.view import Counters
 
 from ..options import Options
 from ..result import StatementResult, Summary
 from ..session import QueryEngine
 from ..syntax.administration import Command, parse_administration
+from ..syntax.ast import Show
 from .catalogue import BUILT_IN, PUBLIC, Catalogue, Token, User
 from .changes import CALL, exists
 from .secrets import expiry, new_token, password_hash, token_hash
 
+ONLY_NAME: Final = "memoradb"
+"""What statements call the database of a process that has only one."""
+ALIAS: Final = "neo4j"
+"""Another name of the default database. Programs that were written for Neo4j ask for it."""
+
 ON_DATABASES: Final = frozenset(("use", "create_database", "drop_database", "show_databases"))
 
+_SEVERAL: Final = "`memoradb serve --databases` serves several. A cluster has only one."
 _OF_TOKENS: Final = ("create_token", "drop_token", "show_tokens")
 
 
@@ -37,33 +47,92 @@ def table(command: Command, columns: Sequence[str] = (), rows: Iterable[Sequence
     return StatementResult(tuple(columns), values, len(listed), Summary(command.text, kind, Counters()))
 
 
-def on_one_database(command: Command, parameters: Any) -> Command:
-    """Return the command for a process with one database, where ``USE system`` leads to that database's catalogue."""
-    if command.kind == "use" and command.fields["name"].lower() == "system":
-        command = parse_administration(command.fields["rest"], parameters) or command
+def databases_table(command: Command, found: Iterable[tuple[str, bool]], home: str, default: str) -> StatementResult:
+    """Answer SHOW DATABASES. ``found`` has the names, each with whether it is open."""
+    only = {"HOME": home or default, "DEFAULT": default}.get(command.fields.get("only", ""))
+    rows: list[list[Value]] = []
+    for name, is_open in found:
+        kind, aliases = "system" if name == "system" else "standard", [ALIAS] * (name == default != ALIAS)
+        if only in (None, name):
+            rows.append(
+                [name, kind, is_open, name == (home or default), name == default, [*aliases], "primary", "online"]
+            )
+    return table(command, ("name", "type", "open", "home", "default", "aliases", "role", "currentStatus"), rows)
+
+
+def inside_use(command: Command, text: str, parameters: Any) -> Command | str:
+    """Return what a USE runs in a process with one database, where ``system`` leads to that database's catalogue."""
+    name, rest = command.fields["name"].lower(), command.fields["rest"]
+    inner = parse_administration(rest, parameters)
+    if name not in (ONLY_NAME, ALIAS, "system"):
+        raise DatabaseNotFound(f"There is one database here, `{ONLY_NAME}`.", hint=_SEVERAL)
+    if not rest or (inner.kind == "use" if inner else name == "system"):
+        raise ConfigurationError("USE needs one statement after it; for `system`, one about users or databases.")
+    return inner or blanked(text, rest)
+
+
+def blanked(text: str, rest: str) -> str:
+    """Return the ``rest`` of a statement, after blanks that keep the positions in errors right."""
+    return re.sub(".", " ", text.rstrip()[: -len(rest)]) + rest
+
+
+def on_one_database(command: Command) -> StatementResult | None:
+    """Answer a command about databases or servers in a process with one database. Return None for other commands."""
     if command.kind in ("show_servers", "alter_server"):
         hint = "Servers share databases with `memoradb serve --store --listen`. For a cluster, see `memoradb cluster`."
         raise ConfigurationError("This is not one of several servers that share a store.", hint=hint)
+    names = {ONLY_NAME: ONLY_NAME, ALIAS: ONLY_NAME, "system": "system"}
+    name = command.fields.get("name")
+    if command.kind == "show_databases":
+        found = [(one, True) for one in (ONLY_NAME, "system") if name is None or names.get(name) == one]
+        return databases_table(command, found, "", ONLY_NAME)
+    if command.fields.keys() == {"name", "if_not_exists"} and command.kind == "create_database" and name in names:
+        return table(command)
     if command.kind in ON_DATABASES:
-        raise ConfigurationError(
-            "There is one database here.", hint="`memoradb serve --databases` serves several. A cluster has only one."
-        )
-    return command
+        raise ConfigurationError("There is one database here.", hint=_SEVERAL)
+    return None
+
+
+def with_tail(command: Command, shown: StatementResult, parameters: Any, options: Options) -> StatementResult:
+    """Apply the YIELD, WHERE and RETURN of a SHOW. They run on an empty graph, so they need no right to any."""
+    if not command.tail:
+        return shown
+    from ..syntax.parser import parse
+    from ..syntax.print_expressions import print_name
+
+    returns = parse(f"SHOW INDEXES {command.tail}").body
+    assert isinstance(returns, Show)
+    names = [print_name(item.alias.name if item.alias else item.field) for item in returns.yields or ()]
+    columns = [print_name(column) for column in shown.columns]
+    text = "UNWIND $` rows` AS row WITH " + ", ".join(f"row[{i}] AS {name}" for i, name in enumerate(columns))
+    text += " WITH" + (command.tail[len("YIELD") :] if returns.yields is not None else f" * {command.tail}")
+    text += "" if returns.returns else f"\nRETURN {', '.join(names or columns)}"
+    given = {**(parameters or {}), " rows": [list(row) for row in zip(*shown.values, strict=True)]}
+    with closing(Engine.open(None, background=False)) as empty:
+        limits = Options(options.timeout_ms, cancellation=options.cancellation, read_only=True)
+        result = QueryEngine(empty).execute(text, given, options=limits)
+    result.summary = shown.summary
+    return result
 
 
 def run_embedded(
-    engine: QueryEngine, text: str, parameters: Any, options: Options, is_in_transaction: bool
+    engine: QueryEngine, text: str, parameters: Any, options: Options, transaction: Any
 ) -> StatementResult:
     """Run a statement that ``is_administration`` for the program that has the database open."""
     command = parse_administration(text, parameters)
     assert command is not None
-    command = on_one_database(command, parameters)
-    is_plain = not is_in_transaction and options.as_of is None and engine.running.context is None
-    admit(command, options.caller, options.read_only, is_plain)
-    if command.kind.startswith("show"):
-        return show(command, Catalogue(engine.storage.snapshot().notes), options.caller)
-    given, answer = lowered(command, options.caller, engine.clock.now_ns())
-    return answer(engine.execute(CALL, given, options=options))
+    if command.kind == "use" and isinstance(command := inside_use(command, text, parameters), str):
+        return engine.execute(command, parameters, transaction=transaction, options=options)
+    if command.is_explained:
+        return table(command)
+    if (result := on_one_database(command)) is None:
+        is_plain = transaction is None and options.as_of is None and engine.running.context is None
+        admit(command, options.caller, options.read_only, is_plain)
+        if not command.kind.startswith("show"):
+            given, answer = lowered(command, options.caller, engine.clock.now_ns())
+            return answer(engine.execute(CALL, given, options=options))
+        result = show(command, Catalogue(engine.storage.snapshot().notes), options.caller)
+    return with_tail(command, result, parameters, options)
 
 
 def admit(command: Command, caller: Caller, is_read_only: bool, is_plain: bool, has_password: bool = False) -> None:
@@ -81,7 +150,7 @@ def admit(command: Command, caller: Caller, is_read_only: bool, is_plain: bool, 
             raise error
     if kind == "change_password" and not has_password:
         raise ArgumentError("Sign in with your password to change it.", hint="An administrator uses ALTER USER.")
-    if not is_plain:
+    if not is_plain and kind != "show_current_user":
         raise ArgumentError("A statement about users, roles or tokens cannot be part of a transaction or have AS OF.")
 
 

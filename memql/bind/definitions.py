@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from memoradb.core.errors import SemanticError, UnsupportedFeature
+from memoradb.core.errors import SemanticError
 from memoradb.core.property_type import PropertyType
 from memoradb.storage.view import Element, IndexDefinition, IndexKind, grouping_keys
 
@@ -29,10 +29,9 @@ _CONSTRAINT_KINDS: Final = {
 _SEVERAL_KEYS: Final = (IndexKind.RANGE, IndexKind.UNIQUE, IndexKind.KEY, IndexKind.FULLTEXT)
 
 
-def schema_name(name: str | e.Parameter | None, command: e.Syntax) -> str:
+def schema_name(name: str | e.Parameter | None) -> str:
     """Return the name of an index or constraint, or "" if none was given."""
-    if isinstance(name, e.Parameter):
-        raise UnsupportedFeature("The name of an index cannot be a parameter yet.", span=command.span)
+    assert not isinstance(name, e.Parameter), "its value takes its place first"
     return name or ""
 
 
@@ -40,7 +39,7 @@ def index_definition(command: a.CreateIndex) -> IndexDefinition:
     """Validate a CREATE INDEX command and return its definition."""
     kind = _INDEX_KINDS[command.kind]
     element = Element.RELATIONSHIP if command.on_relationships else Element.NODE
-    name = schema_name(command.name, command)
+    name = schema_name(command.name)
     if kind is IndexKind.LOOKUP:
         return _lookup(command, name, element)
     keys = _keys(command.properties, command.variable)
@@ -79,7 +78,7 @@ def constraint_definition(command: a.CreateConstraint) -> IndexDefinition:
     kind = _CONSTRAINT_KINDS[command.kind]
     element = Element.RELATIONSHIP if command.on_relationship else Element.NODE
     keys = _keys(command.properties, command.variable)
-    name = schema_name(command.name, command)
+    name = schema_name(command.name)
     if len(keys) > 1 and kind not in _SEVERAL_KEYS:
         raise SemanticError(
             f"{command.kind.value} is required of one property.",

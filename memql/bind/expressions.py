@@ -8,10 +8,10 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping
 from functools import partial
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
 from memoradb.core.cancellation import check_cancelled
-from memoradb.core.errors import AmbiguousAggregation, SemanticError, UnsupportedFeature
+from memoradb.core.errors import AmbiguousAggregation, SemanticError
 from memoradb.core.values import INTEGER_MAX, INTEGER_MIN
 
 from ..plan import expr as b
@@ -22,14 +22,16 @@ from ..types import Type, literal_type, require
 from .aggregation import Aggregation, contains_aggregate
 from .catalog import Catalog
 from .functions import FunctionBinder
-from .iteration import IterationBinder, is_local
+from .iteration import IterationBinder, is_local, let
 from .labels import label_condition
-from .scope import Names, Scope
+from .scope import CSV_PLACE, Names, Scope
 
 if TYPE_CHECKING:
     from .patterns import PatternBinder
 
 Bound = tuple[b.Expr, Type]
+
+_OF_PLACE: Final = ("file", "linenumber")
 
 
 class ExpressionBinder:
@@ -50,6 +52,7 @@ class ExpressionBinder:
         self._iteration = IterationBinder(self)
         self._parameter_types = parameter_types
         self._subquery = subquery
+        self._case_subject: b.Expr = b.NULL
 
     # --- entry points
 
@@ -93,15 +96,24 @@ class ExpressionBinder:
             case e.MapProjection():
                 return self._map_projection(expr, scope, aggregation)
             case e.Unary(operator, operand):
-                return self._unary(expr, operator, operand, scope, aggregation, predicate)
+                return self._unary(expr, operator, operand, scope, aggregation)
             case e.Binary(operator, left, right):
-                return self._binary(expr, operator, left, right, scope, aggregation, predicate)
+                return self._binary(expr, operator, left, right, scope, aggregation)
             case e.Comparison(operands, operators):
                 return self._comparison(expr, operands, operators, scope, aggregation)
             case e.IsNull(operand, negated):
                 return b.IsNull(self.bind(operand, scope, aggregation)[0], negated), Type.BOOLEAN
-            case e.IsTyped():
-                raise UnsupportedFeature("Type predicates (IS ::) are not supported yet.", span=expr.span)
+            case e.IsTyped(operand) | e.IsNormalized(operand):
+                return _tested(expr, self.bind(operand, scope, aggregation)[0])
+            case e.CaseSubject():
+                return self._case_subject, Type.ANY
+            case e.CaseTests():
+                raise AssertionError("its CASE binds it")
+            case e.FunctionCall(name, ()) if name.lower() in _OF_PLACE and (place := scope.get(CSV_PLACE)):
+                if aggregation is not None:
+                    hint = "Project it by itself first, in a WITH."
+                    raise AmbiguousAggregation(f"{name}() is outside an aggregate.", span=expr.span, hint=hint)
+                return b.Call("index", (b.Variable(place.column), b.Literal(_OF_PLACE.index(name.lower())))), Type.ANY
             case e.HasLabels(operand, labels):
                 subject, kind = self.bind(operand, scope, aggregation)
                 require(kind, Type.ELEMENT, "have labels", expr.span)
@@ -215,9 +227,8 @@ class ExpressionBinder:
         operand: e.Expression,
         scope: Scope,
         aggregation: Aggregation | None,
-        predicate: bool,
     ) -> Bound:
-        bound, kind = self.bind(operand, scope, aggregation, predicate and operator == "NOT")
+        bound, kind = self.bind(operand, scope, aggregation, operator == "NOT")
         if operator == "NOT":
             require(kind, Type.BOOLEAN, "be negated by NOT", operand.span)
             return b.Call("NOT", (bound,), expr.span), Type.BOOLEAN | (kind & Type.NULL)
@@ -232,12 +243,11 @@ class ExpressionBinder:
         right: e.Expression,
         scope: Scope,
         aggregation: Aggregation | None,
-        predicate: bool,
     ) -> Bound:
         if operator in ("AND", "OR", "XOR"):
             operands = []
             for side in (left, right) if operator == "XOR" else _chain(expr):
-                bound, kind = self.bind(side, scope, aggregation, predicate)
+                bound, kind = self.bind(side, scope, aggregation, True)
                 require(kind, Type.BOOLEAN, f"be an operand of {operator}", side.span)
                 operands.append(bound)
             if operator == "XOR":
@@ -277,12 +287,12 @@ class ExpressionBinder:
             left, of_left = self._shared(bound[i]) if i else (bound[i], None)
             pairs.append(b.Call(operators[i], (left, right), expr.span))
             if definition is not None:
-                pairs = [_let(*definition, b.And(tuple(reversed(pairs))))]
+                pairs = [let(*definition, b.And(tuple(reversed(pairs))))]
             right, definition = left, of_left
         return b.conjunction(tuple(reversed(pairs))), Type.BOOLEAN | Type.NULL
 
     def _shared(self, value: b.Expr) -> tuple[b.Expr, tuple[str, b.Expr] | None]:
-        """Prepare ``value`` for repeated use: return it if small, else a variable and its definition for ``_let``.
+        """Prepare ``value`` for repeated use: return it if small, else a variable and its definition for ``let``.
 
         Copies of copies would make the plan exponentially large.
         """
@@ -305,18 +315,38 @@ class ExpressionBinder:
         bound = []
         kind = Type.NULL if otherwise is None else Type(0)
         for condition, value in branches:
-            test, _ = self.bind(condition, scope, aggregation, tested is None)
+            if tested is None:
+                test, _ = self.bind(condition, scope, aggregation, True)
+            elif isinstance(condition, e.CaseTests):
+                tests = tuple(self._case_test(tested, one, scope, aggregation) for one in condition.tests)
+                test = b.Or(tests) if len(tests) > 1 else tests[0]
+            else:
+                test = b.Call("=", (tested, self.bind(condition, scope, aggregation)[0]), condition.span)
             result, result_kind = self.bind(value, scope, aggregation)
             kind |= result_kind
-            bound.append((test if tested is None else b.Call("=", (tested, test), condition.span), result))
+            bound.append((test, result))
         other, other_kind = (b.NULL, Type.NULL) if otherwise is None else self.bind(otherwise, scope, aggregation)
         case = b.Case(tuple(bound), other)
-        return case if definition is None else _let(*definition, case), kind | other_kind
+        return case if definition is None else let(*definition, case), kind | other_kind
+
+    def _case_test(self, subject: b.Expr, test: e.Expression, scope: Scope, aggregation: Aggregation | None) -> b.Expr:
+        self._case_subject = subject  # it is the first operand, so it is bound before any inner CASE
+        return self.bind(test, scope, aggregation)[0]
 
 
-def _let(name: str, value: b.Expr, body: b.Expr) -> b.Expr:
-    """Return ``body`` with ``name`` bound to ``value``, as a fold of one step."""
-    return b.Reduce(name, value, f"{name} step", b.ListOf((b.TRUE,)), body)
+def _tested(expr: e.IsTyped | e.IsNormalized, operand: b.Expr) -> Bound:
+    if isinstance(expr, e.IsNormalized):
+        test = b.Call("is normalized", (operand, b.Literal(expr.form)), expr.span)
+    else:
+        from memoradb.core.value_type import predicate_for
+
+        try:
+            predicate_for(text := expr.type + " NOT NULL" * expr.not_null)
+        except (ValueError, RecursionError) as error:
+            hint = "INTEGER, FLOAT, STRING, BOOLEAN, DATE, NODE, MAP, LIST<STRING NOT NULL>, ... are types."
+            raise SemanticError(f"This is no type: {error}.", span=expr.span, hint=hint) from None
+        test = b.Call("is typed", (operand, b.Literal(text)), expr.span)
+    return b.Call("NOT", (test,), expr.span) if expr.negated else test, Type.BOOLEAN | Type.NULL
 
 
 def _chain(expr: e.Binary) -> list[e.Expression]:

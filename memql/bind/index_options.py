@@ -1,4 +1,4 @@
-"""Validate the OPTIONS of an index or constraint at compile time.
+"""Validate the OPTIONS of an index or constraint, at compile time if they are literals.
 
 A definition is logged before its index is built, so an invalid one must never reach the log. Neo4j settings that have
 no effect here are accepted with a notification, so that existing schema scripts keep working. Any other setting is an
@@ -22,6 +22,7 @@ from ..notifications import NotificationKind, Remark
 from ..syntax import ast as a
 from ..syntax import ast_expr as e
 from ..syntax.suggest import did_you_mean
+from ..syntax.walk import walk
 
 
 class _Setting(Struct, frozen=True):
@@ -164,7 +165,7 @@ def _not_taken(name: str, value: Value, setting: _Setting, command: Command) -> 
 
 def remarks_on_options(command: a.SchemaCommand) -> tuple[Remark, ...]:
     """Return a remark for each setting that is valid but has no effect."""
-    if not isinstance(command, Command) or command.options is None:
+    if not isinstance(command, Command) or command.options is None or not is_constant(command.options):
         return ()
     settings = (setting for of_kind in _SETTINGS.values() for setting in of_kind.items())
     idle = {name for name, setting in settings if setting.option is None}
@@ -202,8 +203,13 @@ def _no_map(command: Command) -> SemanticError:
     return SemanticError("The options of an index are a map.", span=span, hint="OPTIONS {indexConfig: {...}}")
 
 
+def is_constant(options: e.Expression | None) -> bool:
+    """Return whether options consist of literals alone, and can be checked before the statement runs."""
+    return options is None or all(isinstance(part, (e.Literal, e.MapLiteral, e.ListLiteral)) for part in walk(options))
+
+
 def _constant(expr: e.Expression | None) -> Value:
-    """Evaluate an option, which must be constant."""
+    """Evaluate an option that ``is_constant``."""
     match expr:
         case None:
             return {}
@@ -213,8 +219,5 @@ def _constant(expr: e.Expression | None) -> Value:
             return {k: _constant(v) for k, v in entries}
         case e.ListLiteral(items):
             return [_constant(i) for i in items]
-        case e.Unary("-", operand):
-            value = _constant(operand)
-            return -value if type(value) in (int, float) else value
         case _:
-            raise SemanticError("Options of an index are constants.", span=expr.span)
+            raise AssertionError("its value takes its place first")

@@ -77,6 +77,8 @@ class IterationBinder:
             raise SemanticError(f"{expr.kind.value}() needs WHERE and a predicate.", span=expr.span)
         test, test_kind = self._expressions.bind(expr.predicate, inner, None, True)
         require(test_kind, Type.BOOLEAN, "be a predicate", expr.predicate.span)
+        if isinstance(expr.source, e.Property):  # as in Neo4j, a single value there counts as a list of one
+            source = b.Call("as list", (source,))
         return b.Quantifier(expr.kind, column, source, test), Type.BOOLEAN | Type.NULL
 
     def reduce(self, expr: e.Reduce, scope: Scope, aggregation: Aggregation | None) -> Bound:
@@ -85,7 +87,23 @@ class IterationBinder:
         require(kind, Type.LIST, "be the list of reduce()", expr.source.span)
         inner, (accumulator, element) = self._inner(scope, expr.accumulator.name, expr.variable.name)
         step, _ = self._expressions.bind(expr.step, inner)
-        return b.Reduce(accumulator, initial, element, source, step), Type.ANY
+        if expr.predicate is None:
+            return b.Reduce(accumulator, initial, element, source, step), Type.ANY
+        # allReduce folds a pair: the accumulator, and the verdict so far.
+        test, pair = (
+            self._expressions.predicate(expr.predicate, inner, "allReduce()"),
+            b.Variable(f"{accumulator} pair"),
+        )
+        before, verdict = (b.Call("index", (pair, b.Literal(i))) for i in (0, 1))
+        after = let(accumulator, step, b.ListOf((b.Variable(accumulator), b.And((verdict, test)))))
+        step = b.Case(((b.Call("NOT", (verdict,)), pair),), let(accumulator, before, after))
+        folded = b.Reduce(pair.name, b.ListOf((initial, b.TRUE)), element, source, step)
+        return b.Call("index", (folded, b.Literal(1))), Type.BOOLEAN | Type.NULL
+
+
+def let(name: str, value: b.Expr, body: b.Expr) -> b.Expr:
+    """Return ``body`` with ``name`` bound to ``value``, as a fold of one step."""
+    return b.Reduce(name, value, f"{name} step", b.ListOf((b.TRUE,)), body)
 
 
 class LocalScope(Scope):

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from typing import TYPE_CHECKING, Final
 
 from memoradb.core.errors import SemanticError
@@ -14,13 +15,15 @@ from ..plan.transform import children
 from ..syntax import ast as a
 from ..syntax import ast_expr as e
 from ..types import Type
-from .scope import BoundVariable, Scope
+from .scope import CSV_PLACE, BoundVariable, Scope
 
 if TYPE_CHECKING:
     from .statement import StatementBuilder
 
 DEFAULT_ROWS: Final = 1_000
 """Input rows per transaction without OF n ROWS, as in Neo4j."""
+
+_ASKS_FOR_PLACE: Final = re.compile(r"\b(?:file|linenumber)`?\s*\(", re.IGNORECASE)
 
 
 def load_csv(builder: StatementBuilder, clause: a.LoadCsv, plan: LogicalNode, scope: Scope) -> LogicalNode:
@@ -30,7 +33,10 @@ def load_csv(builder: StatementBuilder, clause: a.LoadCsv, plan: LogicalNode, sc
     source, _ = builder.expressions.bind(clause.source, scope)
     column = _declare(builder, clause.variable, Type.MAP if clause.headers else Type.LIST, scope)
     builder.reads_files = True
-    return nodes.LoadCsv(plan, source, column, clause.headers, clause.terminator)
+    place = None
+    if _ASKS_FOR_PLACE.search(builder.text):
+        scope.add(CSV_PLACE, BoundVariable(place := builder.names.fresh("place"), Type.LIST))
+    return nodes.LoadCsv(plan, source, column, clause.headers, clause.terminator, place)
 
 
 def in_transactions(builder: StatementBuilder, clause: a.CallSubquery, call: nodes.Apply, scope: Scope) -> LogicalNode:

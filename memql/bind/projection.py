@@ -22,7 +22,7 @@ from .aggregation import Aggregation as Collected
 from .aggregation import contains_aggregate
 from .expressions import ExpressionBinder
 from .imports import with_imports
-from .scope import BoundVariable, Names, Scope
+from .scope import CSV_PLACE, BoundVariable, Names, Scope
 
 
 class ProjectionBuilder:
@@ -36,8 +36,14 @@ class ProjectionBuilder:
         self, clause: a.With, plan: LogicalNode, scope: Scope, needed: Sequence[str]
     ) -> tuple[LogicalNode, Scope]:
         """Bind a WITH. ``needed`` names the imported variables that later clauses mention."""
-        plan, after, _ = self.project(clause.projection, plan, scope, clause.where, needed)
-        for item in clause.projection.items:
+        projection = replace(clause.projection, items=tuple(map(_named, clause.projection.items)))
+        if scope.get(CSV_PLACE) and not (
+            projection.distinct or any(contains_aggregate(i.expression) for i in projection.items)
+        ):
+            place = a.ProjectionItem(e.Variable(CSV_PLACE), None, CSV_PLACE)
+            projection = replace(projection, items=(*projection.items, place))
+        plan, after, _ = self.project(projection, plan, scope, clause.where, needed)
+        for item in projection.items:
             if item.alias is not None and item.alias.name in scope.imported and item.expression != item.alias:
                 raise VariableAlreadyBound(
                     f"`{item.alias.name}` would shadow a variable from outside the subquery.",
@@ -60,12 +66,23 @@ class ProjectionBuilder:
             raise SemanticError(
                 "RETURN * needs at least one variable in scope.", span=clause.span, detail="NoVariablesInScope"
             )
-        return self.project(clause.projection, plan, scope, None)
+        plan, after, columns = self.project(clause.projection, plan, scope, None)
+        # Only the column takes the name of a map projection's subject; ORDER BY still sees the subject itself.
+        names = {name: name for name, _ in columns}
+        for item in clause.projection.items:
+            if (
+                (alias := _named(item).alias) != item.alias
+                and alias
+                and alias.name not in (*names.values(), *scope.imported)
+            ):
+                names[item.text] = alias.name
+        return plan, after, tuple((names[name], column) for name, column in columns)
 
     def _items(self, projection: a.Projection, scope: Scope) -> list[tuple[str, e.Expression]]:
         items: list[tuple[str, e.Expression]] = []
         if projection.star:
-            items.extend((name, e.Variable(name)) for name in scope.starred())
+            replaced = {item.alias.name for item in projection.items if item.alias}
+            items.extend((name, e.Variable(name)) for name in scope.starred() if name not in replaced)
         for item in projection.items:
             items.append((item.text if item.alias is None else item.alias.name, item.expression))
         seen: set[str] = set()
@@ -273,6 +290,13 @@ class ProjectionBuilder:
         elif not kind & Type.INTEGER:
             raise SemanticError(f"{clause} takes a whole number.", span=expression.span, detail="InvalidArgumentType")
         return bound
+
+
+def _named(item: a.ProjectionItem) -> a.ProjectionItem:
+    """Give ``n {.key}`` without an alias the name ``n``."""
+    if item.alias is None and isinstance(item.expression, e.MapProjection):
+        return replace(item, alias=item.expression.subject)
+    return item
 
 
 class _Shadow(Scope):

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping
+from typing import Final
 
 from msgspec import Struct
 
@@ -12,6 +13,9 @@ from memoradb.core.spans import Span
 
 from ..syntax.suggest import did_you_mean
 from ..types import Type, type_text
+
+CSV_PLACE: Final = " place"
+"""The variable behind ``file()`` and ``linenumber()``. It lasts until rows are grouped."""
 
 
 class BoundVariable(Struct, frozen=True):
@@ -100,7 +104,7 @@ class Scope:
 
     def starred(self) -> list[str]:
         """Return the names that ``*`` stands for in WITH and RETURN, in order."""
-        return sorted(name for name in self.names() if name not in self._unlisted)
+        return sorted(name for name in self.names() if name not in self._unlisted and name != CSV_PLACE)
 
     def items(self) -> list[tuple[str, BoundVariable]]:
         """Return (name, variable) for all visible variables."""

@@ -13,7 +13,7 @@ from typing import Final
 from msgspec import structs
 from msgspec.structs import replace
 
-from memoradb.core.errors import SemanticError, UnsupportedFeature
+from memoradb.core.errors import SemanticError, VariableAlreadyBound
 
 from ..plan import expr as b
 from ..plan import nodes
@@ -24,6 +24,7 @@ from ..plan.properties import writes as plan_writes
 from ..syntax import ast as a
 from ..syntax import ast_expr as e
 from ..types import Type
+from .aggregation import contains_aggregate
 from .call import CallBuilder
 from .catalog import Catalog
 from .expressions import ExpressionBinder
@@ -37,13 +38,7 @@ from .search import SearchClause
 from .subquery import SubqueryBuilder
 from .updates import UPDATES, WriteBuilder
 
-UNSUPPORTED: Final[dict[type[a.Clause], tuple[str, str]]] = {
-    a.Let: ("LET", "WITH *, expression AS name does the same."),
-    a.Filter: ("FILTER", "WITH * WHERE condition does the same."),
-    a.OrderAndPage: ("ORDER BY, SKIP or LIMIT as a clause of its own", "WITH * ORDER BY ... does the same."),
-    a.Finish: ("FINISH", "A query that ends with a clause that writes needs no last word."),
-}
-"""Clauses that parse but are not implemented, each with its display name and a workaround."""
+_NAMES: Final[dict[type, str]] = {a.LoadCsv: "LOAD CSV", a.OrderAndPage: "ORDER BY, SKIP or LIMIT"}
 
 
 class StatementBuilder:
@@ -100,14 +95,15 @@ class StatementBuilder:
             if columns is None:
                 columns = names
                 variables = tuple(self.names.fresh("u") for _ in names)
-            elif names != columns:
+            elif sorted(names) != sorted(columns):
                 raise SemanticError(
                     "All parts of a UNION must return the same columns.",
                     span=part.span,
                     hint=f"The first returns {', '.join(columns) or 'none'}; this one {', '.join(names) or 'none'}.",
                     detail="DifferentColumnsInUnion",
                 )
-            items = tuple((u, b.Variable(v)) for u, (_, v) in zip(variables, shown or (), strict=True))
+            by_name = dict(shown or ())
+            items = tuple((u, b.Variable(by_name[name])) for u, name in zip(variables, columns, strict=True))
             inputs.append(nodes.Projection(plan, items))
         assert columns is not None
         end = Scope()
@@ -126,9 +122,12 @@ class StatementBuilder:
         if len(clauses) == 1 and isinstance(clauses[0], a.Call) and isinstance(start, nodes.Argument):
             return self.calls.standalone(clauses[0], scope, plan)
         updates: list[a.Clause] = []
-        mentions = last_mentions(clauses, scope.imported) if a.With in map(type, clauses) else {}
+        withs = [_as_with(clause) for clause in clauses] if scope.imported else ()
+        mentions = last_mentions(withs, scope.imported) if a.With in map(type, withs) else {}
         for index, (clause, following) in enumerate(zip(clauses, (*clauses[1:], None), strict=True)):
-            match clause:
+            if isinstance(clause, a.Let):
+                _check_new(clause, scope)
+            match clause := _as_with(clause):
                 case a.Match():
                     plan = self._match(clause, plan, scope)
                 case a.Unwind():
@@ -148,25 +147,24 @@ class StatementBuilder:
                         plan, updates = self.writes.clauses(updates, plan, scope), []
                 case a.LoadCsv():
                     plan = load_csv(self, clause, plan, scope)
-                case a.Let() | a.Filter() | a.OrderAndPage() | a.Finish():
-                    name, hint = UNSUPPORTED[type(clause)]
-                    raise UnsupportedFeature(f"{name} is not supported yet.", span=clause.span, hint=hint)
+                case _:  # FINISH
+                    pass
         return plan, columns, scope
 
     def _check_order(self, query: a.SingleQuery) -> None:
         clauses = query.clauses
         for clause in clauses[:-1]:
-            if isinstance(clause, a.Return):
+            if isinstance(clause, (a.Return, a.Finish)):
                 raise SemanticError(
-                    "RETURN must be the last clause.",
+                    f"{type(clause).__name__.upper()} must be the last clause.",
                     span=clause.span,
                     hint="To go on with its rows, write WITH.",
                     detail="InvalidClauseComposition",
                     gqlstatus="42I38",
                 )
         last = clauses[-1]
-        if not isinstance(last, (a.Return, a.Call, a.CallSubquery, *UPDATES, *UNSUPPORTED)):
-            name = "LOAD CSV" if isinstance(last, a.LoadCsv) else type(last).__name__.upper()
+        if not isinstance(last, (a.Return, a.Call, a.CallSubquery, a.Finish, *UPDATES)):
+            name = _NAMES.get(type(last)) or type(last).__name__.upper()
             raise SemanticError(
                 f"A query cannot end with {name}.",
                 span=last.span,
@@ -244,6 +242,32 @@ class StatementBuilder:
             kind = Type.RELATIONSHIP if known is not None and known.of_relationships else Type.ANY
         scope.add(clause.variable.name, BoundVariable(column, kind))
         return nodes.Unwind(plan, source, column)
+
+
+def _as_with(clause: a.Clause) -> a.Clause:
+    """Return the WITH that LET, FILTER, ORDER BY, SKIP and LIMIT stand for, and other clauses unchanged."""
+    match clause:
+        case a.Let(items):
+            made = tuple(a.ProjectionItem(value, variable, "", span=variable.span) for variable, value in items)
+            return a.With(a.Projection(made, star=True), span=clause.span)
+        case a.Filter(predicate):
+            return a.With(a.Projection((), star=True), predicate, span=clause.span)
+        case a.OrderAndPage(order_by, skip, limit):
+            return a.With(a.Projection((), True, False, order_by, skip, limit), span=clause.span)
+        case _:
+            return clause
+
+
+def _check_new(clause: a.Let, scope: Scope) -> None:
+    for variable, value in clause.items:
+        if scope.get(variable.name) is not None:
+            hint = f"WITH *, ... AS {variable.name} replaces it."
+            raise VariableAlreadyBound(f"`{variable.name}` is bound already.", span=variable.span, hint=hint)
+        if contains_aggregate(value):
+            hint = "Aggregate in a WITH."
+            raise SemanticError(
+                "LET cannot hold an aggregate.", span=value.span, hint=hint, detail="InvalidAggregation"
+            )
 
 
 def output_columns_of(plan: LogicalNode) -> frozenset[str]:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from functools import reduce
 from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
@@ -79,8 +80,8 @@ class SubqueryBuilder:
         else:
             self._check_reading(expr)
             outer = nodes.Argument(scope.columns())
-            query = expr.query
-            plan, columns, _ = self._inner_query(query, inner_scope, outer)
+            query = _returning(expr.query, expr.kind is SubqueryKind.EXISTS)
+            plan, columns, _ = self._builder.query(query, inner_scope, outer)
             if writes(plan):  # through a nested CALL
                 raise _cannot_write(expr, expr.span)
             if expr.kind is SubqueryKind.COLLECT and columns is not None and len(columns) == 1:
@@ -91,23 +92,24 @@ class SubqueryBuilder:
         kinds = {SubqueryKind.EXISTS: Type.BOOLEAN, SubqueryKind.COUNT: Type.INTEGER, SubqueryKind.COLLECT: Type.LIST}
         return b.Subquery(expr.kind, plan, argument_variables(plan), result), kinds[expr.kind]
 
-    def _inner_query(
-        self, query: a.Query, scope: Scope, start: LogicalNode
-    ) -> tuple[LogicalNode, tuple[tuple[str, str], ...] | None, Scope]:
-        """Bind the body of a subquery expression, adding ``RETURN 1`` if RETURN was omitted."""
-        last = query
-        while isinstance(last, a.Union):
-            last = last.right
-        if not isinstance(last.clauses[-1], (a.Return, a.Call, a.CallSubquery)) and isinstance(query, a.SingleQuery):
-            everything = a.Return(a.Projection((a.ProjectionItem(e.Literal(1), e.Variable("1"), "1"),)))
-            query = replace(query, clauses=(*query.clauses, everything))
-        return self._builder.query(query, scope, start)
-
     def _check_reading(self, expr: e.SubqueryExpression) -> None:
         for part in _branches(expr.query) if expr.query else ():
             for clause in part.clauses:
                 if isinstance(clause, UPDATES):
                     raise _cannot_write(expr, clause.span)
+
+
+def _returning(query: a.Query, ignores_repeats: bool) -> a.Query:
+    """Add ``RETURN 1`` where the body of a subquery expression omits RETURN, unless UNION would merge those rows."""
+    if isinstance(query, a.Union):
+        if not (query.all or ignores_repeats) or isinstance(query.right.clauses[-1], a.Return):
+            return query
+        first, *rest = (_returning(part, True) for part in reversed(_branches(query)))
+        return reduce(lambda left, right: replace(query, left=left, right=right), rest, first)
+    if isinstance(query.clauses[-1], (a.Return, a.Call, a.CallSubquery)):
+        return query
+    everything = a.Return(a.Projection((a.ProjectionItem(e.Literal(1), e.Variable("1"), "1"),)))
+    return replace(query, clauses=(*query.clauses, everything))
 
 
 def _branches(query: a.Query) -> list[a.SingleQuery]:

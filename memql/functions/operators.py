@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from typing import Any
+
 from memoradb.core import arithmetic, semantics
 from memoradb.core.values import Value
 
@@ -58,3 +60,20 @@ def _slice_to(subject: Value, high: Value) -> Value:
 declare_operator("slice", semantics.slice_list, (_LIST, Type.INTEGER, Type.INTEGER), _LIST)
 declare_operator("slice from", _slice_from, (_LIST, Type.INTEGER), _LIST)
 declare_operator("slice to", _slice_to, (_LIST, Type.INTEGER), _LIST)
+
+
+def _is_typed(value: Value, text: str) -> Value:
+    from memoradb.core.value_type import predicate_for
+
+    return predicate_for(text)(value)
+
+
+def _is_normalized(value: Value, form: Any) -> Value:
+    from unicodedata import is_normalized
+
+    return is_normalized(form, value) if type(value) is str else None
+
+
+declare_operator("is typed", _is_typed, (_ANY, _STRING), _BOOLEAN)
+declare_operator("is normalized", _is_normalized, (_ANY, _ANY), _BOOLEAN)
+declare_operator("as list", lambda value: value if value is None or type(value) is list else [value], (_ANY,), _LIST)

@@ -138,3 +138,15 @@ def _ascii(x: Value) -> Value:
     """The Unicode code point of the first character; 0 for an empty string."""
     text = string(x, "ascii")
     return ord(text[0]) if text else 0
+
+
+@function("file", (), Type.STRING)
+def _file() -> Value:
+    """The name of the file that LOAD CSV is reading; null elsewhere."""
+    return None  # after LOAD CSV the binder puts a variable in its place
+
+
+@function("linenumber", (), Type.INTEGER)
+def _line_number() -> Value:
+    """The line on which the row of LOAD CSV begins; null elsewhere."""
+    return None

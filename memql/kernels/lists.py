@@ -350,4 +350,10 @@ def size(column: Column, memo: Memo | None = None) -> Column | None:
     return strings.size(column, memo) if isinstance(column, StringColumn) else None
 
 
-KERNELS: dict[str, Callable[..., Column | None]] = {"size": size}
+def as_list(column: Column) -> Column | None:
+    """Return a column that holds only lists and nulls as it is."""
+    is_lists = isinstance(column, ListColumn) and {list, type(None)}.issuperset(map(type, column.values()))
+    return column if is_lists or isinstance(column, RaggedColumn) else None
+
+
+KERNELS: dict[str, Callable[..., Column | None]] = {"size": size, "as list": as_list}

@@ -87,6 +87,8 @@ class Expressions(Struct):
                 return self._call("property", [*terms(subject), constant(key)])
             case e.AllProperties(subject):
                 return self._call("properties", terms(subject))
+            case e.Call("as list", (operand,)):
+                return self.term(operand, columns)  # its quantifier refuses anything but lists
             case e.Call(name, arguments):
                 return self._call(name.lower(), terms(*arguments))
             case e.And(operands) | e.Or(operands):

@@ -316,11 +316,13 @@ class PhysicalPlanner:
         return in_transactions.InTransactions(source, inner, batching, carried, tuple(sorted(passed)), shown)
 
     def _load_csv(self, node: nodes.LoadCsv, required: frozenset[str], context: PlanContext) -> Operator:
-        source = self.plan(node.input, (required - {node.variable}) | free_variables(node.source), context)
+        source = self.plan(node.input, (required - {node.variable, node.place}) | free_variables(node.source), context)
         rows = _rows(source) * FILE_ROWS_GUESS
         estimate = Estimate(rows, _cost(source) + rows * self._costs.other_row_ns)
         url = self._expression(node.source, context)
-        return load_csv.LoadCsv(source, url, node.variable, node.headers, node.terminator, estimate=estimate)
+        return load_csv.LoadCsv(
+            source, url, node.variable, node.headers, node.terminator, node.place, estimate=estimate
+        )
 
     def _eager(self, node: nodes.Eager, required: frozenset[str], context: PlanContext) -> Operator:
         return eager.Eager(self.plan(node.input, required, context.blocking()))
@@ -399,6 +401,11 @@ class PhysicalPlanner:
     def _drop_index(self, node: nodes.DropIndex, required: frozenset[str], context: PlanContext) -> Operator:
         return schema.DropIndex(node.name, node.if_exists, node.constraint, estimate=Estimate(0.0))
 
+    def _computed_change(
+        self, node: nodes.ComputedSchemaChange, required: frozenset[str], context: PlanContext
+    ) -> Operator:
+        return schema.ComputedSchemaChange(node.values, node.resolve, estimate=Estimate(0.0))
+
     def _show_indexes(self, node: nodes.ShowIndexes, required: frozenset[str], context: PlanContext) -> Operator:
         return schema.ShowIndexes(node.columns, node.constraints, estimate=Estimate(10.0))
 
@@ -411,6 +418,7 @@ class PhysicalPlanner:
         nodes.Delete: _delete,
         nodes.Distinct: _distinct,
         nodes.DropIndex: _drop_index,
+        nodes.ComputedSchemaChange: _computed_change,
         nodes.Eager: _eager,
         nodes.Foreach: _foreach,
         nodes.InTransactions: _in_transactions,

@@ -6,8 +6,9 @@ required outer columns in a subquery. Columns are named by variable.
 
 from __future__ import annotations
 
+from collections.abc import Callable, Sequence
 from enum import Enum
-from typing import Literal, TypeAlias
+from typing import Any, Literal, TypeAlias
 
 from msgspec import Struct
 
@@ -227,6 +228,8 @@ class LoadCsv(Struct, frozen=True):
     variable: str
     headers: bool
     terminator: str | None
+    place: str | None = None
+    """The variable for the name of the file and the row's line, if the statement asks for them."""
 
 
 class Foreach(Struct, frozen=True):
@@ -450,6 +453,13 @@ class DropIndex(Struct, frozen=True):
     constraint: bool = False
 
 
+class ComputedSchemaChange(Struct, frozen=True):
+    """A schema command whose name or options are known only when it runs. ``resolve`` takes the list of ``values``."""
+
+    values: Expr
+    resolve: Callable[[Any, Sequence[IndexDefinition]], CreateIndex | DropIndex]
+
+
 class ShowIndexes(Struct, frozen=True):
     """SHOW INDEXES (or CONSTRAINTS): a leaf with the columns of ``columns``."""
 
@@ -486,5 +496,6 @@ LogicalNode: TypeAlias = (
     | ProduceResults
     | CreateIndex
     | DropIndex
+    | ComputedSchemaChange
     | ShowIndexes
 )

@@ -63,6 +63,12 @@ def show(expr: e.Expr) -> str:
             return f"NOT {_operand(operand)}"
         case e.Call("unary -" | "unary +" as name, (operand,)):
             return f"{name[-1]}{_operand(operand)}"
+        case e.Call("as list", (operand,)):
+            return show(operand)
+        case e.Call("is typed", (operand, e.Literal(name))):
+            return f"{_operand(operand)} IS :: {name}"
+        case e.Call("is normalized", (operand, e.Literal(form))):
+            return f"{_operand(operand)} IS {form} NORMALIZED"
         case e.Call("index", (subject, index)):
             return f"{show(subject)}[{show(index)}]"
         case e.Call(name, arguments):

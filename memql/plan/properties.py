@@ -65,10 +65,10 @@ def output_columns(node: LogicalNode) -> frozenset[str]:
             return frozenset(v for _, v in columns)
         case nodes.ShowIndexes(columns, _):
             return frozenset(v for _, v in columns)
-        case nodes.CreateIndex() | nodes.DropIndex():
+        case nodes.CreateIndex() | nodes.DropIndex() | nodes.ComputedSchemaChange():
             return frozenset()
         case nodes.LoadCsv():
-            return output_columns(node.input) | {node.variable}
+            return output_columns(node.input).union(filter(None, (node.variable, node.place)))
         case nodes.InTransactions():
             return output_columns(node.input).union(node.variables, filter(None, (node.batching.status,)))
         case _:
@@ -205,7 +205,7 @@ def own_effects(node: LogicalNode) -> Effects:
             )
         case nodes.PathSearch(_, path):
             own = Effects(frozenset(f"type:{t}" for s in path.steps for hop in s.hops for t in hop.types or (ANY,)))
-        case nodes.CreateIndex() | nodes.DropIndex():
+        case nodes.CreateIndex() | nodes.DropIndex() | nodes.ComputedSchemaChange():
             own = Effects(frozenset(), frozenset(("schema",)))
         case _:
             pass
@@ -362,7 +362,9 @@ def _inputs(node: LogicalNode) -> list[LogicalNode]:
 def writes(node: LogicalNode) -> bool:
     """Return whether a plan writes. Subqueries in expressions never do."""
     match node:
-        case nodes.Create() | nodes.Merge() | nodes.Update() | nodes.Delete() | nodes.CreateIndex() | nodes.DropIndex():
+        case nodes.Create() | nodes.Merge() | nodes.Update() | nodes.Delete():
+            return True
+        case nodes.CreateIndex() | nodes.DropIndex() | nodes.ComputedSchemaChange():
             return True
         case nodes.ProcedureCall() if node.writes:
             return True

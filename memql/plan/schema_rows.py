@@ -29,11 +29,14 @@ _KIND_WORDS: Final = {
 }
 
 
-def constraint_types(word: str) -> tuple[str, ...]:
-    """Return the type names that ``SHOW word CONSTRAINTS`` selects, or the word itself if it is unknown."""
-    wanted = _KIND_WORDS.get(word.upper())
-    found = tuple(name for (kind, _), name in CONSTRAINT_TYPES.items() if kind is wanted)
-    return found or (word,)
+def constraint_types(words: str) -> tuple[str, ...]:
+    """Return the type names that ``SHOW words CONSTRAINTS`` selects, or the words themselves if they are unknown."""
+    *first, last = words.upper().split()
+    element = next((one for one in Element if first and one.value.startswith(first[0])), None)
+    found = (
+        name for (kind, of), name in CONSTRAINT_TYPES.items() if kind is _KIND_WORDS.get(last) and element in (None, of)
+    )
+    return tuple(found) or (words,)
 
 
 def index_row(number: int, index: IndexDefinition, state: IndexState) -> dict[str, Value]:
@@ -52,6 +55,7 @@ def index_row(number: int, index: IndexDefinition, state: IndexState) -> dict[st
         "owningConstraint": index.name if index.kind.is_constraint else None,
         "lastRead": None,
         "readCount": None,
+        "trackedSince": None,
         "options": {"indexProvider": f"{shown.lower()}-1.0", "indexConfig": _settings(index)},
         "failureMessage": state.failure,
         "createStatement": create_statement(index),
@@ -127,10 +131,10 @@ def create_statement(index: IndexDefinition) -> str:
 
 INDEX_COLUMNS: Final = tuple(
     "id name state populationPercent type entityType labelsOrTypes properties indexProvider owningConstraint lastRead "
-    "readCount options failureMessage createStatement".split()
+    "readCount trackedSince options failureMessage createStatement".split()
 )
 CONSTRAINT_COLUMNS: Final = tuple(
     "id name type entityType labelsOrTypes properties ownedIndex propertyType options createStatement".split()
 )
-HIDDEN_COLUMNS: Final = frozenset(("options", "failureMessage", "createStatement"))
+HIDDEN_COLUMNS: Final = frozenset(("trackedSince", "options", "failureMessage", "createStatement"))
 """The columns that are returned only if YIELD selects them."""

@@ -42,6 +42,7 @@ _LOGICAL: tuple[type, ...] = (
     nodes.ProduceResults,
     nodes.CreateIndex,
     nodes.DropIndex,
+    nodes.ComputedSchemaChange,
     nodes.ShowIndexes,
 )
 

@@ -2,7 +2,8 @@
 
 - ``registry``: signatures, argument checks and the per-database registry.
 - ``builtin``: loads the built-in procedures, and defines those for the catalog and administration.
-- ``history``, ``indexes``, ``paths``, ``statistics``, ``transactions``, ``vectors``: the other built-in procedures.
+- ``history``, ``indexes``, ``paths``, ``schema``, ``statistics``, ``system``, ``transactions``, ``vectors``: the other
+  built-in procedures.
 - ``outline``: the text of ``db.schema.outline``.
 - ``weighted_search``: the Dijkstra, A* and Yen algorithms behind ``paths``.
 

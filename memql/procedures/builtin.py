@@ -5,12 +5,11 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from memoradb.core.caller import Action
-from memoradb.core.semantics import type_name
 from memoradb.core.spaces import Spaces
 from memoradb.core.values import Value
-from memoradb.storage.view import Element
 
-from . import erasure, history, indexes, paths, statistics, transactions, vectors  # noqa: F401 - they declare procedures
+from ..functions.registry import lookup
+from . import erasure, history, indexes, paths, schema, statistics, system, transactions, vectors  # noqa: F401 - they declare procedures
 from .registry import BUILTINS, Procedure, Rows, procedure
 
 if TYPE_CHECKING:
@@ -63,7 +62,13 @@ def _procedures(context: Context) -> Rows:
 
 @procedure(
     "dbms.functions",
-    outputs=[("name", "STRING"), ("signature", "STRING"), ("description", "STRING"), ("aggregating", "BOOLEAN")],
+    outputs=[
+        ("name", "STRING"),
+        ("signature", "STRING"),
+        ("description", "STRING"),
+        ("aggregating", "BOOLEAN"),
+        ("isBuiltIn", "BOOLEAN"),
+    ],
 )
 def _functions(context: Context) -> Rows:
     """List all functions."""
@@ -74,6 +79,7 @@ def _functions(context: Context) -> Rows:
                 "signature": function.signature,
                 "description": function.description,
                 "aggregating": function.aggregate,
+                "isBuiltIn": lookup(function.name) is function,
             }
 
 
@@ -100,67 +106,6 @@ def _spaces(context: Context) -> Rows:
         names: Value = [*sorted(allowed.names)]
         listed, excluded = (None, names) if allowed.is_all_but else (names, [])
         yield {"access": access, "spaces": listed, "excluded": excluded, "home": home if home in allowed else None}
-
-
-@procedure("db.schema.outline", outputs=[("line", "STRING")])
-def _outline(context: Context) -> Rows:
-    """Describe the labels, relationship types and indexes in lines of text."""
-    from .outline import schema_lines
-
-    return ({"line": line} for line in schema_lines(context.view, _node_types(context)))
-
-
-@procedure(
-    "db.schema.patterns", outputs=[("source", "STRING"), ("type", "STRING"), ("target", "STRING"), ("count", "INTEGER")]
-)
-def _patterns(context: Context) -> Rows:
-    """List which labels each relationship type connects, and how often."""
-    from .outline import label_pairs
-
-    counts, labels = context.view.statistics, list(context.view.labels())
-    for type in context.view.relationship_types():
-        for source, target in label_pairs(counts, type, labels):
-            context.check()
-            count = counts.relationships_between(source, type, target)
-            yield {"source": source, "type": type, "target": target, "count": count}
-
-
-@procedure(
-    "db.schema.nodeTypeProperties",
-    outputs=[
-        ("nodeType", "STRING"),
-        ("nodeLabels", "LIST"),
-        ("propertyName", "STRING?"),
-        ("propertyTypes", "LIST?"),
-        ("mandatory", "BOOLEAN"),
-    ],
-)
-def _node_types(context: Context) -> Rows:
-    """List the properties of each label and their types, based on a sample of its nodes."""
-    view = context.view
-    for label in view.labels():
-        slots = view.nodes_with_label(label)
-        kinds: dict[str, set[str]] = {}
-        for slot in list(slots[:1000]):
-            context.check()
-            for key, value in view.properties(Element.NODE, slot).items():
-                kinds.setdefault(key, set()).add(type_name(value))
-        for key in sorted(kinds):
-            yield {
-                "nodeType": f":`{label}`",
-                "nodeLabels": [label],
-                "propertyName": key,
-                "propertyTypes": sorted(kinds[key]),
-                "mandatory": False,
-            }
-        if not kinds:
-            yield {
-                "nodeType": f":`{label}`",
-                "nodeLabels": [label],
-                "propertyName": None,
-                "propertyTypes": None,
-                "mandatory": False,
-            }
 
 
 def builtin_procedures() -> list[Procedure]:

@@ -33,6 +33,13 @@ def set_relationship_vector(context: Context, relationship: Value, key: Value, v
     return _set(context, Element.RELATIONSHIP, relationship.slot, key, vector)
 
 
+@procedure("db.create.setVectorProperty", [("node", "NODE"), *_PROPERTY], [("node", "NODE")], mode="WRITE")
+def set_vector(context: Context, node: Value, key: Value, vector: Value) -> Rows:
+    """The earlier form of db.create.setNodeVectorProperty, which returns the node."""
+    yield from _set(context, Element.NODE, node.slot, key, vector)
+    yield {"node": node}
+
+
 def _set(context: Context, element: Element, slot: int, key: str, vector: Value) -> Rows:
     if not 1 <= len(vector) <= VECTOR_DIMENSIONS_MAX:
         raise ArgumentError(f"A vector has 1 to {VECTOR_DIMENSIONS_MAX:,} numbers, not {len(vector):,}.")

@@ -26,10 +26,11 @@ _PRIVILEGE: Final = (
     "| WRITE ON (GRAPH | GRAPHS) | ERASE ON (GRAPH | GRAPHS):privilege) "
     "<databases> [FOR '(' <n> ')' WHERE <m> '.' <key> ('=' <space> | IN <spaces>)]"
 )
+_WAIT: Final = "[WAIT [<seconds> [SECONDS]] | NOWAIT]"
 PATTERNS: Final = {
-    "create_database": "CREATE DATABASE <name> [IF NOT EXISTS:if_not_exists] [WAIT]",
-    "drop_database": "DROP DATABASE <name> [IF EXISTS:if_exists] [WAIT]",
-    "show_databases": "SHOW (DATABASES | DATABASE) [<name>]",
+    "create_database": "CREATE [OR REPLACE:replaces] DATABASE <name> [IF NOT EXISTS:if_not_exists] " + _WAIT,
+    "drop_database": "DROP DATABASE <name> [IF EXISTS:if_exists] [DESTROY DATA] " + _WAIT,
+    "show_databases": "SHOW [HOME | DEFAULT:only] (DATABASES | DATABASE) [<name>]",
     "show_servers": "SHOW SERVERS",
     "alter_server": "ALTER SERVER <server> (DRAIN | RESUME:verb)",
     "create_user": f"CREATE USER <name> [IF NOT EXISTS:if_not_exists] {_SETTINGS}",
@@ -66,13 +67,18 @@ _LISTS: Final = {
     "spaces": _TEXTS,
     "read_spaces": _TEXTS,
 }
-_FIELDS: Final = _LISTS | dict.fromkeys(("password", "old_password", "space", "expires", "server"), _TEXT)
+_FIELDS: Final = (
+    _LISTS | dict.fromkeys(("password", "old_password", "space", "expires", "server"), _TEXT) | {"seconds": "<INT> "}
+)
 """The tokens that a field accepts, as ``_shape`` writes them. Other fields take one name."""
 
 _GAP: Final = r"(?:\s++|//[^\n]*+|/\*(?s:.*?)\*/)"
 _START: Final = re.compile(
-    rf"{_GAP}*+(?:(USE){_GAP}++(\w+|`[^`]+`|\$\w+)(?=[\s;/]|$)|(GRANT|DENY|REVOKE|ALTER)\b|(CREATE|DROP|SHOW){_GAP}++"
-    rf"(USER|ROLE|TOKEN|DATABASE|SERVER|PRIVILEGE|CURRENT)S?\b(?!{_GAP}*+=))",  # `CREATE user = (a)` names a path
+    rf"{_GAP}*+(?:CYPHER\s++\d++\s++)?(?P<explain>EXPLAIN{_GAP}++)?"
+    rf"(?:(?P<use>USE){_GAP}++(?P<name>\w+|`[^`]+`|\$\w+)(?=[\s;/]|$)"
+    rf"|(?P<alone>GRANT|DENY|REVOKE|ALTER)\b|(?P<verb>CREATE|DROP|SHOW){_GAP}++(?:(?:OR|REPLACE|HOME|DEFAULT)\s++){{0,2}}"
+    rf"(?P<noun>USER(?!\s+DEFINED)|ROLE|TOKEN|DATABASE|SERVER|PRIVILEGE|CURRENT)S?\b"
+    rf"(?!{_GAP}*+=))",  # `CREATE user = (a)` names a path
     re.IGNORECASE,
 )
 _PASSWORD: Final = re.compile(r"\b(SET\s++(?:\w++\s++)?PASSWORD)\b(?!\s*+(?:[.=:+]|CHANGE\b|\$))(?s:.*)", re.IGNORECASE)
@@ -86,6 +92,10 @@ class Command(Struct, frozen=True):
     fields: dict[str, Any]
     text: str
     """The statement without its passwords."""
+    tail: str = ""
+    """The YIELD or WHERE that follows a SHOW."""
+    is_explained: bool = False
+    """Whether EXPLAIN precedes it, which only checks its form."""
 
 
 def without_passwords(text: str) -> str:
@@ -98,9 +108,8 @@ def without_passwords(text: str) -> str:
 
 
 def is_administration(text: str) -> bool:
-    """Return whether a text starts like one of the ``PATTERNS``, or with ``USE system``."""
-    start = _START.match(text) if type(text) is str else None
-    return start is not None and (start[2] or "system").strip("`").lower() == "system"
+    """Return whether a text starts like one of the ``PATTERNS``, or with ``USE``."""
+    return type(text) is str and _START.match(text) is not None
 
 
 def parse_administration(text: str, parameters: Mapping[str, Any] | None = None) -> Command | None:
@@ -114,9 +123,10 @@ def parse_administration(text: str, parameters: Mapping[str, Any] | None = None)
     """
     if (start := _START.match(text)) is None:
         return None
-    if start[1]:
-        name, rest = _field("name", tokenize(start[2]), parameters or {}), text[start.end() :].strip()
-        return Command("use", {"name": name, "rest": "" if rest == ";" else rest}, text[: start.end()])
+    if start["use"]:
+        name, rest = _field("name", tokenize(start["name"]), parameters or {}), text[start.end() :].strip()
+        rest = "" if rest == ";" else "EXPLAIN " * bool(start["explain"]) + rest
+        return Command("use", {"name": name, "rest": rest}, text[: start.end()])
     try:
         tokens = tokenize(text) if len(text) <= TEXT_MAX else []
     except MemQLSyntaxError:
@@ -125,19 +135,24 @@ def parse_administration(text: str, parameters: Mapping[str, Any] | None = None)
         tokens.pop()
     if any(token.type == "SEMI" for token in tokens):
         raise MemQLSyntaxError("Send one statement at a time.", hint="`memoradb shell` runs several.")
+    first = max(start.start("alone"), start.start("verb"))
+    tokens, tail = [token for token in tokens if token.start_pos >= first], ""
+    if (start["verb"] or "").upper() == "SHOW":
+        end = next((i for i, token in enumerate(tokens) if token.type in ("YIELD", "WHERE")), len(tokens))
+        tokens, tail = tokens[:end], text[tokens[end].start_pos : tokens[-1].end_pos] if tokens[end:] else ""
     shape = "".join(f"{_shape(token)} " for token in tokens)
     for kind, pattern in PATTERNS.items():
         if found := _compiled(pattern).fullmatch(shape):
             fields: dict[str, Any] = {}
             for name, words in found.groupdict().items():
-                if words and f"<{name}>" in pattern:
+                if words and f"<{name}>" in pattern and not start["explain"]:
                     first = shape.count(" ", 0, found.start(name))
                     fields[name] = _field(name, tokens[first : first + words.count(" ")], parameters or {})
                 elif words:
                     fields[name] = words.strip()
             shown = " ".join("******" if token.type == "STRING" else token.value for token in tokens)
-            return Command(kind, fields, shown if "password" in fields else text)
-    raise _malformed((start[3] or start[4]).upper(), (start[5] or "").upper())
+            return Command(kind, fields, shown if "password" in fields else text, tail, bool(start["explain"]))
+    raise _malformed((start["alone"] or start["verb"]).upper(), (start["noun"] or "").upper())
 
 
 def _shape(token: Token) -> str:

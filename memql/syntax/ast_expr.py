@@ -136,6 +136,14 @@ class IsTyped(Syntax, frozen=True):
     negated: bool
 
 
+class IsNormalized(Syntax, frozen=True):
+    """``x IS [NOT] [form] NORMALIZED``."""
+
+    operand: Expression
+    form: str
+    negated: bool
+
+
 class HasLabels(Syntax, frozen=True):
     """A label predicate such as ``n:A&!B``; on a relationship it tests the type."""
 
@@ -158,6 +166,16 @@ class Case(Syntax, frozen=True):
     subject: Expression | None
     branches: tuple[tuple[Expression, Expression], ...]
     otherwise: Expression | None
+
+
+class CaseTests(Syntax, frozen=True):
+    """``WHEN 1, > 5, IS NULL`` in a simple CASE. Each test's first operand is the ``CaseSubject``."""
+
+    tests: tuple[Expression, ...]
+
+
+class CaseSubject(Syntax, frozen=True):
+    """The operand that is left out of a test in ``CaseTests``."""
 
 
 class ListComprehension(Syntax, frozen=True):
@@ -196,13 +214,14 @@ class Quantifier(Syntax, frozen=True):
 
 
 class Reduce(Syntax, frozen=True):
-    """``reduce(acc = initial, x IN list | step)``."""
+    """``reduce(acc = initial, x IN list | step)``, or ``allReduce``, which tests a ``predicate`` after each step."""
 
     accumulator: Variable
     initial: Expression
     variable: Variable
     source: Expression
     step: Expression
+    predicate: Expression | None = None
 
 
 class PatternExpression(Syntax, frozen=True):
@@ -243,9 +262,12 @@ Expression: TypeAlias = (
     | Comparison
     | IsNull
     | IsTyped
+    | IsNormalized
     | HasLabels
     | FunctionCall
     | Case
+    | CaseTests
+    | CaseSubject
     | ListComprehension
     | PatternComprehension
     | Quantifier

@@ -24,14 +24,18 @@ _SCHEMA: Final = frozenset(
 _INDEX_KINDS: Final = frozenset("RANGE TEXT POINT FULLTEXT VECTOR LOOKUP".split())
 """Words that are keywords only directly after CREATE; POINT and VECTOR are also type names."""
 _CREATED: Final = _INDEX_KINDS | {"INDEX", "CONSTRAINT"}
-_PLURALS: Final = {"PROCEDURE": "PROCEDURES", "FUNCTION": "FUNCTIONS", "INDEX": "INDEXES", "CONSTRAINT": "CONSTRAINTS"}
+_PLURALS: Final = {word: f"{word}S" for word in ("PROCEDURE", "FUNCTION", "CONSTRAINT", "SETTING")} | {
+    "INDEX": "INDEXES"
+}
 _PATH_MODES: Final = frozenset("WALK TRAIL ACYCLIC SIMPLE".split())
 _PREFIX_TAGS: Final = {"PATH": None, "PATHS": None, "GROUP": "GROUPS", "GROUPS": "GROUPS"} | {m: m for m in _PATH_MODES}
 _NOT_A_NAME_AFTER: Final = frozenset(("DOT", "AS", "COLON", "COMMA", "DOLLAR", "AMP", "BANG", "BAR", "YIELD"))
 _ENDS_OPERAND: Final = frozenset(
-    "IDENT INT FLOAT STRING PARAM RPAR RSQB RBRACE NULL TRUE FALSE END TYPE_END ISNULL ISNOTNULL STAR ASC DESC".split()
+    "IDENT INT FLOAT STRING PARAM RPAR RSQB RBRACE NULL TRUE FALSE END TYPE ISNULL ISNOTNULL ISNORMALIZED "
+    "STAR ASC DESC".split()
 )
 _ENDS_SEARCH_OPERAND: Final = (_ENDS_OPERAND - {"STAR"}) | {"PLAIN", "SYNTAX"}
+_OPERANDS: Final = frozenset("IDENT INT FLOAT STRING PARAM".split())
 _BEFORE_PATH: Final = frozenset("MATCH CREATE INSERT MERGE COMMA EQ RELATIONSHIPS ELEMENTS LBRACE".split())
 _BEGIN: Final = frozenset("SHOW DROP LET FILTER FOR FINISH INSERT LOAD USE EXPLAIN PROFILE".split())
 _CLAUSES: Final = frozenset("MATCH OPTIONAL WITH UNWIND RETURN CREATE MERGE CALL DELETE DETACH SET REMOVE".split())
@@ -53,7 +57,7 @@ def _drop_options(row: Retagger, start: int) -> int:
     i = start
     while row.word(i) == "CYPHER":
         i += 1 + (row.type(i + 1) in ("INT", "FLOAT"))
-        while row.type(i) == row.type(i + 2) == "IDENT" and row.type(i + 1) == "EQ":
+        while row.type(i) == "IDENT" and row.type(i + 1) == "EQ" and row.word(i + 2):
             check_cancelled()
             i += 3
     row.types[start:i] = [None] * (i - start)
@@ -102,12 +106,7 @@ def tag_schema(row: Retagger) -> None:
         types[start], types[start + 1] = first, "TRANSACTIONS"
         return
     if first == "SHOW":
-        types[start] = "SHOW"
-        for i in range(start + 1, min(start + 3, len(types))):
-            word = _PLURALS.get(row.word(i), row.word(i))
-            if word in _PLURALS.values():
-                types[i] = word
-                break
+        _tag_show(row, start)
         return
     if first == "DROP" and second in ("INDEX", "CONSTRAINT"):
         types[start] = "DROP"
@@ -131,6 +130,22 @@ def tag_schema(row: Retagger) -> None:
             types[i], types[i + 1] = "IS", "DCOLON"
         elif types[i] == "ISNOTNULL":
             types[i], types[i + 1], types[i + 2] = "IS", "NOT", "NULL"
+
+
+def _tag_show(row: Retagger, start: int) -> None:
+    """Tag ``SHOW [kind] what``. A kind may have several words, as in ``NODE PROPERTY EXISTENCE``."""
+    types = row.types
+    types[start] = "SHOW"
+    for i in range(start + 1, min(start + 5, len(types))):
+        if (word := _PLURALS.get(row.word(i), row.word(i))) in _PLURALS.values():
+            types[i] = word
+            if i > start + 1:
+                types[start + 1 : i] = ["IDENT"] + [None] * (i - start - 2)
+                row.join(start + 1, i - 1)
+            if row.word(i + 1) == "EXECUTABLE":  # a hint: rights are checked when a procedure is called
+                end = i + 2 + (0 if row.type(i + 2) != "BY" else 3 if row.word(i + 4) == "USER" else 2)
+                types[i + 1 : end] = [None] * len(types[i + 1 : end])
+            return
 
 
 # --- clauses and patterns
@@ -223,7 +238,7 @@ def _transactions(row: Retagger, i: int, _: str) -> None:
 
 def _begins_clause(row: Retagger, i: int) -> bool:
     """Return whether a clause can start at ``i``: at the beginning, or after ``{``, UNION or an operand."""
-    return i == row.start() or row.before(i) in ("LBRACE", "UNION", "ALL") or _behind_operand(row, i)
+    return i == row.start() or row.before(i) in ("LBRACE", "UNION", "ALL", "NEXT") or _behind_operand(row, i)
 
 
 def _behind_operand(row: Retagger, i: int) -> bool:
@@ -249,7 +264,8 @@ def _for(row: Retagger, i: int, word: str) -> None:
 
 
 def _finish(row: Retagger, i: int, word: str) -> None:
-    if _begins_clause(row, i) and row.type(i - 1) != "LBRACE" and row.type(i + 1) in (None, "SEMI", "RBRACE", "UNION"):
+    is_last = row.type(i + 1) in (None, "SEMI", "RBRACE", "UNION") or row.word(i + 1) == "NEXT"
+    if _begins_clause(row, i) and row.type(i - 1) != "LBRACE" and is_last:
         row.types[i] = word
 
 
@@ -261,6 +277,37 @@ def _insert(row: Retagger, i: int, word: str) -> None:
 def _offset(row: Retagger, i: int, word: str) -> None:
     if row.before(i) in _ENDS_OPERAND and row.type(i + 1) in ("INT", "PARAM", "IDENT", "LPAR"):
         row.types[i] = word
+
+
+def _next(row: Retagger, i: int, word: str) -> None:
+    follows = row.before(i) == "FINISH" or _behind_operand(row, i)
+    if follows and _may_begin(row, i + 1) and (row.before(i) != "STAR" or row.type(i - 2) in ("RETURN", "DISTINCT")):
+        row.types[i] = word
+
+
+def _nodetach(row: Retagger, i: int, _: str) -> None:
+    if row.type(i + 1) == "DELETE" and (_begins_clause(row, i) or row.before(i) == "BAR") and row.before(i) != "STAR":
+        row.types[i] = None
+
+
+def _all(row: Retagger, i: int, word: str) -> None:
+    """Drop the ALL of ``count(ALL x)`` and ``RETURN ALL x``, which is the default."""
+    is_first = row.type(i - 1) in ("RETURN", "WITH") or (row.type(i - 1) == "LPAR" and row.type(i - 2) == "IDENT")
+    if is_first and row.type(i + 1) in _OPERANDS and row.word(i + 1) not in _TAGS:
+        row.types[i] = None
+    else:
+        _path_prefix(row, i, word)
+
+
+def _trim(row: Retagger, i: int, _: str) -> None:
+    """Tag the keywords in ``trim(BOTH 'x' FROM text)``."""
+    for j in checked(range(i + 2, row.match[i + 1] - 1 if row.type(i + 1) == "LPAR" else 0)):
+        if row.word(j) == "FROM" and row.parent[j] == i + 1 and row.type(j) == "IDENT":
+            if row.type(j + 1) in _OPERANDS if j == i + 2 else _behind_operand(row, j):
+                row.types[j] = "FROM"
+                if row.word(i + 2) in ("BOTH", "LEADING", "TRAILING"):
+                    row.types[i + 2] = "SIDE"
+                return
 
 
 def _is_key(row: Retagger, i: int) -> bool:
@@ -346,19 +393,9 @@ def _refuse(row: Retagger, i: int, what: str, hint: str | None = None) -> None:
     raise UnsupportedFeature(f"{what} is not supported yet.", span=Span(token.start_pos, token.end_pos), hint=hint)
 
 
-def _next(row: Retagger, i: int, _: str) -> None:
-    if row.before(i) in _ENDS_OPERAND and row.type(i + 1) in _CLAUSES:
-        _refuse(row, i, "NEXT", "Go on with WITH, or run the statements one after the other.")
-
-
 def _use(row: Retagger, i: int, _: str) -> None:
     if i == row.start() and row.type(i + 1) == "IDENT":
-        _refuse(row, i, "USE", "A database holds one graph; open or connect to the one that you mean.")
-
-
-def _normalized(row: Retagger, i: int, _: str) -> None:
-    if "IS" in (row.type(i - 1), row.type(i - 2), row.type(i - 3)):
-        _refuse(row, i, "IS NORMALIZED")
+        _refuse(row, i, "USE in this place", "USE comes first, and names one database.")
 
 
 def refuse_conditional(row: Retagger) -> None:
@@ -379,7 +416,7 @@ _TAGS: Final = {
     "OFFSET": _offset,
     "SHORTEST": _path_prefix,
     "ANY": _path_prefix,
-    "ALL": _path_prefix,
+    "ALL": _all,
     "WALK": _path_prefix,
     "TRAIL": _path_prefix,
     "ACYCLIC": _path_prefix,
@@ -389,7 +426,8 @@ _TAGS: Final = {
     "NEXT": _next,
     "USE": _use,
     "USING": _using,
-    "NORMALIZED": _normalized,
+    "NODETACH": _nodetach,
+    "TRIM": _trim,
 }
 
 CONTEXTUAL: Final = frozenset(
@@ -397,6 +435,6 @@ CONTEXTUAL: Final = frozenset(
     "ASSERT FIELDTERMINATOR TERMINATE PLAIN SYNTAX WEIGHT FUSE RANK PARTS PASSAGE "
     "CONCURRENT TRANSACTION OF ROWS ROW ERROR CONTINUE BREAK FAIL REPORT STATUS TYPED LABELED GROUPS GROUP PATH PATHS "
     "NONE SINGLE REDUCE EXISTS COUNT COLLECT SHORTESTPATH ALLSHORTESTPATHS RELATIONSHIPS ELEMENTS "
-    "VECTOR FULLTEXT RANGE TEXT POINT LOOKUP".split()
+    "VECTOR FULLTEXT RANGE TEXT POINT LOOKUP NORMALIZED ALLREDUCE BOTH LEADING TRAILING".split()
 ) | frozenset(_TAGS)
 """All contextual keywords. The printer quotes them with backticks when they are used as names."""

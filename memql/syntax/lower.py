@@ -6,13 +6,13 @@ from typing import Any
 
 from msgspec.structs import replace
 
-from memoradb.core.errors import MemQLSyntaxError
+from memoradb.core.errors import MemQLSyntaxError, UnsupportedFeature
 from memoradb.core.spans import Span
 
 from . import ast as a
 from . import ast_expr as e
 from . import ast_pattern as p
-from .lower_expressions import LowerExpressions, nodes, parameter_name, span_of, tokens, unescape, variable_of
+from .lower_expressions import LowerExpressions, nodes, parameter_name, span_of, tokens, type_of, unescape, variable_of
 from .retag import name_of
 from .tokens import Token
 
@@ -43,6 +43,15 @@ class Lower(LowerExpressions):
         return a.StatementMode(c[0].value.upper()), c[1] is not None
 
     def query(self, c: list[Any]) -> a.Query:
+        left: a.Query = c[0]
+        for word, right in zip(c[1::2], c[2::2], strict=True):
+            if isinstance(right, a.Union):
+                hint = "Write CALL (*) { ... UNION ... } there, and RETURN its columns."
+                raise UnsupportedFeature("UNION after NEXT is not supported yet.", span=span_of([word]), hint=hint)
+            left = a.SingleQuery((*_handing_on(left), *right.clauses), span=span_of([left, right]))
+        return left
+
+    def unions(self, c: list[Any]) -> a.Query:
         left: a.Query = c[0]
         for i in range(1, len(c), 2):
             left = a.Union(left, c[i + 1], c[i], span=span_of([left, c[i + 1]]))
@@ -248,7 +257,9 @@ class Lower(LowerExpressions):
     # --- schema
 
     def create_index(self, c: list[Any]) -> a.CreateIndex:
-        _, kind, _, name, if_not_exists, _, (variable, labels, relationships), _, keys, options = c
+        _, kind, _, name, if_not_exists, _, (variable, labels, relationships), _, keys, filters, options = c
+        if filters and kind is not a.IndexKindName.VECTOR:  # a vector index can filter by any property without it
+            raise MemQLSyntaxError("Only a vector index has properties to filter by.", span=span_of(filters))
         return a.CreateIndex(
             kind or a.IndexKindName.RANGE,
             _schema_name(name),
@@ -347,7 +358,7 @@ class Lower(LowerExpressions):
         return a.ConstraintKind.NOT_NULL, None
 
     def constraint_typed(self, c: list[Any]) -> tuple[a.ConstraintKind, str]:
-        return a.ConstraintKind.TYPED, " | ".join(x[0] for x in c if isinstance(x, tuple))
+        return a.ConstraintKind.TYPED, type_of(c[1])
 
     def transaction_ids(self, c: list[Any]) -> tuple[e.Expression, ...]:
         return tuple(c[::2])
@@ -372,6 +383,13 @@ class Lower(LowerExpressions):
             verb.type,
             span=span_of(c[:3]),
         )
+
+
+def _handing_on(query: a.Query) -> tuple[a.Clause, ...]:
+    """Return clauses that leave the rows of the query before a NEXT, or one empty row if it returns nothing."""
+    if isinstance(query, a.SingleQuery) and isinstance(last := query.clauses[-1], a.Return):
+        return *query.clauses[:-1], a.With(last.projection, span=last.span)
+    return (a.CallSubquery(query, import_star=True, span=query.span),)
 
 
 def _schema_name(token: Token | None) -> str | e.Parameter | None:

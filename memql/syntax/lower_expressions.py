@@ -177,22 +177,12 @@ class LowerExpressions:
 
     def is_typed(self, c: list[Any]) -> Typed:
         negated = "NOT" in c[0].value.upper().split()
-        name, span = c[1]
-        return Typed(name, c[2] is not None, negated, span_of([c[0], span, *c[2:]]))
+        whole = type_of(c[1])
+        name = whole if "|" in whole else whole.removesuffix(" NOT NULL")
+        return Typed(name, name != whole, negated, span_of(c))
 
     def is_labeled(self, c: list[Any]) -> Labeled:
         return Labeled(c[1], "NOT" in c[0].value.upper().split(), span_of(c))
-
-    def type_name(self, c: list[Any]) -> tuple[str, Span]:
-        """Return the type name, in upper case with single spaces, and its span."""
-        parts: list[str] = []
-        spans: list[Any] = []
-        for child in c:
-            if child is not None:
-                name, span = (child.value.upper(), child) if isinstance(child, Token) else child
-                parts.append(name)
-                spans.append(span)
-        return " ".join(parts).replace(" < ", "<").replace(" >", ">"), span_of(spans)
 
     def property(self, c: list[Any]) -> e.Expression:
         return e.Property(c[0], name_of(c[2]), span=span_of(c))
@@ -241,9 +231,17 @@ class LowerExpressions:
     def function_star(self, c: list[Any]) -> e.Expression:
         return e.FunctionCall(c[0].value, (), star=True, span=span_of(c))
 
+    def trim(self, c: list[Any]) -> e.Expression:
+        _, _, side, characters, _, text, _ = c
+        name = {"LEADING": "ltrim", "TRAILING": "rtrim"}.get(side.value.upper() if side else "", "btrim")
+        return e.FunctionCall(name, (text,) if characters is None else (text, characters), span=span_of(c))
+
     def case(self, c: list[Any]) -> e.Expression:
         subject = None if c[1] is None or isinstance(c[1], tuple) else c[1]
         branches = tuple(x for x in c if isinstance(x, tuple))
+        if subject is None and (tests := [test for test, _ in branches if isinstance(test, e.CaseTests)]):
+            hint = "Write CASE x WHEN 1, 2 THEN ..., or join whole conditions with OR."
+            raise MemQLSyntaxError("This WHEN needs a value after CASE.", span=tests[0].span, hint=hint)
         otherwise = None
         for i, child in enumerate(c):
             if isinstance(child, Token) and child.type == "ELSE":
@@ -251,7 +249,18 @@ class LowerExpressions:
         return e.Case(subject, branches, otherwise, span=span_of(c))
 
     def when(self, c: list[Any]) -> tuple[e.Expression, e.Expression]:
-        return c[1], c[3]
+        given = c[1:-2:2]
+        if len(given) == 1 and not isinstance(given[0], e.CaseTests):
+            return given[0], c[-1]
+        tests = (
+            x.tests[0] if isinstance(x, e.CaseTests) else e.Comparison((e.CaseSubject(), x), ("=",), span=x.span)
+            for x in given
+        )
+        return e.CaseTests(tuple(tests), span=span_of(given)), c[-1]
+
+    def subject_test(self, c: list[Any]) -> e.Expression:
+        span = span_of(c)
+        return e.CaseTests((climb([e.CaseSubject(span=span), *c]),), span=span)
 
     def list_comprehension(self, c: list[Any]) -> e.Expression:
         _, name, _, source, where, bar, projection, _ = c
@@ -268,7 +277,7 @@ class LowerExpressions:
         return e.Quantifier(kind, variable_of(c[2]), c[4], c[5], span=span_of(c))
 
     def reduce(self, c: list[Any]) -> e.Expression:
-        return e.Reduce(variable_of(c[2]), c[4], variable_of(c[6]), c[8], c[10], span=span_of(c))
+        return e.Reduce(variable_of(c[2]), c[4], variable_of(c[6]), c[8], *c[10::2], span=span_of(c))
 
     def subquery(self, c: list[Any]) -> e.Expression:
         return e.SubqueryExpression(e.SubqueryKind(c[0].value.upper()), c[2], span=span_of(c))
@@ -409,6 +418,11 @@ class LowerExpressions:
 
     def label_group(self, c: list[Any]) -> p.LabelExpression:
         return replace(c[1], span=span_of(c))
+
+
+def type_of(token: Token) -> str:
+    """Return the text of a type, in upper case and with the usual spaces."""
+    return token.value.upper().replace(" < ", "<").replace(" >", ">").replace(" !", " NOT NULL")
 
 
 def parameter_name(token: Token) -> str:

@@ -44,6 +44,7 @@ _BINARY: Final = {
     "PERCENT": (_MULTIPLY, "%"),
     "CARET": (_POWER, "^"),
 }
+_SUFFIXES: Final = ("ISNULL", "ISNOTNULL", "ISNORMALIZED")
 
 
 class Typed:
@@ -87,7 +88,7 @@ class _Climber:
         left = self._unary(least)
         while True:
             item = self._peek()
-            if isinstance(item, (Typed, Labeled)) or (isinstance(item, Token) and item.type in ("ISNULL", "ISNOTNULL")):
+            if isinstance(item, (Typed, Labeled)) or (isinstance(item, Token) and item.type in _SUFFIXES):
                 if least > _PREDICATE:
                     return left
                 self._at += 1
@@ -151,7 +152,11 @@ def _suffixed(operand: Expression, item: Item) -> Expression:
         span = Span(operand.span.start, item.span.end)
         return e.IsTyped(operand, item.type, item.not_null, item.negated, span=span)
     assert isinstance(item, Token)
-    return e.IsNull(operand, item.type == "ISNOTNULL", span=Span(operand.span.start, item.end_pos))
+    span = Span(operand.span.start, item.end_pos)
+    if item.type == "ISNORMALIZED":
+        words = item.value.upper().split()
+        return e.IsNormalized(operand, words[-2] if words[-2].startswith("NF") else "NFC", "NOT" in words, span=span)
+    return e.IsNull(operand, item.type == "ISNOTNULL", span=span)
 
 
 def _signed(sign: Token, operand: Expression) -> Expression:

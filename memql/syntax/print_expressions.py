@@ -118,6 +118,12 @@ def _text(expr: e.Expression) -> tuple[str, int]:
         case e.IsTyped(operand, name, not_null, negated):
             text = f"{_print(operand, _PREDICATE)} IS {'NOT ' if negated else ''}:: {name}"
             return (f"{text} NOT NULL" if not_null else text), _PREDICATE
+        case e.IsNormalized(operand, form, negated):
+            return f"{_print(operand, _PREDICATE)} IS {'NOT ' if negated else ''}{form} NORMALIZED", _PREDICATE
+        case e.CaseTests(tests):
+            return ", ".join(print_expression(test).lstrip() for test in tests), _OR
+        case e.CaseSubject():
+            return "", _POSTFIX
         case e.HasLabels(operand, labels):
             return f"{_subject(operand)}:{_label_test(labels)}", _POSTFIX
         case e.FunctionCall():
@@ -134,9 +140,11 @@ def _text(expr: e.Expression) -> tuple[str, int]:
             return f"[{print_path(pattern)}{_where(predicate)} | {print_expression(projection)}]", _POSTFIX
         case e.Quantifier(kind, variable, source, predicate):
             return f"{kind.value}({_iteration(variable, source, predicate)})", _POSTFIX
-        case e.Reduce(accumulator, initial, variable, source, step):
+        case e.Reduce(accumulator, initial, variable, source, step, predicate):
             fold = f"{print_name(accumulator.name)} = {print_expression(initial)}"
-            return f"reduce({fold}, {_iteration(variable, source, None)} | {print_expression(step)})", _POSTFIX
+            fold += f", {_iteration(variable, source, None)} | {print_expression(step)}"
+            text = f"reduce({fold})" if predicate is None else f"allReduce({fold}, {print_expression(predicate)})"
+            return text, _POSTFIX
         case e.PatternExpression(pattern):
             # Low precedence forces parentheses, or a following arrow or minus would continue the pattern.
             return print_path(pattern), _NOT if pattern.selector is None else _POSTFIX
@@ -201,7 +209,7 @@ def _function(expr: e.FunctionCall) -> str:
     return f"{name}({'DISTINCT ' if expr.distinct else ''}{inner})"
 
 
-_SPECIAL: Final = frozenset(("ANY", "ALL", "NONE", "SINGLE", "REDUCE", "SHORTESTPATH", "ALLSHORTESTPATHS"))
+_SPECIAL: Final = frozenset(("ANY", "ALL", "NONE", "SINGLE", "REDUCE", "ALLREDUCE", "SHORTESTPATH", "ALLSHORTESTPATHS"))
 
 
 def _map(expr: e.MapLiteral) -> str:

@@ -14,7 +14,6 @@ keyword from a name. With all tokens available and brackets matched, arbitrary l
 
 from __future__ import annotations
 
-from functools import cached_property
 from typing import Final
 
 from memoradb.core.cancellation import check_cancelled
@@ -31,6 +30,7 @@ _OPENING: Final = {"LPAR": "RPAR", "LSQB": "RSQB", "LBRACE": "RBRACE"}
 _CLOSING: Final = {closing: opening for opening, closing in _OPENING.items()}
 _PREFIX: Final = (None, "EXPLAIN", "PROFILE", "VERBOSE")
 _SUBQUERIES: Final = frozenset(("EXISTS", "COUNT", "COLLECT"))
+_FOLDS: Final = ("REDUCE", "ALLREDUCE")
 _QUANTIFIERS: Final = frozenset(("ANY", "ALL", "NONE", "SINGLE"))
 
 
@@ -149,7 +149,6 @@ class Retagger:
         types = self.types
         for i, kind in enumerate(checked(types)):
             if kind == "IS":
-                self._type_brackets(i)
                 if self.type(i + 1) == "NULL":
                     types[i], types[i + 1] = "ISNULL", None
                     self.join(i, i + 1)
@@ -159,9 +158,13 @@ class Retagger:
                 elif self.type(i + 1) == "DCOLON" or self.word(i + 1) == "TYPED":
                     types[i], types[i + 1] = "ISTYPED", None
                     self.join(i, i + 1)
+                    self._type(i + 2)
                 elif self.type(i + 1) == "NOT" and (self.type(i + 2) == "DCOLON" or self.word(i + 2) == "TYPED"):
                     types[i], types[i + 1], types[i + 2] = "ISTYPED", None, None
                     self.join(i, i + 2)
+                    self._type(i + 3)
+                elif (last := self._normalized(i)) is not None:
+                    self._merge(i, last, "ISNORMALIZED")
                 elif self.word(i + 1) == "LABELED":
                     types[i], types[i + 1] = "ISLABELED", None
                     self.join(i, i + 1)
@@ -170,37 +173,52 @@ class Retagger:
                     self.join(i, i + 2)
                 elif self._is_label(i):
                     types[i] = "COLON"
+            elif kind == "DCOLON":
+                self._type(i + 1)
             elif kind in ("STARTS", "ENDS") and self.type(i + 1) == "WITH":
                 types[i + 1] = None
                 self.join(i, i + 1)
             elif kind == "UNION" and self.word(i + 1) == "ALL":
                 types[i + 1] = "ALL"
 
-    def _type_brackets(self, i: int) -> None:
-        """Tag the ``>`` in a type such as ``LIST<LIST<INTEGER>>`` as a closing bracket, not a comparison."""
-        first = i + 1 + (self.type(i + 1) == "NOT")
-        if self.type(first) != "DCOLON" and self.word(first) != "TYPED":
-            return
-        depth = 0
-        for j in checked(range(first + 1, len(self.types))):
-            kind = self.types[j]
-            if kind == "LT":
+    def _normalized(self, i: int) -> int | None:
+        """Return the index of the last word of ``IS [NOT] [form] NORMALIZED``, if that begins at ``i``."""
+        i += 1 + (self.type(i + 1) == "NOT")
+        i += self.word(i) in ("NFC", "NFD", "NFKC", "NFKD")
+        return i if self.word(i) == "NORMALIZED" else None
+
+    def _type(self, first: int) -> None:
+        """Merge the type that begins at ``first``, such as ``LIST<INTEGER NOT NULL> | STRING``, into one token."""
+        from memoradb.core.value_type import WORDS
+
+        i, depth = first, 0
+        while self.word(i) or i > first:
+            check_cancelled()
+            kind, word, is_first = self.type(i), self.word(i), i == first or self.type(i - 1) in ("LT", "BAR")
+            if kind == "LT" and self.word(i - 1) in ("LIST", "ARRAY", "ANY", "VALUE"):
                 depth += 1
             elif kind == "GT" and depth:
                 depth -= 1
-                self.types[j] = "TYPE_END"
-                if not depth and self.type(j + 1) not in ("BAR", "LOR"):
-                    return
-            elif kind in ("BAR", "LOR") and self._first_require < i:
-                continue  # a union type in a constraint
-            elif kind not in ("IDENT", "NOT", "NULL"):
-                return
+            elif not (
+                (word and (is_first or depth))
+                or (word in WORDS and (kind != "WITH" or self.word(i + 1) in ("TIME", "TIMEZONE")))
+                or (kind == "NOT" and self.type(i + 1) == "NULL")
+                or kind == "BANG"
+                or (kind == "BAR" and (depth or (self.word(i + 1) in WORDS and not self._is_projection(i))))
+            ):
+                return self._merge(first, i - 1, "TYPE")
+            i += 1
+        return None
 
-    @cached_property
-    def _first_require(self) -> int:
-        """The index of the first REQUIRE, or the number of tokens."""
-        count = len(self.tokens)
-        return next((i for i in checked(range(count)) if self.word(i) == "REQUIRE"), count)
+    def _is_projection(self, bar: int) -> bool:
+        """Return whether a bar before the word of a type is a comprehension's, as in ``| node`` or ``| date(x)``."""
+        opening = self.parent[bar]
+        is_variable = self.type(opening + 2) == "IN" and self.tokens[opening + 1].value == self.tokens[bar + 1].value
+        return is_variable or self.type(bar + 2) in ("DOT", "LPAR", "LSQB", "LBRACE")
+
+    def _merge(self, first: int, last: int, kind: str) -> None:
+        self.types[first : last + 1] = [kind] + [None] * (last - first)
+        self.join(first, last)
 
     def _is_label(self, i: int) -> bool:
         """Return whether the IS at ``i`` introduces a label, as in GQL's ``(n IS Person)`` and ``-[IS KNOWS]->``."""
@@ -302,8 +320,8 @@ class Retagger:
             word = ""
         if word in _QUANTIFIERS and self.type(i + 1) == "IDENT" and self.type(i + 2) == "IN":
             self.types[i - 1] = "QUANT"
-        elif word == "REDUCE" and self.type(i + 1) == "IDENT" and self.type(i + 2) == "EQ":
-            self.types[i - 1] = "REDUCE"
+        elif word in _FOLDS and self.type(i + 1) == "IDENT" and self.type(i + 2) == "EQ":
+            self.types[i - 1] = word
         elif word in ("SHORTESTPATH", "ALLSHORTESTPATHS"):
             self.types[i - 1] = "SHORTESTPATH"
         else:
@@ -339,7 +357,7 @@ class Retagger:
                     types[k] = "LOR"
                 if bars:
                     types[bars[-1]] = "PBAR"
-            elif kind in ("REDUCE", "FOREACH") and self.type(opening + 1) in ("LPAR", "LPAT"):
+            elif (kind in _FOLDS or kind == "FOREACH") and self.type(opening + 1) in ("LPAR", "LPAT"):
                 for k in checked(range(opening + 2, self.match[opening + 1])):
                     if types[k] == "BAR" and self.parent[k] == opening + 1:
                         types[k] = "PBAR"

@@ -76,6 +76,7 @@ class WireBackend(RoutingBackend):
         watch: Callable[[], None] | None = None,
         import_directory: str = "",
         database: str = "",
+        import_hosts: str = "",
     ) -> None:
         """Connect using one of the ``dials``. See ``connect`` for the next arguments.
 
@@ -83,7 +84,7 @@ class WireBackend(RoutingBackend):
         """
         super().__init__(dials, token, timeout, read, retry_seconds, database)
         self._watch = watch
-        self._import_directory = import_directory
+        self._import_directory, self._import_hosts = import_directory, import_hosts
         self._number = 0
         self._socket = socket.socket()
         self._socket.close()  # stands for a connection that was dropped
@@ -107,11 +108,8 @@ class WireBackend(RoutingBackend):
             self._waiting: list[Message] = []
             user, token = self._token if isinstance(self._token, tuple) else (UNSET, self._token)
             agent = PROGRAM.get() or "memoradb-python"
-            self._send(
-                Hello(
-                    token, agent, self._import_directory, packed_lists=True, user=user, db=self._database_name or UNSET
-                )
-            )
+            database, hosts = self._database_name or UNSET, self._import_hosts or UNSET
+            self._send(Hello(token, agent, self._import_directory, True, user, database, hosts))
             match self._receive():
                 case Welcome(db=database) if (database or "") != self._database_name:
                     raise DatabaseNotFound("This server has one database.", hint="Name none, or upgrade it.")

@@ -70,5 +70,6 @@ class ForwardedConnection(Receiver):
             is_forwarded=True,
             lacks=Need(client.lacks),
             import_directory=self._endpoint.config.import_directory or "" if client.may_import else "",
+            import_hosts=self._endpoint.config.import_hosts or "" if client.may_import else "",
         )
         return Session(self._endpoint, client.protocol, is_connection=True, forwarded=caller)

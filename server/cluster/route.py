@@ -153,7 +153,7 @@ class ClusterRoute(Sender):
     async def _check_forwardable(self, caller: Caller, request: Request, task: Task) -> None:
         if (
             caller.is_local
-            and caller.import_directory
+            and (caller.import_directory or caller.import_hosts)
             and (plan := await self._plan(request, task))
             and plan.reads_files
         ):
@@ -164,7 +164,7 @@ class ClusterRoute(Sender):
             raise self._gateway.not_leader("does not lead, and an import runs on the leader's machine and directory")
 
     def _client(self, caller: Caller) -> Client:
-        may_import = bool(caller.import_directory) and not caller.is_local
+        may_import = bool(caller.import_directory or caller.import_hosts) and not caller.is_local
         return Client(caller.name, caller.protocol, caller.address, may_import, not caller.is_local, caller.lacks.value)
 
     def _unreachable(self) -> MemoraDBError:

@@ -51,13 +51,13 @@ class OwnerConnection(Receiver):
 
     def _session_for(self, message: Message, client: Client) -> Session:
         caller = msgspec.msgpack.decode(client.caller, type=Caller)
-        imports = self._endpoint.config.import_directory or ""
+        imports, hosts = self._endpoint.config.import_directory or "", self._endpoint.config.import_hosts or ""
         return Session(
             self._endpoint,
             caller.protocol,
             is_connection=not isinstance(message, Call),
             options=(message.terms or None) if isinstance(message, Call) else None,
-            forwarded=structs.replace(caller, is_forwarded=True, import_directory=imports),
+            forwarded=structs.replace(caller, is_forwarded=True, import_directory=imports, import_hosts=hosts),
             database=client.database,
         )
 

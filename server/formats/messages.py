@@ -41,6 +41,8 @@ class Hello(msgspec.Struct, tag=True):
     """The user's name, if ``token`` is a password."""
     db: str | msgspec.UnsetType = msgspec.UNSET
     """The database of the connection, on a server that has several."""
+    import_hosts: str | msgspec.UnsetType = msgspec.UNSET
+    """The hosts that go with ``import_directory``."""
 
 
 class Welcome(msgspec.Struct, tag=True):

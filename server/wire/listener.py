@@ -182,6 +182,7 @@ class WireConnection(FrameConnection):
             is_connection=True,
             needs_access=False,
             import_directory=message.import_directory,
+            import_hosts=message.import_hosts or "",
             database=message.db or "",
         )
         self.worker = asyncio.get_running_loop().create_task(self._work(self._session))

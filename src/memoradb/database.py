@@ -550,6 +550,7 @@ def open_here(
     random: Random | None = None,
     embedder: Embedder | EmbeddingFunction | None = None,
     import_directory: str | os.PathLike[str] | None = None,
+    import_hosts: str = "",
     key: str | bytes | None = None,
     note: str = "",
     lock: Lock | None = None,
@@ -594,7 +595,12 @@ def open_here(
         key=key,
     )
     database = Database(LocalBackend(engine, clock, random or SystemRandom(), given, costs), path)
-    database.query_engine.import_directory = imports
+    database.query_engine.import_directory, database.query_engine.import_hosts = imports, import_hosts
+    database.query_engine.settings = {
+        "durability": (durability, "When a commit returns."),
+        "history": (history, "How much history is kept."),
+        "memory_limit": (limit, "The most bytes for the graph and its transactions."),
+    }
     if given is not None:
         from memoradb.memory.embed.upkeep import VectorUpkeep
 

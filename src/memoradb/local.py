@@ -113,7 +113,7 @@ class LocalBackend:
                 raise
         from memoradb.memql.administration.statements import run_embedded
 
-        return run_embedded(self.query_engine, query, parameters, options, transaction is not None)
+        return run_embedded(self.query_engine, query, parameters, options, transaction)
 
     def begin(
         self, isolation: Isolation, timeout_ms: int | None, origin: Origin | None, spaces: Spaces | None = None

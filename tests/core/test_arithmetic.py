@@ -154,7 +154,7 @@ def test_durations_are_scaled_and_subtracted():
     [
         (add, 1, True),
         (add, {}, {}),
-        (add, "a", Date(0)),
+        (add, "a", {}),
         (add, Date(0), Date(0)),
         (subtract, "a", "b"),
         (subtract, Date(0), Date(0)),

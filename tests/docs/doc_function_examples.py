@@ -37,6 +37,8 @@ EXAMPLES: dict[str, str] = {
     "tanh": "RETURN tanh(0) AS x",
     # text
     "ascii": "RETURN ascii('A') AS x",
+    "file": "RETURN file() AS x",
+    "linenumber": "RETURN linenumber() AS x",
     "btrim": "RETURN btrim('xxAdaxx', 'x') AS x",
     "char_length": "RETURN char_length('Ada') AS x",
     "left": "RETURN left('memory', 3) AS x",

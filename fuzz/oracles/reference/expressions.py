@@ -260,6 +260,8 @@ class Expressions:
         source = self.evaluate(expr.source, row, group)
         if source is None:
             return None
+        if isinstance(expr.source, e.Property) and type(source) is not list:
+            source = [source]
         assert expr.predicate is not None
         deciding = expr.kind is not e.QuantifierKind.ALL
         verdicts = []

@@ -41,11 +41,15 @@ class Engine(Protocol):
 
     running: Running
     import_directory: str
+    import_hosts: str
+    settings: dict[str, tuple[object, str]]
 
     @property
     def data_directory(self) -> str | None: ...
 
     def transactions(self) -> Mapping[str, Active]: ...
+
+    def metrics(self) -> dict[str, int | float]: ...
 
     def execute(
         self, text: str, parameters: Mapping[str, Value] | None = None, *, caller: Context | None = None

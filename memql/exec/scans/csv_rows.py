@@ -10,7 +10,7 @@ from collections import Counter
 from collections.abc import Callable, Iterator
 from io import BufferedReader, TextIOWrapper
 from itertools import zip_longest
-from typing import Final
+from typing import Any, Final
 
 from memoradb.core import limits
 from memoradb.core.cancellation import check_cancelled
@@ -41,9 +41,10 @@ class CsvRows:
         self._unnamed: list[int] = []
         self._header_line = 0
 
-    def blocks(self, file: BufferedReader) -> Iterator[list[Value]]:
-        """Yield the rows in lists of bounded size. The rows before a bad one are yielded before the error."""
+    def blocks(self, file: BufferedReader) -> Iterator[tuple[list[Value], list[int]]]:
+        """Yield the rows and their lines in lists of bounded size. The rows before a bad one come before the error."""
         rows: list[Value] = []
+        lines: list[int] = []
         size = 0
         try:
             for record in self._records(file):
@@ -54,28 +55,30 @@ class CsvRows:
                     rows.append(fields)
                 elif not self._keys:
                     self._read_header(record)
+                    continue
                 elif len(fields) == len(self._keys) and not self._unnamed:
                     rows.append(dict(zip(self._keys, fields, strict=True)))
                 else:
                     rows.append(self._ragged(record))
+                lines.append(record.line)
                 if (size := size + len(record.text) + len(self._keys)) > BLOCK_CHARACTERS:
-                    yield rows
-                    rows, size = [], 0
+                    yield rows, lines
+                    rows, lines, size = [], [], 0
         except ArgumentError:
-            yield rows
+            yield rows, lines
             raise
         except (OSError, EOFError, UnicodeError, zlib.error) as error:
             raise unreadable(f"{self._name} is damaged: {error}.") from None
-        yield rows
+        yield rows, lines
 
     def _error(self, line: int, cause: str, hint: str) -> ArgumentError:
         return unreadable(f"{self._name}, line {line}: {cause}.", hint)
 
     def _decoded(self, file: BufferedReader) -> TextIOWrapper:
         """Detect compression, encoding and line endings from the first bytes."""
-        data = gzip.GzipFile(fileobj=file) if file.peek(2).startswith(b"\x1f\x8b") else file
-        head = data.read(BLOCK_CHARACTERS)
-        data.seek(0)
+        plain: Any = gzip.GzipFile(fileobj=file) if file.peek(2).startswith(b"\x1f\x8b") else file
+        data = BufferedReader(plain, BLOCK_CHARACTERS)
+        head = data.peek()
         if head.startswith((b"PK\x03\x04", b"\xd0\xcf\x11\xe0")):
             raise unreadable(f"{self._name} is a workbook or a ZIP archive.", _SAVE_AGAIN)
         encoding = "utf-16" if head.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)) else "utf-8-sig"

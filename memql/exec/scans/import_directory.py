@@ -1,4 +1,4 @@
-"""Open the files that LOAD CSV names, and none outside the import directory."""
+"""Open what LOAD CSV names: files in the import directory, and addresses on the allowed hosts."""
 
 from __future__ import annotations
 
@@ -6,14 +6,37 @@ import os
 import re
 from io import BufferedReader
 from pathlib import Path
+from typing import TYPE_CHECKING
 from urllib.parse import unquote
 
-from memoradb.core.errors import ArgumentError
+from memoradb.core.caller import Action, authorize
+from memoradb.core.errors import ArgumentError, MemQLError
+
+if TYPE_CHECKING:
+    from ..runtime.context import Context
 
 
 def unreadable(message: str, hint: str | None = None) -> ArgumentError:
     """Build the error for a file that cannot be loaded."""
     return ArgumentError(message, hint=hint, code="Neo.ClientError.Statement.ExternalResourceFailed")
+
+
+def open_source(context: Context, url: str) -> BufferedReader:
+    """Open a file or an ``https:`` address with the rights of the statement's caller. The stream cannot seek."""
+    engine, options = context.engine, context.options
+    assert engine is not None and options is not None
+    authorize(options.caller, Action.READ_FILES)
+    if re.match("https?:", url, re.IGNORECASE):
+        from .download import download
+
+        return download(url, engine.import_hosts if options.import_directory is None else options.caller.import_hosts)
+    if not (directory := engine.import_directory if options.import_directory is None else options.import_directory):
+        raise MemQLError(
+            "LOAD CSV is turned off.",
+            hint="Allow a directory: start the server with --import-directory, or pass import_directory to open().",
+            code="Neo.ClientError.Security.Forbidden",
+        )
+    return open_inside(directory, url, engine.data_directory)
 
 
 def open_inside(directory: str, url: str, data_directory: str | None) -> BufferedReader:
@@ -46,7 +69,7 @@ def _path_of(url: str, directory: str) -> str:
         return path if Path(path).is_relative_to(directory) else path.lstrip("/")
     if re.match(r"[A-Za-z][\w+.-]+:|[/\\]{2}", url):
         raise unreadable(
-            f"LOAD CSV reads only local files, not {url!r}.",
+            f"LOAD CSV reads only local files and https:, not {url!r}.",
             "Save the file in the import directory, and write 'file:///name.csv'.",
         )
     return url

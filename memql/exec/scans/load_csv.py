@@ -9,7 +9,7 @@ import numpy as np
 
 from memoradb.core.batch import Batch
 from memoradb.core.columns import ListColumn
-from memoradb.core.errors import MemQLError, TypeMismatch
+from memoradb.core.errors import TypeMismatch
 from memoradb.core.semantics import type_name
 
 from ...kernels.compile import compile_expression
@@ -20,7 +20,7 @@ from ..runtime.context import Context
 from ..runtime.operator import Frame, Operator
 from ..runtime.traversal import unweighted
 from .csv_rows import CsvRows
-from .import_directory import open_inside
+from .import_directory import open_source
 
 
 class LoadCsv(Operator):
@@ -31,30 +31,23 @@ class LoadCsv(Operator):
     variable: str
     headers: bool
     terminator: str | None
+    place: str | None = None
 
     def run(self, frame: Frame, context: Context) -> Iterator[Batch]:
-        assert context.engine is not None and context.options is not None
-        directory = context.options.import_directory
-        if directory is None:
-            directory = context.engine.import_directory
-        if not directory:
-            raise MemQLError(
-                "LOAD CSV is turned off.",
-                hint="Allow a directory: start the server with --import-directory, or pass import_directory to open().",
-                code="Neo.ClientError.Security.Forbidden",
-            )
         source, warn = compile_expression(self.source), partial(context.notify, NotificationKind.EXTRA_FIELDS)
         for batch in unweighted(context.batches(self.input, frame), context):
             for i in range(batch.length):
                 url = source(batch.slice(i, i + 1), context).item(0)
                 if not isinstance(url, str):
                     raise TypeMismatch(f"LOAD CSV takes the name of a file, not {type_name(url)}.")
-                with open_inside(directory, url, context.engine.data_directory) as file:
-                    for rows in CsvRows(url, self.headers, self.terminator, warn).blocks(file):
+                with open_source(context, url) as file:
+                    for rows, lines in CsvRows(url, self.headers, self.terminator, warn).blocks(file):
                         for start in range(0, len(rows), context.rows_max):
-                            some = rows[start : start + context.rows_max]
-                            out = batch.take(np.full(len(some), i, np.int64))
-                            yield out.with_columns({self.variable: ListColumn(some)})
+                            end = start + context.rows_max
+                            made = {self.variable: ListColumn(some := rows[start:end])}
+                            if self.place is not None:
+                                made[self.place] = ListColumn([[url, line] for line in lines[start:end]])
+                            yield batch.take(np.full(len(some), i, np.int64)).with_columns(made)
 
     def describe(self) -> str:
         return f"{show(self.source)} AS {show_variable(self.variable)}"

@@ -2,12 +2,19 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator, Sequence
+from typing import Any
+
+from msgspec.structs import astuple
 
 from memoradb.core.batch import Batch
 from memoradb.core.columns import ListColumn
 from memoradb.storage.view import IndexDefinition
 
+from ...kernels.compile import compile_expression
+from ...plan import nodes
+from ...plan.expr import Expr
+from ...plan.printer import show
 from ...plan.schema_rows import constraint_row, index_row
 from ..runtime.context import Context
 from ..runtime.operator import Frame, Operator
@@ -42,6 +49,22 @@ class DropIndex(Operator):
 
     def describe(self) -> str:
         return self.index
+
+
+class ComputedSchemaChange(Operator):
+    """Compute the name and options of a schema command, and run it."""
+
+    values: Expr
+    resolve: Callable[[Any, Sequence[IndexDefinition]], nodes.CreateIndex | nodes.DropIndex]
+
+    def run(self, frame: Frame, context: Context) -> Iterator[Batch]:
+        values = compile_expression(self.values)(Batch({}, 1), context).item(0)
+        change = self.resolve(values, context.view.indexes())
+        operator = CreateIndex if isinstance(change, nodes.CreateIndex) else DropIndex
+        return operator(*astuple(change)).run(frame, context)
+
+    def describe(self) -> str:
+        return show(self.values)
 
 
 class ShowIndexes(Operator):

@@ -17,6 +17,7 @@ from .groups import SectionedGroup
 from .options import (
     data_option,
     format_option,
+    hosts_option,
     import_option,
     json_option,
     read_option,
@@ -118,6 +119,7 @@ def window(data: str | None, port: int | None, no_browser: bool, remote: Any) ->
 @click.argument("text")
 @target_options
 @import_option()
+@hosts_option
 @click.option(
     "--param",
     "params",
@@ -145,6 +147,7 @@ def query(
     url: str | None,
     token: str | None,
     import_directory: str | None,
+    import_hosts: str,
     params: tuple[str, ...],
     form: str,
     plan_file: str | None,
@@ -183,7 +186,7 @@ def query(
         return
     if given := [name for name, value in on_tables.items() if value]:
         raise click.UsageError(f"--{given[0].replace('_', '-')} needs --tables.")
-    with opened(data, url, token, import_directory, read, "on writing") as database:
+    with opened(data, url, token, import_directory, read, "on writing", hosts=import_hosts) as database:
         result = database.execute(text, parameters)
         if plan_file is not None:
             write_plan(result, plan_file)
@@ -195,6 +198,7 @@ def query(
 @click.argument("directory", required=False, type=click.Path(file_okay=False))
 @target_options
 @import_option()
+@hosts_option
 @read_option
 def shell(
     directory: str | None,
@@ -202,6 +206,7 @@ def shell(
     url: str | None,
     token: str | None,
     import_directory: str | None,
+    import_hosts: str,
     read: str | None,
 ) -> None:
     """Run statements interactively, on DIRECTORY or else on your own store.
@@ -217,7 +222,8 @@ def shell(
     if directory is not None:
         confirm_new(directory, "With --data, it is created by the first write.")
     is_confirmed = directory is not None and not os.path.exists(directory)
-    with opened(directory or data, url, token, import_directory, read, is_confirmed or "on writing") as database:
+    creates = is_confirmed or "on writing"
+    with opened(directory or data, url, token, import_directory, read, creates, hosts=import_hosts) as database:
         went_well = run_shell(database, url or getattr(database, "path", ""))
     sys.exit(0 if went_well else 1)
 

@@ -29,6 +29,11 @@ def import_option(default: str = "Defaults to the working directory.") -> Any:
     )
 
 
+hosts_option = click.option(
+    "--import-hosts", default="", metavar="HOSTS", help="The https hosts that LOAD CSV may read, separated by commas."
+)
+
+
 def target_options(command: Any) -> Any:
     """Add ``--data``, ``--url`` and the credentials, which select a directory or a server."""
 

@@ -34,6 +34,7 @@ def opened(
     read: str | None = None,
     creates: bool | Literal["on writing"] = True,
     may_be_missing: bool = False,
+    hosts: str = "",
 ) -> Iterator[Target]:
     """Connect to ``url`` or open ``data``. If neither is given, open the default store.
 
@@ -61,8 +62,9 @@ def opened(
             os.environ.get("MEMORADB_PASSWORD") or click.prompt("Password", hide_input=True, err=True),
         )
     if url is not None:
-        if import_directory is not None:
-            raise click.UsageError("A server reads its own files: give --import-directory to `memoradb serve`.")
+        if import_directory is not None or hosts:
+            flag = "--import-hosts" if hosts else "--import-directory"
+            raise click.UsageError(f"A server reads its own files: give {flag} to `memoradb serve`.")
         with memoradb.connect(
             url, token=token, user=user, password=password, ca_file=ca_file, read=read or "bookmark"
         ) as client:
@@ -74,12 +76,12 @@ def opened(
             _mention_server()
         path, imports = directory(data, make=False), "." if import_directory is None else import_directory
         if creates is True or not _is_unused(path):
-            with _open(data, imports) as database:
+            with _open(data, imports, hosts) as database:
                 yield database
         elif creates:
             with ExitStack() as stack:
-                empty = stack.enter_context(memoradb.open(None, import_directory=imports))
-                yield cast("Target", _Deferred(path, empty, lambda: stack.enter_context(_open(data, imports))))
+                empty = stack.enter_context(memoradb.open(None, import_directory=imports, import_hosts=hosts))
+                yield cast("Target", _Deferred(path, empty, lambda: stack.enter_context(_open(data, imports, hosts))))
         elif data and not os.path.exists(data) and (not may_be_missing or _similar(data)):
             raise click.ClickException(_missing(data))
         else:
@@ -88,9 +90,9 @@ def opened(
                 yield database
 
 
-def _open(data: str | None, imports: str) -> Target:
+def _open(data: str | None, imports: str, hosts: str) -> Target:
     is_new = data and not os.path.exists(data)
-    database = memoradb.open(directory(data), import_directory=imports)
+    database = memoradb.open(directory(data), import_directory=imports, import_hosts=hosts)
     if data and is_new:
         click.echo(printable(f"Created a new database in {data}.{_similar(data)}"), err=True)
     return database

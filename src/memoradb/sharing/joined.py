@@ -59,11 +59,15 @@ HOLDERS_MAX: Final = 5
 class HolderClient(WireBackend):
     """One connection to the holder. It closes if the holder is suspended during a request."""
 
-    def __init__(self, connection: Connection, import_directory: str, limit_ms: int | None = None) -> None:
+    def __init__(
+        self, connection: Connection, import_directory: str, limit_ms: int | None = None, hosts: str = ""
+    ) -> None:
         self._holder = connection
         self.expect(limit_ms)
         connection.settimeout(TICK_SECONDS)
-        super().__init__([self._dial_once], watch=self._check_silence, import_directory=import_directory)
+        super().__init__(
+            [self._dial_once], watch=self._check_silence, import_directory=import_directory, import_hosts=hosts
+        )
 
     def expect(self, limit_ms: int | None) -> None:
         """Start the time limit of the next request."""
@@ -106,11 +110,12 @@ class JoinedBackend(RemoteBackend):
         clock: Clock,
         random: Random,
         import_directory: str = "",
+        import_hosts: str = "",
     ) -> None:
         """``open_here`` opens the directory in this process; ``connection``, if any, speaks the wire protocol."""
         self._directory = str(Path(directory).absolute())
         self._open_here = open_here
-        self._import_directory = import_directory
+        self._import_directory, self._import_hosts = import_directory, import_hosts
         self.clock, self.random = clock, random
         self._lock = threading.Lock()
         """Guards the connection pool and the takeover."""
@@ -121,7 +126,7 @@ class JoinedBackend(RemoteBackend):
         self._bookmark = 0
         if connection is not None:
             with suppress(ConnectionLost):  # the first request finds the next holder
-                self._idle.append(HolderClient(connection, import_directory))
+                self._idle.append(HolderClient(connection, import_directory, hosts=import_hosts))
 
     def after_fork(self, database: Database) -> None:
         self._lock = threading.Lock()  # the pooled connections count as dropped
@@ -149,7 +154,7 @@ class JoinedBackend(RemoteBackend):
             if isinstance(found, Database):
                 self.database.backend = self._own = found.backend.local()
                 return self._own
-        return HolderClient(found, self._import_directory, limit_ms)
+        return HolderClient(found, self._import_directory, limit_ms, self._import_hosts)
 
     def _return(self, client: HolderClient) -> None:
         """Return a connection to the pool unless a transaction has it, or close it if it is no longer usable."""

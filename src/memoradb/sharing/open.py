@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from contextlib import ExitStack, suppress
 from functools import partial
 from pathlib import Path
@@ -49,6 +49,7 @@ def open(
     import_directory: str | os.PathLike[str] | None = "import",
     timezone: str | None = None,
     key: str | bytes | None = None,
+    import_hosts: str | Sequence[str] = (),
 ) -> Database:
     """Open or create the database in directory ``path``, or an in-memory database if ``path`` is None.
 
@@ -78,6 +79,7 @@ def open(
             store keeps it. A new store has UTC, and MemQL always does.
         key: encrypts a new store, and opens an encrypted one. By default it comes from ``MEMORADB_KEY``, or from where
             ``memoradb encrypt`` was told it is.
+        import_hosts: the hosts from which ``LOAD CSV`` may read ``https:`` addresses, such as ``"*.example.com"``.
 
     Raises:
         DatabaseLocked: another process has the directory open and cannot be joined. The message says why.
@@ -105,6 +107,7 @@ def open(
         "random": random,
         "embedder": embedder,
         "import_directory": imports,
+        "import_hosts": import_hosts if isinstance(import_hosts, str) else ",".join(import_hosts),
         "key": key,
     }
     if timezone is None:
@@ -125,7 +128,8 @@ _EXISTING: dict[str, Any] = {"create": False}
 
 
 def _open(path: str | os.PathLike[str] | None, settings: dict[str, Any]) -> Database:
-    clock, random, imports = settings["clock"], settings["random"], settings["import_directory"]
+    clock, random = settings["clock"], settings["random"]
+    imports = settings["import_directory"], settings["import_hosts"]
     if path is None:
         return database.open_here(None, **settings)
     where = os.fspath(path)
@@ -148,7 +152,7 @@ def _open(path: str | os.PathLike[str] | None, settings: dict[str, Any]) -> Data
         database.open_here(None, **settings).close()
         unlock(RealVfs(), where, settings["key"])
         open_later = partial(hold, str(Path(where).absolute()), **settings | _EXISTING)
-        backend = JoinedBackend(where, open_later, found, clock or SystemClock(), random or SystemRandom(), imports)
+        backend = JoinedBackend(where, open_later, found, clock or SystemClock(), random or SystemRandom(), *imports)
         joined = backend.database = Database(backend, where)
         stack.pop_all()
     return joined
@@ -211,8 +215,8 @@ def _join_parent(parent: LocalBackend, directory: str, settings: Mapping[str, An
             register(own.query_engine)
         return own
 
-    imports = parent.query_engine.import_directory
-    inherited.backend = joined = JoinedBackend(directory, take_over, None, parent.clock, parent.random, imports)
+    imports = parent.query_engine.import_directory, parent.query_engine.import_hosts
+    inherited.backend = joined = JoinedBackend(directory, take_over, None, parent.clock, parent.random, *imports)
     joined.database = inherited
 
 

@@ -39,7 +39,7 @@ def db() -> Iterator[memoradb.Database]:
         ("CREATE TOKEN t", "belongs to a user"),
         ("CREATE TOKEN t FOR ada EXPIRES '2001-01-01'", "no time in the future"),
         ("CALL access.change('grant', '{}')", "Use statements"),
-        ("SHOW DATABASES", "one database"),
+        ("DROP DATABASE neo4j", "one database"),
         ("SHOW SERVERS", "not one of several servers"),
         ("ALTER SERVER 'a:1' DRAIN", "not one of several servers"),
     ],

@@ -1,0 +1,92 @@
+"""The ``db.schema`` procedures, which describe the graph's labels, types and properties."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterator
+from typing import TYPE_CHECKING, Any, Final
+
+from memoradb.core.semantics import type_name
+from memoradb.core.values import Node, Relationship, Value
+from memoradb.storage.view import Element
+
+from ..plan.schema_rows import create_statement
+from .registry import Rows, procedure
+
+if TYPE_CHECKING:
+    from ..exec.runtime.context import Context
+
+SAMPLE: Final = 1_000
+_PROPERTY: Final = [("propertyName", "STRING?"), ("propertyTypes", "LIST?"), ("mandatory", "BOOLEAN")]
+
+
+@procedure("db.schema.outline", outputs=[("line", "STRING")])
+def _outline(context: Context) -> Rows:
+    """Describe the labels, relationship types and indexes in lines of text."""
+    from .outline import schema_lines
+
+    return ({"line": line} for line in schema_lines(context.view, _node_types(context)))
+
+
+@procedure(
+    "db.schema.patterns", outputs=[("source", "STRING"), ("type", "STRING"), ("target", "STRING"), ("count", "INTEGER")]
+)
+def _patterns(context: Context) -> Rows:
+    """List which labels each relationship type connects, and how often."""
+    from .outline import label_pairs
+
+    counts, labels = context.view.statistics, list(context.view.labels())
+    for type in context.view.relationship_types():
+        for source, target in label_pairs(counts, type, labels):
+            context.check()
+            count = counts.relationships_between(source, type, target)
+            yield {"source": source, "type": type, "target": target, "count": count}
+
+
+@procedure("db.schema.visualization", outputs=[("nodes", "LIST"), ("relationships", "LIST")])
+def _visualization(context: Context) -> Rows:
+    """Return the schema as a graph, with a virtual node for each label."""
+    indexes = [index for index in context.view.indexes() if index.element is Element.NODE]
+    nodes: dict[str, Node] = {}
+    for label in context.view.labels():
+        own = [index for index in indexes if label in index.labels]
+        keys: Value = [",".join(index.fields) for index in own if not index.kind.is_constraint]
+        constraints: Value = [create_statement(index) for index in own if index.kind.is_constraint]
+        id = -1 - len(nodes)
+        nodes[label] = Node(id, (label,), {"name": label, "indexes": keys, "constraints": constraints}, str(id))
+    relationships: list[Value] = []
+    for row in _patterns(context):
+        id, start, end = -1 - len(nodes) - len(relationships), nodes[row["source"]], nodes[row["target"]]
+        relationships.append(Relationship(id, row["type"], start.id, end.id, {"name": row["type"]}, str(id)))
+    yield {"nodes": [*nodes.values()], "relationships": relationships}
+
+
+@procedure("db.schema.nodeTypeProperties", outputs=[("nodeType", "STRING"), ("nodeLabels", "LIST"), *_PROPERTY])
+def _node_types(context: Context) -> Rows:
+    """List the properties of each label and their types, based on a sample of its nodes."""
+    for label in context.view.labels():
+        for row in _properties(context, Element.NODE, context.view.nodes_with_label(label)):
+            yield {"nodeType": f":`{label}`", "nodeLabels": [label], **row}
+
+
+@procedure("db.schema.relTypeProperties", outputs=[("relType", "STRING"), *_PROPERTY])
+def _relationship_types(context: Context) -> Rows:
+    """List the properties of each relationship type and their types, based on a sample."""
+    for type in context.view.relationship_types():
+        for row in _properties(context, Element.RELATIONSHIP, context.view.relationships([type])):
+            yield {"relType": f":`{type}`", **row}
+
+
+def _properties(context: Context, element: Element, slots: Any) -> Iterator[dict[str, Any]]:
+    """Describe the properties of some elements. One is mandatory if all were looked at, and all have it."""
+    kinds: dict[str, set[str]] = {}
+    counts = Counter[str]()
+    for slot in list(slots[:SAMPLE]):
+        context.check()
+        for key, value in context.view.properties(element, int(slot)).items():
+            kinds.setdefault(key, set()).add(type_name(value))
+            counts[key] += 1
+    for key in sorted(kinds):
+        yield {"propertyName": key, "propertyTypes": sorted(kinds[key]), "mandatory": counts[key] == len(slots)}
+    if not kinds:
+        yield {"propertyName": None, "propertyTypes": None, "mandatory": False}
