@@ -74,6 +74,9 @@ GROUPING_ROWS_MIN: Final = 64
 QUERY_MEMORY_BYTES: Final = 4 << 30
 """Maximum bytes that a statement may hold in sorts, groups, joins, barriers and the values of its expressions."""
 
+PROJECTIONS_BYTES: Final = 4 << 30
+"""Maximum bytes that the projections of the graph algorithms keep in one database."""
+
 SPILL_SHARE: Final = 4
 """A sort, aggregation, DISTINCT or join spills to a temporary file once it holds more than 1/4 of the memory that the
 rest of its statement leaves free. Sorting its data needs twice that amount in addition.

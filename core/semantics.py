@@ -29,7 +29,7 @@ from .limits import PROPERTY_KEY_MAX
 from .pieces import CHARACTERS, ITEMS, paced, spend
 from .spatial import Point
 from .temporal import Date, DateTime, Duration, LocalDateTime, LocalTime, Time
-from .values import NodeRef, PathRef, RelationshipRef, Value
+from .values import NodeRef, Path, PathRef, RelationshipRef, Value
 from .vectors import Vector
 
 if TYPE_CHECKING:
@@ -57,6 +57,7 @@ TYPE_NAMES: Final[dict[type, str]] = {
     NodeRef: "NODE",
     RelationshipRef: "RELATIONSHIP",
     PathRef: "PATH",
+    Path: "PATH",
     Date: "DATE",
     LocalTime: "LOCAL TIME",
     Time: "ZONED TIME",
@@ -274,6 +275,7 @@ _RANKS: Final[dict[type, int]] = {
     RelationshipRef: 2,
     list: 3,
     PathRef: 4,
+    Path: 4,
     DateTime: 5,
     LocalDateTime: 6,
     Date: 7,
@@ -333,6 +335,8 @@ def order_key(value: Value, built: list[int] | None = None) -> tuple[Any, ...]:
         return (rank, value.slot)
     if kind is PathRef:
         return (rank, value.nodes, value.relationships)
+    if kind is Path:  # stored nodes joined by virtual relationships
+        return (rank, tuple(node.slot for node in value.nodes), tuple(one.id for one in value.relationships))
     if kind is Point:
         return (rank, value.srid, value.coordinates)
     if kind is Vector:

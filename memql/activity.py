@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from threading import get_ident
 from typing import TYPE_CHECKING, Final
 
@@ -59,6 +59,8 @@ class Statement(Cancellation):
         """False once a procedure has begun a bulk import, which commits by itself."""
         self.own: PreemptibleTransaction | None = None
         """The auto-commit transaction of this attempt."""
+        self.undos: tuple[Callable[[], None], ...] = ()
+        """What takes back this attempt's changes outside the graph, latest first."""
 
     @property
     def principal(self) -> str | None:
@@ -97,6 +99,12 @@ class Statement(Cancellation):
             storage.writer_lock.surrender()
         return own
 
+    def undo(self) -> None:
+        """Take back the changes outside the graph of an attempt that has failed."""
+        undos, self.undos = self.undos, ()
+        for undo in undos:
+            undo()
+
     def retry(self) -> bool:
         """After a conflict, move to the next attempt and return True if another writer had taken the lock.
 
@@ -112,6 +120,7 @@ class Statement(Cancellation):
                 f"The statement ran {RUNS_MAX} times, and each time another writer changed its data first.",
                 hint="Nothing was written. Try again later, or split the statement with IN TRANSACTIONS.",
             ) from None
+        self.undo()
         self.attempt += 1
         return True
 

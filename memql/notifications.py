@@ -97,6 +97,13 @@ class NotificationKind(Enum):
         "GENERIC",
         "A row with more fields than the header",
     )
+    OUTDATED_PROJECTION = _Kind(
+        "Neo.ClientNotification.Procedure.OutdatedProjection",
+        "01N42",
+        "WARNING",
+        "GENERIC",
+        "A projection with nodes that no longer exist",
+    )
     EMBEDDER_LATE = _Kind(
         "Neo.ClientNotification.Statement.EmbedderLate",
         "01N42",

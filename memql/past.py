@@ -88,6 +88,8 @@ class Present(GraphView, Protocol):
 class Purger(Protocol):
     """Removes erased elements from the files; implemented by ``storage.erasure``."""
 
+    listeners: list[Callable[[], None]]
+
     def waiting_for(self, number: int) -> list[str]: ...
     def pause(self, seconds: float) -> None: ...
 

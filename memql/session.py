@@ -147,6 +147,11 @@ class QueryEngine:
         """Return the transactions that the calling statement may see, by id."""
         return self.activity.visible()
 
+    def on_failure(self, undo: Callable[[], None]) -> None:
+        """Call ``undo`` if the calling thread's statement fails, or before it runs again."""
+        if (statement := self.activity.current()) is not None:
+            statement.undos = (undo, *statement.undos)
+
     def begin(
         self,
         isolation: Isolation = "serializable",
@@ -242,12 +247,16 @@ class QueryEngine:
                     assert statement is not None
                     schema, snapshot = snapshot.schema_version, None  # it would retain the undo of every batch
                     result = self._in_batches(statement, prepared, given, options, schema)
+            if statement is not None:
+                statement.undos = ()
         except MemoryError:
             raise out_of_memory() from None
         finally:
             if previous is not None:
                 CURRENT.reset(previous)
             if statement is not None:
+                if statement.undos:
+                    statement.undo()
                 statement.own = None
                 del self.activity.statements[statement]
         summary = result.summary

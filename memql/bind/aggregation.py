@@ -8,6 +8,7 @@ from msgspec import Struct, field
 
 from ..families import family_of
 from ..functions.registry import lookup
+from ..plan.expr import Expr
 from ..plan.nodes import Aggregate
 from ..syntax import ast_expr as e
 from ..syntax.walk import walk
@@ -24,6 +25,8 @@ class Aggregation(Struct):
     keys: Mapping[e.Expression, BoundVariable]
     found: dict[str, Aggregate] = field(default_factory=dict)
     """Keyed by the ``repr`` of the call, which distinguishes 1, 1.0 and true."""
+    effects: dict[str, Expr] = field(default_factory=dict)
+    """The aggregates that change something, by their column. They run even if nothing reads them."""
 
 
 def is_aggregate(name: str) -> bool:

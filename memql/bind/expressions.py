@@ -10,6 +10,7 @@ from collections.abc import Callable, Mapping
 from functools import partial
 from typing import TYPE_CHECKING, Final
 
+from memoradb.core.caller import Action
 from memoradb.core.cancellation import check_cancelled
 from memoradb.core.errors import AmbiguousAggregation, SemanticError
 from memoradb.core.values import INTEGER_MAX, INTEGER_MIN
@@ -48,6 +49,8 @@ class ExpressionBinder:
         self.names = names
         self.parameters: set[str] = set()
         self.patterns: PatternBinder | None = None
+        self.actions: frozenset[Action] = frozenset()
+        """Not empty if an aggregate has an effect, so that the statement counts as one that calls a procedure."""
         self._functions = FunctionBinder(self)
         self._iteration = IterationBinder(self)
         self._parameter_types = parameter_types

@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING, Final
 
 from msgspec.structs import replace
 
+from memoradb.core.caller import Action
 from memoradb.core.errors import SemanticError
 
 from ..families import instead
@@ -113,7 +114,12 @@ class FunctionBinder:
             arguments.append(bound)
         if name not in AGGREGATES:  # a family's aggregate is a function of its collected arguments
             rows = self._aggregated("collect", (b.ListOf(tuple(arguments)),), expr, aggregation)
-            return b.Call(name, (rows,), expr.span), definition.result
+            call = b.Call(name, (rows,), expr.span)
+            if not definition.volatile:
+                return call, definition.result
+            aggregation.effects[rows.name + name] = call
+            self._expressions.actions = frozenset((Action.READ,))
+            return b.Variable(rows.name + name), definition.result
         result = Type.INTEGER if name == "count" else Type.LIST if name == "collect" else definition.result
         return self._aggregated(name, tuple(arguments), expr, aggregation), result
 

@@ -196,6 +196,9 @@ class ProjectionBuilder:
             collected.keys = {**{e.Variable(n): v for n, v in after.items()}, **collected.keys}
             self._check_sorting(sorting, collected, _Shadow(after, scope))
         plan = nodes.Aggregation(plan, tuple(keys.items()), tuple(collected.found.values()))
+        for column, call in collected.effects.items():  # the test is always true, but makes the planner keep the call
+            read = b.Or((b.IsNull(b.Variable(column)), b.IsNull(b.Variable(column), True)))
+            plan = nodes.Selection(nodes.Projection(plan, ((column, call),), True), read)
         if made:
             plan = with_imports(plan, (x for _, x in made), scope)
             _check_grouped(made, output_columns(plan), projection, scope)

@@ -342,6 +342,6 @@ def plan_statement(
         statement.verbose,
         may_write,
         is_batched=builder.stages > 0,
-        calls=builder.calls.actions,
+        calls=builder.calls.actions | builder.expressions.actions,
         reads_files=builder.reads_files,
     )

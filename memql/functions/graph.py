@@ -12,7 +12,7 @@ from memoradb.core.pieces import paced
 from memoradb.core.semantics import type_name
 from memoradb.core.spatial import Point
 from memoradb.core.temporal import Date, DateTime, Duration, LocalDateTime, LocalTime, Time
-from memoradb.core.values import NodeRef, PathRef, RelationshipRef, Value
+from memoradb.core.values import NodeRef, Path, PathRef, RelationshipRef, Value
 from memoradb.storage.view import Element
 
 from ..types import Type
@@ -137,6 +137,8 @@ def _index(context: Any, subject: Value, key: Value) -> Value:
 @function("nodes", (_P,), Type.LIST)
 def _nodes(x: Value) -> Value:
     """The nodes of a path, in order."""
+    if isinstance(x, Path):
+        return list(x.nodes)
     if not isinstance(x, PathRef):
         raise _wrong("nodes", "a path", x)
     return [NodeRef(n) for n in x.nodes]
@@ -145,6 +147,8 @@ def _nodes(x: Value) -> Value:
 @function("relationships", (_P,), Type.LIST, aliases=("rels",))
 def _relationships(x: Value) -> Value:
     """The relationships of a path, in order."""
+    if isinstance(x, Path):
+        return list(x.relationships)
     if not isinstance(x, PathRef):
         raise _wrong("relationships", "a path", x)
     return [RelationshipRef(r) for r in x.relationships]
@@ -153,7 +157,7 @@ def _relationships(x: Value) -> Value:
 @function("length", (_P,), Type.INTEGER)
 def _length(x: Value) -> Value:
     """The number of relationships of a path."""
-    if not isinstance(x, PathRef):
+    if not isinstance(x, (PathRef, Path)):
         raise _wrong("length", "a path", x)
     return len(x.relationships)
 

@@ -20,6 +20,7 @@ from memoradb.core.values import INTEGER_MAX, Node, NodeRef, Relationship, Relat
 from memoradb.storage.view import Element, GraphView
 
 from .. import families
+from ..exec.runtime.calls import Table
 from ..types import Type
 
 if TYPE_CHECKING:
@@ -154,7 +155,7 @@ class Procedure(Struct, frozen=True):
         outputs = ", ".join(f"{f.name} :: {f.type_text}" for f in self.outputs)
         return f"{self.name}({inputs}) :: ({outputs})"
 
-    def call(self, arguments: Sequence[Value], context: Context) -> list[dict[str, Value]]:
+    def call(self, arguments: Sequence[Value], context: Context) -> list[dict[str, Value]] | Table:
         """Check the arguments, call the procedure and return its rows, keyed by output name.
 
         Element references in the arguments are materialised unless ``wants_context`` is set.
@@ -184,9 +185,10 @@ class Procedure(Struct, frozen=True):
                 gqlstatus="25G02",
             )
 
-    def _run(self, arguments: Sequence[Value], context: Context) -> list[dict[str, Value]]:
+    def _run(self, arguments: Sequence[Value], context: Context) -> list[dict[str, Value]] | Table:
         if self.wants_context:
-            return _gathered(self.function(context, *arguments), context)
+            found = self.function(context, *arguments)
+            return found if type(found) is Table else _gathered(found, context)
         from ..exec.runtime.materialise import value_of
 
         plain = [value_of(v, context.view) for v in arguments]
@@ -256,6 +258,8 @@ class ProcedureRegistry:
         self.further: dict[str, Callable[[], Iterable[Procedure]]] = {}
         """Loaders for the procedures of higher layers, keyed by namespace and called on first use."""
         self.has_user_defined = False
+        self.kept: dict[str, Any] = {}
+        """What the procedures of a family keep between statements, by family."""
         self._reading = threading.Lock()
         self.checkpoint: Callable[[], None] | None = None
         """The callback that implements ``db.checkpoint``."""
@@ -363,7 +367,7 @@ BUILTINS: Final[list[Procedure]] = []
 _OF_FAMILIES: Final[dict[str, Procedure]] = {}
 """Those that belong to one of the ``families`` instead, by lower-case name."""
 
-_Function = TypeVar("_Function", bound=Callable[..., Rows])
+_Function = TypeVar("_Function", bound=Callable[..., Rows | Table])
 
 
 def procedure(

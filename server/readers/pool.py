@@ -22,6 +22,7 @@ from memoradb.core.values import Value
 from memoradb.memql.activity import Statement
 from memoradb.memql.options import Options
 from memoradb.memql.plan import nodes
+from memoradb.memql.plan.expr import Call
 from memoradb.memql.preparation import Prepared
 from memoradb.memql.result import StatementResult
 from memoradb.memql.session import QueryEngine
@@ -49,6 +50,9 @@ RESTART_SECONDS: Final = 5.0
 
 _GRAPH_PROCEDURES: Final = ("db.path.", "db.schema.", "db.index.fulltext.")
 """Prefixes of the procedures that depend only on the graph."""
+
+_CATALOGUE_FUNCTIONS: Final = ("gds.graph.", "gds.util.nodeproperty")
+"""Prefixes of the functions that use projections, which only the server has."""
 
 _log = logging.getLogger("memoradb.server")
 
@@ -176,6 +180,8 @@ def _is_movable(prepared: Prepared) -> bool:
         if isinstance(part, nodes.ShowIndexes | nodes.Search | nodes.SearchAmong):  # readers build no vector graphs
             return False
         if isinstance(part, nodes.ProcedureCall) and not part.procedure.startswith(_GRAPH_PROCEDURES):
+            return False
+        if isinstance(part, Call) and part.function.startswith(_CATALOGUE_FUNCTIONS):
             return False
         waiting += structs.astuple(part) if isinstance(part, Struct) else part if isinstance(part, tuple) else ()
     return True

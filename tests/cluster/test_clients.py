@@ -85,6 +85,21 @@ def test_a_follower_reads_what_it_forwarded_under_the_name_of_its_client(cluster
     assert (commit["principal"], commit["tool"]) == ("ada", "memory.store")
 
 
+def test_a_projection_stays_on_its_member_and_is_written_from_the_leader(cluster: LocalCluster) -> None:
+    project = "CALL gds.graph.project('g', 'Ranked', '*')"
+    write = "CALL gds.pageRank.write('g', {writeProperty: 'rank'})"
+    with connect(cluster.followers()[0]) as client:
+        client.execute("CREATE (:Ranked)-[:R]->(:Ranked)")
+        client.execute(project)
+        assert len(client.execute("CALL gds.pageRank.stream('g')").rows) == 2
+        with pytest.raises(errors.ArgumentError, match="connect to the leader"):
+            client.execute(write)
+        with client.transaction() as transaction:
+            transaction.execute(project)
+            transaction.execute(write)
+    assert count(cluster.followers()[1], "(n:Ranked) WHERE n.rank > 0") == 2
+
+
 def test_short_and_long_writes_of_many_clients_all_commit(cluster: LocalCluster) -> None:
     def write(number: int) -> None:
         with connect(cluster.members[number % 3]) as client:

@@ -88,6 +88,7 @@ def test_a_client_reads_its_writes_across_checkpoints(served, readers, client):
         "SHOW TRANSACTIONS",
         "SHOW INDEXES",
         "CALL memory.recall('tea')",
+        "MATCH (a:A)-->(b) RETURN gds.graph.project('g', a, b)",
         "RETURN COUNT { CALL dbms.listTransactions() YIELD transactionId RETURN transactionId }",
     ],
 )

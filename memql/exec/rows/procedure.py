@@ -16,7 +16,8 @@ from memoradb.core.values import NodeRef, RelationshipRef, Value
 from ...kernels.compile import compile_expression
 from ...plan.expr import Expr
 from ...plan.printer import show
-from ..runtime.context import Context
+from ..runtime.calls import Table
+from ..runtime.context import Context, batch_bytes
 from ..runtime.operator import Frame, Operator
 from ..runtime.traversal import unweighted
 
@@ -47,12 +48,25 @@ class ProcedureCall(Operator):
                 if procedure.is_void:
                     yield batch.slice(i, i + 1)
                     continue
+                if not isinstance(rows, list):
+                    yield from self._joined(batch.slice(i, i + 1), rows, context)
+                    continue
                 try:
                     for some in slices(rows, context.rows_max):
                         out = batch.take(np.full(len(some), i, np.int64))
                         yield out.with_columns({v: _column([r[f] for r in some], context) for f, v in self.yields})
                 finally:
                     free_gradually(rows)
+
+    def _joined(self, row: Batch, table: Table, context: Context) -> Iterator[Batch]:
+        if not table.length:
+            return
+        whole = Batch({v: context.plain(table.column(f)) for f, v in self.yields}, table.length)
+        with context.held() as memory:
+            memory.add(batch_bytes(whole))
+            for start in range(0, whole.length, context.rows_max):
+                some = whole.slice(start, min(start + context.rows_max, whole.length))
+                yield row.take(np.zeros(some.length, np.int64)).with_columns(some.columns)
 
     def describe(self) -> str:
         shown = ", ".join(f if f == v else f"{f} AS {v}" for f, v in self.yields)

@@ -7,6 +7,7 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Protocol
 
+from memoradb.core.columns import Column
 from memoradb.core.origin import Origin
 from memoradb.core.values import Value
 from memoradb.storage.view import Counters, GraphWriter
@@ -14,6 +15,14 @@ from memoradb.storage.view import Counters, GraphWriter
 if TYPE_CHECKING:
     from ...result import StatementResult
     from .context import Context
+
+
+@dataclass(slots=True)
+class Table:
+    """The rows of a built-in procedure as columns, which are built only if the statement yields them."""
+
+    length: int
+    column: Callable[[str], Column]
 
 
 class Running(threading.local):
@@ -50,6 +59,8 @@ class Engine(Protocol):
     def transactions(self) -> Mapping[str, Active]: ...
 
     def metrics(self) -> dict[str, int | float]: ...
+
+    def on_failure(self, undo: Callable[[], None]) -> None: ...
 
     def execute(
         self, text: str, parameters: Mapping[str, Value] | None = None, *, caller: Context | None = None

@@ -124,6 +124,8 @@ def value_of(value: Value, view: GraphView, meter: Meter | None = None) -> Value
             tuple(meter.counted(node_value(n, view)) for n in value.nodes),
             tuple(meter.counted(relationship_value(r, view)) for r in value.relationships),
         )
+    if kind is Path:  # stored nodes joined by virtual relationships
+        return Path(tuple(value_of(node, view, meter) for node in value.nodes), value.relationships)
     return value
 
 
