@@ -34,8 +34,12 @@ def shown(result: StatementResult) -> dict[str, Any]:
     """Return the first rows as text, the graph that they contain, and the summary."""
     rows: list[list[str | None]] = []
     graph, room, numeric = Graph(), TABLE_CHARACTERS, set(range(len(result.columns)))
+    beside: dict[int, dict[str, str]] = {}
     for row in islice(result.rows(), ROWS_MAX):
         check_cancelled()
+        if (node := next((value for value in row if isinstance(value, Node)), None)) is not None:
+            numbers = zip(result.columns, row, strict=True)
+            beside.setdefault(node.id, {name: cell(one) for name, one in numbers if type(one) in (int, float)})
         values = [_clipped(value, iter(range(CELL_CHARACTERS // 2))) for value in row]
         graph.add(values)
         numeric = {i for i in numeric if row[i] is None or type(row[i]) in (int, float)}
@@ -47,7 +51,7 @@ def shown(result: StatementResult) -> dict[str, Any]:
         "columns": [{"name": name, "numeric": i in numeric} for i, name in enumerate(result.columns)],
         "rows": rows,
         "graph": {
-            "nodes": list(map(_node, nodes.values())),
+            "nodes": [_node(node) | {"columns": beside.get(id, {})} for id, node in nodes.items()],
             "edges": [{"id": str(e.id), "from": str(e.start), "to": str(e.end), "label": e.type} for e in edges],
             "partial": len(nodes) < len(graph.nodes) or len(edges) < len(graph.relationships),
         },

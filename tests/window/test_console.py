@@ -132,6 +132,29 @@ CREATE (:Customer {`Company Name`: 'Firm ' + i, City: '<b>' + i})-[:PLACED]->
 """
 
 
+def test_a_graph_is_coloured_and_sized_by_the_results_of_algorithms(db, window, axe) -> None:
+    db.execute(
+        "UNWIND ['a', 'b'] AS x CREATE (h {name: x}) WITH h, x UNWIND [1, 2] AS i CREATE (h)<-[:R]-({name: x + i})"
+    )
+    db.execute("CALL gds.graph.project('g', '*', '*')")
+    db.execute("CALL gds.wcc.write('g', {writeProperty: 'part'})")
+    page = window("console")
+    ranked = "CALL gds.pageRank.stream('g') YIELD nodeId, score WITH gds.util.asNode(nodeId) AS n, score"
+    run(page, f"{ranked} OPTIONAL MATCH (n)-[r]->(m) RETURN n, score, r, m")
+    page.get_by_role("combobox", name="Colour by").select_option("part")
+    expect(page.get_by_role("combobox", name="Size by").get_by_role("option")).to_have_text(
+        ["Nothing", "score", "part"]
+    )
+    page.get_by_role("combobox", name="Size by").select_option("score")
+    a, a1, b = (button(page, name).locator("circle[fill]") for name in ("a", "a1", "b"))
+    expect(a1).to_have_attribute("r", "5")
+    assert a.get_attribute("fill") == a1.get_attribute("fill") != b.get_attribute("fill")
+    axe(page)
+    a.click()
+    expect(page.get_by_text("2 of 2 relationships shown")).to_be_visible()
+    expect(a).to_have_attribute("r", "18")
+
+
 @pytest.mark.parametrize("width", [390, 1440])
 def test_an_ordinary_graph_has_a_diagram_captions_a_full_screen_and_charts(db, window, axe, width) -> None:
     db.execute(SHOP)

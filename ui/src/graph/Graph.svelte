@@ -14,7 +14,18 @@
   }
   let { label, nodes, edges, chosen, directed = false, onchoose }: Props = $props();
 
-  const COLOURS = ['#4e79a7', '#d9771a', '#59a14f', '#e15759', '#b07aa1', '#4a9b95', '#9c755f'];
+  const COLOURS = [
+    '#4e79a7',
+    '#d9771a',
+    '#59a14f',
+    '#e15759',
+    '#b07aa1',
+    '#4a9b95',
+    '#9c755f',
+    '#c9a400',
+    '#e377c2',
+    '#8a8f98',
+  ];
   const CHARACTER_PIXELS = 7.4;
   const FITTED = { x: 0, y: 0, zoom: 1 };
   const arrow = $props.id();

@@ -4,6 +4,7 @@
   import { count } from '../../lib/words';
   import Frame from './Frame.svelte';
   import { captionKey, setCaptionKey } from './kept.svelte';
+  import { choices, painted } from './painting';
   import { results, type Elements } from './requests';
 
   let { graph }: { graph: Elements } = $props();
@@ -18,11 +19,16 @@
   let degrees = $state<Record<string, number>>({});
   let chosen = $state<string>();
   let failure = $state('');
+  let colourBy = $state('');
+  let sizeBy = $state('');
 
   const distinct = <T extends { id: string }>(items: T[]) => [
     ...new Map(items.map((item) => [item.id, item])).values(),
   ];
-  const nodes = $derived(distinct([graph, ...added].flatMap((part) => part.nodes)));
+  const columns = $derived(new Map(graph.nodes.map((node) => [node.id, node.columns])));
+  const withColumns = (node: Elements['nodes'][number]) => ({ ...node, columns: columns.get(node.id) ?? {} });
+  const nodes = $derived(distinct([graph, ...added].flatMap((part) => part.nodes)).map(withColumns));
+  const offered = $derived(choices(nodes));
   const edges = $derived(distinct([graph, ...added].flatMap((part) => part.edges)));
   const node = $derived(nodes.find(({ id }) => id === chosen));
   const captioned = $derived(
@@ -65,7 +71,14 @@
 {#if nodes.length}
   <Frame label="Chosen node">
     {#snippet picture()}
-      <Graph label="The result as a graph" nodes={captioned} {edges} {chosen} directed onchoose={choose} />
+      <Graph
+        label="The result as a graph"
+        nodes={painted(captioned, colourBy, sizeBy)}
+        {edges}
+        {chosen}
+        directed
+        onchoose={choose}
+      />
     {/snippet}
     {#snippet panel()}
       <details open={!node}>
@@ -83,6 +96,23 @@
           </label>
         {/each}
       </details>
+      <details open={!node}>
+        <summary>Colours and sizes</summary>
+        <label>
+          Colour by
+          <select bind:value={colourBy}>
+            <option value="">Label</option>
+            {#each offered.all as key}<option value={key}>{key}</option>{/each}
+          </select>
+        </label>
+        <label>
+          Size by
+          <select bind:value={sizeBy}>
+            <option value="">Nothing</option>
+            {#each offered.numeric as key}<option value={key}>{key}</option>{/each}
+          </select>
+        </label>
+      </details>
       {#if node}
         {const shown = $derived(edgesOf(node.id).length)}
         <b>{node.group}</b>
@@ -94,7 +124,7 @@
           <button onclick={() => (added = added.filter(({ by }) => by !== chosen))}>Hide what it opened</button>
         {/if}
         <dl>
-          {#each node.properties as [key, text]}<dt>{key}</dt>
+          {#each [...Object.entries(node.columns), ...node.properties] as [key, text]}<dt>{key}</dt>
             <dd dir="auto">{text}</dd>{/each}
         </dl>
       {:else}

@@ -22,7 +22,12 @@ export interface Problem {
 }
 
 export interface Elements {
-  nodes: (GraphNode & { group: string; properties: [key: string, literal: string, caption: string][] })[];
+  nodes: (GraphNode & {
+    group: string;
+    properties: [key: string, literal: string, caption: string][];
+    /** The numbers of the first row whose first node it is. */
+    columns: Record<string, string>;
+  })[];
   edges: (GraphEdge & { id: string })[];
   partial: boolean;
 }
