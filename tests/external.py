@@ -52,3 +52,9 @@ AGENT_MEMORY_KIT = ExternalData(
 CYPHER_MANUAL = ExternalData(
     "CYPHER_MANUAL", "docs-cypher", "a checkout of https://github.com/neo4j/docs-cypher, commit ad1e5fd"
 )
+MOVIES = ExternalData(
+    "MOVIES", "movies", "a checkout of https://github.com/neo4j-graph-examples/movies, commit fb0e497"
+)
+NORTHWIND = ExternalData(
+    "NORTHWIND", "northwind", "a checkout of https://github.com/neo4j-graph-examples/northwind, commit 47c5b50"
+)

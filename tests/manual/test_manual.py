@@ -5,7 +5,7 @@ import pytest
 from tests.external import CYPHER_MANUAL
 from tests.manual.examples import DIFFERENT, SAME, known_differences, pages, run_page
 
-SAME_MIN = 477
+SAME_MIN = 506
 """The examples that give the printed result. Fewer would mean that one is now refused."""
 
 
