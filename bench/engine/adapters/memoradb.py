@@ -23,7 +23,7 @@ class Adapter(Engine):
     def __init__(self, path: Path) -> None:
         super().__init__(path)
         for module in pkgutil.walk_packages(memoradb.__path__, "memoradb."):
-            if module.name.split(".")[1] in PACKAGES:
+            if module.name.split(".")[1] in PACKAGES and ".lower." not in module.name:  # it needs an extra
                 importlib.import_module(module.name)
 
     def load(self, data: Path) -> None:
