@@ -10,10 +10,11 @@ probing for a whole batch at once.
 from __future__ import annotations
 
 from collections.abc import Iterator
-from typing import Final
+from typing import Any, Final, TypeAlias
 
 import numpy as np
 from msgspec import Struct
+from numpy.typing import NDArray
 
 from memoradb.core.batch import Batch
 from memoradb.core.columns import BoolArray, IntArray, node_column, relationship_column
@@ -23,12 +24,22 @@ from ..runtime.context import Context
 from ..runtime.operator import Frame, Operator
 from ..runtime.traversal import arrow, counted_rows, degree_slices, relationship_conflicts, with_nodes
 from .connecting_relationships import between, ranked
+from .var_expand import growing
 
 LOOK_UP_NS: Final = 20
 """The approximate cost of one probe into an adjacency list, in nanoseconds."""
 
 LIST_NS: Final = 40
 """The approximate cost of sorting or marking one relationship before probing, in nanoseconds."""
+
+SIEVE_CELLS: Final = 1 << 19
+"""The number of four-byte cells in the table of a sieve, chosen to stay in the L2 cache."""
+
+SIEVE_NEIGHBOURS_MIN: Final = 10_000
+"""The fewest neighbours to test for each filling of that table, for it to be worth its fixed cost."""
+
+_Reached: TypeAlias = tuple[IntArray, IntArray, dict[int, IntArray]]
+"""Input rows, the node that each has reached, and the relationships by the number of their leg."""
 
 
 class Leg(Struct, frozen=True):
@@ -60,7 +71,8 @@ class Intersect(Operator):
 
     def run(self, frame: Frame, context: Context) -> Iterator[Batch]:
         demand = frame.demand
-        for batch in context.batches(self.input, frame):
+        batches = context.batches(self.input, frame)
+        for batch in growing(batches, context) if demand is None else batches:
             if demand is not None:
                 batch = demand.open(batch)
             batch, sources = with_nodes(batch, *(leg.source for leg in self.legs))
@@ -89,18 +101,85 @@ class Intersect(Operator):
             begun = np.argmin(np.stack(degrees), axis=0)
             parts = [(n, np.flatnonzero((begun == n) & (fewest > 0)), fewest) for n in range(len(self.legs))]
         for number, rows, made in parts:
-            for start, stop in degree_slices(made.take(rows), context.expand_rows_max, first):
-                context.check()
-                yield from self._from(batch, sources, rows[start:stop], number, context)
+            other = 0 if number else 1
+            tables = 1 + len(ends[other][0]) * view.nodes_top // SIEVE_CELLS
+            if first is None and int(made.take(rows).sum()) > SIEVE_NEIGHBOURS_MIN * tables:
+                reached = self._sieved(sources, rows, made, number, other, context)
+            else:
+                reached = self._expanded(sources[number], rows, made, number, first, context)
+            for found in reached:
+                yield from self._probed(batch, sources, *found, context)
 
-    def _from(
-        self, batch: Batch, sources: list[IntArray], rows: IntArray, number: int, context: Context
+    def _expanded(
+        self, nodes: IntArray, rows: IntArray, degrees: IntArray, number: int, first: int | None, context: Context
+    ) -> Iterator[_Reached]:
+        """Expand leg ``number``, whose source column is ``nodes``, for the given rows."""
+        leg = self.legs[number]
+        for start, stop in degree_slices(degrees.take(rows), context.expand_rows_max, first):
+            context.check()
+            some = rows[start:stop]
+            found = context.view.expand(nodes.take(some), leg.types or None, leg.direction)
+            yield some.take(found.source_position), found.node, {number: found.relationship}
+
+    def _sieved(
+        self, sources: list[IntArray], rows: IntArray, degrees: IntArray, number: int, other: int, context: Context
+    ) -> Iterator[_Reached]:
+        """Expand leg ``number``, and keep the nodes that leg ``other`` reaches too.
+
+        Rows are sorted by the source of ``other``, whose neighbours are then marked once. A cell holds one of
+        several parallel relationships, so if there are any, ``other`` remains to be probed for the nodes that are kept.
+        """
+        view, top, leg, probed = context.view, context.view.nodes_top, self.legs[number], self.legs[other]
+        different, which = ranked(sources[other].take(rows))
+        order = which.argsort(kind="stable")
+        rows, which = rows.take(order), which.take(order)
+        most = max(1, SIEVE_CELLS // top)
+        marks = np.zeros(min(most, len(different)) * top, np.int32)
+        # An expansion in both directions would merge the two, which costs more than all the rest.
+        ways = (Direction.OUT, Direction.IN) if leg.direction is Direction.BOTH else (leg.direction,)
+        for begin in range(0, len(different), most):
+            near = view.expand(different[begin : begin + most], probed.types or None, probed.direction)
+            cells = near.source_position * top + near.node
+            numbers = np.arange(1, len(cells) + 1, dtype=np.int32)
+            marks[cells] = numbers
+            is_simple = bool((marks.take(cells) == numbers).all())
+            low, high = which.searchsorted((begin, begin + most))
+            kept: list[tuple[NDArray[Any], ...]] = []
+            for start, stop in degree_slices(degrees.take(rows[low:high]), 2 * context.expand_rows_max):
+                context.check()
+                some = rows[low + start : low + stop]
+                nodes, bases = sources[number].take(some), (which[low + start : low + stop] - begin) * top
+                for way in ways:
+                    found = view.expand(nodes, leg.types or None, way)
+                    wanted = bases.take(found.source_position)
+                    wanted += found.node
+                    marked = marks.take(wanted)
+                    hits = np.flatnonzero(marked != 0)
+                    if way is not ways[0]:  # the first direction has found the self-loops
+                        hits = hits.compress(found.node.take(hits) != nodes.take(found.source_position.take(hits)))
+                    positions = some.take(found.source_position.take(hits))
+                    kept.append((positions, found.node.take(hits), found.relationship.take(hits), marked.take(hits)))
+                if low + stop == high or sum(len(part[0]) for part in kept) >= context.expand_rows_max:
+                    positions, nodes, own, marked = map(np.concatenate, zip(*kept, strict=True))
+                    yield (
+                        positions,
+                        nodes,
+                        {number: own} | ({other: near.relationship.take(marked - 1)} if is_simple else {}),
+                    )
+                    kept = []
+            marks[cells] = 0
+
+    def _probed(
+        self,
+        batch: Batch,
+        sources: list[IntArray],
+        positions: IntArray,
+        nodes: IntArray,
+        chosen: dict[int, IntArray],
+        context: Context,
     ) -> Iterator[Batch]:
-        """Intersect the given rows by expanding leg ``number`` and probing the other legs."""
-        view, leg = context.view, self.legs[number]
-        reached = view.expand(sources[number].take(rows), leg.types or None, leg.direction)
-        positions, nodes = rows.take(reached.source_position), reached.node
-        chosen: dict[int, IntArray] = {number: reached.relationship}
+        """Probe the legs that are not in ``chosen`` for the nodes that the others have reached."""
+        view = context.view
         keep: BoolArray | None = None
         for label in self.target_labels:
             has = view.has_label(nodes, label)
@@ -108,9 +187,9 @@ class Intersect(Operator):
         if keep is not None and not keep.all():
             kept = np.flatnonzero(keep)
             positions, nodes = positions.take(kept), nodes.take(kept)
-            chosen[number] = chosen[number].take(kept)
+            chosen = {number: column.take(kept) for number, column in chosen.items()}
         for other, leg in enumerate(self.legs):
-            if other == number or not len(positions):
+            if other in chosen or not len(positions):
                 continue
             found = list(between(sources[other].take(positions), nodes, leg.types, leg.direction, context))
             if not found:
@@ -144,6 +223,9 @@ class Intersect(Operator):
         if not len(positions):
             return
         if self.target is None and not any(leg.shown for leg in self.legs):
+            if batch.length > 4 * len(positions):  # counting takes time for each row of the batch
+                begins = np.append(True, positions[1:] != positions[:-1])
+                batch, positions = batch.take(positions.compress(begins)), begins.cumsum() - 1
             yield counted_rows(batch, positions)
             return
         size = context.expand_rows_max

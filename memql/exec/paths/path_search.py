@@ -2,16 +2,27 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import closing
-from functools import partial
+from functools import cache, partial
 from typing import Final
 
 import numpy as np
+from msgspec.structs import replace
 
 from memoradb.core.arrays import distinct, first_places
 from memoradb.core.batch import Batch
-from memoradb.core.columns import Column, IntArray, PathColumn, RaggedColumn, node_column, relationship_column
+from memoradb.core.columns import (
+    Column,
+    ConstantColumn,
+    IntArray,
+    Kind,
+    PathColumn,
+    RaggedColumn,
+    TypedColumn,
+    node_column,
+    relationship_column,
+)
 from memoradb.core.errors import ArgumentError
 
 from ...kernels.compile import compile_expression, compile_predicate
@@ -25,13 +36,16 @@ from .automaton import Automaton, Walks, depth_first
 from .bidirectional import Bidirectional
 from .distances import Distances
 from .selection import Selection
-from .var_expand import gathered
+from .var_expand import gathered, growing
 
 DISTANCES_MAX: Final = 1 << 21
 """Searches run together while their states times the graph's nodes stay below this number."""
 
-TARGETS_MANY: Final = 32
-"""From this many rows per start node, one shared search replaces a bidirectional search for each row."""
+PAIRS_MANY: Final = 16
+"""Below this many pairs of nodes, each gets a bidirectional search."""
+
+PAIR_ELEMENTS: Final = 8_000
+"""A shared search visits about this many nodes and relationships in the time of one bidirectional search."""
 
 COUNT_MAX: Final = 1 << 40
 """A selector's count is clipped to this, which no result reaches, so that multiples of it fit in 64 bits."""
@@ -49,11 +63,20 @@ def suits_bidirectional(path: SearchedPath) -> bool:
     return first.predicate == last.predicate == TRUE and free_variables(step.predicate).isdisjoint(step.nodes)
 
 
+def pays_to_share(ends: Sequence[IntArray], context: Context) -> bool:
+    """Return whether one search from each distinct node of one of the ``ends`` beats a search for each pair."""
+    pairs = len(ends[0]) if ends else 0
+    if pairs < PAIRS_MANY:
+        return False
+    elements = context.view.nodes_top + context.view.statistics.relationships()
+    return pairs * PAIR_ELEMENTS >= min(len(distinct(nodes)) for nodes in ends) * elements
+
+
 class PathSearch(Operator):
     """Extend each row with the matches of ``path``, binding those of its variables that are ``live``.
 
     Without a selector, paths are enumerated from the first bound end. With one, distances are measured from that end,
-    and paths are built towards it.
+    and paths are built towards it. If both ends are bound, each batch starts from the one that needs fewer searches.
     """
 
     input: Operator
@@ -61,6 +84,7 @@ class PathSearch(Operator):
     live: frozenset[str]
     bidirectional: bool = False
     _compiled: Automaton | None = None
+    _turned: Callable[[], PathSearch] | None = None
     _holds: Predicate | None = None
     _allowed: HopTest | None = None
 
@@ -68,6 +92,7 @@ class PathSearch(Operator):
         path = self.path
         flipped = (path.bound[0] == path.ends[0]) == (path.count is not None)
         self._compiled = Automaton(path.steps, flipped, path.trail, path.mode)
+        self._turned = cache(partial(PathSearch, self.input, replace(path, bound=path.bound[::-1]), self.live))
         self._holds = None if path.predicate == TRUE else compile_predicate(path.predicate)
         if self.bidirectional and path.steps[1].predicate != TRUE:
             self._allowed, _ = hop_test(path.steps[1].predicate, path.steps[1].hops[0].variable)
@@ -79,22 +104,34 @@ class PathSearch(Operator):
 
     def run(self, frame: Frame, context: Context) -> Iterator[Batch]:
         count = self._count(context)
-        for batch in context.batches(self.input, frame):
+        batches = context.batches(self.input, frame)
+        for batch in batches if count is None or len(self.path.bound) == 1 else growing(batches, context):
             batch, ends = with_nodes(batch, *self.path.bound)
             if not batch.length or self._automaton.longest < 0:
                 continue
             if count is None:
                 found = self._all(batch, ends, frame.demand if frame.n > 1 else None, context)
-            elif count == 1 and self.bidirectional and not self._has_many_targets(ends[0]):
+            elif count == 1 and self.bidirectional and not pays_to_share(self.shareable(batch, ends), context):
                 found = self._from_both_ends(batch, ends, context)
             else:
-                found = self._selected(batch, ends, count, context)
+                found = self.selected(batch, ends, count, context)
             for out in gathered(found, context.rows_max) if frame.demand is None else found:
                 for start in range(0, out.length, context.rows_max):
                     yield out.slice(start, start + context.rows_max)
 
-    def _has_many_targets(self, starts: IntArray) -> bool:
-        return self._automaton.reads <= {self.path.bound[0]} and len(starts) >= TARGETS_MANY * len(distinct(starts))
+    def shareable(self, batch: Batch, ends: list[IntArray]) -> list[IntArray]:
+        """Return those of ``ends`` at which rows with the same node can share a search."""
+        varying = {name for name in self._automaton.reads if not _is_uniform(batch.columns[name])}
+        return [nodes for name, nodes in zip(self.path.bound, ends, strict=True) if varying <= {name}]
+
+    def selected(self, batch: Batch, ends: list[IntArray], count: int, context: Context) -> Iterator[Batch]:
+        """Extend the rows by their ``count`` shortest paths or groups; ``ends`` holds the nodes of ``path.bound``."""
+        shareable = self.shareable(batch, ends) if len(ends) == 2 else []
+        start = min(shareable, key=lambda nodes: len(distinct(nodes)), default=ends[0])
+        if start is ends[0]:
+            return self._selected(batch, ends, bool(shareable), count, context)
+        assert self._turned is not None
+        return self._turned()._selected(batch, ends[::-1], True, count, context)
 
     def _count(self, context: Context) -> int | None:
         if self.path.count is None:
@@ -116,10 +153,12 @@ class PathSearch(Operator):
             if walks := self._accepted(batch, context, walks):
                 yield self._rows(batch, walks, self.live)
 
-    def _selected(self, batch: Batch, ends: list[IntArray], count: int, context: Context) -> Iterator[Batch]:
+    def _selected(
+        self, batch: Batch, ends: list[IntArray], shared: bool, count: int, context: Context
+    ) -> Iterator[Batch]:
         automaton, top = self._automaton, context.view.nodes_top
         leaders = search_of = np.arange(batch.length)
-        if len(ends) == 2 and automaton.reads <= {self.path.bound[0]}:
+        if shared:
             anchors, leaders = first_places(ends[0])  # rows that begin at the same node share a search
             search_of = anchors.searchsorted(ends[0])
         together = max(1, DISTANCES_MAX // (top * automaton.final))
@@ -161,7 +200,7 @@ class PathSearch(Operator):
                         walks = Walks(np.full(len(hops), row), nodes, hops, entered=(0, hops.shape[1]))
                         yield self._rows(batch, walks, self.live)
         if len(closed := np.flatnonzero(ends[0] == ends[1])):
-            yield from self._selected(batch.take(closed), [end.take(closed) for end in ends], 1, context)
+            yield from self.selected(batch.take(closed), [end.take(closed) for end in ends], 1, context)
 
     def _accepted(self, batch: Batch, context: Context, walks: Walks) -> Walks:
         if self._holds is None or not walks:
@@ -203,3 +242,10 @@ class PathSearch(Operator):
 
     def describe(self) -> str:
         return show_path(self.path)
+
+
+def _is_uniform(column: Column) -> bool:
+    """Return whether all rows are known to have the very same value."""
+    if isinstance(column, TypedColumn):
+        return column.kind != Kind.FLOAT and column.mask is None and bool((column.data == column.data[0]).all())
+    return isinstance(column, ConstantColumn) or len(set(map(id, column.values()))) == 1

@@ -14,11 +14,12 @@ from msgspec import Struct
 
 from memoradb.core.batch import Batch, concat_batches
 from memoradb.core.columns import IntArray, RaggedColumn, node_column, relationship_column
+from memoradb.core.limits import BATCH_ROWS
 from memoradb.core.pieces import fair_step
 from memoradb.storage.view import Direction
 
 from ...plan.expr import Expr
-from ..runtime.context import Context
+from ..runtime.context import Context, batch_bytes
 from ..runtime.operator import Demand, Frame, Operator
 from ..runtime.traversal import (
     HopTest,
@@ -29,6 +30,9 @@ from ..runtime.traversal import (
     relationship_conflicts,
     with_nodes,
 )
+
+GROWN_ROWS_MAX: Final = 1 << 20
+"""The most rows that ``growing`` joins into one batch."""
 
 CHUNK_HOPS: Final = 1 << 18
 """The maximum number of hops in a chunk, so that longer trails come in smaller chunks."""
@@ -224,3 +228,20 @@ def gathered(batches: Iterator[Batch], rows_max: int) -> Iterator[Batch]:
         hops += sum(len(c.child) for c in batch.columns.values() if isinstance(c, RaggedColumn))
     if held:
         yield concat_batches(held)
+
+
+def growing(batches: Iterator[Batch], context: Context) -> Iterator[Batch]:
+    """Join full batches into ever larger ones, for an operator that repeats work which the rows of a batch share."""
+    held: list[Batch] = []
+    rows = done = 0
+    with context.held() as memory:
+        for batch in batches:
+            held.append(batch)
+            rows += batch.length
+            memory.add(batch_bytes(batch))
+            if done < BATCH_ROWS or rows >= min(3 * done, GROWN_ROWS_MAX) or memory.crowded:
+                yield concat_batches(held)
+                held, rows, done = [], 0, done + rows
+                memory.keep_only(0)
+        if held:
+            yield concat_batches(held)
