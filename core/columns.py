@@ -38,7 +38,7 @@ _CONVERTED_MAX: Final = 1 << 17
 too, so conversions of scalars never check for cancellation.
 """
 
-_SHARED_ITEMS_MIN: Final = 32
+SHARED_ITEMS_MIN: Final = 32
 """The mean length above which rows that repeat a ragged list share one Python list instead of copying its items."""
 
 
@@ -292,9 +292,10 @@ class RaggedColumn:
         return lists
 
     def take(self, positions: IntArray) -> Column:
-        if len(positions) > 8 * len(self) and len(self.child) > _SHARED_ITEMS_MIN * len(self):
+        if len(positions) > 8 and len(self.child) > SHARED_ITEMS_MIN * len(self):
             are_walks = len(self) > 1 and isinstance(self.child, TypedColumn) and self.child.kind == Kind.RELATIONSHIP
-            if not are_walks:  # traversals work on the arrays
+            is_repeated = len(positions) > 8 * min(len(self), 1 + np.count_nonzero(positions[1:] != positions[:-1]))
+            if is_repeated and not are_walks:  # traversals work on the arrays
                 self._lists = self._lists or ListColumn(self.values())
                 return self._lists.take(positions)
         offsets, inner = ragged_positions(self.offsets, positions)

@@ -33,7 +33,7 @@ from memoradb.core.garbage import FREED_AT_ONCE, free_gradually
 from memoradb.core.limits import BATCH_ROWS, GROUPING_ROWS_MIN, SORT_RUN_ROWS
 from memoradb.core.temporal_columns import TemporalColumn, TemporalKind
 
-from .grouping import ROOM_MAX, dense_room, group_rows, row_keys
+from .grouping import ROOM_MAX, LongLists, dense_room, group_rows, row_keys
 from .integer_table import IntegerTable
 
 _ENTRY_BYTES: Final = 180
@@ -129,6 +129,7 @@ class GroupNumbers:
         self._dense: IntArray | None = None
         self._table: IntegerTable | None = None
         self._numbers: dict[tuple[Any, ...], int] = {}
+        self._lists = LongLists()
         self._kept: list[list[Column]] = []
         self._kept_rows: list[IntArray] = []
         self._kept_bytes = 0
@@ -187,10 +188,10 @@ class GroupNumbers:
         packed = self._packed(columns, row, length)
         if packed is not None:
             return self._assign_packed(packed)
-        codes, first = group_rows(columns, row, length)
+        codes, first = self._group_rows(columns, row, length)
         numbers = np.empty(len(first), np.int64)
         fresh: list[int] = []
-        for i, key in enumerate(weighed(row_keys(columns, first, row))):
+        for i, key in enumerate(weighed(row_keys(columns, first, row, self._lists.key))):
             number = self._numbers.get(key)
             if number is None:
                 number = self._numbers[key] = self.count
@@ -210,9 +211,13 @@ class GroupNumbers:
                 return self._dense.take(packed) - 1
             assert self._table is not None
             return self._table.find(packed)
-        codes, first = group_rows(columns, row, length)
-        known = [self._numbers.get(key, -1) for key in row_keys(columns, first, row)]
+        codes, first = self._group_rows(columns, row, length)
+        known = [self._numbers.get(key, -1) for key in row_keys(columns, first, row, self._lists.key)]
         return np.array(known, np.int64).take(codes)
+
+    def _group_rows(self, columns: Sequence[Column], row: IntArray | None, length: int) -> tuple[IntArray, IntArray]:
+        self._lists.next_batch()
+        return group_rows(columns, row, length, self._lists.key)
 
     def _keep(self, columns: list[Column], rows: IntArray | None) -> None:
         self._kept.append(columns)
@@ -377,7 +382,9 @@ class GroupNumbers:
         per_row = None if self._per_row is None else rows
         for start in range(0, self.count, BATCH_ROWS):
             positions = np.arange(start, min(start + BATCH_ROWS, self.count))
-            self._numbers.update(zip(row_keys(columns, positions, per_row), positions.tolist(), strict=True))
+            self._numbers.update(
+                zip(row_keys(columns, positions, per_row, self._lists.key), positions.tolist(), strict=True)
+            )
         self._keep(columns, per_row)
 
 

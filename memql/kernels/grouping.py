@@ -7,7 +7,7 @@ grouped with a direct-address array if the key space is not much larger than the
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from itertools import chain
 from operator import ne
 from typing import Any, Final
@@ -17,7 +17,16 @@ from numpy.typing import NDArray
 
 from memoradb.core.arrays import true_positions
 from memoradb.core.cancellation import check_cancelled
-from memoradb.core.columns import Column, ConstantColumn, FloatArray, IntArray, Kind, StringColumn, TypedColumn
+from memoradb.core.columns import (
+    SHARED_ITEMS_MIN,
+    Column,
+    ConstantColumn,
+    FloatArray,
+    IntArray,
+    Kind,
+    StringColumn,
+    TypedColumn,
+)
 from memoradb.core.footprint import step_size, weighed
 from memoradb.core.garbage import GradualList
 from memoradb.core.lazy_columns import CodedLists, ElementIds
@@ -25,10 +34,12 @@ from memoradb.core.limits import GROUPING_ROWS_MIN
 from memoradb.core.pieces import CHECKED_ITEMS, ITEMS, fair_step, paced, paced_sorted, slices
 from memoradb.core.semantics import equivalence_key, order_key
 from memoradb.core.temporal_columns import TemporalColumn
+from memoradb.core.values import Value
 
 INTEGER_64_MAX: Final = np.iinfo(np.int64).max
 _NULL: Final = INTEGER_64_MAX
 _NAN: Final = INTEGER_64_MAX - 1
+_CONTAINERS: Final = frozenset((list, dict))
 ROOM_MAX: Final = 1 << 62
 """The exclusive upper bound of combined codes, chosen so that the sum of two fits in int64."""
 
@@ -79,7 +90,7 @@ def order_codes(column: Column, rows: int) -> tuple[object, IntArray] | None:
     return None
 
 
-def column_codes(column: Column) -> IntArray:
+def column_codes(column: Column, key: Callable[[Value], Any] = equivalence_key) -> IntArray:
     """Return one integer per row, such that two rows get the same integer only if their values are equivalent."""
     if isinstance(column, ConstantColumn):
         return np.zeros(len(column), np.int64)
@@ -89,17 +100,21 @@ def column_codes(column: Column) -> IntArray:
         return column_codes(column.entries).take(column.codes)
     if isinstance(column, ElementIds):
         return column.ids
-    found = order_codes(column, 0)
-    if found is not None:
-        return found[1]
+    if (ordered := order_codes(column, 0)) is not None:
+        return ordered[1]
     if isinstance(column, TypedColumn):
         return _ranked(column.data, column.mask)
     if isinstance(column, TemporalColumn):
         return _temporal_ranks(column)
     codes: dict[Any, int] = {}
-    return np.fromiter(
-        (codes.setdefault(equivalence_key(v), len(codes)) for v in weighed(column.values())), np.int64, len(column)
-    )
+    values = column.values()
+    if _CONTAINERS.isdisjoint(map(type, values)):
+        found = (codes.setdefault(equivalence_key(v), len(codes)) for v in weighed(values))
+        return np.fromiter(found, np.int64, len(values))
+    # Rows that repeat a list share one object, whose items are read once.
+    objects = list(dict(zip(map(id, values), values, strict=True)).values())
+    code_of = {id(v): codes.setdefault(key(v), len(codes)) for v in weighed(objects)}
+    return np.fromiter(map(code_of.__getitem__, map(id, values)), np.int64, len(values))
 
 
 def dense_ranks(codes: IntArray) -> tuple[IntArray, int]:
@@ -159,11 +174,13 @@ def firsts(codes: IntArray, room: int) -> IntArray:
     return first
 
 
-def group_rows(columns: Sequence[Column], row: IntArray | None, length: int) -> tuple[IntArray, IntArray]:
+def group_rows(
+    columns: Sequence[Column], row: IntArray | None, length: int, key: Callable[[Value], Any] = equivalence_key
+) -> tuple[IntArray, IntArray]:
     """Return each row's group and each group's first row. Groups are numbered in order of first appearance."""
     if not length:
         return np.zeros(0, np.int64), np.zeros(0, np.int64)
-    parts = [column_codes(c) for c in columns]
+    parts = [column_codes(c, key) for c in columns]
     if row is not None:
         parts.insert(0, row)
     return numbered(firsts(*combined_codes(parts, length)))
@@ -185,10 +202,46 @@ def rows_by_code(codes: NDArray[Any]) -> tuple[list[IntArray], IntArray]:
     return np.split(order, np.flatnonzero(np.diff(codes.take(order))) + 1), places
 
 
-def row_keys(columns: Sequence[Column], positions: IntArray, row: IntArray | None) -> list[tuple[Any, ...]]:
+class LongLists:
+    """Gives each long list a short key, so that a list which many groups share is not hashed and stored for each.
+
+    The key starts with the list's length and ends. Only lists that agree in those are read in full.
+    """
+
+    def __init__(self) -> None:
+        self._firsts: dict[Any, list[Value]] = {}
+        self._numbers: dict[Any, dict[Any, int]] = {}
+        self._recent: dict[int, tuple[Value, Any]] = {}
+        """The lists of this batch with their keys, by ``id``. Holding a list keeps its ``id`` from being reused."""
+        self._earlier: dict[int, tuple[Value, Any]] = {}
+
+    def next_batch(self) -> None:
+        """Forget the objects that the last batch did not have."""
+        self._earlier, self._recent = self._recent, {}
+
+    def key(self, value: Value) -> Any:
+        """Return a key that is equal for two values exactly when they are equivalent."""
+        if type(value) is not list or len(value) <= SHARED_ITEMS_MIN:
+            return equivalence_key(value)
+        known = self._recent.get(id(value)) or self._earlier.get(id(value)) or (value, self._new_key(value))
+        self._recent[id(value)] = known
+        return known[1]
+
+    def _new_key(self, items: list[Value]) -> Any:
+        outline = ("long list", len(items), equivalence_key(items[0]), equivalence_key(items[-1]))
+        first = self._firsts.setdefault(outline, items)
+        if first is items:
+            return outline, 0
+        numbers = self._numbers.get(outline) or self._numbers.setdefault(outline, {equivalence_key(first): 0})
+        return outline, numbers.setdefault(equivalence_key(items), len(numbers))
+
+
+def row_keys(
+    columns: Sequence[Column], positions: IntArray, row: IntArray | None, key: Callable[[Value], Any] = equivalence_key
+) -> list[tuple[Any, ...]]:
     """Return hashable keys for the rows at ``positions``. Equivalent rows have equal keys across batches."""
     lists: list[list[Any]] = [] if row is None else [row.take(positions).tolist()]
-    lists.extend([equivalence_key(v) for v in weighed(c.take(positions).values())] for c in columns)
+    lists.extend(list(map(key, weighed(c.take(positions).values()))) for c in columns)
     return list(zip(*lists, strict=True)) if lists else [()] * len(positions)
 
 
