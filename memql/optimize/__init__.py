@@ -8,7 +8,8 @@ Start with ``planner.plan``, then read ``physical``, which has one method per lo
 - ``outer_join`` plans OPTIONAL MATCH as a hash join; ``distinct_rows`` finds where duplicates do not matter.
 - ``physical_search`` chooses the partition of a SEARCH and costs the ways to filter it.
 - ``eager`` places barriers between conflicting reads and writes; ``merging`` and ``update_bodies`` batch MERGE,
-  FOREACH and updating CALL.
+  FOREACH and updating CALL, the last two from the ``accesses`` of their clauses.
+- ``search_start`` chooses the end from which a path selector searches.
 - ``value_joins`` joins UNWIND and CALL by value, and finds the hash tables that survive a statement's writes.
 - ``join_errors`` keeps a join from hiding the errors of earlier predicates.
 - ``split_or`` matches a pattern once per indexed arm of an OR.

@@ -138,10 +138,10 @@ def _conflict(expr: Expr, writes: Effects) -> SelfConflict:
 
 def _through_variables(expr: Expr) -> SelfConflict:
     """Return a conflict with all elements that ``expr`` can reach."""
-    return SelfConflict(True) if _navigates(expr) else SelfConflict(subjects=free_variables(expr))
+    return SelfConflict(True) if navigates(expr) else SelfConflict(subjects=free_variables(expr))
 
 
-def _navigates(expr: Expr) -> bool:
+def navigates(expr: Expr) -> bool:
     """Return whether ``expr`` may reach elements other than those in its variables."""
     check_cancelled()
     match expr:
@@ -150,7 +150,7 @@ def _navigates(expr: Expr) -> bool:
         case Call(name) if name.lower() in ("startnode", "endnode") or lookup(name) is None:
             return True
         case _:
-            return any(map(_navigates, children_of(expr)))
+            return any(map(navigates, children_of(expr)))
 
 
 def _joined_conflicts(parts: Sequence[SelfConflict]) -> SelfConflict:

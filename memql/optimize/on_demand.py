@@ -13,7 +13,7 @@ if TYPE_CHECKING:
     from ..exec.trees import fold as folded_tree
     from ..exec.trees import message_passing
     from ..exec.writes import merge, schema
-    from . import merging, outer_join, physical_search, physical_subquery, update_bodies, value_joins
+    from . import merging, outer_join, physical_search, physical_subquery, search_start, update_bodies, value_joins
 else:
     intersect = LazyModule("memoradb.memql.exec.paths.intersect")
     path_search = LazyModule("memoradb.memql.exec.paths.path_search")
@@ -39,5 +39,6 @@ else:
     outer_join = LazyModule("memoradb.memql.optimize.outer_join")
     physical_search = LazyModule("memoradb.memql.optimize.physical_search")
     physical_subquery = LazyModule("memoradb.memql.optimize.physical_subquery")
+    search_start = LazyModule("memoradb.memql.optimize.search_start")
     update_bodies = LazyModule("memoradb.memql.optimize.update_bodies")
     value_joins = LazyModule("memoradb.memql.optimize.value_joins")

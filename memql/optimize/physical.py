@@ -10,7 +10,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from functools import partial
-from typing import Any, ClassVar, TypeVar
+from typing import TYPE_CHECKING, Any, ClassVar, TypeVar
 
 from msgspec import Struct
 from msgspec.structs import replace
@@ -56,6 +56,7 @@ from .on_demand import (
     physical_subquery,
     procedure,
     schema,
+    search_start,
     sort,
     union,
     unwind,
@@ -63,6 +64,9 @@ from .on_demand import (
     value_joins,
 )
 from .physical_match import plan_match
+
+if TYPE_CHECKING:
+    from ..exec.subqueries.independence import Independence
 
 GROUPS_GUESS = 0.1
 """The assumed fraction of distinct rows if a grouping key has no statistics."""
@@ -152,6 +156,7 @@ class PhysicalPlanner:
         return id(node.graph) in self._stable
 
     def _path_search(self, node: nodes.PathSearch, required: frozenset[str], context: PlanContext) -> Operator:
+        node = search_start.from_smaller_end(node, self._catalog)
         expressions = expressions_of(node)
         below = ((required | _read(expressions)) - node.path.variables).union(node.path.bound)
         source = _unweighted_for(expressions, self.plan(node.input, below, context))
@@ -291,9 +296,9 @@ class PhysicalPlanner:
             optional=(outer_join.match_of(node.inner), _rows(outer)) if may_join else None,
         )
         if updates:
-            inner, per_row, subjects = self._body(node.inner, frozenset(shown), inside)
+            inner, per_row, independence = self._body(node.inner, frozenset(shown), inside)
         else:
-            inner, per_row, subjects = self.plan(node.inner, frozenset(shown), inside), False, ()
+            inner, per_row, independence = self.plan(node.inner, frozenset(shown), inside), False, None
         repeated = not isinstance(node.outer, nodes.Argument) and kind in (ApplyKind.CROSS, ApplyKind.OPTIONAL)
         if repeated and not updates and not volatile:
             inner = physical_subquery.once(inner, arguments, self._catalog)
@@ -302,7 +307,7 @@ class PhysicalPlanner:
             rows = _rows(outer)
         cost = _cost(outer) + _rows(outer) * max(_cost(inner), self._costs.apply_row_ns)
         return apply.Apply(
-            outer, inner, kind, shown, arguments, updates, per_row, subjects, estimate=Estimate(rows, cost)
+            outer, inner, kind, shown, arguments, updates, per_row, independence, estimate=Estimate(rows, cost)
         )
 
     def _in_transactions(self, node: nodes.InTransactions, required: frozenset[str], context: PlanContext) -> Operator:
@@ -376,22 +381,22 @@ class PhysicalPlanner:
         arguments = argument_variables(node.inner)
         below = required | free_variables(node.source) | (frozenset(arguments) - {node.variable})
         source = self.plan(node.input, below, context)
-        body, per_row, unchecked = self._body(node.inner, frozenset(), context)
-        per_row = per_row or bool(unchecked)
+        body, per_row, independence = self._body(node.inner, frozenset(), context)
         conflict = read_conflict((node.source,), effects(node.inner).writes)
         items, subjects = self._expression(node.source, context), tuple(sorted(conflict.subjects))
-        return apply.Foreach(source, node.variable, items, body, arguments, per_row or conflict.always, subjects)
+        per_row = per_row or conflict.always
+        return apply.Foreach(source, node.variable, items, body, arguments, per_row, independence, subjects)
 
     def _body(
         self, body: LogicalNode, required: frozenset[str], context: PlanContext
-    ) -> tuple[Operator, bool, tuple[str, ...]]:
-        """Plan an inner plan that writes; also return the ``per_row`` and ``subjects`` of its ``Apply``."""
-        batched, subjects = update_bodies.batched_body(body, self._catalog) or (None, ())
+    ) -> tuple[Operator, bool, Independence | None]:
+        """Plan an inner plan that writes; also return the ``per_row`` and ``independence`` of its ``Apply``."""
+        batched, independence = update_bodies.batched_body(body, self._catalog) or (None, None)
         plan = self.plan(batched or body, required, context)
         if batched is None or not update_bodies.keeps_order(plan):
-            return plan, True, ()
+            return plan, True, None
         self._catalog.use("batch_updates")
-        return plan, False, tuple(sorted(subjects))
+        return plan, False, independence
 
     # --- schema
 

@@ -14,6 +14,7 @@ from ..exec.paths.expand import Expand, ExpandInto, ProjectEndpoints
 from ..exec.rows.filter import Attempt, BoundNodes, Filter, Untried
 from ..exec.rows.weights import ExpandWeights
 from ..exec.runtime.operator import Estimate, Operator
+from ..exec.scans.index_lookup import Scan
 from ..exec.scans.index_search import RelationshipIndexSearch
 from ..exec.scans.node_scan import ArgumentScan
 from ..exec.writes.update import Create, Delete, Update
@@ -240,6 +241,8 @@ class _Match:
                     bind = path.physical(self._expression)
                     operator = bind.operator(operator, path.variable not in live)
                 case BindRelationship() as step:
+                    if isinstance(step.path.search, Scan):
+                        self._catalog.use("type_scan")
                     operator = self._seek_relationship(step, operator, solved, live, item, base)
                     solved.add(step.relationship.variable)
                 case Count(root):

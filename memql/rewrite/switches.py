@@ -18,6 +18,7 @@ ALTERNATIVES: Final[dict[str, str]] = {
     "fold_patterns": "Count the unused parts of a pattern instead of producing their rows.",
     "hash_join": "Match two halves of a pattern separately and combine them with a hash join.",
     "index_union": "Find the matches of an OR, or of a choice of labels or types, with one lookup per arm.",
+    "type_scan": "Start a pattern from the relationships of a rare type instead of from its nodes.",
     "multiway_intersection": "Find a node by intersecting the adjacency lists of its bound neighbours.",
     "expand_into": "Close a cycle with ExpandInto even if an intersection could (off: only as a fallback).",
     "expand_halves": "Expand to a part of a pattern even if a hash join could reach it (off: only as a fallback).",
@@ -29,6 +30,7 @@ ALTERNATIVES: Final[dict[str, str]] = {
     "outer_join": "Evaluate an OPTIONAL MATCH once for all rows and combine them with an outer join.",
     "semijoin_exists": "Evaluate EXISTS over a tree pattern rooted at one node as a semijoin with a node set.",
     "bidirectional_selector": "Search from both bound ends for the shortest paths over one quantified relationship.",
+    "smaller_end": "Search for the paths of a selector from the end that has fewer nodes.",
     "reachability": "Find each endpoint of a variable-length pattern once, when only the endpoints are used.",
     "straight_line": "Run a point lookup, or a CREATE of constant nodes, without batches.",
 }

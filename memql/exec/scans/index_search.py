@@ -17,7 +17,7 @@ from ...plan.expr import Expr
 from ..runtime.context import Context
 from ..runtime.operator import Frame, Operator
 from ..runtime.traversal import arrow
-from .index_lookup import AnyOf, ById, Lookup, Search
+from .index_lookup import AnyOf, ById, Lookup, Scan, Search
 from .index_scan import keep_labelled
 from .node_scan import cross
 
@@ -172,6 +172,8 @@ class RelationshipIndexSearch(Operator):
 
     @property
     def switches(self) -> tuple[str, ...]:
+        if isinstance(self.lookup, Scan):
+            return ("type_scan",)
         return ("index_union",) if isinstance(self.lookup, AnyOf) else ()
 
     def describe(self) -> str:

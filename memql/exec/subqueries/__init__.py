@@ -1,6 +1,7 @@
 """Operators and expressions that run an inner plan. Start with ``apply``.
 
 - ``apply``: batched correlated subqueries, and FOREACH.
+- ``independence``: which outer rows may run together through an inner plan that writes.
 - ``in_transactions``: subqueries that commit in batches.
 - ``expressions``: EXISTS, COUNT and COLLECT subqueries.
 - ``uncorrelated``: inner plans that run once and whose result is cached.

@@ -7,7 +7,7 @@ rows before the failing one are emitted first.
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from itertools import chain, islice
 
 import numpy as np
@@ -27,6 +27,7 @@ from ..runtime.operator import Frame, Operator
 from ..runtime.traversal import multiplied, unweighted
 from ..runtime.turns import holds_elements, single_rows
 from .expressions import argument_frame
+from .independence import Independence
 from .output_slices import OutputSlices
 
 
@@ -34,8 +35,8 @@ class Apply(Operator):
     """Run a correlated subquery clause and combine its rows with the outer rows according to ``kind``.
 
     ``updating`` means that the inner plan writes, so outer weights are expanded and it is never rerun. ``per_row``
-    means that it also reads its own writes, so outer rows run one at a time. They also do if a column in ``subjects``
-    holds graph elements.
+    means that it also reads its own writes, so outer rows run one at a time. Otherwise ``independence`` tells which may
+    run together.
     """
 
     outer: Operator
@@ -45,7 +46,7 @@ class Apply(Operator):
     arguments: tuple[str, ...]
     updating: bool = False
     per_row: bool = False
-    subjects: tuple[str, ...] = ()
+    independence: Independence | None = None
 
     @property
     def name(self) -> str:
@@ -55,7 +56,7 @@ class Apply(Operator):
         slices = OutputSlices(self.inner, context)
         outer = context.batches(self.outer, frame.whole() if self.updating else frame)
         for batch in unweighted(outer, context) if self.updating else outer:
-            for piece in self._pieces(batch, slices):
+            for piece in self._pieces(batch, slices, context):
                 if piece.length == 1:
                     yield from self._joined(piece, context, stream=True)
                     continue
@@ -71,10 +72,12 @@ class Apply(Operator):
                 slices.caused(piece.length, sum(b.length for b in found))
                 yield from found
 
-    def _pieces(self, batch: Batch, slices: OutputSlices) -> Iterator[Batch]:
-        if not self.per_row and not any(holds_elements(batch.columns[name]) for name in self.subjects):
+    def _pieces(self, batch: Batch, slices: OutputSlices, context: Context) -> Iterable[Batch]:
+        if self.per_row:
+            return single_rows(batch)
+        if self.independence is None:
             return slices.of(batch)
-        return (batch.slice(i, i + 1) for i in range(batch.length))
+        return chain.from_iterable(map(slices.of, self.independence.pieces(batch, context)))
 
     def _joined(self, piece: Batch, context: Context, stream: bool) -> Iterator[Batch]:
         start = argument_frame(piece, self.arguments)
@@ -160,8 +163,8 @@ class Apply(Operator):
 class Foreach(Operator):
     """Run ``inner`` for its side effects on each element of a list. Input rows pass through unchanged.
 
-    With ``per_row``, the list elements run one at a time. ``inner`` can change the lists of later rows if a column in
-    ``subjects`` holds graph elements.
+    With ``per_row``, the list elements run one at a time; otherwise ``independence`` tells which may run together.
+    ``inner`` can change the lists of later rows if a column in ``subjects`` holds graph elements.
     """
 
     input: Operator
@@ -170,6 +173,7 @@ class Foreach(Operator):
     inner: Operator
     arguments: tuple[str, ...]
     per_row: bool = True
+    independence: Independence | None = None
     subjects: tuple[str, ...] = ()
 
     def run(self, frame: Frame, context: Context) -> Iterator[Batch]:
@@ -194,8 +198,9 @@ class Foreach(Operator):
                 owners = ends.searchsorted(np.arange(done, done + len(some)), "right")
                 rows = outer.take(owners).with_columns({self.variable: context.lifted(some)})
             done += len(some)
-            for _ in context.batches(self.inner, argument_frame(rows, self.arguments)):
-                pass
+            for piece in (rows,) if self.independence is None else self.independence.pieces(rows, context):
+                for _ in context.batches(self.inner, argument_frame(piece, self.arguments)):
+                    pass
 
     def describe(self) -> str:
         return f"{show_variable(self.variable)} IN {show(self.source)}" + ("  row by row" if self.per_row else "")

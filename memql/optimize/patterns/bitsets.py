@@ -11,7 +11,7 @@ from ...cost.evaluation import cheap_first
 from ...plan.expr import Expr, Or, Subquery, children, free_variables
 from ...plan.pattern import PatternGraph, PatternNode, PatternRelationship
 from ..catalog import PlanningCatalog
-from .lookups import access_paths, hop_paths, relationship_paths
+from .lookups import access_paths, hop_paths, relationship_paths, type_scans
 from .partial_plan import State
 from .steps import Follow
 from .subgraphs import bits
@@ -107,6 +107,9 @@ class PatternIndex:
         self.relationship_paths = [
             (r, path) for r in fresh for path in relationship_paths(r, about.get(r.variable, ()), catalog)
         ]
+        # A lookup stays fast when a rare type becomes common, while a cached plan that scans the type does not.
+        if not graph.arguments and all(len(paths) == 1 for paths in self.paths.values()):
+            self.relationship_paths += [(r, path) for r in fresh for path in type_scans(r, self.labels, catalog)]
         choices: dict[int, list[Expr]] = {}
         for predicate, mask in zip(graph.predicates, self.reads, strict=True):
             if isinstance(predicate, Or):

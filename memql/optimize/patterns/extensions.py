@@ -13,7 +13,7 @@ from memoradb.core.cancellation import check_cancelled
 from memoradb.core.pieces import checked
 from memoradb.storage.view import Direction
 
-from ...cost.cardinality import label_rows, trail_rows
+from ...cost.cardinality import label_rows, relationship_rows, trail_rows
 from ...plan.failure import cannot_fail
 from ...plan.pattern import PatternRelationship
 from .access_path import AccessPath
@@ -132,12 +132,14 @@ class Extensions:
         """Extend ``state`` by binding a relationship and its endpoints through an index."""
         rows = state.rows * path.rows * (2.0 if relationship.direction is Direction.BOTH else 1.0)
         cost = self._costs.operator_ns + state.rows * path.cost + rows * self._costs.expand_row_ns
-        total = max(1, self._estimates.statistics.nodes())
+        statistics = self._estimates.statistics
         for end in dict.fromkeys((relationship.source, relationship.target)):
             labels = self._pattern.labels.get(end, ())
             if labels:
                 cost += rows * self._costs.label_check_ns
-                rows *= max(label_rows(self._estimates.statistics, labels) / total, 1e-6)
+                types, direction = relationship.types, relationship.direction_from(end)
+                labelled = min(relationship_rows(statistics, label, types, None, direction) for label in labels)
+                rows *= max(labelled / max(relationship_rows(statistics, None, types, None, direction), 1.0), 1e-6)
         return state.after(
             BindRelationship(path, relationship),
             rows,

@@ -49,6 +49,12 @@ UNIONS_MAX: Final = 4
 BESIDE_MAX: Final = 12
 """The number of predicates beside a disjunction that its arms may use."""
 
+RARE_RATIO: Final = 4
+"""A type is rare if each of its ends has this many times more candidates than it has relationships."""
+
+RARE_NODES_MIN: Final = 1_000
+"""The fewest candidates whose scan takes longer than planning a start from the type."""
+
 DEPTH_MAX: Final = 2
 """The maximum nesting of unions."""
 
@@ -68,6 +74,20 @@ def relationship_paths(
     if not predicates or relationship.length is not None or relationship.shortest is not None:
         return []
     return _Finder(relationship.variable, Element.RELATIONSHIP, relationship.types, catalog).paths(predicates)
+
+
+def type_scans(
+    hop: PatternRelationship, labels: Mapping[str, tuple[str, ...]], catalog: PlanningCatalog
+) -> list[AccessPath]:
+    """Return a scan of the relationship's types, if they are much rarer than the nodes at both of its ends."""
+    if not hop.types or hop.length is not None or not catalog.enabled("type_scan"):
+        return []
+    rows = sum(map(catalog.statistics.relationships, hop.types))
+    fewest = min(label_rows(catalog.statistics, labels.get(end, ())) for end in (hop.source, hop.target))
+    if fewest < RARE_NODES_MIN + RARE_RATIO * rows:
+        return []
+    cost = catalog.costs.seek_ns + rows * catalog.costs.range_row_ns
+    return [AccessPath(hop.variable, (), float(rows), cost, search=Scan(Element.RELATIONSHIP, hop.types))]
 
 
 def hop_paths(

@@ -404,6 +404,19 @@ def batch_updates(p: Pieces) -> str:
     return p.one((f"FOREACH (row IN {rows} | {merge})", f"UNWIND {rows} AS row CALL {{ WITH row {merge} }}"))
 
 
+def type_scan(p: Pieces) -> str:
+    step = p.one(("-[r{}]->", "<-[r{}]-", "-[r{}]-")).format(p.one((":R", ":S", ":T", ":T|S")))
+    more = p.one(("", f", {p.hop('b', 'c')}", f" WHERE {p.either('r')}"))
+    return f"MATCH (a{p.label()}){step}({p.one('bbba')}{p.label()}){more} RETURN a, r"
+
+
+def smaller_end(p: Pieces) -> str:
+    selector, shown = p.one((("ALL SHORTEST", "p, r"), ("SHORTEST 2", "length(p)"), ("SHORTEST 2 GROUPS", "p")))
+    step = p.one(("-[r]->", "<-[r:R|S]-", "-[r:R]-", "-[r WHERE r.x <> a.x]->")) + p.one(("{1,3}", "{0,2}"))
+    where = p.one(("", f" WHERE {p.simple('a')}", f" WHERE {p.simple('b')}", " WHERE a.x < b.x"))
+    return f"MATCH p = {selector} (a{p.one((':A', ':B'))}){step}(b{p.one((':C', ':A:B'))}){where} RETURN a, b, {shown}"
+
+
 def run_once(p: Pieces) -> str:
     inner = f"MATCH {p.chain('a', 'b')} WHERE {p.either('a')}"
     call = f"CALL () {{ {inner} RETURN a.x AS x, count(*) AS c ORDER BY x LIMIT {p.draw.integer(0, 3)} }}\n"
@@ -674,6 +687,8 @@ BIASED: Final[dict[str, Biased]] = {
         fold_patterns,
         merge_by_key,
         batch_updates,
+        type_scan,
+        smaller_end,
         run_once,
         hash_join,
         multiway_intersection,

@@ -23,7 +23,8 @@ from memoradb.memql.exec.runtime.context import KernelUse
 from memoradb.memql.kernels import compile as compiler
 from memoradb.memql.kernels import numeric
 from memoradb.memql.kernels.repeated import REPEATED
-from memoradb.memql.optimize import outer_join
+from memoradb.memql.optimize import outer_join, search_start
+from memoradb.memql.optimize.patterns import lookups
 from memoradb.memql.rewrite.switches import KERNEL, all_but
 from memoradb.memql.session import Options
 from memoradb.memql.syntax import parser
@@ -106,6 +107,10 @@ def check_switch(name: str, seeds: range, monkeypatch: pytest.MonkeyPatch) -> No
     of_kernels = name.startswith(KERNEL)
     if name == "outer_join":  # these graphs are too small for it to win on cost
         monkeypatch.setattr(outer_join, "SAVED_NS_MIN", -math.inf)
+    if name == "type_scan":
+        monkeypatch.setattr(lookups, "RARE_NODES_MIN", -math.inf)
+    if name == "smaller_end":
+        monkeypatch.setattr(search_start, "SMALLER_RATIO", 0)
     watched = Watched(monkeypatch) if of_kernels else None
     fired = looked = compared = answered = 0
     for number, (bench, prepared) in enumerate(generated(name, seeds, once)):
