@@ -8,7 +8,7 @@ import importlib
 import pkgutil
 import time
 from collections.abc import Iterable, Iterator
-from functools import cache, partial
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -30,24 +30,29 @@ def built(statements: Iterable[str], parameters: dict[str, Any]) -> memoradb.Dat
     return database
 
 
-@cache
-def shared(people: int) -> memoradb.Database:
-    return built(graph.STATEMENTS, {"people": people})
-
-
+_SHARED: dict[int, memoradb.Database] = {}
 _PRIVATE: dict[tuple[tuple[str, ...], str], memoradb.Database] = {}
 
 
 def readable(pair: Pair, people: int) -> memoradb.Database:
     """Return the graph that a pair reads. Consecutive pairs with the same setup share theirs."""
     if pair.setup is None:
-        return shared(people)
+        if people not in _SHARED:
+            _SHARED[people] = built(graph.STATEMENTS, {"people": people})
+        return _SHARED[people]
     key = (pair.setup, repr(pair.parameters))
     if key not in _PRIVATE:
         if _PRIVATE:
             _PRIVATE.popitem()[1].close()
         _PRIVATE[key] = built(pair.setup, pair.parameters)
     return _PRIVATE[key]
+
+
+def close() -> None:
+    """Close the graphs that ``readable`` has built."""
+    for databases in (_SHARED, _PRIVATE):
+        while databases:
+            databases.popitem()[1].close()
 
 
 def run(database: memoradb.Database, pair: Pair, form: Form) -> list[Any]:
