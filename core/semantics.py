@@ -29,7 +29,7 @@ from .limits import PROPERTY_KEY_MAX
 from .pieces import CHARACTERS, ITEMS, paced, spend
 from .spatial import Point
 from .temporal import Date, DateTime, Duration, LocalDateTime, LocalTime, Time
-from .values import NodeRef, Path, PathRef, RelationshipRef, Value
+from .values import Node, NodeRef, Path, PathRef, Relationship, RelationshipRef, Value
 from .vectors import Vector
 
 if TYPE_CHECKING:
@@ -58,6 +58,8 @@ TYPE_NAMES: Final[dict[type, str]] = {
     RelationshipRef: "RELATIONSHIP",
     PathRef: "PATH",
     Path: "PATH",
+    Node: "VIRTUAL NODE",
+    Relationship: "VIRTUAL RELATIONSHIP",
     Date: "DATE",
     LocalTime: "LOCAL TIME",
     Time: "ZONED TIME",
@@ -325,6 +327,8 @@ def order_key(value: Value, built: list[int] | None = None) -> tuple[Any, ...]:
         return (_NULL_RANK,)
     if kind is float:
         return (_NAN_RANK,) if value != value else (16, value)
+    if kind is Node or kind is Relationship:  # a virtual element, whose id is below all slots
+        return (_RANKS[NodeRef if kind is Node else RelationshipRef], value.id)
     rank = _RANKS[kind]
     if kind is list:
         # The end marker sorts below every rank, so a prefix sorts before the longer list.
@@ -384,6 +388,8 @@ def property_of(subject: Value, key: str) -> Value:
         return subject.get(key)
     if isinstance(subject, (*_TEMPORALS, Duration, Point)):
         return subject.component(key)
+    if isinstance(subject, (Node, Relationship)):  # a virtual element
+        return subject.get(key)
     raise TypeMismatch(f"{type_name(subject)} has no properties: cannot read `{key}`.")
 
 

@@ -10,7 +10,7 @@ plans. ``functions`` and ``procedures`` declare what queries can call, in terms 
 - ``administration`` holds users, roles and tokens, and runs the statements about them.
 - ``lower`` turns a reading statement into SQL for DuckDB or Spark.
 - ``families`` loads the names of other products on first use.
-- ``gds`` has the graph algorithms.
+- ``apoc`` has the library of that name, and ``gds`` the graph algorithms.
 - ``nested`` runs the statements that procedures issue.
 - ``batched`` runs CALL { } IN TRANSACTIONS; ``carried`` keeps its rows valid between transactions.
 - ``as_of`` and ``past`` implement time travel, and ``changes`` the change feed; ``visible_changes`` filters both.

@@ -3,6 +3,8 @@
 Each such clause ends a *stage*. A stage reads its input from one snapshot, runs the subquery in one transaction per
 batch, and buffers the columns that later clauses need. The clauses after the last stage run in a final transaction.
 Only a transaction that has not committed is ever repeated.
+
+A statement without stages comes here if it writes only through procedures that commit in batches. It runs on snapshots.
 """
 
 from __future__ import annotations
@@ -97,7 +99,12 @@ class BatchedRun:
                 for number in sorted(self._stages):
                     self._reader = stack.enter_context(self._context(self._snapshot()))
                     self._replay = _buffered(self._stage(number, self._reader), self._reader)
-                result, _ = self._commit(self._rest, self._replay())
+                if self._stages:
+                    result, _ = self._commit(self._rest, self._replay())
+                else:
+                    self._reader = stack.enter_context(self._context(self._snapshot()))
+                    self._reader.commit = self._commit_for_procedure
+                    result = self._rest(self._reader)
         except RecursionError:
             raise self._reported(too_complex()) from None
         except MemoraDBError as error:
@@ -181,6 +188,13 @@ class BatchedRun:
         self._counters = Counters(*map(add, astuple(self._counters), astuple(committed.counters)))
         self._position, self._transaction = committed.position, committed.transaction or self._transaction
         return found, overlay
+
+    def _commit_for_procedure(self, work: Callable[[Context], T], rows: Iterable[Batch]) -> T:
+        assert self._reader is not None
+        try:
+            return self._commit(work, rows)[0]
+        finally:
+            self._reader.view = self._snapshot()
 
     def _stage(self, number: int, context: Context) -> Iterator[Batch]:
         """Commit the batches of one stage, and yield their output."""

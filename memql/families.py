@@ -10,7 +10,7 @@ from importlib import import_module
 from types import ModuleType
 from typing import Final
 
-FAMILIES: Final[tuple[str, ...]] = ("gds",)
+FAMILIES: Final[tuple[str, ...]] = ("apoc", "gds")
 
 
 def family_of(name: str) -> str | None:

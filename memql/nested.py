@@ -52,7 +52,7 @@ def limited(options: Options, caller: Context) -> Options:
         own = Cancellation(caller.clock, caller.clock.monotonic_ns() + options.timeout_ms * 1_000_000)
     if own is not None:
         cancellation = own if cancellation is None else Cancellation(caller.clock, others=(own, cancellation))
-    if outer.read_only == read_only and outer.cancellation is cancellation:
+    if (outer.read_only, outer.is_subquery) == (read_only, options.is_subquery) and outer.cancellation is cancellation:
         if outer.as_of is options.as_of is outer.origin is options.origin is None:  # the common case
             return outer
     return structs.replace(
@@ -63,6 +63,7 @@ def limited(options: Options, caller: Context) -> Options:
         as_of=options.as_of,
         origin=options.origin,
         answer=None,
+        is_subquery=options.is_subquery,
     )
 
 

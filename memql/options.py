@@ -37,6 +37,8 @@ class Options(Struct):
         commit: whether an auto-commit write waits for its commit, leaves that to the caller (``submit``), or raises
             ``NotLeader`` before it starts (``refuse``).
         caller: who runs the statement, which decides what it may do.
+        is_subquery: a procedure runs the statement on behalf of its caller. Its parameters and results are engine
+            values, with references for elements, and it has no more rights than the caller.
     """
 
     timeout_ms: int | None = None
@@ -53,6 +55,7 @@ class Options(Struct):
     import_directory: str | None = None
     commit: CommitMode = "wait"
     caller: Caller = OWNER
+    is_subquery: bool = False
 
 
 PLAIN_OPTIONS: Final = Options()

@@ -221,7 +221,7 @@ class QueryEngine:
             elif is_past or transaction or options.cancellation or options.timeout_ms is not None:
                 statement, options = self._register(text, transaction, options, started)
                 previous = CURRENT.set(statement)
-            given = normalise_parameters(parameters) if parameters else {}
+            given = {} if not parameters else parameters if options.is_subquery else normalise_parameters(parameters)
             if is_past:
                 result, compiled = self._in_the_past(text, given, transaction, options)
             elif caller is not None:
@@ -444,14 +444,16 @@ class QueryEngine:
             return self._explained(text, prepared, physical, overlay or view)
         if not logical.read_only:
             authorize(options.caller, Action.WRITE, options.read_only)
-            if logical.statement_type == "s" and caller is None:  # a procedure may create the indexes that it needs
+            # A procedure may create the indexes that it needs itself.
+            if logical.statement_type == "s" and (caller is None or options.is_subquery):
                 authorize(options.caller, Action.CHANGE_SCHEMA)
         if logical.reads_files:
             authorize(options.caller, Action.READ_FILES)
         parameters = {**given, **prepared.literals} if prepared.literals else given
         if not logical.parameters <= parameters.keys():
             raise _missing(text, min(logical.parameters - parameters.keys()), given)
-        if physical.line is not None and logical.mode is StatementMode.EXECUTE and options.memory_bytes_max is None:
+        is_plain = options.memory_bytes_max is None and not options.is_subquery
+        if physical.line is not None and logical.mode is StatementMode.EXECUTE and is_plain:
             if options.cancellation is not None:
                 options.cancellation.check()
             values, counters = self._straight(text, physical, view, parameters)
@@ -491,8 +493,8 @@ class QueryEngine:
 
     def _result(self, text: str, prepared: Prepared, physical: PhysicalPlan, context: Context) -> StatementResult:
         """Run the operator tree to completion, and build the result with its summary."""
-        logical, profile, view = physical.logical, context.profile, context.overlay or context.view
-        writer = None if logical.read_only else context.writer
+        logical, profile = physical.logical, context.profile
+        writer = None if logical.read_only or context.commit is not None else context.writer
         before = Counters() if writer is None else writer.statement_counters()
         try:
             pieces, count = self._drain(physical, context, logical.columns)
@@ -506,6 +508,7 @@ class QueryEngine:
         except RecursionError:
             raise too_complex() from None
         finally:
+            view = context.overlay or context.view  # only now, since a procedure that commits replaces it
             if profile is not None and physical.runs.watched and view.spaces is None:
                 with uninterrupted():  # a cancelled run is worth learning from too
                     self.preparation.feedback.ran(physical, profile)
@@ -538,6 +541,7 @@ class QueryEngine:
         pieces: list[list[Shown]] = []
         count = 0
         meter = Meter(context.hold)
+        keeps_references = context.options is not None and context.options.is_subquery
         for batch in unweighted(context.batches(physical.root, Frame.top()), context):
             count += batch.length
             context.hold(batch_bytes(batch))  # the buffered result counts towards the memory limit
@@ -545,7 +549,8 @@ class QueryEngine:
             if columns:
                 if len(pieces) == 1:  # a single piece does not need the finalizer
                     pieces = GradualList(pieces)
-                pieces.append([shown(column, context.view, meter) for column in batch.columns.values()])
+                found = batch.columns.values()
+                pieces.append([c.values() if keeps_references else shown(c, context.view, meter) for c in found])
         return pieces, count
 
     def _context(

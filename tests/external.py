@@ -49,6 +49,11 @@ AGENT_MEMORY_KIT = ExternalData(
     "agent-memory-tck",
     "a checkout of https://github.com/neo4j-labs/agent-memory-tck, commit 4603b91",
 )
+APOC_MANUAL = ExternalData(
+    "APOC_MANUAL",
+    "neo4j-apoc-procedures",
+    "a checkout of https://github.com/neo4j-contrib/neo4j-apoc-procedures, commit 9f91995 of the branch 4.4",
+)
 CYPHER_MANUAL = ExternalData(
     "CYPHER_MANUAL", "docs-cypher", "a checkout of https://github.com/neo4j/docs-cypher, commit ad1e5fd"
 )

@@ -11,7 +11,7 @@ from __future__ import annotations
 
 import re
 import sys
-from collections.abc import Callable, Generator, Sequence
+from collections.abc import Callable, Generator, Iterator, Sequence
 from contextlib import contextmanager, suppress
 from functools import lru_cache
 from importlib import import_module
@@ -38,6 +38,9 @@ _TEXT_MAX: Final = 200_000
 
 _LINE_ENDS: Final = [code for low, high in LINE_ENDS for code in range(low, high + 1)]
 _TIMEOUT_S: Final = 0.05
+_SEARCH_TIMEOUTS_S: Final = (0.05, 0.2, 0.8, 3.2)
+"""The time for each attempt to find the next match. Between attempts, the statement can be cancelled."""
+
 _SHORT: Final = 100
 """Patterns up to this many characters compile without cancellation checks."""
 
@@ -51,6 +54,8 @@ class Pattern:
         """The match of ``re``, unless the pattern needs ``regex``."""
         try:
             translation = Translation(text, Target("re"))
+            self.names = translation.names
+            """The numbers of the named groups."""
             with _cancellable(translation.text):
                 self._tree: Any = import_module("re._parser").parse(translation.text)
                 with suppress(re.error):  # a look-behind of variable width
@@ -82,6 +87,22 @@ class Pattern:
         for some in slices(subjects, STEPS_MAX // steps):
             found += map(bool, map(self._fullmatch, some))
         return found
+
+    def search_all(self, subject: str) -> Iterator[Any]:
+        """Yield the match objects that Java's ``Matcher.find`` would give, from left to right."""
+        program, start = self._program(Target("regex", subject.isascii())), 0
+        while start <= len(subject):
+            for timeout in _SEARCH_TIMEOUTS_S if program else ():
+                check_cancelled()
+                with suppress(TimeoutError):
+                    found = program.search(subject, start, concurrent=True, timeout=timeout)
+                    break
+            else:
+                raise ArgumentError(f"The regular expression {self._text[:1_000]!r} is too costly to search with.")
+            if found is None:
+                return
+            yield found
+            start = found.end() + (found.start() == found.end())
 
     def _steps(self, length: int) -> int:
         length |= (1 << length.bit_length() >> 3 or 8) - 1  # round up, so that few bounds are computed

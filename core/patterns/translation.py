@@ -60,7 +60,7 @@ class Translation:
         self._pattern, self._at, self._target = _QUOTED.sub(_unquoted, pattern), 0, target
         self._end = r"\z" if target.engine == "re2" else r"\Z"
         self._flags = frozenset[str]()
-        self._groups, self._names = 0, dict[str, int]()
+        self._groups, self.names = 0, dict[str, int]()
         self._depth, self._room = 0, _GROWTH_MAX
         self.has_graphemes = False
         r"""Whether the pattern has ``\X``, for which ``re`` gets only a stand-in that costs as much."""
@@ -154,7 +154,7 @@ class Translation:
         else:
             self._groups += 1
             if found := self._read(_GROUP_NAME):
-                if self._names.setdefault(found[1], self._groups) != self._groups:
+                if self.names.setdefault(found[1], self._groups) != self._groups:
                     raise ValueError(f"two groups are named {found[1]}")
             elif self._peek() == "?":
                 raise ValueError("unknown flag or kind of group")
@@ -166,9 +166,9 @@ class Translation:
         return f"({opening}{body})"
 
     def _number(self, group: str) -> int:
-        if not group.isdecimal() and group not in self._names:
+        if not group.isdecimal() and group not in self.names:
             raise ValueError(f"no group is named {group}")
-        return self._names.get(group) or int(group)
+        return self.names.get(group) or int(group)
 
     def _reference(self, group: int) -> str:
         flags = "" if "i" not in self._flags else "iu" if "u" in self._flags else "ia"

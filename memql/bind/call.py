@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from msgspec.structs import replace
+
 from memoradb.core.caller import Action
 from memoradb.core.errors import ProcedureError, SemanticError
 
@@ -11,6 +13,8 @@ from ..families import instead
 from ..plan import expr as b
 from ..plan import nodes
 from ..plan.nodes import ApplyKind, LogicalNode
+from ..plan.properties import writes as plan_writes
+from ..plan.transform import rewrite_up
 from ..procedures.registry import UNDECLARED, Procedure
 from ..syntax import ast as a
 from ..syntax.suggest import did_you_mean
@@ -31,9 +35,19 @@ class CallBuilder:
     """Whether the statement calls a procedure that does not declare its mode."""
     actions: frozenset[Action] = frozenset()
     """The actions of the procedures that it calls."""
+    _committing: frozenset[str] = frozenset()
 
     def __init__(self, builder: StatementBuilder) -> None:
         self._builder = builder
+
+    def only_commits(self, root: LogicalNode) -> bool:
+        """Return whether all writes of a statement are those of procedures that commit in batches."""
+
+        def unmarked(node: LogicalNode) -> LogicalNode:
+            commits = isinstance(node, nodes.ProcedureCall) and node.procedure in self._committing
+            return replace(node, writes=False) if commits else node
+
+        return bool(self._committing) and not plan_writes(rewrite_up(root, unmarked))
 
     def _procedure(self, clause: a.Call) -> Procedure:
         found = self._builder.catalog.procedure(clause.procedure)
@@ -43,6 +57,8 @@ class CallBuilder:
             raise ProcedureError(f"There is no procedure `{clause.procedure}`.", span=clause.span, hint=hint)
         self.calls_undeclared |= found.mode == UNDECLARED
         self.actions |= {found.action}
+        if found.commits:
+            self._committing |= {found.name}
         return found
 
     def _arguments(self, clause: a.Call, procedure: Procedure, scope: Scope) -> tuple[b.Expr, ...]:

@@ -13,6 +13,7 @@ from typing import Final
 from msgspec import structs
 from msgspec.structs import replace
 
+from memoradb.core.caller import Action
 from memoradb.core.errors import SemanticError, VariableAlreadyBound
 
 from ..plan import expr as b
@@ -341,7 +342,7 @@ def plan_statement(
         remarks(statement, catalog),
         statement.verbose,
         may_write,
-        is_batched=builder.stages > 0,
+        is_batched=builder.stages > 0 or builder.calls.only_commits(root),
         calls=builder.calls.actions | builder.expressions.actions,
-        reads_files=builder.reads_files,
+        reads_files=builder.reads_files or Action.READ_FILES in builder.calls.actions,
     )

@@ -1,4 +1,4 @@
-"""Functions on nodes, relationships, paths and maps."""
+"""Functions on nodes, relationships, paths and maps. A virtual element is a ``Node`` or ``Relationship``."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from memoradb.core.pieces import paced
 from memoradb.core.semantics import type_name
 from memoradb.core.spatial import Point
 from memoradb.core.temporal import Date, DateTime, Duration, LocalDateTime, LocalTime, Time
-from memoradb.core.values import NodeRef, Path, PathRef, RelationshipRef, Value
+from memoradb.core.values import Node, NodeRef, Path, PathRef, Relationship, RelationshipRef, Value
 from memoradb.storage.view import Element
 
 from ..types import Type
@@ -49,6 +49,8 @@ def check_live(context: Any, element: Element, slot: int) -> None:
 @function("id", (_N | _R,), Type.INTEGER, needs_context=True)
 def _id(context: Any, x: Value) -> Value:
     """The element's id: an integer, never reused."""
+    if isinstance(x, (Node, Relationship)):
+        return x.id
     element, slot = element_of(x, "id")
     return int(context.view.ids(element, _one(slot))[0])
 
@@ -56,6 +58,8 @@ def _id(context: Any, x: Value) -> Value:
 @function("elementId", (_N | _R,), Type.STRING, needs_context=True)
 def _element_id(context: Any, x: Value) -> Value:
     """The element's id with its kind and graph, as a string."""
+    if isinstance(x, (Node, Relationship)):
+        return x.element_id
     element, slot = element_of(x, "elementId")
     return context.view.element_id(element, slot)
 
@@ -63,6 +67,8 @@ def _element_id(context: Any, x: Value) -> Value:
 @function("labels", (_N,), Type.LIST, needs_context=True)
 def _labels(context: Any, x: Value) -> Value:
     """A node's labels."""
+    if isinstance(x, Node):
+        return list(x.labels)
     if not isinstance(x, NodeRef):
         raise _wrong("labels", "a node", x)
     check_live(context, Element.NODE, x.slot)
@@ -72,31 +78,43 @@ def _labels(context: Any, x: Value) -> Value:
 @function("type", (_R,), Type.STRING, needs_context=True)
 def _type(context: Any, x: Value) -> Value:
     """A relationship's type."""
+    if isinstance(x, Relationship):
+        return x.type
     if not isinstance(x, RelationshipRef):
         raise _wrong("type", "a relationship", x)
     return context.view.relationship_type(_one(x.slot))[0]
 
 
+def end_of(context: Any, x: Value, side: int) -> Value:
+    """Return the start (0) or end (1) of a relationship. The statement's memo has the virtual ends of virtual ones."""
+    if isinstance(x, RelationshipRef):
+        return NodeRef(int(context.view.endpoints(_one(x.slot))[side][0]))
+    if not isinstance(x, Relationship):
+        raise _wrong(("startNode", "endNode")[side], "a relationship", x)
+    if (identity := (x.start, x.end)[side]) < 0:
+        return context.memo.get((Node, identity)) or Node(identity, element_id=str(identity))
+    slot = context.view.slot_of_id(Element.NODE, identity)
+    return None if slot < 0 else NodeRef(slot)
+
+
 @function("startNode", (_R,), _N, needs_context=True)
 def _start_node(context: Any, x: Value) -> Value:
     """The start node of a relationship."""
-    if not isinstance(x, RelationshipRef):
-        raise _wrong("startNode", "a relationship", x)
-    return NodeRef(int(context.view.endpoints(_one(x.slot))[0][0]))
+    return end_of(context, x, 0)
 
 
 @function("endNode", (_R,), _N, needs_context=True)
 def _end_node(context: Any, x: Value) -> Value:
     """The end node of a relationship."""
-    if not isinstance(x, RelationshipRef):
-        raise _wrong("endNode", "a relationship", x)
-    return NodeRef(int(context.view.endpoints(_one(x.slot))[1][0]))
+    return end_of(context, x, 1)
 
 
 def properties_of(context: Any, x: Value, name: str = "properties") -> dict[str, Value]:
     """Return the properties of an element; a map is returned unchanged."""
     if type(x) is dict:
         return x
+    if isinstance(x, (Node, Relationship)):
+        return x.properties
     if not isinstance(x, (NodeRef, RelationshipRef)):
         raise _wrong(name, "a node, a relationship or a map", x)
     element, slot = element_of(x, name)
@@ -131,7 +149,7 @@ def _index(context: Any, subject: Value, key: Value) -> Value:
             )
         element, slot = element_of(subject, "index")
         return context.view.property(element, _one(slot), key).item(0)
-    return index(subject, key)
+    return index(subject.properties if isinstance(subject, (Node, Relationship)) else subject, key)
 
 
 @function("nodes", (_P,), Type.LIST)

@@ -17,7 +17,7 @@ from .registry import function, lookup
 
 
 @function("label names", (Type.ANY,), Type.LIST, variadic=True, null_propagates=False)
-def _names(*values: Value) -> Value:
+def label_names(*values: Value) -> Value:  # noqa: D103 (a docstring would list it)
     # The distinct names in some strings and lists of strings.
     names: dict[str, None] = {}
     for value in values:
@@ -33,7 +33,7 @@ def _names(*values: Value) -> Value:
 @function("single type", (Type.ANY,), Type.LIST, null_propagates=False)
 def _single(value: Value) -> Value:
     # The given names, of which there must be exactly one.
-    if len(names := _names(value)) != 1:
+    if len(names := label_names(value)) != 1:
         raise ArgumentError(f"A relationship needs exactly one type, not {len(names)}.")
     return names
 
@@ -43,7 +43,7 @@ def _single(value: Value) -> Value:
 )
 def _has(context: Any, element: Value, names: Value, any_of: Value) -> Value:
     # Whether an element has all, or any, of the given labels or types.
-    names = _names(names)
+    names = label_names(names)
     if element is None:
         return None
     is_relationship = type(element) is RelationshipRef

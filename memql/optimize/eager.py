@@ -14,6 +14,7 @@ from msgspec.structs import replace
 
 from memoradb.core.cancellation import check_cancelled
 
+from ..families import family_of
 from ..functions.registry import lookup
 from ..plan import nodes
 from ..plan.expr import Call, Expr, Literal, MapOf, Subquery, free_variables
@@ -25,6 +26,7 @@ from ..plan.properties import (
     combined,
     effects,
     expression_effects,
+    is_volatile,
     own_effects,
     update_expressions,
     update_writes,
@@ -148,6 +150,8 @@ def navigates(expr: Expr) -> bool:
         case Subquery():
             return True
         case Call(name) if name.lower() in ("startnode", "endnode") or lookup(name) is None:
+            return True
+        case Call(name) if family_of(name) and is_volatile(expr):
             return True
         case _:
             return any(map(navigates, children_of(expr)))

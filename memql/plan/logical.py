@@ -26,7 +26,7 @@ class LogicalPlan(Struct, frozen=True):
     may_write: bool = False
     """Whether an otherwise read-only statement calls a procedure without a declared mode."""
     is_batched: bool = False
-    """Whether the statement contains CALL { } IN TRANSACTIONS."""
+    """Whether the statement contains CALL { } IN TRANSACTIONS, or leaves its commits to procedures."""
     calls: frozenset[Action] = frozenset()
     """The actions of the procedures that it calls; empty only if it calls none."""
     reads_files: bool = False

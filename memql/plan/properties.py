@@ -11,7 +11,9 @@ from msgspec.structs import replace
 from memoradb.core.cancellation import check_cancelled
 from memoradb.core.pieces import checked
 
+from ..families import family_of
 from ..functions.registry import lookup
+from ..types import Type
 from . import expr as e
 from . import nodes
 from .memo import remembered
@@ -151,6 +153,10 @@ def expression_effects(expr: e.Expr) -> Effects:
             own = Effects(frozenset(("label:*",)))
         case e.Call("labels" | "has labels"):
             own = Effects(frozenset(("label:*",)))
+        case e.Call(name) if family_of(name) and (definition := lookup(name)) is not None:
+            # A volatile one may read the graph, and an element can stand for a map.
+            reads = ("key:*",) if any(Type.NODE in parameter for parameter in definition.parameters) else ()
+            own = Effects(frozenset(("node", "label:*", "key:*", "type:*") if definition.volatile else reads))
         case e.Subquery(_, plan, _, _):
             own = effects(plan)  # pyright: ignore[reportArgumentType]
         case _:

@@ -10,7 +10,7 @@ from itertools import islice
 from typing import TYPE_CHECKING, Any, Final, Literal, TypeAlias, TypeVar
 
 import numpy as np
-from msgspec import Struct
+from msgspec import Struct, structs
 
 from memoradb.core.caller import Action
 from memoradb.core.errors import ConfigurationError, MemoraDBError, MemQLError, ProcedureError, TypeMismatch
@@ -68,6 +68,8 @@ def parse_type(text: str) -> Type:
 
 _NAMED: Final = {
     "FLOAT": Type.FLOAT,
+    "VIRTUAL NODE": Type.NODE,
+    "VIRTUAL RELATIONSHIP": Type.RELATIONSHIP,
     "ZONED TIME": Type.TIME,
     "LOCAL TIME": Type.LOCAL_TIME,
     "ZONED DATETIME": Type.DATETIME,
@@ -142,6 +144,8 @@ class Procedure(Struct, frozen=True):
     """Returns the names and descriptions that EXPLAIN lists below a call. ``Profile.stopwatch`` measures them."""
     action: Action = Action.READ
     """What a call needs to be allowed, apart from the writes of its ``mode``."""
+    commits: bool = False
+    """Whether it commits in batches through ``Context.commit``, where the statement has no other writes."""
 
     @property
     def is_void(self) -> bool:
@@ -379,6 +383,7 @@ def procedure(
     notes: str = "",
     mode: ProcedureMode = "READ",
     action: Action = Action.READ,
+    commits: bool = False,
 ) -> Callable[[_Function], _Function]:
     """Declare a built-in procedure. The function takes the context, then the inputs.
 
@@ -389,6 +394,7 @@ def procedure(
     def declare(function: _Function) -> _Function:
         description = " ".join(f"{function.__doc__ or ''} {notes}".split())
         made = make_procedure(name, inputs, outputs, function, mode, description, True, optional, action=action)
+        made = structs.replace(made, commits=commits)
         if families.family_of(name):
             _OF_FAMILIES[name.lower()] = made
         else:

@@ -74,6 +74,16 @@ def test_a_follower_serves_writes_like_a_single_node(cluster: LocalCluster, prot
         assert reader.execute(f"MATCH (n:{label}) RETURN count(n)").value() == 1
 
 
+def test_apoc_commits_its_batches_through_a_follower(cluster: LocalCluster) -> None:
+    follower, other = cluster.followers()
+    with connect(follower) as client:
+        text = "CALL apoc.periodic.iterate('UNWIND [1, 0, 2] AS x RETURN x', $action, {batchSize: 1})"
+        action = "CALL apoc.merge.node(['Batched'], {x: 2 / x}) YIELD node RETURN node"
+        assert client.execute(f"{text} YIELD failedBatches", {"action": action}).value() == 1
+        assert client.execute("CALL apoc.meta.subGraph({labels: ['Batched']}) YIELD nodes").value()[0]["count"] == 2
+    assert count(other, "(:Batched)") == 2
+
+
 def test_a_follower_reads_what_it_forwarded_under_the_name_of_its_client(cluster: LocalCluster) -> None:
     follower = cluster.followers()[0]
     for number in range(1, 20):

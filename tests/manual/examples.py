@@ -37,10 +37,10 @@ _TIME = re.compile(r"^(\d\d:\d\d)(:\d\d)?(\.\d+)?(\+00:00)?")
 _FOOTER = re.compile(r"^(?:\d+\+\w*|d)\||^\| *Rows: ", re.MULTILINE)
 
 
-def known_differences() -> dict[str, str]:
+def known_differences(file: str = "differences.txt") -> dict[str, str]:
     """Return the reason for each example, named ``page:line``, that is known not to give the printed result."""
     found, reason = {}, ""
-    for line in (Path(__file__).parent / "differences.txt").read_text("utf-8").splitlines():
+    for line in (Path(__file__).parent / file).read_text("utf-8").splitlines():
         if line.startswith("#"):
             reason = line.lstrip("# ")
         elif line:

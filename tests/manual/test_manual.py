@@ -1,8 +1,9 @@
-"""No example of Neo4j's Cypher manual gives another result than the printed one, except for a known reason."""
+"""No example of the manuals of Cypher and APOC gives another result than the printed one, but for a known reason."""
 
 import pytest
 
-from tests.external import CYPHER_MANUAL
+from tests.external import APOC_MANUAL, CYPHER_MANUAL
+from tests.manual import apoc
 from tests.manual.examples import DIFFERENT, SAME, known_differences, pages, run_page
 
 SAME_MIN = 506
@@ -16,3 +17,12 @@ def test_the_examples_give_the_printed_results():
     different = {example.name: example.detail for example in examples if example.verdict == DIFFERENT}
     assert different.keys() == known_differences().keys(), different
     assert sum(example.verdict == SAME for example in examples) >= SAME_MIN
+
+
+@APOC_MANUAL.required
+@pytest.mark.slow
+def test_the_examples_of_apoc_give_the_printed_results():
+    examples = apoc.examples()
+    different = {example.name: example.detail for example in examples if example.detail}
+    assert different.keys() == known_differences(apoc.DIFFERENCES).keys(), different
+    assert sum(example.verdict == SAME for example in examples) >= 408

@@ -13,6 +13,7 @@ from memoradb.core.values import Value
 from memoradb.storage.view import Counters, GraphWriter
 
 if TYPE_CHECKING:
+    from ...options import Options
     from ...result import StatementResult
     from .context import Context
 
@@ -63,7 +64,12 @@ class Engine(Protocol):
     def on_failure(self, undo: Callable[[], None]) -> None: ...
 
     def execute(
-        self, text: str, parameters: Mapping[str, Value] | None = None, *, caller: Context | None = None
+        self,
+        text: str,
+        parameters: Mapping[str, Value] | None = None,
+        *,
+        options: Options | None = None,
+        caller: Context | None = None,
     ) -> StatementResult: ...
 
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING, Final, Literal, TypeAlias, TypeVar
+from typing import TYPE_CHECKING, Any, Final, Literal, TypeAlias, TypeVar
 
 from msgspec.structs import replace
 
@@ -153,6 +153,8 @@ class Context:
     """The procedure that is currently running."""
     own: OwnTransaction | None = field(default=None, init=False)
     """The implicit transaction started by a procedure's first write; it ends with the statement."""
+    commit: Callable[[Callable[[Context], Any], list[Batch]], Any] | None = field(default=None, init=False)
+    """Runs work on some rows in a transaction of its own, if the statement's procedures commit; see ``batched``."""
     notifications: dict[NotificationKind, Notification] = field(default_factory=dict, repr=False)
     """The first notification of each kind that arose at run time; shared by the contexts of one statement."""
     _held_bytes: int = field(default=0, repr=False)

@@ -1,0 +1,196 @@
+"""``apoc.create.*`` and ``apoc.merge.*``: writes whose labels, types and keys are values."""
+
+from __future__ import annotations
+
+from base64 import b64decode, b64encode
+from collections.abc import Callable, Iterator
+from itertools import pairwise
+from uuid import UUID
+
+from memoradb.core.columns import lift
+from memoradb.core.errors import ArgumentError
+from memoradb.core.rng import uuid4
+from memoradb.core.values import NodeRef, RelationshipRef, Value
+from memoradb.storage.view import Direction, Element
+
+from ..exec.runtime.context import Context
+from ..functions.graph import check_live, element_of
+from ..functions.labels import label_names
+from ..syntax.print_expressions import print_name
+from .declare import Map, function, option, procedure
+from .elements import around, real, resolved, slots
+from .maps import from_lists
+from .statements import run, statistics
+
+_NODE, _RELATIONSHIP = Element.NODE, Element.RELATIONSHIP
+
+
+def set_properties(context: Context, target: Value, properties: Map | None) -> None:
+    """Set properties of a node or relationship; null removes one."""
+    element, slot = element_of(real(target), "apoc.create")
+    for key, value in (properties or {}).items():
+        context.writer.set_property(element, slots([slot]), key, lift([value]))
+
+
+def new_node(context: Context, labels: Value, properties: Map | None) -> NodeRef:
+    """Create a node."""
+    columns = {key: lift([value]) for key, value in (properties or {}).items()}
+    return NodeRef(int(context.writer.create_nodes(1, label_names(labels or []), columns)[0]))
+
+
+def new_relationship(context: Context, start: Value, type: str, properties: Map | None, end: Value) -> RelationshipRef:
+    """Create a relationship."""
+    columns = {key: lift([value]) for key, value in (properties or {}).items()}
+    source, target = (slots([real(node).slot]) for node in (start, end))
+    return RelationshipRef(int(context.writer.create_relationships(label_names(type)[0], source, target, columns)[0]))
+
+
+def _set(context: Context, given: Value, element: Element, properties: Map) -> Iterator[Value]:
+    for target in resolved(context, given, element):
+        set_properties(context, target, properties)
+        yield target
+
+
+def _relabelled(context: Context, given: Value, added: Value, removed: Value) -> Iterator[NodeRef]:
+    """Add and remove labels. If ``removed`` is None, all others are removed."""
+    added = label_names(added or [])
+    for node in resolved(context, given):
+        check_live(context, _NODE, node.slot)
+        others = [label for label in context.view.node_labels(node.slot) if label not in added]
+        context.writer.remove_labels(slots([node.slot]), others if removed is None else label_names(removed))
+        context.writer.add_labels(slots([node.slot]), added)
+        yield node
+
+
+def _writes(signature: str, description: str, body: Callable[..., Value]) -> None:
+    procedure(f"create.{signature}", description, body, mode="WRITE")
+
+
+_writes("node(labels LIST?, props MAP?) node NODE", "Create a node.", lambda context, *x: [new_node(context, *x)])
+_writes(
+    "nodes(labels LIST?, props LIST<MAP>) node NODE",
+    "Create a node for each map.",
+    lambda context, labels, maps: (new_node(context, labels, properties) for properties in maps),
+)
+_writes(
+    "relationship(from NODE, relType STRING, props MAP?, to NODE) rel RELATIONSHIP",
+    "Create a relationship.",
+    lambda context, *arguments: [new_relationship(context, *arguments)],
+)
+for _name, _text, _body in (
+    ("addLabels", "Add labels to", lambda context, nodes, labels: _relabelled(context, nodes, labels, [])),
+    ("setLabels", "Replace the labels of", lambda context, nodes, labels: _relabelled(context, nodes, labels, None)),
+    (
+        "removeLabels",
+        "Remove labels from",
+        lambda context, nodes, labels: _relabelled(context, nodes, [], labels or []),
+    ),
+):
+    _writes(f"{_name}(nodes ANY?, labels LIST?) node NODE", f"{_text} nodes.", _body)
+
+
+def _declare_setters(element: Element, infix: str, field: str) -> None:
+    output, what = f"{field} {element.value}", f"{element.value.lower()}s"
+    _writes(
+        f"set{infix}Property({field}s ANY?, key STRING, value ANY?) {output}",
+        f"Set a property of {what}.",
+        lambda context, given, key, value: _set(context, given, element, {key: value}),
+    )
+    _writes(
+        f"set{infix}Properties({field}s ANY?, keys LIST<STRING>, values LIST) {output}",
+        f"Set properties of {what}.",
+        lambda context, given, keys, values: _set(context, given, element, from_lists(keys, values)),
+    )
+    _writes(
+        f"remove{infix}Properties({field}s ANY?, keys LIST<STRING>) {output}",
+        f"Remove properties from {what}.",
+        lambda context, given, keys: _set(context, given, element, dict.fromkeys(keys)),
+    )
+
+
+_declare_setters(_NODE, "", "node")
+_declare_setters(_RELATIONSHIP, "Rel", "rel")
+
+
+def _short_uuid(text: str) -> str:
+    return b64encode(UUID(text).bytes).decode().rstrip("=")
+
+
+function("create.uuid() STRING", "A random UUID.", lambda context: uuid4(context.random))
+function("create.uuidBase64() STRING", "A random UUID in base64.", lambda context: _short_uuid(uuid4(context.random)))
+function("create.uuidHexToBase64(STRING) STRING", "A UUID in base64.", _short_uuid)
+function("create.uuidBase64ToHex(STRING) STRING", "A UUID from base64.", lambda x: str(UUID(bytes=b64decode(x + "=="))))
+procedure(
+    "create.uuids(count INTEGER) row INTEGER, uuid STRING",
+    "Make random UUIDs.",
+    lambda context, count: ((row, uuid4(context.random)) for row in range(count)),
+)
+
+
+@procedure("nodes.link(nodes LIST<NODE>, type STRING, config MAP?)", mode="WRITE")
+def _link(context: Context, nodes: list[NodeRef], type: str, config: Map | None = None) -> None:
+    """Join nodes in a chain; `avoidDuplicates` leaves out links that exist."""
+    is_new = not option(config, "avoidDuplicates", "BOOLEAN")
+    for start, end in pairwise(resolved(context, nodes)):
+        if is_new or end.slot not in around(context, start.slot, [([type], Direction.OUT)]).values():
+            new_relationship(context, start, type, None, end)
+
+
+@procedure("nodes.delete(nodes ANY?, batchSize INTEGER) value INTEGER", mode="WRITE")
+def _delete(context: Context, nodes: Value, _size: int) -> list[int]:
+    """Delete nodes with their relationships, in the caller's transaction."""
+    found = resolved(context, nodes)
+    context.writer.delete_nodes(slots({node.slot for node in found}), True)
+    return [len(found)]
+
+
+# --- MERGE runs as a statement, to use its indexes. Names are quoted, and values are parameters.
+
+
+def _merge(context: Context, before: str, identity: Map | None, after: str, given: Map, stats: bool) -> list[Value]:
+    """Merge ``x``, whose identifying properties stand between the texts ``before`` and ``after``."""
+    entries = ", ".join(f"{print_name(key)}: $p{i}" for i, key in enumerate(identity or ()))
+    values = {name: value for name, value in given.items() if value}
+    sets = "".join(f" ON {event} SET x += ${event}" for event in ("CREATE", "MATCH") if event in values)
+    values |= {f"p{i}": value for i, value in enumerate((identity or {}).values())}
+    result = run(context, f"{before} {{{entries}}}{after}{sets} RETURN x", values)
+    return [(statistics(result.summary.counters), x) if stats else x for x in result.values[0]]
+
+
+def _declare_merges(suffix: str, stats: bool) -> None:
+    output = "stats MAP, " * stats
+
+    @procedure(
+        f"merge.node{suffix}|merge.node{suffix}.eager(labels LIST?, identProps MAP?, onCreateProps MAP?, "
+        f"onMatchProps MAP?) {output}node NODE",
+        mode="WRITE",
+    )
+    def _(context: Context, labels: Value, identity: Map | None, created: Value = None, matched: Value = None) -> Value:
+        """Find or create a node with labels and identifying properties, and set more in either case."""
+        if not identity:
+            raise ArgumentError("A node is merged on at least one identifying property.")
+        names = "".join(f":{print_name(label)}" for label in label_names(labels or []))
+        return _merge(context, f"MERGE (x{names}", identity, ")", {"CREATE": created, "MATCH": matched}, stats)
+
+    @procedure(
+        f"merge.relationship{suffix}|merge.relationship{suffix}.eager(startNode NODE, relType STRING, identProps MAP?, "
+        f"onCreateProps MAP?, endNode NODE, onMatchProps MAP?) {output}rel RELATIONSHIP",
+        mode="WRITE",
+    )
+    def _(
+        context: Context, a: Value, type: str, identity: Value, created: Value, b: Value, matched: Value = None
+    ) -> Value:
+        """Find or create a relationship with a type and identifying properties, and set more in either case."""
+        pattern = f"WITH $a AS a, $b AS b MERGE (a)-[x:{print_name(label_names(type)[0])}"
+        return _merge(
+            context,
+            pattern,
+            identity,
+            "]->(b)",
+            {"a": real(a), "b": real(b), "CREATE": created, "MATCH": matched},
+            stats,
+        )
+
+
+_declare_merges("", False)
+_declare_merges("WithStats", True)

@@ -1,0 +1,291 @@
+"""``apoc.coll.*``. Items are equal as for DISTINCT, and sets keep the order of first appearance."""
+
+from __future__ import annotations
+
+import math
+import unicodedata
+from collections import Counter
+from collections.abc import Callable, Iterator
+from itertools import accumulate, combinations, groupby, islice
+from typing import Any
+
+from memoradb.core import arithmetic
+from memoradb.core.allocation import joined_list, new_list
+from memoradb.core.footprint import step_size
+from memoradb.core.pieces import paced, paced_sorted
+from memoradb.core.semantics import equivalence_key, order_key
+from memoradb.core.values import Value
+
+from ..aggregates.holistic import deviation
+from ..exec.runtime.context import Context
+from ..kernels.compile import property_value
+from .declare import Map, function, option, procedure
+from .text import java_text
+
+List = list[Value]
+
+
+def _keys(items: List | None) -> list[Any]:
+    return list(map(equivalence_key, paced(items or ())))
+
+
+def distinct(items: List) -> List:
+    """The list without repetitions."""
+    first: dict[Any, Value] = {}
+    for key, item in zip(_keys(items), items, strict=True):
+        first.setdefault(key, item)
+    return list(first.values())
+
+
+def counted(items: List | None) -> list[Map]:
+    """A map of `item` and `count` for each different item."""
+    counts = Counter(_keys(items)).values()
+    return [{"item": item, "count": count} for item, count in zip(distinct(items or []), counts, strict=True)]
+
+
+def ordered(items: List | None, key: Callable[[Value], Any] = order_key) -> List:
+    """The list in ascending order."""
+    return paced_sorted(items, key, step_size(items)) if items else []
+
+
+def _among(items: List, others: List | None, wanted: bool) -> List:
+    keys = set(_keys(others))
+    return [item for item, key in zip(items, _keys(items), strict=True) if (key in keys) is wanted]
+
+
+def _both(one: List | None, other: List | None, join: Callable[[List, List], List]) -> Value:
+    return other if one is None else one if other is None else join(one, other)
+
+
+def _joined(*parts: List) -> List:
+    return joined_list(parts, "apoc.coll")
+
+
+def _index_of(items: List | None, value: Value) -> int:
+    keys, key = _keys(items), equivalence_key(value)
+    return keys.index(key) if value is not None and key in keys else -1
+
+
+def _spliced(items: List, index: int, removed: int, added: List) -> List:
+    """Replace items at an index. A list stays as it is if the index is outside it, or if the new item is null."""
+    if not 0 <= index <= len(items) - (removed > 0) or removed < 0 or added == [None]:
+        return items
+    return _joined(items[:index], added, items[index + removed :])
+
+
+def _pairs(items: List | None, others: List | None) -> List:
+    others = others or []
+    return [[item, others[i] if i < len(others) else None] for i, item in enumerate(paced(items or ()))]
+
+
+def _with_offset(items: List, offset: int) -> List:
+    return [[item, items[i] if 0 <= i < len(items) else None] for i, item in enumerate(paced(items), offset)]
+
+
+def _partition(items: List, size: int) -> List:
+    if size < 1:
+        raise ValueError("a part has at least one item")
+    return [items[start : start + size] for start in paced(range(0, len(items), size))]
+
+
+function("coll.toSet|convert.toSet(LIST) LIST")(distinct)
+function("coll.frequencies(LIST?) LIST")(counted)
+function("coll.sort(LIST?) LIST", "The list in ascending order.", lambda xs: ordered(xs))
+function("coll.sum(LIST<NUMBER>) FLOAT", "The sum, as a float.", lambda xs: sum(map(float, xs)) if xs else None)
+function(
+    "coll.sumLongs(LIST<NUMBER>) INTEGER", "The sum as integers.", lambda xs: arithmetic.checked(sum(map(int, xs)))
+)
+function("coll.avg(LIST<NUMBER>) FLOAT", "The mean.", lambda xs: sum(xs) / len(xs) if xs else None)
+function("coll.min(LIST) ANY", "The least item.", lambda xs: min(paced(xs), key=order_key, default=None))
+function("coll.max(LIST) ANY", "The greatest item.", lambda xs: max(paced(xs), key=order_key, default=None))
+function(
+    "coll.stdev(LIST<NUMBER>, BOOLEAN) FLOAT",
+    "The standard deviation of a sample or, with false, of a population.",
+    lambda xs, is_sample=True: deviation(xs, not is_sample) if xs else None,
+)
+function("coll.runningTotal(LIST<NUMBER>) LIST", "The running sums.", lambda xs: list(accumulate(xs, arithmetic.add)))
+function("coll.reverse(LIST?) LIST", "The list backwards.", lambda xs: (xs or [])[::-1])
+function("coll.indexOf(LIST?, ANY?) INTEGER", "The first index of a value, or -1.", _index_of)
+function(
+    "coll.contains|coll.containsSorted(LIST?, ANY?) BOOLEAN",
+    "Whether the list has a value.",
+    lambda xs, value: _index_of(xs, value) >= 0,
+)
+function(
+    "coll.containsAll|coll.containsAllSorted(LIST?, LIST?) BOOLEAN",
+    "Whether the first list has all items of the second.",
+    lambda xs, ys: bool(xs) and ys is not None and not _among(ys, xs, False),
+)
+function(
+    "coll.isEqualCollection(LIST?, LIST?) BOOLEAN",
+    "Whether two lists are equal but for their order.",
+    lambda xs, ys: (xs is None) == (ys is None) and Counter(_keys(xs)) == Counter(_keys(ys)),
+)
+function(
+    "coll.containsDuplicates(LIST?) BOOLEAN", "Whether an item repeats.", lambda xs: len({*_keys(xs)}) < len(xs or ())
+)
+function(
+    "coll.different(LIST?) BOOLEAN",
+    "Whether no item repeats.",
+    lambda xs: xs is not None and len({*_keys(xs)}) == len(xs),
+)
+function(
+    "coll.duplicates(LIST?) LIST",
+    "The items that repeat.",
+    lambda xs: [one["item"] for one in counted(xs) if one["count"] > 1],
+)
+function(
+    "coll.duplicatesWithCount(LIST?) LIST",
+    "A map of `item` and `count` for each item that repeats.",
+    lambda xs: [one for one in counted(xs) if one["count"] > 1],
+)
+function(
+    "coll.frequenciesAsMap(LIST?) MAP",
+    "The count of each item, by its text.",
+    lambda xs: {java_text(one["item"]): one["count"] for one in counted(xs)},
+)
+function(
+    "coll.occurrences(LIST?, ANY?) INTEGER", "How often a value occurs.", lambda xs, x: _keys(xs).count(_keys([x])[0])
+)
+function(
+    "coll.dropDuplicateNeighbors(LIST) LIST",
+    "The list without items that equal the one before.",
+    lambda xs: [next(run) for _, run in groupby(paced(xs), equivalence_key)],
+)
+function("coll.unionAll(LIST?, LIST?) LIST", "One list after the other.", lambda xs, ys: _both(xs, ys, _joined))
+function(
+    "coll.union(LIST?, LIST?) LIST",
+    "The different items of both lists.",
+    lambda xs, ys: _both(xs, ys, lambda xs, ys: distinct(_joined(xs, ys))),
+)
+function(
+    "coll.disjunction(LIST?, LIST?) LIST",
+    "The different items that only one list has.",
+    lambda xs, ys: _both(xs, ys, lambda xs, ys: distinct(_among(xs, ys, False) + _among(ys, xs, False))),
+)
+function(
+    "coll.intersection(LIST?, LIST?) LIST",
+    "The different items that both lists have.",
+    lambda xs, ys: distinct(_among(xs or [], ys, True)),
+)
+function(
+    "coll.subtract(LIST, LIST?) LIST",
+    "The different items that the second list lacks.",
+    lambda xs, ys: distinct(_among(xs, ys, False)),
+)
+function("coll.removeAll(LIST, LIST?) LIST", "All items that the second list lacks.", lambda x, y: _among(x, y, False))
+function(
+    "coll.set(LIST, INTEGER, ANY?) LIST", "The list with one item replaced.", lambda x, i, v: _spliced(x, i, 1, [v])
+)
+function("coll.insert(LIST, INTEGER, ANY?) LIST", "The list with a new item.", lambda x, i, v: _spliced(x, i, 0, [v]))
+function(
+    "coll.insertAll(LIST, INTEGER, LIST?) LIST", "The list with new items.", lambda x, i, y: _spliced(x, i, 0, y or [])
+)
+function(
+    "coll.remove(LIST, INTEGER, INTEGER) LIST",
+    "The list without one item, or a number of items, at an index.",
+    lambda xs, index, length=1: _spliced(xs, index, length, []),
+)
+function("coll.zip(LIST, LIST) LIST", "Pairs of the items at the same index.", _pairs)
+function("coll.pairs(LIST) LIST", "Each item with the next, the last with null.", lambda xs: _with_offset(xs, 1))
+function("coll.pairsMin(LIST) LIST", "Each item but the last with the next.", lambda xs: _with_offset(xs, 1)[:-1])
+function("coll.pairWithOffset(LIST, INTEGER) LIST", "Each item with the one at a distance.", _with_offset)
+function("coll.partition(LIST, INTEGER) LIST", "The list in parts of a size.", _partition)
+procedure("coll.zipToRows(list1 LIST?, list2 LIST?) value LIST", "Pair the items at the same index.", _pairs)
+procedure("coll.pairWithOffset(coll LIST, offset INTEGER) value LIST", "Pair items at a distance.", _with_offset)
+procedure("coll.partition(coll LIST, batchSize INTEGER) value LIST", "Cut a list into parts of a size.", _partition)
+
+
+@procedure("coll.split(coll LIST?, value ANY?) value LIST")
+def _split(items: List | None, value: Value) -> Iterator[List]:
+    """Cut a list at each occurrence of a value."""
+    key = equivalence_key(value)
+    return (list(run) for is_cut, run in groupby(items or (), lambda x: equivalence_key(x) == key) if not is_cut)
+
+
+@function("coll.fill(ANY?, INTEGER) LIST")
+def _fill(item: Value, count: int) -> List:
+    """A list that repeats a value."""
+    made = new_list(count, "apoc.coll.fill")
+    made += (item for _ in paced(range(count)))
+    return made
+
+
+@function("coll.flatten(LIST?, BOOLEAN) LIST")
+def flatten(items: List | None, recursive: bool = False) -> List:
+    """The list with inner lists replaced by their items; with true, at every depth."""
+    inner = ([x] if type(x) is not list else flatten(x, True) if recursive else x for x in paced(items or ()))
+    return _joined(*inner)
+
+
+@function("coll.combinations(LIST?, INTEGER, INTEGER) LIST")
+def _combinations(items: List | None, least: int, most: int = -1) -> List:
+    """All choices of a number of items, or of each number in a range."""
+    sizes = range(least, (least if most == -1 else most) + 1)
+    if not items or least < 1 or sizes.stop > len(items) + 1:
+        return []
+    total = 0
+    for size in sizes:  # checked before the next count, which can itself be huge
+        new_list(total := min(total + math.comb(len(items), size), 1 << 62), "apoc.coll.combinations")
+    made = new_list(total, "apoc.coll.combinations", 56 + 8 * sizes.stop)
+    for size in sizes:  # APOC orders them by their last item first
+        backwards = combinations(items[::-1], size)
+        made += [list(next(backwards))[::-1] for _ in paced(range(math.comb(len(items), size)))][::-1]
+    return made
+
+
+@function("coll.sortMulti(LIST?, LIST<STRING>?, INTEGER, INTEGER) LIST")
+def _sort_multi(
+    context: Context, maps: List | None, keys: list[str] | None = None, limit: int = -1, skip: int = 0
+) -> List:
+    """Maps sorted by keys, each descending unless it starts with `^`; then a limit and a number to skip."""
+    found = maps or []
+    for key in reversed(keys or ()):
+        step, name = 1 if key.startswith("^") else -1, key.removeprefix("^")
+        values = [property_value(item, name, context) for item in paced(found)]
+        ranks = [(value is not None, order_key(value)) for value in values]
+        found = [found[i] for i in ordered(list(range(len(found)))[::step], ranks.__getitem__)[::step]]
+    return list(islice(found, skip, None if limit < 0 else skip + limit))
+
+
+function(
+    "coll.sortMaps|coll.sortNodes(LIST?, STRING) LIST",
+    "Maps or nodes sorted by a key, descending unless it starts with `^`.",
+    lambda context, items, key: _sort_multi(context, items, [key]),
+)
+
+
+@function("coll.sortText(LIST<STRING>?, MAP?) LIST")
+def _sort_text(texts: list[str] | None, config: Map | None = None) -> List:
+    """Strings sorted by their letters, then by accents, then by case."""
+    if not option(config, "locale", "STRING", "en").startswith("en"):
+        raise ValueError("the only locale is 'en'")
+
+    def key(text: str) -> tuple[str, ...]:
+        apart = unicodedata.normalize("NFD", text.casefold())
+        return "".join(c for c in apart if not unicodedata.combining(c)), apart, text.swapcase()
+
+    return ordered(texts, key)
+
+
+@function("coll.randomItems(LIST?, INTEGER, BOOLEAN) LIST")
+def random_items(context: Context, items: List | None, count: int, may_repeat: bool = False) -> List:
+    """A number of random items; with true, they may repeat."""
+    if not may_repeat or not items:
+        return _shuffle(context, items)[: max(count, 0)]
+    made = new_list(count, "apoc.coll.randomItems")
+    made += (items[int(context.random.random() * len(items))] for _ in paced(range(count)))
+    return made
+
+
+@function("coll.shuffle(LIST?) LIST")
+def _shuffle(context: Context, items: List | None) -> List:
+    """The list in random order."""
+    return [item for _, item in ordered([(context.random.random(), x) for x in paced(items or ())], lambda p: p[0])]
+
+
+function(
+    "coll.randomItem(LIST) ANY",
+    "A random item.",
+    lambda context, items: random_items(context, items, 1, True)[0] if items else None,
+)
