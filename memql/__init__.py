@@ -9,7 +9,6 @@ plans. ``functions`` and ``procedures`` declare what queries can call, in terms 
 - ``activity`` registers the running statements, so that they can be listed and terminated.
 - ``administration`` holds users, roles and tokens, and runs the statements about them.
 - ``lower`` turns a reading statement into SQL for DuckDB or Spark.
-- ``families`` loads the names of other products on first use.
 - ``apoc`` has the library of that name, and ``gds`` the graph algorithms.
 - ``nested`` runs the statements that procedures issue.
 - ``batched`` runs CALL { } IN TRANSACTIONS; ``carried`` keeps its rows valid between transactions.

@@ -6,8 +6,7 @@ from collections.abc import Mapping
 
 from msgspec import Struct, field
 
-from ..families import family_of
-from ..functions.registry import lookup
+from ..functions.registry import family_of, lookup
 from ..plan.expr import Expr
 from ..plan.nodes import Aggregate
 from ..syntax import ast_expr as e

@@ -9,7 +9,7 @@ from msgspec.structs import replace
 from memoradb.core.caller import Action
 from memoradb.core.errors import ProcedureError, SemanticError
 
-from ..families import instead
+from ..functions.registry import instead
 from ..plan import expr as b
 from ..plan import nodes
 from ..plan.nodes import ApplyKind, LogicalNode

@@ -9,7 +9,7 @@ from msgspec.structs import replace
 from memoradb.core.caller import Action
 from memoradb.core.errors import SemanticError
 
-from ..families import instead
+from ..functions.registry import instead
 from ..plan import expr as b
 from ..plan.nodes import Aggregate
 from ..syntax import ast_expr as e

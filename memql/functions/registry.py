@@ -2,6 +2,10 @@
 
 Operators are functions with names like ``+`` and ``STARTS WITH``. Each definition has static parameter and result
 types, so impossible calls are rejected at compile time. The function modules are imported as lookups need them.
+
+A *family* has the functions and procedures with another product's prefix, such as ``apoc.``. It is a package of
+``memql`` with that name, whose module ``names`` is imported on first use. That imports the declarations, and has
+``instead(name)``, which says what to write for a lower-case name that is not built.
 """
 
 from __future__ import annotations
@@ -9,13 +13,13 @@ from __future__ import annotations
 import threading
 from collections.abc import Callable, Iterator
 from importlib import import_module
-from typing import Any
+from types import ModuleType
+from typing import Any, Final
 
 from msgspec import Struct
 
 from memoradb.core.values import Value
 
-from .. import families
 from ..types import Type
 
 
@@ -63,6 +67,29 @@ _FUNCTIONS: dict[str, FunctionDefinition] = {}
 _unloaded = "operators aggregate graph lists text conversion numeric labels vector temporal".split()
 """The modules that have yet to register their functions, most used first."""
 _loading = threading.RLock()
+
+FAMILIES: Final = ("apoc", "gds")
+
+
+def family_of(name: str) -> str | None:
+    """Return the family of a function or procedure, or None if it has none."""
+    prefix, dot, _ = name.lower().partition(".")
+    return prefix if dot and prefix in FAMILIES else None
+
+
+def load_family(family: str) -> ModuleType:
+    """Register a family's names. Python's import lock makes concurrent callers wait until all are there."""
+    return import_module(f"..{family}.names", __package__)
+
+
+def instead(name: str) -> str | None:
+    """Return what to write instead of a family's name that is not built."""
+    if name.lower().startswith(("genai.", "ai.text.")):
+        return "Statements call no hosted model. Pass its answer as a parameter, or use the built-in ai.embed(text)."
+    if name.lower().startswith("db.cdc."):
+        return "CALL db.changes lists the changes after a transaction."
+    family = family_of(name)
+    return family and load_family(family).instead(name.lower())
 
 
 def function(
@@ -140,8 +167,8 @@ def lookup(name: str) -> FunctionDefinition | None:
     """Look up a built-in function or operator by case-insensitive name."""
     name = name.lower()
     if name not in _FUNCTIONS:
-        if family := families.family_of(name):
-            families.load(family)
+        if family := family_of(name):
+            load_family(family)
         elif _unloaded:
             _load(name)
     return _FUNCTIONS.get(name)
@@ -150,7 +177,7 @@ def lookup(name: str) -> FunctionDefinition | None:
 def all_functions() -> Iterator[FunctionDefinition]:
     """Iterate over all built-in functions and operators outside the families, sorted by name."""
     _load()
-    return (f for name, f in sorted(_FUNCTIONS.copy().items()) if not families.family_of(name))
+    return (f for name, f in sorted(_FUNCTIONS.copy().items()) if not family_of(name))
 
 
 class FunctionRegistry:
@@ -169,6 +196,6 @@ class FunctionRegistry:
 
     def __iter__(self) -> Iterator[FunctionDefinition]:
         _load()
-        for family in families.FAMILIES:
-            families.load(family)
+        for family in FAMILIES:
+            load_family(family)
         return iter(sorted([*_FUNCTIONS.values(), *self._added.values()], key=lambda f: f.name.lower()))

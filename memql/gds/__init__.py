@@ -8,5 +8,5 @@
 - ``centrality``, ``communities``, ``similarity``, ``paths``: the algorithms.
 - ``functions``: ``gds.util.*`` and ``gds.similarity.*``.
 - ``matrices``: the calls to SciPy.
-- ``names``: the family's entry point; see ``memql.families``.
+- ``names``: the family's entry point; see ``memql.functions.registry``.
 """

@@ -14,8 +14,7 @@ from msgspec.structs import replace
 
 from memoradb.core.cancellation import check_cancelled
 
-from ..families import family_of
-from ..functions.registry import lookup
+from ..functions.registry import family_of, lookup
 from ..plan import nodes
 from ..plan.expr import Call, Expr, Literal, MapOf, Subquery, free_variables
 from ..plan.expr import children as children_of

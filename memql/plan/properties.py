@@ -11,8 +11,7 @@ from msgspec.structs import replace
 from memoradb.core.cancellation import check_cancelled
 from memoradb.core.pieces import checked
 
-from ..families import family_of
-from ..functions.registry import lookup
+from ..functions.registry import family_of, lookup
 from ..types import Type
 from . import expr as e
 from . import nodes

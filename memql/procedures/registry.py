@@ -19,8 +19,8 @@ from memoradb.core.semantics import type_name
 from memoradb.core.values import INTEGER_MAX, Node, NodeRef, Relationship, RelationshipRef, Value
 from memoradb.storage.view import Element, GraphView
 
-from .. import families
 from ..exec.runtime.calls import Table
+from ..functions.registry import FAMILIES, family_of, load_family
 from ..types import Type
 
 if TYPE_CHECKING:
@@ -315,8 +315,8 @@ class ProcedureRegistry:
         if self.further:
             self._make_further(name.partition(".")[0])
         found = self._procedures.get(name)
-        if found is None and (family := families.family_of(name)):
-            families.load(family)
+        if found is None and (family := family_of(name)):
+            load_family(family)
             return _OF_FAMILIES.get(name)
         return found
 
@@ -328,8 +328,8 @@ class ProcedureRegistry:
     def __iter__(self) -> Iterator[Procedure]:
         for prefix in tuple(self.further):
             self._make_further(prefix)
-        for family in families.FAMILIES:
-            families.load(family)
+        for family in FAMILIES:
+            load_family(family)
         known = _OF_FAMILIES | self._procedures
         listed = (p for p in known.values() if p.action is not Action.ADMINISTER)  # statements call those
         return iter(sorted(listed, key=lambda p: p.name))
@@ -369,7 +369,7 @@ BUILTINS: Final[list[Procedure]] = []
 """The procedures declared with ``@procedure``. The list is complete once ``builtin`` has been imported."""
 
 _OF_FAMILIES: Final[dict[str, Procedure]] = {}
-"""Those that belong to one of the ``families`` instead, by lower-case name."""
+"""Those that belong to a family instead (see ``functions.registry``), by lower-case name."""
 
 _Function = TypeVar("_Function", bound=Callable[..., Rows | Table])
 
@@ -395,7 +395,7 @@ def procedure(
         description = " ".join(f"{function.__doc__ or ''} {notes}".split())
         made = make_procedure(name, inputs, outputs, function, mode, description, True, optional, action=action)
         made = structs.replace(made, commits=commits)
-        if families.family_of(name):
+        if family_of(name):
             _OF_FAMILIES[name.lower()] = made
         else:
             BUILTINS.append(made)

@@ -13,7 +13,7 @@ from pathlib import Path
 from memoradb import Database
 from memoradb.core import errors, limits
 from memoradb.core.error_table import FAULTS
-from memoradb.memql import families
+from memoradb.memql.functions import registry
 from memoradb.memql.functions.registry import FunctionDefinition
 from memoradb.memql.syntax.tokens import RESERVED
 from memoradb.server.metrics import kind_of
@@ -74,7 +74,7 @@ def functions(database: Database) -> Iterator[tuple[FunctionDefinition, list[str
     """Yield each function with its aliases, skipping operators, which have no description."""
     found: dict[object, tuple[FunctionDefinition, list[str]]] = {}
     for definition in database.query_engine.functions:
-        if not definition.description or families.family_of(definition.name):
+        if not definition.description or registry.family_of(definition.name):
             continue
         key = definition.name if definition.aggregate else definition.evaluate
         if key in found and definition.name in EXAMPLES:
@@ -138,7 +138,7 @@ def procedures_page(database: Database) -> str:
     lines += ["[CALL](call.md) runs a procedure as part of the calling statement."]
     lines += ["A `?` marks a nullable type. The [mode](call.md#transactions) says whether a procedure writes.", ""]
     for procedure in database.query_engine.procedures:
-        if procedure.name.startswith("memory.") or families.family_of(procedure.name):  # they have their own pages
+        if procedure.name.startswith("memory.") or registry.family_of(procedure.name):  # they have their own pages
             continue
         lines += [f"## {procedure.name}", "", procedure.description, "", f"Mode: `{procedure.mode}`.", ""]
         for what, fields in (("Input", procedure.inputs), ("Yields", procedure.outputs)):
@@ -159,7 +159,7 @@ def names_page(family: str, database: Database) -> str:
     for title, declared in (("Functions", engine.functions), ("Procedures", engine.procedures)):
         lines += ["", f"## {title}", ""]
         lines += [
-            f"- `{d.signature}` {_prose(d.description)}" for d in declared if families.family_of(d.name) == family
+            f"- `{d.signature}` {_prose(d.description)}" for d in declared if registry.family_of(d.name) == family
         ]
     return "\n".join([*lines, ""])
 
@@ -343,7 +343,7 @@ def pages() -> dict[Path, Callable[[], str]]:
         folder / "functions" / f"{family}.md": lambda family=family: function_page(family, _people())
         for family in FAMILIES
     }
-    for family in families.FAMILIES:
+    for family in registry.FAMILIES:
         found[folder / f"{family}-names.md"] = lambda family=family: names_page(family, _people())
     return found | {
         folder / "procedures.md": lambda: procedures_page(_people()),
