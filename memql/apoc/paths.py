@@ -139,7 +139,7 @@ def _once(config: Map | None) -> Map:
     return (config or {}) | {"uniqueness": "node_global"}
 
 
-@procedure("path.expandConfig(startNode ANY?, config MAP?) path PATH")
+@procedure("path.expandConfig(startNode ANY?, config MAP?) path PATH?")
 def _expand(context: Context, start: Value, config: Map | None) -> Iterator[Value]:
     """Find the paths from some nodes that a configuration allows."""
     with context.held() as memory:  # they grow longer, so the first rows do not tell their size
@@ -148,7 +148,7 @@ def _expand(context: Context, start: Value, config: Map | None) -> Iterator[Valu
             yield path
 
 
-@procedure("path.subgraphNodes(startNode ANY?, config MAP?) node NODE")
+@procedure("path.subgraphNodes(startNode ANY?, config MAP?) node NODE?")
 def _subgraph_nodes(context: Context, start: Value, config: Map | None) -> Iterator[Value]:
     """Find the nodes that can be reached from some nodes."""
     return _walk(context, start, _once(config), lambda trail: NodeRef(trail[0]))
@@ -162,7 +162,7 @@ def _subgraph(context: Context, start: Value, config: Map | None) -> Iterator[Va
 
 
 procedure(
-    "path.spanningTree(startNode ANY?, config MAP?) path PATH",
+    "path.spanningTree(startNode ANY?, config MAP?) path PATH?",
     "Find one path to each node that can be reached from some nodes.",
     lambda context, start, config: _expand(context, start, _once(config)),
 )

@@ -26,7 +26,7 @@ from .text import java_text
 _NODE, _RELATIONSHIP = Element.NODE, Element.RELATIONSHIP
 _WAYS: Final = {"overwrite": "overwrite", "override": "overwrite", "discard": "discard", "combine": "combine"}
 _NEW_NODE: Final = "input INTEGER, output NODE, error STRING?"
-_NEW_RELATIONSHIP: Final = "input INTEGER, output RELATIONSHIP, error STRING?"
+_NEW_RELATIONSHIP: Final = "input INTEGER, output RELATIONSHIP?, error STRING?"
 
 
 def _links(context: Context, node: NodeRef, direction: Direction = Direction.BOTH) -> list[RelationshipRef]:
