@@ -120,7 +120,9 @@ def _first_column(context: Context, text: str, parameters: Map | None) -> list[V
     """The first column of a statement that only reads."""
     reader = context.procedures.lookup("apoc.cypher.run")
     assert reader is not None
-    return [next(iter(row["value"].values()), None) for row in reader.call([text, parameters], context)]
+    rows = reader.call([text, parameters], context)
+    assert isinstance(rows, list)
+    return [next(iter(row["value"].values()), None) for row in rows]
 
 
 function(

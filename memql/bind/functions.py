@@ -81,6 +81,8 @@ class FunctionBinder:
             allowed = definition.parameters[min(i, most - 1)]
             require(kind, allowed, f"be an argument of {definition.name}()", argument.span)
             arguments.append(bound)
+        if name.startswith("apoc.cypher."):  # its statement may call procedures, so the caller must not be restarted
+            self._expressions.actions = frozenset((Action.READ,))
         return b.Call(name, tuple(arguments), expr.span), definition.result
 
     def aggregate(self, expr: e.FunctionCall, name: str, scope: Scope, aggregation: Aggregation | None) -> Bound:

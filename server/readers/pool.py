@@ -51,8 +51,8 @@ RESTART_SECONDS: Final = 5.0
 _GRAPH_PROCEDURES: Final = ("db.path.", "db.schema.", "db.index.fulltext.")
 """Prefixes of the procedures that depend only on the graph."""
 
-_CATALOGUE_FUNCTIONS: Final = ("gds.graph.", "gds.util.nodeproperty")
-"""Prefixes of the functions that use projections, which only the server has."""
+_CATALOGUE_FUNCTIONS: Final = ("gds.graph.", "gds.util.nodeproperty", "apoc.cypher.")
+"""Prefixes of the functions that may use projections, which only the server has."""
 
 _log = logging.getLogger("memoradb.server")
 

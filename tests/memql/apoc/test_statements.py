@@ -5,6 +5,7 @@ import pytest
 from memoradb.core.caller import Caller, Need
 from memoradb.core.errors import DeadlineExceeded, LimitError, MemoraDBError, QueryMemoryExceeded
 from memoradb.memql.options import Options
+from memoradb.server.readers.pool import _is_movable
 
 ITERATE = "CALL apoc.periodic.iterate('UNWIND [1, 2, 3, 0, 5] AS x RETURN x', $action, $config)"
 DIVIDE = {"action": "CREATE (:A {x: x, y: 1 / x})", "config": {"batchSize": 2, "retries": 1, "failedParams": 1}}
@@ -78,6 +79,11 @@ def test_endless_paths_end_with_the_memory_limit(db):
 def test_a_function_that_reads_the_graph_sees_all_writes_of_earlier_clauses(db):
     text = "CREATE (a) WITH a UNWIND range(1, 3) AS i CREATE (a)-[:R]->() RETURN apoc.node.degree(a)"
     assert db.execute(text, options=Options(batch_rows=1)).column("apoc.node.degree(a)") == [3, 3, 3]
+
+
+def test_a_statement_whose_function_runs_another_is_neither_restarted_nor_moved(db):
+    prepared = db.query_engine.prepare("RETURN apoc.cypher.runFirstColumnMany('RETURN 1', {})", db.snapshot())
+    assert not prepared.plan.logical.can_restart and not _is_movable(prepared)
 
 
 def test_a_schema_is_asserted_and_the_memory_keeps_its_indexes(db):
