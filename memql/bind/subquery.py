@@ -134,7 +134,11 @@ def _importing_with(query: a.Query, scope: Scope, inner: Scope) -> a.Query:
             return replace(part, clauses=(a.With(a.Projection(())), *part.clauses)) if inner.columns() else part
         assert isinstance(first, a.With)
         is_plain = first.projection in (a.Projection(first.projection.items), a.Projection((), star=True))
-        return replace(part, clauses=part.clauses[1:]) if is_plain and own == set(inner.names()) else part
+        return (
+            replace(part, clauses=part.clauses[1:])
+            if is_plain and not first.where and own == set(inner.names())
+            else part
+        )
 
     def each(at: a.Query) -> a.Query:
         return replace(at, left=each(at.left), right=narrowed(at.right)) if isinstance(at, a.Union) else narrowed(at)
@@ -145,7 +149,7 @@ def _importing_with(query: a.Query, scope: Scope, inner: Scope) -> a.Query:
 def _leading_variables(query: a.SingleQuery, scope: Scope) -> list[e.Variable]:
     """Return the variables that a leading WITH imports, if it is of that form."""
     first = query.clauses[0]
-    if not isinstance(first, a.With) or first.where is not None or len(query.clauses) < 2:
+    if not isinstance(first, a.With) or len(query.clauses) < 2:
         return []
     if first.projection.star:
         return [e.Variable(name) for name in scope.names()]

@@ -163,7 +163,7 @@ class Clauses:
 def importing(query: a.SingleQuery) -> bool:
     """Return whether a query begins with a WITH of plain variables, which imports them into a CALL subquery."""
     first = query.clauses[0]
-    if not isinstance(first, a.With) or first.where is not None or len(query.clauses) < 2:
+    if not isinstance(first, a.With) or len(query.clauses) < 2:
         return False
     projection = first.projection
     plain = all(isinstance(i.expression, e.Variable) and i.alias is None for i in projection.items)

@@ -13,6 +13,7 @@ ANSWERS = [
     ("UNWIND [1, 2, null] AS x FILTER WHERE x > 1 RETURN x", [(2,)]),
     ("UNWIND [3, 1, 2] AS x ORDER BY x OFFSET 1 LIMIT 1 RETURN x", [(2,)]),
     ("MATCH (a:A) CALL (a) { LET k = a.k FILTER k = 1 LIMIT 1 RETURN k + a.o AS s } RETURN s", [(3,)]),
+    ("MATCH (n) CALL { WITH n WHERE n.k = 2 RETURN n.o AS o } RETURN o", [(1,)]),
     ("MATCH (n) FINISH", []),
     ("MATCH (n:A) CALL (n) { MATCH (n)<--() FINISH } RETURN n.k", [(1,)]),
     ("UNWIND [1, 2] AS x RETURN x NEXT RETURN sum(x) AS s NEXT LET t = s + 1 RETURN t", [(4,)]),

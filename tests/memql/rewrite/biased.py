@@ -648,6 +648,11 @@ def _size(p: Pieces) -> str:
     return f"MATCH {p.chain('n', 'm')} RETURN n.id AS i, size({p.one(('n.s', 'n.l', 'labels(n)'))}) AS v"
 
 
+def _as_list(p: Pieces) -> str:
+    test = f"{p.one(('any', 'all', 'single'))}(x IN {p.one(('n.s', 'n.l', 'n.id'))} WHERE x {p.one(('= 1', '> 0'))})"
+    return f"MATCH {p.chain('n', 'm')} RETURN n.id AS i, {test} AS v"
+
+
 BIASED: Final[dict[str, Biased]] = {
     generator.__name__: generator
     for generator in (
@@ -723,6 +728,7 @@ BIASED: Final[dict[str, Biased]] = {
     "kernel NOT": _negation,
     "kernel IN": _membership,
     "kernel size": _size,
+    "kernel as list": _as_list,
     "kernel numeric": _numeric,
     "kernel repeated": _repeated,
 }
