@@ -79,9 +79,10 @@ def run_of(members: BitMap) -> range | None:
     >>> run_of(BitMap([4, 2, 3])), run_of(BitMap([1, 3]))
     (range(2, 5), None)
     """
-    if not len(members) or members.max() - members.min() != len(members) - 1:
+    if not (count := len(members)):
         return None
-    return range(members.min(), members.max() + 1)
+    first = members.min()
+    return range(first, first + count) if members.max() == first + count - 1 else None
 
 
 SHARED_MAX: Final = 1 << 20

@@ -38,6 +38,9 @@ _CONVERTED_MAX: Final = 1 << 17
 too, so conversions of scalars never check for cancellation.
 """
 
+_FEW_STRINGS: Final = 32
+"""Fewer strings than this are fetched from their dictionary one by one."""
+
 SHARED_ITEMS_MIN: Final = 32
 """The mean length above which rows that repeat a ragged list share one Python list instead of copying its items."""
 
@@ -241,7 +244,10 @@ class StringColumn:
         return None if code < 0 else self.dictionary.string(code)
 
     def values(self) -> list[Value]:
-        strings, codes = self.dictionary.strings(), self.codes.tolist()
+        codes = self.codes.tolist()
+        if len(codes) < _FEW_STRINGS:  # asking for all strings may decode all of them
+            return [None if c < 0 else self.dictionary.string(c) for c in codes]
+        strings = self.dictionary.strings()
         if isinstance(strings, list):
             return [None if c < 0 else strings[c] for c in codes]
         # This dictionary decodes lazily. Fetch each string once, in code order for locality.

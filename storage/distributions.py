@@ -9,9 +9,10 @@ extrapolated from samples with the estimator of Haas and Stokes (1998).
 from __future__ import annotations
 
 from bisect import bisect_left, bisect_right
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, field, replace
-from itertools import accumulate
+from functools import cached_property, lru_cache
+from itertools import accumulate, groupby
 from typing import TYPE_CHECKING, Any, Final
 
 import numpy as np
@@ -42,6 +43,8 @@ HEAVY_SHARE: Final = 1 / 128
 """Minimum fraction of the values that makes a value a heavy hitter."""
 BUCKETS: Final = 64
 """Number of buckets per histogram."""
+STRINGS_SORTED: Final = 16 * BUCKETS
+"""Number of strings that are decoded and sorted to find the bounds of the buckets."""
 PLAIN_ROWS: Final = 1_000
 """Sample size, in rows, for columns without a typed representation."""
 
@@ -81,7 +84,7 @@ class ValueSummary:
     """Number of distinct non-null values."""
     frequent: tuple[tuple[Value, float], ...] = ()
     """(value, fraction of all rows) for the most common values, sorted by value."""
-    histograms: tuple[tuple[int, Histogram], ...] = ()
+    histograms: Iterable[tuple[int, Histogram]] = ()
     """Histograms of the remaining values, keyed by their type's rank in the global sort order."""
     exact: bool = True
     """True if computed from all rows rather than a sample."""
@@ -90,6 +93,8 @@ class ValueSummary:
     """Running sums of the frequent values' shares."""
     dictionary: Dictionary | None = field(default=None, repr=False, compare=False)
     """The dictionary of a string column. A string missing from it occurs in no row."""
+    rest_codes: Sequence[int] = field(default=(), repr=False, compare=False)
+    """A sample of its strings that are not frequent, which is cheaper to read than the histogram."""
 
     @property
     def heavy_hitters(self) -> list[tuple[Value, float]]:
@@ -111,9 +116,10 @@ class ValueSummary:
         place = bisect_left(self._keys, key)
         if place < len(self._keys) and self._keys[place] == key:
             return self.frequent[place][1]
-        if self.dictionary is not None and type(value) is str and self.dictionary.code(value) < 0:
-            return least
         distinct = self.distinct - len(self.frequent)
+        if self.dictionary is not None:
+            occurs = distinct > 0 and type(value) is str and self.dictionary.code(value) >= 0
+            return max(least, self.rest_share / distinct) if occurs else least
         for rank, histogram in self.histograms:
             if rank == key[0] and histogram.bounds[0] <= key <= histogram.bounds[-1] and distinct > 0:
                 return max(least, self.rest_share / distinct)
@@ -138,9 +144,11 @@ class ValueSummary:
     def matching_share(self, test: Callable[[Value], bool]) -> float:
         """Estimate the selectivity of ``test`` by applying it to frequent values and bucket boundaries."""
         share = sum(part for value, part in self.frequent if test(value))
-        for _, histogram in self.histograms:
-            passing = sum(map(test, histogram.samples))
-            share += histogram.share * max(passing, 0.5) / len(histogram.samples)
+        if self.dictionary is not None and self.rest_codes:
+            samples = [(self.rest_share, self.dictionary.decode(list(self.rest_codes)))]
+        else:
+            samples = [(histogram.share, histogram.samples) for _, histogram in self.histograms]
+        share += sum(part * max(sum(map(test, values)), 0.5) / len(values) for part, values in samples)
         return min(1.0, max(share, 0.5 / max(1, self.rows)))
 
 
@@ -190,8 +198,15 @@ def places_of(count: int, most: int) -> IntArray:
     if count <= most:
         return np.arange(count)
     part = np.arange(most + 1) * count // most
-    starts, widths = part[:-1], np.diff(part)
-    return starts + (np.arange(most) * 2_654_435_761 >> 11) % widths
+    starts = part[:-1]
+    return starts + (_hashes(most) * (part[1:] - starts) >> 16)
+
+
+@lru_cache(maxsize=8)
+def _hashes(count: int) -> IntArray:
+    """Return a 16-bit hash of each number below ``count``."""
+    mixed = np.arange(count) * 2_654_435_761 & 0xFFFF_FFFF
+    return (mixed ^ mixed >> 15) * 0x2C1B_3C6D >> 16 & 0xFFFF
 
 
 def distinct_of_sample(seen: int, once: int, sample: int, rows: int) -> int:
@@ -235,6 +250,28 @@ def summary_of(column: Column, rows: int) -> ValueSummary:
     return replace(summary, dictionary=column.dictionary) if isinstance(column, StringColumn) else summary
 
 
+class _Histograms:
+    """The histograms of a sample, built on first use: an equality, the usual condition, often needs none."""
+
+    def __init__(self, sample: Callable[[], Sequence[Value]], share: float) -> None:
+        self._sample, self._share = sample, share
+
+    def __iter__(self) -> Iterator[tuple[int, Histogram]]:
+        return iter(self._by_kind)
+
+    def __eq__(self, other: object) -> bool:
+        return isinstance(other, _Histograms) and self._by_kind == other._by_kind
+
+    @cached_property
+    def _by_kind(self) -> list[tuple[int, Histogram]]:
+        keyed = sorted(((order_key(value), value) for value in self._sample()), key=_first)
+        kinds = ((kind, list(items)) for kind, items in groupby(keyed, lambda item: item[0][0]))
+        return [
+            (kind, Histogram(self._share * len(items) / len(keyed), *zip(*_bucket_bounds(items), strict=True)))
+            for kind, items in kinds
+        ]
+
+
 class _Counted(Struct):
     """The value frequencies of a sample."""
 
@@ -242,31 +279,24 @@ class _Counted(Struct):
     seen: int
     once: int
     frequent: list[tuple[Value, int]]
-    rest: list[Value]
+    rest: Callable[[], Sequence[Value]]
     """An evenly spaced sample of the non-frequent values, from which bucket boundaries are chosen."""
     rest_rows: int
+    rest_codes: Sequence[int] = ()
 
     def summary(self, rows: int, present: int, null_share: float, exact: bool) -> ValueSummary:
         scale = (1.0 - null_share) / self.sample
         keyed = sorted(((order_key(value), value, count * scale) for value, count in self.frequent), key=_first)
-        by_kind: dict[int, list[tuple[tuple[Any, ...], Value]]] = {}
-        for value in self.rest:
-            key = order_key(value)
-            by_kind.setdefault(key[0], []).append((key, value))
-        histograms = []
-        for kind, items in sorted(by_kind.items()):
-            items.sort(key=_first)
-            share = self.rest_rows * scale * len(items) / len(self.rest)
-            histograms.append((kind, Histogram(share, *zip(*_bucket_bounds(items), strict=True))))
         return ValueSummary(
             rows,
             null_share,
             distinct_of_sample(self.seen, self.once, self.sample, max(present, self.sample)),
             tuple((value, share) for _, value, share in keyed),
-            tuple(histograms),
+            _Histograms(self.rest, self.rest_rows * scale),
             exact and self.sample == present,
             tuple(key for key, _, _ in keyed),
             (0.0, *accumulate(share for _, _, share in keyed)),
+            rest_codes=self.rest_codes,
         )
 
 
@@ -295,7 +325,7 @@ def _of_numbers(data: NDArray[Any], value: Callable[[Any], Value]) -> _Counted:
     if data.dtype == np.float64:
         data = data.compress(data == data)
         if not len(data):
-            return _Counted(1, 1, 1, [], [], 1)  # nothing but NaN, which equals nothing
+            return _Counted(1, 1, 1, [], list, 1)  # nothing but NaN, which equals nothing
     elif data.dtype == np.bool_:
         data = data.astype(np.int64)
         made, value = value, lambda number: made(bool(number))
@@ -310,7 +340,7 @@ def _of_numbers(data: NDArray[Any], value: Callable[[Any], Value]) -> _Counted:
         places = np.searchsorted(running, np.linspace(1, int(running[-1]), BUCKETS + 1))
         bounds = [value(x) for x in rest.take(places, mode="clip").tolist()]
     frequent = [(value(values[i].item()), int(counts[i])) for i in kept.tolist()]
-    return _Counted(len(data), len(values), int((counts == 1).sum()), frequent, bounds, int(weights.sum()))
+    return _Counted(len(data), len(values), int((counts == 1).sum()), frequent, lambda: bounds, int(weights.sum()))
 
 
 def _counted(data: NDArray[Any]) -> tuple[NDArray[Any], IntArray]:
@@ -328,22 +358,16 @@ def _counted(data: NDArray[Any]) -> tuple[NDArray[Any], IntArray]:
 
 def _of_codes(codes: NDArray[np.int32], column: StringColumn) -> _Counted:
     """Count dictionary-encoded strings. Code order differs from string order."""
-    by_code = np.bincount(codes)
-    values = np.flatnonzero(by_code)
-    counts = by_code.take(values)
+    values, counts = _counted(codes)
     kept = _frequent(counts, len(codes))
-    string = column.dictionary.string
-    frequent = [(string(int(values[i])), int(counts[i])) for i in kept.tolist()]
+    decode = column.dictionary.decode
+    frequent = list[tuple[Value, int]](zip(decode(values.take(kept).tolist()), counts.take(kept).tolist(), strict=True))
     rest_rows = len(codes) - int(counts.take(kept).sum())
-    rest: list[Value] = []
-    if rest_rows:
-        by_code[values.take(kept)] = 0
-        others = codes.take(places_of(len(codes), 16 * BUCKETS))
-        others = others.compress(by_code.take(others) > 0)
-        if not len(others):  # the sample missed all non-frequent values
-            others = np.flatnonzero(by_code)[: BUCKETS + 1]
-        rest = _bucket_bounds(sorted(map(string, others.tolist())))
-    return _Counted(len(codes), len(values), int((counts == 1).sum()), frequent, rest, rest_rows)
+    weights = counts.copy()
+    weights[kept] = 0
+    others = values.take(weights.cumsum().searchsorted(places_of(rest_rows, STRINGS_SORTED), "right"))
+    once, few = int((counts == 1).sum()), others[:: max(1, len(others) // BUCKETS)].tolist()
+    return _Counted(len(codes), len(values), once, frequent, lambda: decode(others.tolist()), rest_rows, few)
 
 
 def _of_values(values: Sequence[Value]) -> _Counted:
@@ -359,4 +383,4 @@ def _of_values(values: Sequence[Value]) -> _Counted:
     frequent = [(held[key], counts[key]) for key in keys if key in kept]
     rest = [value for value in values if equivalence_key(value) not in kept]
     once = sum(count == 1 for count in counts.values())
-    return _Counted(len(values), len(keys), once, frequent, rest, len(rest))
+    return _Counted(len(values), len(keys), once, frequent, lambda: rest, len(rest))

@@ -42,6 +42,7 @@ from ..plan.expr import (
 )
 from ..plan.expr import LabelOperator as Op
 from ..plan.membership import as_membership
+from ..plan.memo import remembered
 from ..syntax.ast_expr import SubqueryKind
 from .corrections import Applied, part_of_predicate
 from .inner import exists_share
@@ -411,13 +412,16 @@ class Selectivity:
         subject = next(iter(properties))
         assert isinstance(subject.subject, Variable)
         found = self._summary(subject.subject.name, subject.key)
-        if found is None or not (found.frequent or found.histograms):
+        if found is None or not found.distinct:
             return guess
         try:
             evaluate = self._evaluator(predicate, subject)
         except _Unknown:
             return guess
-        return found.matching_share(lambda value: evaluate(value) is True)
+        tried = _tried_shares(predicate, found)
+        if not tried:
+            tried.append(found.matching_share(lambda value: evaluate(value) is True))
+        return tried[0]
 
     def _value(self, expr: Expr) -> Value:
         """Evaluate a constant expression; raise _Unknown if it is not supported."""
@@ -440,6 +444,12 @@ class Selectivity:
                 return lambda value: [part(value) for part in checked(parts)]
             case _:
                 raise _Unknown
+
+
+@remembered
+def _tried_shares(predicate: Expr, summary: ValueSummary) -> list[float]:
+    """Return the list in which all estimators of one statement note the result of trying ``predicate``."""
+    return []
 
 
 def _called(function: Callable[..., Value], arguments: list[Callable[[Value], Value]], value: Value) -> Value:

@@ -122,10 +122,11 @@ class Results:
             missing: NDArray[Any] = np.flatnonzero(shown)
         else:
             missing = distinct(codes)
-        strings = self._dictionary.strings()
         if len(missing) * ALL_SHARE >= self._open:
             missing = np.flatnonzero(~self._known)
-        are_all, every = len(missing) == len(strings), iter(strings)
+        are_all = len(missing) == len(self._dictionary)
+        strings = self._dictionary.strings() if are_all else []
+        every = iter(strings)
         for start in range(0, len(missing), RUN_STRINGS):
             check()
             run = missing[start : start + RUN_STRINGS]

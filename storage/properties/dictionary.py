@@ -33,7 +33,13 @@ HOT_STRIDE: Final = 6
 """The maximum mean distance between those reads. Sparser reads would use too few of the decoded strings."""
 
 PACKED_MIN: Final = 1 << 16
-"""Minimum number of strings to stay file-backed. Smaller dictionaries are fully decoded after a few reads."""
+"""Minimum number of strings to stay file-backed. Smaller dictionaries are fully decoded when used much."""
+
+SEARCHES_MAX: Final = 64
+"""Number of strings that are found by comparing all hashes, which take about as long as building a lookup."""
+
+UNREAD_SHARE: Final = 8
+"""A smaller dictionary is decoded once it has been asked for more than one in this many of its strings."""
 
 WHOLE_MAX: Final = 1 << 10
 """Maximum number of strings for which a dictionary is decoded eagerly on load."""
@@ -78,6 +84,7 @@ class PackedStrings(Sequence[str]):
         self._hot = _Hot(-1)
         self.packed = len(parts) * PART
         self.fresh = fresh
+        self.searched: dict[str, int] = {}
 
     def __len__(self) -> int:
         return self.packed + len(self.fresh)
@@ -134,18 +141,27 @@ class PackedStrings(Sequence[str]):
             yield from unpack(part)
         yield from list(self.fresh)
 
+    def search(self, string: str) -> int:
+        """Return the code of ``string``, or -1, by comparing all hashes."""
+        hashed = zlib.crc32(string.encode("utf-8", "surrogatepass"))
+        for number, part in enumerate(self._parts):
+            for place in np.flatnonzero(part.arrays["hashes"] == hashed).tolist():
+                if self[number * PART + place] == string:
+                    return number * PART + place
+        return self.packed + self.fresh.index(string) if string in self.fresh else -1
+
     def hashes(self) -> NDArray[np.uint32]:
         """Return the hashes of the file-backed strings."""
         return np.concatenate([part.arrays["hashes"] for part in self._parts])
 
 
 class _Unread(PackedStrings):
-    """A small dictionary that is not decoded yet. Its first few reads go directly to the files."""
+    """A small dictionary that is not decoded yet. Its first reads go directly to the files."""
 
     def __init__(self, parts: Sequence[Section], count: int) -> None:
         super().__init__(parts, [])
         self.packed = count  # the last part need not be full
-        self.left = HOT_ASKED
+        self.left = count // UNREAD_SHARE
 
 
 class _Lookup:
@@ -252,10 +268,17 @@ class StringDictionary:
     def decode(self, codes: list[int]) -> list[str]:
         strings = self._strings
         if isinstance(strings, _Unread):
-            return list(map(self.string, codes))
+            strings.left -= len(codes)
+            if strings.left < 0:
+                strings = self.strings()
         return strings.decode(codes) if isinstance(strings, PackedStrings) else [strings[code] for code in codes]
 
     def code(self, string: str) -> int:
+        strings = self._strings
+        if self._lookup is None and isinstance(strings, PackedStrings) and len(strings.searched) < SEARCHES_MAX:
+            if string not in strings.searched:
+                strings.searched[string] = strings.search(string)
+            return strings.searched[string]
         return self._index().find(string)
 
     def intern(self, string: str) -> int:

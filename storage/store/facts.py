@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING
 import numpy as np
 from pyroaring import BitMap
 
-from memoradb.core.arrays import slots_of
+from memoradb.core.arrays import run_of, slots_of
 
 from ..graph.bitmaps import bitmap_of
 from ..view import Element, EndsLabelled, Fact, IndexDefinition, IndexKind, LoopFree, NeverNull, OnlyTypes
@@ -54,10 +54,15 @@ def _ends_labelled(type: str, outgoing: bool, allowed: BitMap, snapshot: Element
     state = snapshot.adjacency_state(type)
     if state is None or allowed.contains_range(0, snapshot.nodes_top):
         return True  # no such relationships, or every node is allowed
-    ends = ends_of(state, outgoing)
     delta = state.delta
     new = (delta.target if outgoing else delta.source)[: delta.count]
-    return ends <= allowed and (not len(new) or bitmap_of(new) <= allowed)
+    if len(new) and not bitmap_of(new) <= allowed:
+        return False
+    if (run := run_of(allowed)) is not None:  # as after an import; two offsets tell whether other rows are empty
+        offsets = (state.incoming if outgoing else state.outgoing).offsets
+        first, stop = offsets.take((run.start, run.stop), mode="clip").tolist()
+        return stop - first == int(offsets[-1])
+    return ends_of(state, outgoing) <= allowed
 
 
 def ends_of(state: AdjacencyState, outgoing: bool) -> BitMap:

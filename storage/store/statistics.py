@@ -33,17 +33,20 @@ if TYPE_CHECKING:
     from ..graph.adjacency import AdjacencyState
     from .snapshot import Snapshot
 
-EXACT_ROWS: Final = 1 << 17
-"""Maximum number of nodes or values measured without sampling. Costs 1-2 ms, once per generation."""
+EXACT_ROWS: Final = 1 << 14
+"""Maximum number of nodes or values measured without sampling. A statement's first run waits for each measurement."""
+
+DEGREE_ROWS: Final = 1 << 17
+"""Maximum number of nodes in a summary of degrees, whose hubs a small sample would miss."""
 
 COUNTED_ROWS: Final = 1 << 13
 """Nodes whose degrees are counted between cancellation checks."""
 
-SAMPLE_ROWS: Final = 1 << 15
+SAMPLE_ROWS: Final = 1 << 12
 """Sample size for inputs larger than ``EXACT_ROWS``."""
 
-UNIQUE_ROWS: Final = 1 << 12
-"""Sample size for a property with a uniqueness constraint, where only the histogram is unknown."""
+MET_ROWS_MIN: Final = 256
+"""The fewest sampled ends of relationships that must have a label to stand for its nodes."""
 
 COUNTED_EDGES: Final = 1 << 18
 """Maximum number of relationships scanned to count those between two labels. Costs a few milliseconds."""
@@ -98,11 +101,17 @@ class ViewStatistics:
     # --- measurements
 
     def degrees(self, label: str | None, type: str | None, direction: Direction) -> DegreeSummary:
-        nodes, sample = self._sample(label, EXACT_ROWS)
+        nodes, sample = self._sample(label, DEGREE_ROWS)
         return summary_of_degrees(self._degrees(sample, Follows.of(type, direction)), nodes)
 
     def degree_after(self, labels: Sequence[str], before: Follows, then: Follows) -> float:
-        sample = self._sample(self._rarest(labels), EXACT_ROWS)[1]
+        label = self._rarest(labels)
+        if len(self._members(label)) > SAMPLE_ROWS and len(before.types) == 1:
+            # A sample of relationships meets each node as often as it counts, so it misses no hub that matters.
+            met = self._ends(label, before)[1]
+            if len(met) >= MET_ROWS_MIN:
+                return float(self._degrees(met, then).mean())
+        sample = self._sample(label, DEGREE_ROWS)[1]
         reached = self._degrees(sample, before).astype(np.float64)
         total = float(reached.sum())
         if not total:
@@ -115,7 +124,7 @@ class ViewStatistics:
         if element is Element.NODE and met_by is not None:
             count, slots = self._ends(label, met_by)
         elif element is Element.NODE:
-            count, slots = self._sample(label, UNIQUE_ROWS if self._is_unique(label, key) else EXACT_ROWS)
+            count, slots = self._sample(label, EXACT_ROWS)
         else:
             found = self._view.relationships(None if label is None else [label])
             count, slots = len(found), found.take(places_of(len(found), EXACT_ROWS))
@@ -140,16 +149,11 @@ class ViewStatistics:
     def _rarest(self, labels: Sequence[str]) -> str | None:
         return min(labels, key=self.nodes_with_label, default=None)
 
-    def _is_unique(self, label: str | None, key: str) -> bool:
-        """Return whether the label and key have a uniqueness constraint."""
-        about = (Element.NODE, (label,), (key,))
-        return any(i.kind.is_unique and (i.element, i.labels, i.keys) == about for i in self._view.indexes())
-
     def _sample(self, label: str | None, most: int) -> tuple[int, IntArray]:
         """Return the number of nodes with a label and a sample of at most ``most`` of their slots."""
         members = self._members(label)
         count = len(members)
-        places = places_of(count, most if count <= most else min(most, SAMPLE_ROWS))
+        places = places_of(count, most if count <= most else most // 4)
         run = run_of(members)
         return count, places + run.start if run is not None else slots_of(members).take(places)
 
@@ -389,6 +393,10 @@ class SnapshotStatistics(ViewStatistics):
         return summary_of(self._gather(Element.RELATIONSHIP, slots, key), self.relationships(type))
 
     def _ends(self, label: str | None, met_by: Follows) -> tuple[int, IntArray]:
+        key = ("ends", label, met_by)  # several measurements start from the same sample
+        return self._own.get(key) or self._own.setdefault(key, self._sampled_ends(label, met_by))
+
+    def _sampled_ends(self, label: str | None, met_by: Follows) -> tuple[int, IntArray]:
         at = self._snapshot
         state = at.adjacency_state(met_by.types[0]) if len(met_by.types) == 1 else None
         if state is None or state.delta.count * 4 > state.size or len(at.deleted_relationships) * 4 > state.size:

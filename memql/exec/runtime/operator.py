@@ -167,7 +167,8 @@ class Operator(Struct, eq=False, kw_only=True):
         """The subqueries in the operator's own expressions, whose plans it runs."""
         from ...plan.expr import subqueries_in
 
-        return tuple(s for name in self.__struct_fields__ for s in subqueries_in(getattr(self, name)))
+        fields = (name for name in self.__struct_fields__ if name[0] != "_" and name != "estimate")
+        return tuple(s for name in fields for s in subqueries_in(getattr(self, name)))
 
     @property
     def name(self) -> str:

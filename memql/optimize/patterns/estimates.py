@@ -14,7 +14,7 @@ from .parts import name_of, part_of_follow
 from .steps import Follow
 from .subgraphs import bits
 
-RARE_SHARE: Final = 1e-4
+RARE_SHARE: Final = 1e-3
 """Below this selectivity, the relationship sample is too small to show a correlation with node degree."""
 
 TERMS_MAX: Final = 12

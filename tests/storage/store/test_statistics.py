@@ -238,3 +238,12 @@ def test_measurements_are_shared_by_a_generation_and_bounded(monkeypatch: pytest
         for key in "bcd":
             database.storage.snapshot().statistics.values("A", key)
         assert len(shared.made) <= 3
+
+
+def test_a_sample_of_relationships_finds_the_hub_behind_many_nodes() -> None:
+    with memoradb.open(None) as database:
+        database.execute("CREATE (h:N) WITH h UNWIND range(1, 5000) AS i CREATE (:N)-[:TO]->(h)")
+        database.execute("MATCH (h)<-[:TO]-() WITH DISTINCT h UNWIND range(1, 7) AS i CREATE (h)-[:ON]->()")
+        statistics, onward = database.storage.snapshot().statistics, Follows(("ON",), Direction.OUT)
+        assert statistics.degree_after(("N",), Follows(("TO",), Direction.IN), onward) == 7
+        assert statistics.degree_after(("N",), Follows(("TO",), Direction.OUT), onward) == 0
