@@ -6,6 +6,7 @@ one cell, so a probe takes constant time regardless of degree. Only written cell
 collide in one cell; those overwritten are retried in another round. If the table would be too sparse (many low-degree
 near nodes in a large graph), the relationships are sorted by endpoints and binary-searched instead.
 If one side has very low degrees, each pair simply compares all neighbours of that side.
+Once a statement has asked for more pairs than the types have relationships, it hashes all of them instead.
 """
 
 from __future__ import annotations
@@ -18,9 +19,10 @@ from msgspec import Struct
 from numpy.typing import NDArray
 
 from memoradb.core.arrays import distinct
-from memoradb.core.columns import IntArray
+from memoradb.core.columns import IntArray, ragged_positions
 from memoradb.storage.view import Direction
 
+from ...kernels.integer_table import IntegerTable
 from ..runtime.context import Context
 from ..runtime.traversal import degree_slices
 
@@ -41,6 +43,18 @@ SCAN_DEGREE: Final = 8
 
 SAMPLE_PAIRS: Final = 128
 """The approximate number of pairs from which that mean is estimated."""
+
+HASHED_PAIRS_MIN: Final = 4_096
+"""The fewest pairs of a statement for which all relationships are hashed."""
+
+HASHED_MAX: Final = 1 << 18
+"""The most relationships that are hashed; a larger table would miss the cache on every probe."""
+
+HASHED_STEP: Final = 1 << 15
+"""The number of relationships that are hashed between two checks for cancellation."""
+
+HASHED_BYTES: Final = 64
+"""The memory for each hashed relationship, in bytes."""
 
 
 def ranked(values: IntArray) -> tuple[IntArray, IntArray]:
@@ -113,7 +127,57 @@ def between(
                     hits = np.flatnonzero(found.node == far[first:stop].take(found.source_position))
                     yield found.source_position.take(hits) + first, found.relationship.take(hits)
                 return
-    yield from _by_lookup(starts, ends, types, direction, context)
+    table = _pair_table(len(starts), types, direction is Direction.BOTH, context)
+    if table is None:
+        yield from _by_lookup(starts, ends, types, direction, context)
+    else:
+        yield from table.find(*((ends, starts) if direction is Direction.IN else (starts, ends)), context)
+
+
+class _PairTable:
+    """All relationships of some types, hashed by their endpoints."""
+
+    def __init__(self, types: tuple[str, ...], undirected: bool, context: Context) -> None:
+        self._undirected, self._table = undirected, IntegerTable(check=context.check)
+        slots, parts = context.view.relationships(types or None), [np.zeros(0, np.int64)]
+        context.hold(HASHED_BYTES * len(slots))  # until the statement ends
+        for start in range(0, len(slots), HASHED_STEP):
+            context.check()
+            parts.append(self._table.assign(self._keys(*context.view.endpoints(slots[start : start + HASHED_STEP])))[0])
+        numbers = np.concatenate(parts)
+        self._relationships = slots.take(numbers.argsort(kind="stable"))
+        self._offsets = np.append(0, np.bincount(numbers).cumsum())
+
+    def _keys(self, starts: IntArray, ends: IntArray) -> IntArray:
+        return np.minimum(starts, ends) << 32 | np.maximum(starts, ends) if self._undirected else starts << 32 | ends
+
+    def find(self, starts: IntArray, ends: IntArray, context: Context) -> Iterator[tuple[IntArray, IntArray]]:
+        """Yield chunks of (pair index, relationship)."""
+        numbers = self._table.find(self._keys(starts, ends))
+        pairs = np.flatnonzero(numbers >= 0)
+        numbers = numbers.take(pairs)
+        counts = self._offsets.take(numbers + 1) - self._offsets.take(numbers)
+        for start, stop in degree_slices(counts, CELLS):
+            context.check()
+            _, places = ragged_positions(self._offsets, numbers[start:stop])
+            yield pairs[start:stop].repeat(counts[start:stop]), self._relationships.take(places)
+
+
+def _pair_table(pairs: int, types: tuple[str, ...], undirected: bool, context: Context) -> _PairTable | None:
+    """Count ``pairs`` as asked for, and return the statement's table if it is now worth building."""
+    if not context.unchanging or context.overlay is not None:  # a transaction would record a read of the whole type
+        return None
+    key = ("pairs", types, undirected)
+    known = context.memo.get(key, 0)
+    if isinstance(known, int):
+        known += pairs
+        if known >= HASHED_PAIRS_MIN:
+            size = sum(map(context.view.statistics.relationships, types or (None,)))
+            room = (context.memory_limit - context.held_bytes) // 16
+            if size <= min(2 * known, HASHED_MAX, room // HASHED_BYTES):
+                known = _PairTable(types, undirected, context)
+        context.memo[key] = known
+    return None if isinstance(known, int) else known
 
 
 def _runs(nodes: IntArray) -> int:

@@ -9,7 +9,7 @@ from memoradb.fuzz.oracles.engine import Bench, Prepared
 from memoradb.fuzz.oracles.outcomes import same
 from memoradb.fuzz.oracles.reference.run import Exhausted
 from memoradb.fuzz.strategies.queries import Query
-from memoradb.memql.exec.paths import intersect, path_search, var_expand
+from memoradb.memql.exec.paths import connecting_relationships, intersect, path_search, var_expand
 from memoradb.memql.kernels import grouping
 from memoradb.memql.session import Options
 from memoradb.memql.syntax import parser
@@ -99,6 +99,8 @@ def test_sharing_changes_no_answer(form, seeds, monkeypatch):
     monkeypatch.setattr(var_expand, "BATCH_ROWS", 1)
     monkeypatch.setattr(intersect, "SIEVE_NEIGHBOURS_MIN", 0)
     monkeypatch.setattr(intersect, "SIEVE_CELLS", 24)
+    monkeypatch.setattr(connecting_relationships, "SCAN_DEGREE", 0)
+    monkeypatch.setattr(connecting_relationships, "HASHED_PAIRS_MIN", 8)
     monkeypatch.setattr(grouping, "SHARED_ITEMS_MIN", 1)
     for seed in seeds[::10]:
         draw = random.Random(seed)
@@ -109,7 +111,7 @@ def test_sharing_changes_no_answer(form, seeds, monkeypatch):
                 comparison = Comparison(bench, Prepared(query, parser.parse(text)))
             except Exhausted:
                 continue
-            disabled = ("expand_into", "hash_join") if form is cycles else ()
+            disabled = (draw.choice(("expand_into", "multiway_intersection")), "hash_join") if form is cycles else ()
             found = bench.engine(query, Options(disabled_rules=disabled, batch_rows=(None, 4)[number % 2]))
             assert comparison.judge(found) is not Verdict.WRONG, (
                 bench.graph,
