@@ -213,7 +213,7 @@ bench-beliefs: $(VENV)/.test
 
 # LDBC and LSQB are clones of the repositories named in bench/public/queries.py.
 bench-public: $(VENV)/.test
-	$(BIN)/python -m bench public --ldbc '$(LDBC)' --lsqb '$(LSQB)' --only '$(ONLY)' --rounds $(ROUNDS)
+	$(BIN)/python -m bench public --ldbc '$(LDBC)' --lsqb '$(LSQB)' --only '$(ONLY)' --scale $(SCALE) --rounds $(ROUNDS)
 
 # STORES is a directory in which to keep the filled stores for later runs.
 bench-retrieval: $(VENV)/.test

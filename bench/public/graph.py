@@ -29,6 +29,7 @@ SIZES = {
     "University": 6_380,
     "Company": 1_575,
 }
+SCALING = ("Person", "Forum", "Post", "Comment")
 SKEW = {"Person": 1.0, "Forum": 1.0, "Post": 1.1, "Comment": 0.9, "Tag": 2.0, "University": 2.0}
 """The standard deviation of the logarithm of a node's popularity, if it is not 1.5."""
 LDBC_LABELS = {"City": "Place", "Country": "Place", "University": "Organisation", "Company": "Organisation"}
@@ -84,16 +85,18 @@ class Tables:
 
 
 class Graph:
-    """The generated graph, with at least one match for each of ``patterns``."""
+    """The generated graph, with at least one match for each of ``patterns``. ``scale`` multiplies what scales."""
 
-    def __init__(self, patterns: Iterable[Pattern] = ()) -> None:
+    def __init__(self, patterns: Iterable[Pattern] = (), scale: int = 1) -> None:
+        self._scale = scale
+        self._sizes = {kind: n * scale if kind in SCALING else n for kind, n in SIZES.items()}
         self._random = np.random.default_rng(SEED)
-        self._popularity = {k: self._random.lognormal(0, SKEW.get(k, 1.5), n) for k, n in SIZES.items()}
+        self._popularity = {k: self._random.lognormal(0, SKEW.get(k, 1.5), n) for k, n in self._sizes.items()}
         letters = list("abcdefghiklmnoprstuvw")
         self._words = np.array(["".join(self._random.choice(letters, 3 + i % 7)) for i in range(5_000)], object)
         self._prose = " ".join(self._random.choice(self._words, 200_000))
         self.nodes = {
-            kind: {"ID": (i << 44) + 7 * np.arange(SIZES[kind])} | self._properties(kind)
+            kind: {"ID": (i << 44) + 7 * np.arange(self._sizes[kind])} | self._properties(kind)
             for i, kind in enumerate(SIZES)
         }
         self.edges = {kind: self._pairs(kind) for kind in EDGES}
@@ -103,14 +106,14 @@ class Graph:
             self._plant(pattern)
 
     def _draw(self, kind: str, n: int) -> np.ndarray:
-        return self._random.choice(SIZES[kind], n, p=self._popularity[kind] / self._popularity[kind].sum())
+        return self._random.choice(self._sizes[kind], n, p=self._popularity[kind] / self._popularity[kind].sum())
 
     def _texts(self, lengths: np.ndarray) -> np.ndarray:
         starts = self._random.integers(0, len(self._prose) - 2_000, len(lengths))
         return np.array([self._prose[i : i + n] for i, n in zip(starts, lengths, strict=True)], object)
 
     def _properties(self, kind: str) -> dict[str, np.ndarray]:
-        n, random = SIZES[kind], self._random
+        n, random = self._sizes[kind], self._random
         if kind == "Person":
             born = np.array([date(1980, 1, 1) + timedelta(int(days)) for days in random.integers(0, 3_700, n)])
             first, last = random.choice(self._words[:400], (2, n))
@@ -130,8 +133,8 @@ class Graph:
     def _pairs(self, kind: str) -> np.ndarray:
         source, target, n = EDGES[kind]
         if kind == "containerOf":
-            return np.c_[np.sort(self._draw(source, SIZES[target])), np.arange(SIZES[target])]
-        sources = np.arange(SIZES[source]) if n is None else self._draw(source, n)
+            return np.c_[np.sort(self._draw(source, self._sizes[target])), np.arange(self._sizes[target])]
+        sources = np.arange(self._sizes[source]) if n is None else self._draw(source, n * self._scale)
         if kind.startswith("replyOf"):
             sources = sources[int(kind == "replyOfPost") :: 2]
         pairs = np.c_[sources, self._draw(target, len(sources))]

@@ -1,12 +1,14 @@
 """Runs the queries of two public benchmarks on MemoraDB, Ladybug, DuckDB and lance-graph, and compares the answers.
 
-    make bench-public LDBC=clone LSQB=clone [ONLY=ldbc7,lsqb]
+    make bench-public LDBC=clone LSQB=clone [ONLY=ldbc7,lsqb] [SCALE=10]
 
 ``queries.py`` names the repositories. Every round reopens the databases. *Cold* is a query's first run after that,
 with planning and any loading it causes; *warm* is the median of the runs that follow. Only a full run is saved.
+Imports are done beforehand, and every engine has one core.
 
-The data comes from our own generator, at about a tenth of LDBC's scale factor 1, so these are not official results.
-MemoraDB was tuned on these queries at this size. lance-graph 0.5 needs glibc 2.39; 0.4 rejects most queries.
+The data comes from our own generator, at about a tenth of LDBC's scale factor 1 unless it is scaled, so these are not
+official results. MemoraDB was tuned on these queries at the small size.
+lance-graph 0.5 needs glibc 2.39; 0.4 rejects most queries.
 """
 
 from __future__ import annotations
@@ -42,17 +44,18 @@ Figures = dict[str, dict[str, Any]]
 """By query and engine, either the milliseconds of each state or the reason why there are none."""
 
 
-def databases(suite: str, texts: public_queries.Texts) -> Path:
+def databases(suite: str, texts: public_queries.Texts, names: list[str], scale: int) -> Path:
     """Return the folder with every engine's database, building those that are not cached."""
     from .adapters import ADAPTERS, save
 
     recipe = Path(__file__).with_name("graph.py").read_bytes() + repr(texts["memoradb"]).encode()
-    home, graph = CACHE / "public" / f"{suite}-{sha256(recipe).hexdigest()[:8]}", None
-    for name, adapter in ADAPTERS.items():
-        path = home / name
+    home, graph = CACHE / "public" / f"{suite}-{scale}-{sha256(recipe).hexdigest()[:8]}", None
+    for name in names:
+        adapter, path = ADAPTERS[name], home / name
         if not (path / adapter.version).exists():
             shutil.rmtree(path, ignore_errors=True)
-            graph = graph or Graph(map(public_queries.parse, texts["memoradb"].values()) if suite == "ldbc" else ())
+            patterns = map(public_queries.parse, texts["memoradb"].values()) if suite == "ldbc" else ()
+            graph = graph or Graph(patterns, scale)
             save(graph.ldbc() if suite == "ldbc" else graph.lsqb(name), path / "data")
             adapter(path).load(path / "data")
             (path / adapter.version).touch()
@@ -133,12 +136,13 @@ def measure(suite: str, options: argparse.Namespace) -> Figures:
     queries = [q for q in texts["memoradb"] if not options.only or {q, suite} & set(options.only.split(","))]
     if not queries:
         return {}
-    home, names = databases(suite, texts), options.engines.split(",")
+    names = options.engines.split(",")
+    home = databases(suite, texts, names, options.scale)
     workers = {name: Worker(home / name, texts[name], options.clock) for name in names}
     runs: dict[tuple[str, str], list[Any]] = defaultdict(list)
     for round_number in range(options.rounds):
         # A query that met the limit once is not dropped because of one slow round.
-        limit = options.limit * (10 if round_number else 1)
+        limit = options.limit * options.scale * (10 if round_number else 1)
         names = names[1:] + names[:1]
         for worker in workers.values():
             worker.reopen()
@@ -197,6 +201,7 @@ def main() -> None:
     parser.add_argument("--only", default="", help="suites or queries, separated by commas")
     parser.add_argument("--engines", default=",".join(ENGINES), help="memoradb and any of its peers")
     parser.add_argument("--rounds", type=int, default=ROUNDS)
+    parser.add_argument("--scale", type=int, default=1, help="multiplies the persons, messages and --limit")
     parser.add_argument("--limit", type=float, default=0.5, help="seconds for a peer's query, averaged over two runs")
     parser.add_argument("--clock", default="perf_counter", choices=("perf_counter", "process_time"))
     options = parser.parse_args()
@@ -213,4 +218,5 @@ def main() -> None:
     if len(suites) == 2 and not options.only and options.engines == parser.get_default("engines"):
         versions = {name: adapter.version for name, adapter in ADAPTERS.items()}
         body = {**machine(), "clock": options.clock, "rounds": options.rounds, "versions": versions, "rows": figures}
-        (RESULTS / "public.json").write_text(json.dumps(body, indent=1) + "\n", "utf-8")
+        name = "public.json" if options.scale == 1 else f"public-{options.scale}.json"
+        (RESULTS / name).write_text(json.dumps(body, indent=1) + "\n", "utf-8")
