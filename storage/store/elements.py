@@ -143,7 +143,7 @@ class Elements:
         return self.relationships_top - len(self._dead_relationships)
 
     def relationships(self, types: Sequence[str] | None = None) -> IntArray:
-        states = [] if types is None else self._states(list(set(types)))
+        states = [] if types is None else self._states(list(dict.fromkeys(types)))
         if states and 8 * sum(state.size + state.delta.count for state in states) < self.relationships_top:
             parts = [part for state in states for part in (state.outgoing.relationship, state.delta.edges()[2])]
             slots = np.sort(np.concatenate(parts)).astype(np.int64)
