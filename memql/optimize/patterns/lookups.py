@@ -82,9 +82,11 @@ def type_scans(
     """Return a scan of the relationship's types, if they are much rarer than the nodes at both of its ends."""
     if not hop.types or hop.length is not None or not catalog.enabled("type_scan"):
         return []
-    rows = sum(map(catalog.statistics.relationships, hop.types))
     fewest = min(label_rows(catalog.statistics, labels.get(end, ())) for end in (hop.source, hop.target))
-    if fewest < RARE_NODES_MIN + RARE_RATIO * rows:
+    if fewest < RARE_NODES_MIN:
+        return []
+    rows = sum(map(catalog.statistics.relationships, hop.types))
+    if fewest < RARE_RATIO * rows:
         return []
     cost = catalog.costs.seek_ns + rows * catalog.costs.range_row_ns
     return [AccessPath(hop.variable, (), float(rows), cost, search=Scan(Element.RELATIONSHIP, hop.types))]

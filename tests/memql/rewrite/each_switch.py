@@ -108,7 +108,8 @@ def check_switch(name: str, seeds: range, monkeypatch: pytest.MonkeyPatch) -> No
     if name == "outer_join":  # these graphs are too small for it to win on cost
         monkeypatch.setattr(outer_join, "SAVED_NS_MIN", -math.inf)
     if name == "type_scan":
-        monkeypatch.setattr(lookups, "RARE_NODES_MIN", -math.inf)
+        monkeypatch.setattr(lookups, "RARE_NODES_MIN", 0)
+        monkeypatch.setattr(lookups, "RARE_RATIO", 0)
     if name == "smaller_end":
         monkeypatch.setattr(search_start, "SMALLER_RATIO", 0)
     watched = Watched(monkeypatch) if of_kernels else None
