@@ -28,7 +28,7 @@ from ..procedures.history import past_of
 from ..procedures.registry import Rows, Table, procedure
 from ..types import Type
 from .matrices import Array
-from .options import checked, listed, named
+from .options import checked, named
 from .projection import Graph, Projection, column_of, distribution
 
 if TYPE_CHECKING:
@@ -156,7 +156,11 @@ def opened(context: Context, name: str) -> tuple[Projection, Array]:
 
 def write_nodes(context: Context, ids: Array, key: str, values: Column) -> None:
     """Set a property of stored nodes."""
-    context.writer.set_property(Element.NODE, context.view.slots_of_ids(Element.NODE, ids), key, values)
+    slots = context.view.slots_of_ids(Element.NODE, ids)
+    for start in range(0, len(slots), context.rows_max):
+        context.check()
+        stop = min(start + context.rows_max, len(slots))
+        context.writer.set_property(Element.NODE, slots[start:stop], key, values.slice(start, stop))
 
 
 def write_relationships(context: Context, type: str, source: Array, target: Array, values: dict[str, Column]) -> None:
@@ -359,8 +363,10 @@ def _relationships(context: Context, name: str, types: Value, key: str | None, g
     parts: list[Mapping[str, Any]] = []
     for type in projection.chosen("relationship type", types or "*", projection.edges):
         edges = projection.edges[type]
+        if key is not None and key not in edges.properties:
+            projection.check("relationship property", key, () if type == types else projection.relationship_keys)
+            continue
         edges = edges.take(visible[edges.source] & visible[edges.target])
-        projection.chosen("relationship property", listed(key or []), edges.properties)
         ends = {"sourceNodeId": projection.ids[edges.source], "targetNodeId": projection.ids[edges.target]}
         parts.append({**ends, "relationshipType": type, "propertyValue": edges.properties.get(key or "")})
     return parts
@@ -402,7 +408,7 @@ def _store_relationships(context: Context, name: str, type: str, key: str | None
     """Create the relationships of one type of a projection in the database."""
     started, count = context.clock.monotonic_ns(), 0
     for part in _relationships(context, name, type, key, given):
-        values = {key: column_of(part["propertyValue"])} if key else {}
+        values = {key: TypedColumn(Kind.FLOAT, part["propertyValue"], np.isnan(part["propertyValue"]))} if key else {}
         write_relationships(context, part["relationshipType"], part["sourceNodeId"], part["targetNodeId"], values)
         count += len(part["sourceNodeId"])
     yield {

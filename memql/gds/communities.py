@@ -71,7 +71,11 @@ def _grouped(run: Run, word: str, groups: Array, levels: list[Array] | None = No
 _COMPONENTS: Final = "nodeId componentId", "componentCount componentDistribution:MAP"
 
 
-@algorithm("wcc", *_COMPONENTS, {"threshold": None, "minComponentSize": 0, "consecutiveIds": False, **WEIGHTED})
+@algorithm(
+    "wcc",
+    *_COMPONENTS,
+    {"threshold": None, "seedProperty": None, "minComponentSize": 0, "consecutiveIds": False, **WEIGHTED},
+)
 def weak_components(run: Run) -> Results:
     """Group the nodes that are connected in any direction, by relationships that weigh more than `threshold`."""
     graph, threshold = run.graph, run.options["threshold"]

@@ -98,6 +98,18 @@ def _is_infinite(number: Value) -> bool:
     return not _is_finite(number)
 
 
+@function("gds.util.NaN", (), Type.FLOAT)
+def _nan() -> float:
+    """The float that is not a number."""
+    return math.nan
+
+
+@function("gds.util.infinity", (), Type.FLOAT)
+def _infinity() -> float:
+    """Positive infinity."""
+    return math.inf
+
+
 def _numbers(value: Value) -> list[Value]:
     items = list(value.elements) if type(value) is Vector else value
     if type(items) is not list or not {int, float, type(None)}.issuperset(map(type, items)):

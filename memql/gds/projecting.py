@@ -182,7 +182,9 @@ class _Native:
         merged = edges.take(order[starts])
         for key, how in merges.items():
             if how in _MERGED:
-                merged.properties[key] = _MERGED[how].reduceat(edges.properties[key][order], starts)
+                some = edges.properties[key][order]
+                some[np.isnan(some) & (how == "SUM")] = 0
+                merged.properties[key] = _MERGED[how].reduceat(some, starts)
         return merged
 
 
@@ -221,7 +223,8 @@ class _Rows:
 
     def __init__(self) -> None:
         self.nodes: dict[int, tuple[Value, Mapping[str, Value]]] = {}
-        self.edges: dict[str, list[tuple[int, int, Mapping[str, Value]]]] = {}
+        self.edges: dict[str, list[Any]] = {}
+        """Source, target and properties in turn, by type. A tuple for each would keep the garbage collector busy."""
 
     def parts(self, context: Context, undirected: Sequence[str], validate: bool) -> tuple[Any, ...]:
         """Return the ids, labels, node properties and relationships."""
@@ -236,7 +239,7 @@ class _Rows:
         properties = {key: _node_values(column, key) for key, column in _columns([values for _, values in nodes])}
         edges = {}
         for type, rows in self.edges.items():
-            sources, targets, maps = zip(*rows, strict=True)
+            sources, targets, maps = rows[0::3], rows[1::3], rows[2::3]
             source, target = (positions_in(ids, np.array(ends)).astype(np.int32) for ends in (sources, targets))
             if validate:
                 _check_ends(source, target)
@@ -287,14 +290,14 @@ def _project_rows(context: Context, rows: list[list[Value]]) -> Value:
     if not rows:
         return None
     started, found = context.clock.monotonic_ns(), _Rows()
-    names, sources, targets, maps, given = [*zip(*rows, strict=True), *[[None] * len(rows)] * 3][:5]
+    names, sources, targets, maps, given = ([row[i] if i < len(row) else None for row in paced(rows)] for i in range(5))
     catalogue_of(context).check_unused(context, names[0])
     options = checked(given[0], {"undirectedRelationshipTypes": []}, "inverseIndexedRelationshipTypes")
     if None in sources or names.count(names[0]) < len(rows):
         raise ArgumentError("Every row of gds.graph.project() needs a source node, and the same graph name.")
     with context.held() as memory:
         memory.add(300 * len(rows))
-        for source, target, data in paced(list(zip(_ids(context, sources), _ids(context, targets), maps, strict=True))):
+        for source, target, data in zip(_ids(context, sources), _ids(context, targets), paced(maps), strict=True):
             if type(data) is not dict or not data.keys() <= _DATA.keys():  # the full check is too slow for every row
                 data = _DATA if data is None else checked(data, _DATA)
             if source not in found.nodes:
@@ -303,7 +306,7 @@ def _project_rows(context: Context, rows: list[list[Value]]) -> Value:
                 if target not in found.nodes:
                     found.nodes[target] = data.get("targetNodeLabels"), _map(data.get("targetNodeProperties"))
                 edges = found.edges.setdefault(_name(data.get("relationshipType") or ALL, "A type"), [])
-                edges.append((source, target, _map(data.get("relationshipProperties"))))
+                edges += source, target, _map(data.get("relationshipProperties"))
         parts = found.parts(context, listed(options["undirectedRelationshipTypes"]), False)
         return _kept(context, names[0], parts, options, started) | {"configuration": options}
 
@@ -343,7 +346,7 @@ def _project_statements(context: Context, name: str, nodes: str, relationships: 
             found.nodes.setdefault(row.pop("id"), (row.pop("labels", None), row))
         for row in rows(relationships, "source", "target"):
             edges = found.edges.setdefault(_name(row.pop("type", ALL), "A type"), [])
-            edges.append((row.pop("source"), row.pop("target"), row))
+            edges += row.pop("source"), row.pop("target"), row
         parts, shown = found.parts(context, (), options["validateRelationships"]), {"nodeQuery": nodes}
         shown["relationshipQuery"] = relationships
         yield _kept(context, name, parts, dict(shown), started) | shown

@@ -120,23 +120,33 @@ class Projection:
         """The number of relationships, in which an undirected one counts twice."""
         return sum(len(edges.source) for edges in self.edges.values())
 
+    @property
+    def relationship_keys(self) -> list[str]:
+        """The properties that at least one relationship type has."""
+        return sorted({key for edges in self.edges.values() for key in edges.properties})
+
     @cached_property
     def bytes(self) -> int:
         """The memory that it keeps."""
         nodes = len(self.ids) * (NODE_BYTES + len(self.labels)) + sum(map(column_bytes, self.properties.values()))
         return nodes + sum(len(e.source) * (EDGE_BYTES + 8 * len(e.properties)) for e in self.edges.values())
 
-    def chosen(self, what: str, wanted: Value, known: Collection[str]) -> list[str]:
-        """Return the ``wanted`` names, or all for ``*``; raise ArgumentError if one is not ``known``."""
-        names = listed(wanted)
-        if unknown := [name for name in names if type(name) is not str or (name != "*" and name not in known)]:
+    def check(self, what: str, name: Value, known: Collection[str]) -> None:
+        """Raise ArgumentError unless ``name`` is among the ``known`` labels, types or properties."""
+        if type(name) is not str or name not in known:
             hint = f"It has {', '.join(known) or 'none'}. A projection holds only what it was told to copy."
-            raise ArgumentError(f"The projection `{self.name}` has no {what} `{unknown[0]}`.", hint=hint)
+            raise ArgumentError(f"The projection `{self.name}` has no {what} `{name}`.", hint=hint)
+
+    def chosen(self, what: str, wanted: Value, known: Collection[str]) -> list[str]:
+        """Check and return the ``wanted`` names, or all for ``*``."""
+        for name in (names := listed(wanted)):
+            if name != "*":
+                self.check(what, name, known)
         return list(known if "*" in names else dict.fromkeys(names))
 
     def column(self, key: str) -> Column:
         """Return a node property."""
-        self.chosen("node property", key, self.properties)
+        self.check("node property", key, self.properties)
         return self.properties[key]
 
     def graph(self, visible: Array, labels: Value = "*", types: Value = "*", weight: str | None = None) -> Graph:
@@ -155,9 +165,11 @@ class Projection:
     def _selected(self, nodes: Array, parts: Sequence[Edges], weight: str | None) -> Graph:
         source, target = _joined([e.source for e in parts], np.int32), _joined([e.target for e in parts], np.int32)
         weights = np.ones(len(source))
-        if weight is not None:
-            for edges in parts:
-                self.chosen("relationship property", weight, edges.properties.keys() - {"*"})
+        if weight is not None and parts:
+            self.check("relationship property", weight, self.relationship_keys)
+            if not all(weight in edges.properties for edges in parts):
+                hint = "Select the others with `relationshipTypes`."
+                raise ArgumentError(f"Some relationship types of `{self.name}` have no `{weight}`.", hint=hint)
             weights = _joined([edges.properties[weight] for edges in parts], np.float64)
         if not nodes.all():
             kept, numbers = nodes[source] & nodes[target], np.cumsum(nodes, dtype=np.int32) - 1

@@ -2,6 +2,7 @@
 
 import math
 import re
+from threading import Thread
 from traceback import walk_stack
 
 import pytest
@@ -145,6 +146,30 @@ def test_parallel_relationships_can_be_merged(db, details, expected):
     assert edges(db, "h") == expected
 
 
+def test_a_missing_weight_adds_nothing_to_a_sum(db):
+    db.execute("CALL gds.graph.project('h', '*', {S: {properties: 'w', aggregation: 'SUM'}})")
+    assert edges(db, "h") == [(2, 3, 0)]
+
+
+def test_a_statement_that_loses_to_another_writer_projects_again(db):
+    seen = []
+
+    def interfere():
+        if not seen:
+            seen.append(Thread(target=db.execute, args=["MATCH (n:P) SET n.age = 7"]))
+            seen[0].start()
+            seen[0].join()
+        seen.append(None)
+        return [{"done": True}]
+
+    db.query_engine.procedures.register("interfere", [], [("done", "BOOLEAN")], interfere, mode="READ")
+    db.execute(
+        "CALL gds.graph.project('h', {P: {properties: 'age'}}, '*') YIELD nodeCount CALL interfere() YIELD done "
+        "CALL gds.graph.nodeProperties.write('h', {age: 'copy'}) YIELD writeMillis RETURN 1"
+    )
+    assert len(seen) == 3 and rows(db, "MATCH (n:P) RETURN DISTINCT n.copy") == [(7,)]
+
+
 def test_a_call_selects_labels_and_types_and_its_results_feed_the_next(db):
     db.execute("CALL gds.graph.project('h', {P: {properties: {age: {defaultValue: 0}}}, Q: {}}, ['R', 'S'])")
     db.execute("CALL gds.degree.mutate('h', {mutateProperty: 'inner', nodeLabels: ['P']})")
@@ -164,6 +189,11 @@ def test_a_call_selects_labels_and_types_and_its_results_feed_the_next(db):
         (None,),
     ]
     assert rows(db, "CALL gds.graph.relationships.stream('h', ['S'])") == [(2, 3, "S")]
+    assert len(edges(db, "h", "s")) == 3
+    with pytest.raises(ArgumentError, match="Some relationship types"):
+        db.execute("CALL gds.degree.stream('h', {relationshipWeightProperty: 's'})")
+    seeded = "CALL gds.wcc.stream('h', {seedProperty: 'age', relationshipTypes: 'S'}) YIELD componentId"
+    assert rows(db, seeded) == [(1,), (2,), (0,), (0,)]
     db.execute("CALL gds.graph.relationship.write('h', 'K', 's')")
     assert sorted(rows(db, "MATCH (a)-[k:K]->(b) RETURN a.name + b.name, k.s")) == [
         ("ab", 0.5),
@@ -183,9 +213,9 @@ def test_a_path_is_a_value_like_any_other_and_can_be_written(db):
     assert rows(
         db,
         f"{ends}.stream('g', {{{options}}}) YIELD path, nodeIds WITH DISTINCT path, nodeIds ORDER BY path "
-        "RETURN [n IN nodes(path) | n.name], length(path), size(relationships(path)), "
+        "RETURN [n IN nodes(path) | n.name], length(path), [r IN relationships(path) | r.cost], "
         "nodes(path) = gds.util.asNodes(nodeIds), path = path",
-    ) == [(["a", "b", "c"], 2, 2, True, True)]
+    ) == [(["a", "b", "c"], 2, [1, 3], True, True)]
     db.execute(
         f"{ends}.write('g', {{{options}, writeRelationshipType: 'WAY', "
         f"writeNodeIds: true, writeCosts: true}}) YIELD writeMillis RETURN 1"
@@ -198,6 +228,7 @@ def test_functions(db):
         "gds.util.asNode(1).name": "b",
         "gds.util.asNode(99)": None,
         "[gds.util.isFinite(1), gds.util.isFinite(1 / 0.0), gds.util.isInfinite(null)]": [True, False, True],
+        "[isNaN(gds.util.NaN()), gds.util.infinity() > 1e308]": [True, True],
         "gds.similarity.jaccard([1, 5, 3, null], [5.0, 2, 3])": 0.5,
         "gds.similarity.overlap([1, 5, 3], [5, 2])": 0.5,
         "gds.similarity.cosine([1, null], vector([1, 1], 2, FLOAT32))": math.sqrt(0.5),
@@ -235,6 +266,9 @@ BAD = {
     "CALL gds.pageRank.stream('g', {dampingfactor: 1})": "`dampingFactor` is a number from 0",
     "CALL gds.pageRank.stream('g', {relationshipWeightProperty: 'low'})": "no relationship property `low`",
     "CALL gds.pageRank.stream('g', {nodeLabels: ['Q']})": "no label `Q`",
+    "CALL gds.pageRank.stream('g', {relationshipWeightProperty: '*'})": "no relationship property",
+    "CALL gds.graph.relationshipProperty.stream('g', 'no')": "no relationship property",
+    "RETURN gds.util.nodeProperty('g', 0, '*')": "no node property",
     "CALL gds.pageRank.write('g')": "`writeProperty` is missing",
     "CALL gds.leiden.stream('g', {theta: 0.1})": "`theta` is not supported",
     "CALL gds.wcc.stream('g', {threshold: 1})": "needs `relationshipWeightProperty`",
