@@ -17,7 +17,9 @@ from memoradb.core.vector_columns import VectorColumn
 from memoradb.core.vectors import Vector
 from memoradb.storage.view import Element
 
+from ..as_of import is_timed
 from ..functions.registry import function
+from ..options import Options as StatementOptions
 from ..procedures.registry import Rows, procedure
 from ..types import Type
 from .catalogue import catalogue_of, fields, millis_since
@@ -333,7 +335,9 @@ def _project_statements(context: Context, name: str, nodes: str, relationships: 
     options = checked(given, {"parameters": {}, "validateRelationships": True})
 
     def rows(text: str, *ids: str) -> Iterator[dict[str, Value]]:
-        result = context.execute(text, options["parameters"])
+        assert context.engine is not None
+        nested = StatementOptions(is_subquery=not is_timed(text))  # a subquery's parameters may hold nodes
+        result = context.engine.execute(text, options["parameters"], options=nested, caller=context)
         memory.add(result.row_count * (300 + 50 * len(result.columns)))
         for values in paced(list(result.rows())):
             row = dict(zip(result.columns, values, strict=True))

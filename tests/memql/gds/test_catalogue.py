@@ -117,9 +117,11 @@ def test_the_three_ways_to_project_agree(db):
         "relationshipType: type(r), relationshipProperties: r {.w}}) AS unused RETURN 1"
     )
     db.execute(
-        "CALL gds.graph.project.cypher('texts', 'MATCH (n) RETURN id(n) AS id, labels(n) AS labels, n.age AS age', "
+        "MATCH (n) WITH collect(n) AS nodes "
+        "CALL gds.graph.project.cypher('texts', 'UNWIND $nodes AS n RETURN "
+        "id(n) AS id, labels(n) AS labels, n.age AS age', "
         "'MATCH (a)-[r:R]->(b) WHERE r.w > $w RETURN id(a) AS source, id(b) AS target, type(r) AS type, r.w AS w', "
-        "{parameters: {w: 0}})"
+        "{parameters: {w: 0, nodes: nodes}}) YIELD nodeCount RETURN 1"
     )
     for name in ("native", "rows", "texts"):
         assert edges(db, name) == [(0, 1, 1), (0, 1, 3), (0, 2, 9), (1, 2, 2)]
