@@ -11,7 +11,7 @@ from pyroaring import BitMap
 from memoradb.core.batch import Batch
 from memoradb.core.columns import ConstantColumn, Kind, StringColumn, TypedColumn, lift
 from memoradb.core.pieces import checked
-from memoradb.core.values import NodeRef, PathRef, RelationshipRef, Value
+from memoradb.core.values import NodeRef, Path, PathRef, RelationshipRef, Value
 from memoradb.storage.overlay import Overlay
 from memoradb.storage.view import Element, GraphView
 
@@ -27,6 +27,8 @@ def referenced(batches: Iterable[Batch]) -> dict[Element, BitMap]:
             elif isinstance(value, PathRef):
                 nodes.update(value.nodes)
                 relationships.update(value.relationships)
+            elif isinstance(value, Path):  # only its nodes are stored
+                visit(list(value.nodes))
             elif isinstance(value, (list, dict)):
                 visit(value if isinstance(value, list) else list(value.values()))
 
@@ -73,6 +75,9 @@ def settled(batches: list[Batch], names: tuple[str, ...], overlay: Overlay, comm
             on = tuple(nodes.get(slot, slot) for slot in value.nodes)
             along = tuple(relationships.get(slot, slot) for slot in value.relationships)
             return None if min(on + along) < 0 else PathRef(on, along)
+        if isinstance(value, Path):
+            on = tuple(map(moved, value.nodes))
+            return None if None in on else Path(on, value.relationships)
         if isinstance(value, list):
             return [moved(item) for item in value]
         return {key: moved(item) for key, item in value.items()} if isinstance(value, dict) else value

@@ -149,6 +149,10 @@ def _json_text(context: Context, value: Value, order: Callable[[str], Any] | Non
                 return text(value_of(x, context.view))
             case PathRef():
                 return text(path_elements(x))
+            case Path():
+                return text(
+                    [x.nodes[0], *(one for hop in zip(x.relationships, x.nodes[1:], strict=True) for one in hop)]
+                )
             case Node():
                 parts = {"id": str(x.id), "type": "node", "labels": sorted(x.labels), "properties": x.properties}
                 return text({key: part for key, part in parts.items() if part})

@@ -13,7 +13,7 @@ from memoradb.core.caller import Action
 from memoradb.core.errors import ArgumentError, TypeMismatch
 from memoradb.core.pieces import paced
 from memoradb.core.semantics import type_name
-from memoradb.core.values import Value
+from memoradb.core.values import Path, Value
 
 from ..exec.runtime.context import Context
 from ..functions import registry as functions
@@ -48,6 +48,8 @@ def checked(value: Value, declared: str, name: str) -> Value:
         return None
     if value is None or not fits(value, parse_type(declared)):
         raise TypeMismatch(f"`{name}` takes {declared.rstrip('?')}, not {type_name(value)}.")
+    if (declared[:4], type(value)) == ("PATH", Path):
+        raise TypeMismatch(f"`{name}` takes a stored path, not a virtual one.", hint="Use nodes() and relationships().")
     if declared.startswith("LIST<"):
         of_items = declared[5 : declared.rindex(">")]
         for item in paced(value) if "<" in of_items else dict(zip(map(type, value), value, strict=True)).values():
