@@ -135,7 +135,8 @@ class Catalogue:
 
 
 def _owner(context: Context) -> object:
-    return context.caller.user or "", context.caller.token or "", context.view.spaces
+    caller = context.caller  # of a forwarded one, the leader learns only the name
+    return caller.user, caller.token, caller.name if caller.is_forwarded else None, context.view.spaces
 
 
 def catalogue_of(context: Context) -> Catalogue:
@@ -163,7 +164,9 @@ def write_nodes(context: Context, ids: Array, key: str, values: Column) -> None:
         context.writer.set_property(Element.NODE, slots[start:stop], key, values.slice(start, stop))
 
 
-def write_relationships(context: Context, type: str, source: Array, target: Array, values: dict[str, Column]) -> None:
+def write_relationships(
+    context: Context, type: str, source: Array, target: Array, values: Mapping[str, Column]
+) -> None:
     """Create stored relationships between the nodes with these ids."""
     if len(source):
         sources, targets = (context.view.slots_of_ids(Element.NODE, ids) for ids in (source, target))

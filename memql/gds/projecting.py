@@ -310,7 +310,7 @@ def _project_rows(context: Context, rows: list[list[Value]]) -> Value:
                 edges = found.edges.setdefault(_name(data.get("relationshipType") or ALL, "A type"), [])
                 edges += source, target, _map(data.get("relationshipProperties"))
         parts = found.parts(context, listed(options["undirectedRelationshipTypes"]), False)
-        return _kept(context, names[0], parts, options, started) | {"configuration": options}
+        return _kept(context, str(names[0]), parts, options, started) | {"configuration": options}
 
 
 def _map(value: Value) -> Mapping[str, Value]:

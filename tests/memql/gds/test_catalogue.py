@@ -19,6 +19,7 @@ from memoradb.core.errors import (
     MemQLError,
     QueryMemoryExceeded,
 )
+from memoradb.core.origin import Origin
 from memoradb.memql.options import Options
 from memoradb.memql.procedures.registry import ProcedureRegistry
 
@@ -225,6 +226,15 @@ def test_a_path_is_a_value_like_any_other_and_can_be_written(db):
     assert rows(db, "MATCH ()-[r:WAY]->() RETURN r.totalCost, r.nodeIds, r.costs") == [(3, [0, 1, 2], [0, 1, 3])]
 
 
+def test_a_path_is_carried_through_batches_and_becomes_json(db):
+    assert rows(
+        db,
+        "CALL gds.shortestPath.dijkstra.stream('g', {sourceNode: 0, targetNode: 1}) YIELD path "
+        "CALL (path) { UNWIND nodes(path) AS n SET n.on = 1 RETURN path AS same LIMIT 1 } IN TRANSACTIONS "
+        "RETURN [one IN apoc.convert.fromJsonList(apoc.convert.toJson(same)) | one.properties.on]",
+    ) == [([1, None, 1],)]
+
+
 def test_functions(db):
     for expression, expected in {
         "gds.util.asNode(1).name": "b",
@@ -283,6 +293,7 @@ BAD = {
     "CALL gds.shortestPath.dijkstra.stream('g', {sourceNode: 0})": "either",
     "CALL gds.shortestPath.yens.stream('g', {sourceNode: 0, targetNode: 1, k: 1000000000})": "at most",
     "CALL gds.pageRank.stream('all', {relationshipWeightProperty: 'low'})": "missing or not finite.*defaultValue",
+    "CALL gds.allShortestPaths.delta.stream('g', {sourceNode: 0}) YIELD path RETURN apoc.path.slice(path)": "virtual",
     "RETURN gds.similarity.cosine([1], [1, 2])": "same length",
     "RETURN gds.similarity.cosine([1], ['a'])": "lists of numbers",
     "CALL gds.articleRank.stream('g')": "gds.pageRank",
@@ -342,7 +353,8 @@ def test_nodes_of_a_transaction_that_was_rolled_back_are_not_mistaken_for_later_
 def test_a_projection_is_its_owners_and_shows_only_what_the_caller_may_read_now(db):
     db.execute("MATCH (n:P) SET n.space = CASE n.name WHEN 'c' THEN 'secret' ELSE 'team' END")
     team, reader = db.restricted("team"), db.restricted((), "team")
-    for caller in (Caller(user="ada"), Caller(token="bot", is_read_only=True)):
+    forwarded = [Caller(Origin(name), is_forwarded=True) for name in ("bo", "cy")]
+    for caller in (*forwarded, Caller(user="ada"), Caller(token="bot", is_read_only=True)):
         assert not db.execute("CALL gds.graph.list()", options=Options(caller=caller)).rows
         db.execute(PROJECT, options=Options(caller=caller))
     with pytest.raises(MemQLError, match="may only read"):
