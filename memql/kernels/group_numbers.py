@@ -32,6 +32,7 @@ from memoradb.core.footprint import column_bytes, weighed
 from memoradb.core.garbage import FREED_AT_ONCE, free_gradually
 from memoradb.core.limits import BATCH_ROWS, GROUPING_ROWS_MIN, SORT_RUN_ROWS
 from memoradb.core.temporal_columns import TemporalColumn, TemporalKind
+from memoradb.core.values import Value
 
 from .grouping import ROOM_MAX, LongLists, dense_room, group_rows, row_keys
 from .integer_table import IntegerTable
@@ -42,7 +43,17 @@ _ENTRY_BYTES: Final = 180
 _UPGRADE_GROUPS_MAX: Final = 4_096
 """The maximum number of groups that are migrated from the dict to packed keys when a large batch arrives."""
 
-Form: TypeAlias = Kind | TemporalKind | Dictionary
+
+class _OneList(Struct):
+    """The form of a column that has the same list in every row, as if it were a dictionary with one entry."""
+
+    items: list[Value]
+
+    def __len__(self) -> int:
+        return 1
+
+
+Form: TypeAlias = Kind | TemporalKind | Dictionary | _OneList
 """The type or string dictionary needed to decode a key column's integers."""
 
 
@@ -56,7 +67,15 @@ def _form(column: Column) -> Form | None:
     return None
 
 
+def _list_form(column: Column, known: Form | None) -> _OneList | None:
+    if not isinstance(column, ConstantColumn) or type(column.value) is not list:
+        return None
+    return known if isinstance(known, _OneList) and known.items is column.value else _OneList(column.value)
+
+
 def _integers(column: Column) -> tuple[IntArray, BoolArray | None]:
+    if isinstance(column, ConstantColumn):
+        return np.zeros(len(column), np.int64), None
     if isinstance(column, StringColumn):
         return column.codes.astype(np.int64), None  # null has code -1, which maps to cell 0 without a mask
     if isinstance(column, TemporalColumn):
@@ -67,6 +86,8 @@ def _integers(column: Column) -> tuple[IntArray, BoolArray | None]:
 
 def _constant(column: ConstantColumn, form: Form | None) -> Column:
     """Convert a constant to the key column's encoding if possible."""
+    if isinstance(form, _OneList):
+        return column
     if form is not None and not isinstance(form, (Kind, TemporalKind)):
         code = -1 if column.value is None else form.code(column.value) if type(column.value) is str else -2
         if code > -2 and (code >= 0 or column.value is None):
@@ -98,6 +119,8 @@ class _Part(Struct):
             return TemporalColumn(form, (data,), None, nulls)
         if isinstance(form, Kind):
             return TypedColumn(form, data.astype(np.bool_) if form == Kind.BOOLEAN else data, nulls)
+        if isinstance(form, _OneList):
+            return ConstantColumn(form.items, len(cells))
         assert form is not None
         return StringColumn((cells - 1).astype(np.int32), form)
 
@@ -270,7 +293,7 @@ class GroupNumbers:
         known = self._parts if self._per_row is None or self._parts is None else self._parts[1:]
         forms = [None] * len(columns) if known is None else [p.form for p in known]
         columns = [_constant(c, f) if isinstance(c, ConstantColumn) else c for c, f in zip(columns, forms, strict=True)]
-        found = [_form(c) for c in columns]
+        found = [_list_form(c, f) or _form(c) for c, f in zip(columns, forms, strict=True)]
         if any(f is None for f in found) or (
             known is not None and any(a is not b for a, b in zip(found, forms, strict=True))
         ):

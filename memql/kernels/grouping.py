@@ -112,9 +112,11 @@ def column_codes(column: Column, key: Callable[[Value], Any] = equivalence_key) 
         found = (codes.setdefault(equivalence_key(v), len(codes)) for v in weighed(values))
         return np.fromiter(found, np.int64, len(values))
     # Rows that repeat a list share one object, whose items are read once.
-    objects = list(dict(zip(map(id, values), values, strict=True)).values())
-    code_of = {id(v): codes.setdefault(key(v), len(codes)) for v in weighed(objects)}
-    return np.fromiter(map(code_of.__getitem__, map(id, values)), np.int64, len(values))
+    _, first, which = np.unique(np.fromiter(map(id, values), np.uint64, len(values)), True, True)
+    order = first.argsort()
+    own = np.empty(len(first), np.int64)
+    own[order] = [codes.setdefault(key(v), len(codes)) for v in weighed([values[i] for i in first[order].tolist()])]
+    return own.take(which)
 
 
 def dense_ranks(codes: IntArray) -> tuple[IntArray, int]:

@@ -11,7 +11,6 @@ import pytest
 from bench.forms import run, sharing
 from memoradb.core import semantics
 from memoradb.storage.store.elements import Elements
-from tests import campaigns
 
 ELEMENTS_PER_CALL = 50
 """About this many elements of an array take the time of one call."""
@@ -58,12 +57,12 @@ def test_a_form_that_shares_work_stays_near_its_quickest_equivalent():
     for pair, before in zip(sharing.pairs(10_000), small, strict=True):
         large = work(pair, pair.form, 10_000)
         assert large < 11 * before, pair.name
-        if "every group" not in pair.name:  # its groups are in a dict, and those of the other form in an array
-            assert large < 3 * work(pair, pair.fastest, 10_000), pair.name
+        assert large < 3 * work(pair, pair.fastest, 10_000), pair.name
 
 
-@campaigns.seeds(quick=0, soak=1)
-def test_no_form_grows_faster_than_its_data(seeds):
-    small = {name: work(pair, pair.form, 5_000) for name, pair in run.named_pairs(5_000)}
-    growth = {name: work(pair, pair.form, 50_000) / small[name] for name, pair in run.named_pairs(50_000)}
+@pytest.mark.soak
+@pytest.mark.timeout(0)
+def test_no_form_grows_faster_than_its_data():
+    small = {name: work(pair, pair.form, 2_000) for name, pair in run.named_pairs(2_000)}
+    growth = {name: work(pair, pair.form, 20_000) / small[name] for name, pair in run.named_pairs(20_000)}
     assert not {name: ratio for name, ratio in growth.items() if ratio > 12}

@@ -55,7 +55,8 @@ def cycles(draw: random.Random) -> str:
 def lists_as_keys(draw: random.Random) -> str:
     items = draw.choice(("[1, a.x, 2]", "[1, [a.x], 1.0]", "[a.x, null, a.id % 2]", "[(a)-->(b) | 0] + [1]"))
     shown = draw.choice(("xs, count(*)", "DISTINCT xs", "b, xs, count(*)"))
-    return f"MATCH (a) WITH a, {items} AS xs OPTIONAL MATCH (a)--(b) RETURN {shown}"
+    source = draw.choice((f"MATCH (a) WITH a, {items} AS xs", "UNWIND [[1], [1.0], [2]] AS xs MATCH (a)"))
+    return f"{source} OPTIONAL MATCH (a)--(b) RETURN {shown}"
 
 
 FINDS = (
@@ -112,7 +113,12 @@ def test_sharing_changes_no_answer(form, seeds, monkeypatch):
             except Exhausted:
                 continue
             disabled = (draw.choice(("expand_into", "multiway_intersection")), "hash_join") if form is cycles else ()
-            found = bench.engine(query, Options(disabled_rules=disabled, batch_rows=(None, 4)[number % 2]))
+            found = bench.engine(
+                query,
+                Options(
+                    disabled_rules=disabled, batch_rows=(None, 4)[number % 2], kernels=draw.choice(("auto", "always"))
+                ),
+            )
             assert comparison.judge(found) is not Verdict.WRONG, (
                 bench.graph,
                 text,
