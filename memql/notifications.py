@@ -99,7 +99,7 @@ class NotificationKind(Enum):
     )
     OUTDATED_PROJECTION = _Kind(
         "Neo.ClientNotification.Procedure.OutdatedProjection",
-        "01N42",
+        "01N62",
         "WARNING",
         "GENERIC",
         "A projection with nodes that no longer exist",
