@@ -11,6 +11,7 @@ import pytest
 from bench.forms import run, sharing
 from memoradb.core import semantics
 from memoradb.storage.store.elements import Elements
+from tests import campaigns
 
 ELEMENTS_PER_CALL = 50
 """About this many elements of an array take the time of one call."""
@@ -62,6 +63,7 @@ def test_a_form_that_shares_work_stays_near_its_quickest_equivalent():
 
 @pytest.mark.soak
 @pytest.mark.timeout(0)
+@pytest.mark.skipif(not campaigns.SOAK_SEED, reason="runs in `make soak`")
 def test_no_form_grows_faster_than_its_data():
     small = {name: work(pair, pair.form, 2_000) for name, pair in run.named_pairs(2_000)}
     growth = {name: work(pair, pair.form, 20_000) / small[name] for name, pair in run.named_pairs(20_000)}
