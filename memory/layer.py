@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
 from copy import copy
-from functools import cached_property, partial
+from functools import cache, cached_property, partial
 from typing import TYPE_CHECKING, Any, Final, get_args, get_origin
 
 import msgspec
@@ -39,6 +39,9 @@ if TYPE_CHECKING:
 
 GUARDS_MAX: Final = 64
 """Sets of rights whose caches are kept."""
+
+_fields_of = cache(msgspec.structs.fields)
+"""Cached because it evaluates annotations, which every database would repeat for every operation."""
 
 
 class MemoryLayer:
@@ -207,7 +210,7 @@ class MemoryLayer:
         if OPTIONS in operation.arguments:
             inputs.append((OPTIONS, "MAP?"))
             optional += 1
-        fields = [field for field in msgspec.structs.fields(operation.result) if field.name in operation.fields]
+        fields = [field for field in _fields_of(operation.result) if field.name in operation.fields]
         return make_procedure(
             f"memory.{operation.name}",
             inputs,
