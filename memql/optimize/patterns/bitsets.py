@@ -108,7 +108,9 @@ class PatternIndex:
             (r, path) for r in fresh for path in relationship_paths(r, about.get(r.variable, ()), catalog)
         ]
         # A lookup stays fast when a rare type becomes common, while a cached plan that scans the type does not.
-        if not graph.arguments and all(len(paths) == 1 for paths in self.paths.values()):
+        # Nor may a subquery scan it for each outer row, where a join by value would build one table.
+        is_correlated = graph.arguments or any(self.mask_of(names) & self.input for names in reads)
+        if not is_correlated and all(len(paths) == 1 for paths in self.paths.values()):
             self.relationship_paths += [(r, path) for r in fresh for path in type_scans(r, self.labels, catalog)]
         choices: dict[int, list[Expr]] = {}
         for predicate, mask in zip(graph.predicates, self.reads, strict=True):
