@@ -23,6 +23,7 @@ from tests.memql.plan_cases import PlanCases
         "reachability",
         "row_by_row",
         "subqueries",
+        "type_scan",
     ],
 )
 def test_plans_are_those_of_the_golden_file(name):
