@@ -1,5 +1,8 @@
 """The types that ``IS ::`` tests: those of properties, and elements, maps, nested lists, unions and ``NOT NULL``."""
 
+# Narrowing a Value to list leaves its element type unknown, which strict mode would report at every use.
+# pyright: reportUnknownArgumentType=false
+
 from __future__ import annotations
 
 import re

@@ -321,8 +321,8 @@ class ExpressionBinder:
             if tested is None:
                 test, _ = self.bind(condition, scope, aggregation, True)
             elif isinstance(condition, e.CaseTests):
-                tests = tuple(self._case_test(tested, one, scope, aggregation) for one in condition.tests)
-                test = b.Or(tests) if len(tests) > 1 else tests[0]
+                tests = [self._case_test(tested, one, scope, aggregation) for one in condition.tests]
+                test = b.Or(tuple(tests)) if len(tests) > 1 else tests[0]
             else:
                 test = b.Call("=", (tested, self.bind(condition, scope, aggregation)[0]), condition.span)
             result, result_kind = self.bind(value, scope, aggregation)

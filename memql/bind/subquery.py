@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from functools import reduce
 from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
@@ -104,8 +103,10 @@ def _returning(query: a.Query, ignores_repeats: bool) -> a.Query:
     if isinstance(query, a.Union):
         if not (query.all or ignores_repeats) or isinstance(query.right.clauses[-1], a.Return):
             return query
-        first, *rest = (_returning(part, True) for part in reversed(_branches(query)))
-        return reduce(lambda left, right: replace(query, left=left, right=right), rest, first)
+        whole, *rest = (_returning(part, True) for part in reversed(_branches(query)))
+        for part in rest:
+            whole = replace(query, left=whole, right=part)
+        return whole
     if isinstance(query.clauses[-1], (a.Return, a.Call, a.CallSubquery)):
         return query
     everything = a.Return(a.Projection((a.ProjectionItem(e.Literal(1), e.Variable("1"), "1"),)))

@@ -8,7 +8,7 @@ from functools import partial
 import numpy as np
 
 from memoradb.core.batch import Batch
-from memoradb.core.columns import ListColumn
+from memoradb.core.columns import Column, ListColumn
 from memoradb.core.errors import TypeMismatch
 from memoradb.core.semantics import type_name
 
@@ -44,7 +44,7 @@ class LoadCsv(Operator):
                     for rows, lines in CsvRows(url, self.headers, self.terminator, warn).blocks(file):
                         for start in range(0, len(rows), context.rows_max):
                             end = start + context.rows_max
-                            made = {self.variable: ListColumn(some := rows[start:end])}
+                            made: dict[str, Column] = {self.variable: ListColumn(some := rows[start:end])}
                             if self.place is not None:
                                 made[self.place] = ListColumn([[url, line] for line in lines[start:end]])
                             yield batch.take(np.full(len(some), i, np.int64)).with_columns(made)
