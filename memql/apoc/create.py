@@ -149,6 +149,8 @@ def _delete(context: Context, nodes: Value, _size: int) -> list[int]:
 
 def _merge(context: Context, before: str, identity: Map | None, after: str, given: Map, stats: bool) -> list[Value]:
     """Merge ``x``, whose identifying properties stand between the texts ``before`` and ``after``."""
+    if missing := [key for key, value in (identity or {}).items() if value is None]:
+        raise ArgumentError(f"Cannot merge on `{missing[0]}`, which is null.")
     entries = ", ".join(f"{print_name(key)}: $p{i}" for i, key in enumerate(identity or ()))
     values = {name: value for name, value in given.items() if value}
     sets = "".join(f" ON {event} SET x += ${event}" for event in ("CREATE", "MATCH") if event in values)

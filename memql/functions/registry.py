@@ -86,6 +86,8 @@ def instead(name: str) -> str | None:
     """Return what to write instead of a family's name that is not built."""
     if name.lower().startswith(("genai.", "ai.text.")):
         return "Statements call no hosted model. Pass its answer as a parameter, or use the built-in ai.embed(text)."
+    if name.lower().startswith("coll.") and lookup(f"apoc.{name}"):
+        return f"Write `apoc.{name}`."
     if name.lower().startswith("db.cdc."):
         return "CALL db.changes lists the changes after a transaction."
     family = family_of(name)

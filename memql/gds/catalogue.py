@@ -79,7 +79,8 @@ class Catalogue:
             if (found := self._entries.pop((_owner(context), name), None)) is None:
                 raise ArgumentError(
                     f"Graph with name `{name}` does not exist.",  # clients search for these words
-                    hint="Make it with gds.graph.project. Only its maker sees a projection, on the server that made "
+                    hint="Make it with gds.graph.project; as an aggregate, that needs a row. "
+                    "Only its maker sees a projection, on the server that made "
                     "it, until a restart or an erasure. In a cluster, connect to the leader if you will write.",
                 )
             self._entries[_owner(context), name] = found

@@ -25,9 +25,12 @@ def _labels(context: Context) -> Rows:
 
 @procedure("db.relationshipTypes", outputs=[("relationshipType", "STRING")])
 def _types(context: Context) -> Rows:
-    """List all relationship types."""
-    for type in context.view.relationship_types():
-        yield {"relationshipType": type}
+    """List the relationship types in use."""
+    view = context.view
+    for type in view.relationship_types():
+        # Statistics are exact only without uncommitted changes.
+        if view.statistics.relationships(type) if context.overlay is None else len(view.relationships([type])):
+            yield {"relationshipType": type}
 
 
 @procedure("db.propertyKeys", outputs=[("propertyKey", "STRING")])

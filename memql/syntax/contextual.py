@@ -230,6 +230,8 @@ def _transactions(row: Retagger, i: int, _: str) -> None:
             return
         if types[j] != "IDENT" or types[j - 1] in ("AS", "DOT"):
             continue
+        if word == "RETRY" and types[j - 1] == "ERROR":
+            _refuse(row, j, "ON ERROR RETRY", "Leave it out: a batch that conflicts runs again by itself.")
         if word in ("OF", "ROWS", "ROW", "ERROR", "CONTINUE", "BREAK", "FAIL"):
             types[j] = "ROWS" if word == "ROW" else word
         elif word == "REPORT" and row.word(j + 1) == "STATUS":

@@ -5,7 +5,11 @@ from __future__ import annotations
 import threading
 from bisect import bisect_left, bisect_right
 from collections.abc import Hashable, Iterable, Sequence
+from itertools import compress
 from typing import Final
+
+import numpy as np
+from numpy.typing import NDArray
 
 from memoradb.core.footprint import ENTRY_BYTES, value_bytes
 from memoradb.core.pieces import ITEMS, paced_sorted, slices
@@ -47,6 +51,33 @@ class Vocabulary(dict[str, int]):
             known = self._sorted = paced_sorted(known + self.terms[len(known) :], str, ITEMS)
         found = known[bisect_left(known, prefix) : bisect_right(known, prefix, key=lambda term: term[: len(prefix)])]
         return found + [term for term in self.terms[len(known) :] if term.startswith(prefix)]
+
+    def near(self, words: Iterable[str], edits_max: int) -> dict[str, int]:
+        """Return the terms within some edits of a word, with their number. Swapping two neighbours is one edit."""
+        found: dict[str, int] = {}
+        for word, some in ((word, some) for word in words for some in slices(self.terms)):
+            lengths = np.fromiter(map(len, some), np.int64, len(some))
+            fits = abs(lengths - len(word)) <= edits_max
+            terms = list(compress(some, fits.tolist()))
+            edits = _edits(word, np.array(terms, f"U{len(word) + edits_max}"), lengths[fits])
+            for place in np.flatnonzero(edits <= edits_max).tolist():
+                found[terms[place]] = min(found.get(terms[place], edits_max), edits.item(place))
+        return found
+
+
+def _edits(word: str, terms: NDArray[np.str_], lengths: NDArray[np.int64]) -> NDArray[np.int64]:
+    """Return the optimal string alignment distance from a word to each term."""
+    codes = terms.view(np.uint32).reshape(len(terms), terms.itemsize // 4)
+    steps = np.arange(codes.shape[1] + 1)
+    earlier = last = np.tile(steps, (len(terms), 1))
+    for i, code in enumerate(map(ord, word)):
+        row = last + 1
+        row[:, 1:] = np.minimum(row[:, 1:], last[:, :-1] + (codes != code))
+        if i:
+            is_swap = (codes[:, :-1] == code) & (codes[:, 1:] == ord(word[i - 1]))
+            np.minimum(row[:, 2:], earlier[:, :-2] + 1, out=row[:, 2:], where=is_swap)
+        earlier, last = last, np.minimum.accumulate(row - steps, axis=1) + steps
+    return last[np.arange(len(terms)), lengths]
 
 
 class Groups:

@@ -5,6 +5,7 @@ r"""Parser for full-text queries, in a syntax close to Lucene's.
     "parse a date"          phrase                      pars*             prefix
     name:parse              in one property only        (a OR b) AND c    grouping
     date^2                  double weight               \(date\)          no operators
+    dtae~1                  within one edit
 
 The mode ``plain`` reads no operators. In ``syntax``, a malformed query is an error. ``auto`` reads the operators of a
 well-formed query that does not end in a question mark, and takes anything else as plain text.
@@ -38,6 +39,8 @@ class Term(Struct, frozen=True):
     phrase: bool = False
     prefix: bool = False
     boost: float = 1.0
+    edits: int = 0
+    """By how many edits a matching term may differ."""
 
 
 class Group(Struct, frozen=True):
@@ -58,6 +61,8 @@ _TOKEN: Final = re.compile(
     r'|(?P<word>(?:[^\s()"\\]++|\\\S?)++))'
 )
 _BOOSTED: Final = re.compile(f"(.{{1,{PIECE}}})({_BOOST})")
+_FUZZY: Final = re.compile(r"(?<=\w)~([012]?)(?=[\s)^]|\Z)")
+FUZZY_CHARACTERS_MAX: Final = 64
 _ESCAPED: Final = re.compile(r"\\(.)")
 
 
@@ -83,7 +88,7 @@ def parse(text: str, mode: Literal["auto", "plain", "syntax"] = "auto", fields: 
     >>> [t.text for t in group.must], [t.text for t in group.must_not]
     (['date'], ['time'])
     """
-    if mode != "plain" and any(map(text.__contains__, _OPERATORS)):
+    if mode != "plain" and (any(map(text.__contains__, _OPERATORS)) or ("~" in text and _FUZZY.search(text))):
         if mode == "syntax":
             return _Parser(text, None).query()
         if not text.rstrip().rstrip("!").endswith(("?", "\uff1f", "\u061f")):
@@ -153,10 +158,12 @@ class _Parser:
 
 
 def _word(text: str, field: str | None, grouped: bool) -> Term:
-    """Read a word's boost and wildcard. Outside groups its backslashes stay, since it may be a Windows path."""
+    """Read a word's boost, wildcard and edits. Outside groups its backslashes stay, since it may be a Windows path."""
     boost = 1.0
     if (boosted := _BOOSTED.fullmatch(text)) and not boosted[1].endswith("\\"):
         text, boost = boosted[1], float(boosted[2][1:])
+    if len(text) <= FUZZY_CHARACTERS_MAX and (fuzzy := _FUZZY.search(text)) and fuzzy.end() == len(text):
+        return Term(_ESCAPED.sub(r"\1", text[: fuzzy.start()]), field, boost=boost, edits=int(fuzzy[1] or 2))
     prefix = text.endswith("*") and "*" not in text[:-1] and 1 < len(text) <= PIECE and text[-2] != "\\"
     if grouped and len(text) <= PIECE:
         text = _ESCAPED.sub(r"\1", text)

@@ -36,6 +36,9 @@ BOOST_MAX: Final = 1e100
 CORPORA_MAX: Final = 16
 """Maximum number of cached corpora."""
 
+EDIT_SHARE: Final = 0.3
+"""What is left of a term's weight for each edit. It is small, so that a rare misspelling does not beat the word."""
+
 
 class Cached(Struct):
     """A table and what its readers derived from it. Readers that race compute equal values, so they need no lock."""
@@ -190,6 +193,12 @@ class TextReader:
         for part in checked(parts):
             fields = tuple(number for number, name in enumerate(settings.fields) if part.field in (None, name))
             if not fields:
+                continue
+            if part.edits and (word := settings.analyze.prefix(part.text)) is not None:
+                known = boosts.setdefault(fields, {})
+                near = self.version.vocabulary.near({word, *settings.analyze.phrase(part.text)}, part.edits)
+                for term, edits in paced(near.items()):
+                    known[term] = known.get(term, 0.0) + part.boost * EDIT_SHARE**edits
                 continue
             if part.prefix and (prefix := settings.analyze.prefix(part.text)) is not None:
                 terms = self.version.vocabulary.with_prefix(prefix)

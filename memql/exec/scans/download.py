@@ -9,6 +9,7 @@ from contextlib import suppress
 from http.client import HTTPException, IncompleteRead
 from io import BufferedReader, RawIOBase
 from queue import Empty, Full, Queue
+from ssl import SSLCertVerificationError
 from typing import Any, Final
 from urllib.error import HTTPError, URLError
 from urllib.parse import quote
@@ -38,7 +39,9 @@ def check_allowed(url: str, hosts: str, first: str) -> None:
     if (found := _ADDRESS.match(url)) is None:
         raise unreadable(f"{what} is not of the form https://host/path.", "Write https:, without a user's name.")
     host, port = found[1].lower(), "" if found[2] in (None, "443") else f":{found[2]}"
-    for allowed in (entry.strip().lower().removesuffix(":443") for entry in hosts.split(",")):
+    for allowed in (
+        entry.strip(" /").lower().removeprefix("https://").removesuffix(":443") for entry in hosts.split(",")
+    ):
         if host + port == allowed or (allowed.startswith("*.") and (host + port).endswith(allowed[1:])):
             return
     hint = f"Allow it with --import-hosts {host}{port} or import_hosts=, or save the file in the import directory."
@@ -113,4 +116,8 @@ def _cause(error: Exception) -> str:
         return "it redirects without end" if 300 <= error.code < 400 else f"the host answers {error.code}"
     if isinstance(error, IncompleteRead):
         return "the connection closed before the end of the file"
+    if isinstance(reason := getattr(error, "reason", None), SSLCertVerificationError):
+        return (
+            f"its certificate is not trusted ({reason.verify_message.rstrip('.')}); SSL_CERT_FILE names others to trust"
+        )
     return str(error.reason if isinstance(error, URLError) else error)

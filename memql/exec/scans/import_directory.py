@@ -32,7 +32,7 @@ def open_source(context: Context, url: str) -> BufferedReader:
         return download(url, engine.import_hosts if options.import_directory is None else options.caller.import_hosts)
     if not (directory := engine.import_directory if options.import_directory is None else options.import_directory):
         raise MemQLError(
-            "LOAD CSV is turned off.",
+            "LOAD CSV is turned off, and so is all reading of files.",
             hint="Allow a directory: start the server with --import-directory, or pass import_directory to open().",
             code="Neo.ClientError.Security.Forbidden",
         )

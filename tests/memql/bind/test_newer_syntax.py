@@ -84,6 +84,9 @@ def test_a_form_gives_neo4js_answer_also_when_printed_again(db, text, rows):
         ("MATCH (n:A) NODETACH DELETE n", "relationships"),
         ("CREATE INDEX $number FOR (n:A) ON n.k", "must be a text"),
         ("CREATE INDEX FOR (n:A) ON n.k WITH [n.o]", "Only a vector index"),
+        ("RETURN coll.sort([1])", "apoc.coll.sort"),
+        ("CALL () { CREATE () } IN TRANSACTIONS ON ERROR RETRY", "RETRY is not supported"),
+        ("CALL apoc.merge.node(['A'], {id: null})", "`id`, which is null"),
         ("USE other RETURN 1", "one database here"),
     ],
 )
@@ -167,5 +170,7 @@ def test_the_schema_is_a_graph_and_an_index_must_exist_to_be_resampled():
         (((a, b), (r,)),) = db.execute("CALL db.schema.visualization()").rows
         assert (a["indexes"], b.labels, r.type, r.start, r.end) == (["k"], ("B",), "R", a.id, b.id)
         db.execute("CALL db.resampleIndex('i')")
+        types = "CALL db.relationshipTypes() YIELD relationshipType RETURN *"
+        assert db.execute(f"MATCH ()-[r]->() DELETE r FINISH NEXT {types}").rows == db.execute(types).rows == []
         with pytest.raises(MemoraDBError, match="no index `j`"):
             db.execute("CALL db.resampleIndex('j')")

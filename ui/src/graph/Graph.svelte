@@ -1,6 +1,6 @@
 <!-- @component A graph of up to some hundred nodes, filling its parent. To grow it, pass more nodes after `onchoose`. -->
 <script lang="ts">
-  import { curve, layout, type GraphEdge, type GraphNode, type Point } from './layout';
+  import { curve, layout, OTHERS, type GraphEdge, type GraphNode, type Point } from './layout';
 
   interface Props {
     /** What the graph shows, for screen readers. */
@@ -39,7 +39,10 @@
   const places = $derived((previous = layout(nodes, edges, previous)));
   const labelLength = $derived(width * camera.zoom < 480 ? 14 : 20);
   const groups = $derived([...new Set(nodes.flatMap((node) => node.group ?? []))]);
-  const colour = (group = '') => COLOURS[groups.indexOf(group) % COLOURS.length];
+  const colour = (group = '') => (group === OTHERS ? 'gray' : COLOURS[groups.indexOf(group) % COLOURS.length]);
+  const legend = $derived(
+    groups.toSorted((a, b) => +(a === OTHERS) - +(b === OTHERS) || a.localeCompare(b, 'en', { numeric: true })),
+  );
   const isNear = (edge: GraphEdge) => edge.from === chosen || edge.to === chosen;
 
   /** Return a function from places to pixels along one axis. Zooming spreads the nodes; text keeps its size. */
@@ -155,7 +158,7 @@
     </g>
   </svg>
   <div class="legend">
-    {#each groups as group}<span><i style:background={colour(group)}></i> {group.slice(0, 40)}</span>{/each}
+    {#each legend as group}<span><i style:background={colour(group)}></i> {group.slice(0, 40)}</span>{/each}
   </div>
   <div class="zoom">
     <button aria-label="Zoom in" onclick={() => zoom(1.5)}>+</button>

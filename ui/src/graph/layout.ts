@@ -11,6 +11,9 @@ export interface GraphNode {
   group?: string;
 }
 
+/** The group of the nodes whose values are too rare for a colour of their own. */
+export const OTHERS = 'Others';
+
 export interface GraphEdge {
   from: string;
   to: string;

@@ -1,6 +1,6 @@
 // Colour and size a result's nodes by a column or a property, such as a community and a rank.
 
-import type { GraphNode } from '../../graph/layout';
+import { OTHERS, type GraphNode } from '../../graph/layout';
 import type { Elements } from './requests';
 
 type Nodes = Elements['nodes'];
@@ -35,7 +35,7 @@ export function painted(nodes: Nodes, colourBy: string, sizeBy: string): GraphNo
     const share = Number.isFinite(sizes[i]) && high > low ? (sizes[i] - low) / (high - low) : 0;
     return {
       ...node,
-      group: !counts.size ? node.group : common.includes(groups[i]!) ? `${colourBy} ${groups[i]}` : 'Others',
+      group: !counts.size ? node.group : common.includes(groups[i]!) ? `${colourBy} ${groups[i]}` : OTHERS,
       radius: high >= low ? Math.sqrt(RADIUS_MIN ** 2 + share * (RADIUS_MAX ** 2 - RADIUS_MIN ** 2)) : undefined,
     };
   });
