@@ -232,7 +232,8 @@ def _node_cost(node: TreeNode, catalog: PlanningCatalog) -> tuple[float, float]:
             cost += rows * costs.message_degree_ns
             rows *= min(1.0, mean)
             continue
-        cost += more + costs.operator_ns
+        # A message has a cell for every node of the graph, whatever its label.
+        cost += more + costs.operator_ns + statistics.nodes() * costs.message_node_ns / 8
         reached, work = below, 0.0
         everything = relationship_rows(statistics, None, edge.types, None, edge.direction)
         back = edge.direction.reversed
