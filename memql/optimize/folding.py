@@ -14,7 +14,7 @@ from msgspec.structs import replace
 
 from memoradb.storage.view import Follows
 
-from ..cost.cardinality import degree, degree_of_reached
+from ..cost.cardinality import degree, degree_of_reached, relationship_rows
 from ..cost.scope import Scope
 from ..plan.expr import free_variables
 from ..plan.pattern import PatternGraph, PatternRelationship
@@ -180,8 +180,11 @@ def _estimated(
         cost += rows * catalog.costs.expand_source_ns
         if edge.is_plain:
             continue
-        cost += rows * mean * catalog.costs.expand_row_ns
-        leaves = min(rows * mean, float(statistics.nodes()))
+        listed = rows * mean
+        if not labels and each > mean:  # the mean is over all nodes of the graph, not those that are reached
+            listed = min(rows * each, relationship_rows(statistics, None, edge.types, None, edge.direction))
+        cost += listed * catalog.costs.expand_row_ns
+        leaves = min(listed, float(statistics.nodes()))
         if node.predicate is not None:
             about = Scope(
                 {node.variable: edge.labels}, met_by={node.variable: Follows(edge.types, edge.direction.reversed)}
