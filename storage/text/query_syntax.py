@@ -61,8 +61,8 @@ _TOKEN: Final = re.compile(
     r'|(?P<word>(?:[^\s()"\\]++|\\\S?)++))'
 )
 _BOOSTED: Final = re.compile(f"(.{{1,{PIECE}}})({_BOOST})")
-_FUZZY: Final = re.compile(r"(?<=\w)~([012]?)(?=[\s)^]|\Z)")
-FUZZY_CHARACTERS_MAX: Final = 64
+_EDITS: Final = re.compile(r"(?<=\w)~([012]?)(?=[\s)^]|\Z)")
+EDITED_CHARACTERS_MAX: Final = 64
 _ESCAPED: Final = re.compile(r"\\(.)")
 
 
@@ -88,7 +88,7 @@ def parse(text: str, mode: Literal["auto", "plain", "syntax"] = "auto", fields: 
     >>> [t.text for t in group.must], [t.text for t in group.must_not]
     (['date'], ['time'])
     """
-    if mode != "plain" and (any(map(text.__contains__, _OPERATORS)) or ("~" in text and _FUZZY.search(text))):
+    if mode != "plain" and (any(map(text.__contains__, _OPERATORS)) or ("~" in text and _EDITS.search(text))):
         if mode == "syntax":
             return _Parser(text, None).query()
         if not text.rstrip().rstrip("!").endswith(("?", "\uff1f", "\u061f")):
@@ -162,8 +162,8 @@ def _word(text: str, field: str | None, grouped: bool) -> Term:
     boost = 1.0
     if (boosted := _BOOSTED.fullmatch(text)) and not boosted[1].endswith("\\"):
         text, boost = boosted[1], float(boosted[2][1:])
-    if len(text) <= FUZZY_CHARACTERS_MAX and (fuzzy := _FUZZY.search(text)) and fuzzy.end() == len(text):
-        return Term(_ESCAPED.sub(r"\1", text[: fuzzy.start()]), field, boost=boost, edits=int(fuzzy[1] or 2))
+    if len(text) <= EDITED_CHARACTERS_MAX and (near := _EDITS.search(text)) and near.end() == len(text):
+        return Term(_ESCAPED.sub(r"\1", text[: near.start()]), field, boost=boost, edits=int(near[1] or 2))
     prefix = text.endswith("*") and "*" not in text[:-1] and 1 < len(text) <= PIECE and text[-2] != "\\"
     if grouped and len(text) <= PIECE:
         text = _ESCAPED.sub(r"\1", text)
