@@ -11,7 +11,6 @@ from typing import TYPE_CHECKING, Final
 import msgspec
 
 from memoradb.core.temporal import Date
-from memoradb.storage.store.snapshot import Snapshot
 
 from ..fields import Choice
 from ..local_time import local
@@ -80,6 +79,8 @@ class Usage(msgspec.Struct):
 
 def note(call: Call, name: str) -> str | None:
     """Return the text of a committed note. A reader gets it from its snapshot, so that it agrees with the runs."""
+    from memoradb.storage.store.snapshot import Snapshot  # loads NumPy, which listing the tools must not
+
     view = call.context.view
     notes = (view if isinstance(view, Snapshot) else call.layer.engine.storage.store).notes
     return text if isinstance(text := notes.get(name), str) else None

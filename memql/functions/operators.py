@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import Any
 
 from memoradb.core import arithmetic, semantics
+from memoradb.core.errors import ArgumentError
 from memoradb.core.values import Value
 
 from ..types import Type
@@ -62,15 +63,20 @@ declare_operator("slice from", _slice_from, (_LIST, Type.INTEGER), _LIST)
 declare_operator("slice to", _slice_to, (_LIST, Type.INTEGER), _LIST)
 
 
-def _is_typed(value: Value, text: str) -> Value:
+def _is_typed(value: Value, text: Value) -> Value:
     from memoradb.core.value_type import predicate_for
 
-    return predicate_for(text)(value)
+    try:
+        return predicate_for(text if type(text) is str else "")(value)
+    except ValueError as error:
+        raise ArgumentError(f"This is no type: {error}.") from None
 
 
 def _is_normalized(value: Value, form: Any) -> Value:
     from unicodedata import is_normalized
 
+    if type(form) is not str or form not in ("NFC", "NFD", "NFKC", "NFKD"):
+        raise ArgumentError("The normal forms are NFC, NFD, NFKC and NFKD.")
     return is_normalized(form, value) if type(value) is str else None
 
 

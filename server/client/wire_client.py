@@ -109,7 +109,11 @@ class WireBackend(RoutingBackend):
             user, token = self._token if isinstance(self._token, tuple) else (UNSET, self._token)
             agent = PROGRAM.get() or "memoradb-python"
             database, hosts = self._database_name or UNSET, self._import_hosts or UNSET
-            self._send(Hello(token, agent, self._import_directory, True, user, database, hosts))
+            self._send(
+                Hello(
+                    token, agent, self._import_directory, packed_lists=True, user=user, db=database, import_hosts=hosts
+                )
+            )
             match self._receive():
                 case Welcome(db=database) if (database or "") != self._database_name:
                     raise DatabaseNotFound("This server has one database.", hint="Name none, or upgrade it.")
