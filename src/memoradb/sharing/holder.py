@@ -8,6 +8,7 @@ import time
 from collections.abc import Mapping
 from typing import Final, NamedTuple
 
+from memoradb.core import signals
 from memoradb.core.lock_file import read_holder
 from memoradb.core.version import __version__
 
@@ -63,7 +64,8 @@ def holder_of(directory: str) -> Holder | None:
     Raises:
         OSError: the lock file cannot be read.
     """
-    text = read_holder(os.path.join(directory, "lock"))
+    with signals.held():  # the test takes the lock for a moment, and Ctrl-C must not leave it taken
+        text = read_holder(os.path.join(directory, "lock"))
     return None if text is None else parse(text)
 
 
