@@ -194,7 +194,12 @@ def test_every_procedure(pair):
                     type = pair.chance.choice(["INTEGER", "STRING", "NODE", "VECTOR"])
                 given[field.name] = pair.value(field.name, {"type": (kinds | {"LIST": "array"}).get(type, "string")})
                 arguments.append({"NODE": "n", "RELATIONSHIP": "r", "VECTOR": "[1.0, 2.0]"}.get(type, f"${field.name}"))
-            columns = ", ".join(f"`{field.name}`" for field in procedure.outputs)
+            if procedure.name.startswith("gds.") and "configuration" in {field.name for field in procedure.inputs}:
+                # An algorithm refuses random names and options, so it gets a projection of all that the caller sees.
+                for number in (0, 1):
+                    pair.execute(number, "CALL gds.graph.project('all', '*', '*')", {})
+                given |= {name: "all" for name in given if name.startswith("graphName")} | {"configuration": {}}
+            columns = ", ".join(f"`{field.name}`" for field in procedure.outputs if not field.name.endswith("Millis"))
             statement = (
                 "MATCH (n)-[r]->() WITH n, r ORDER BY abs(id(n) - $node), id(r) LIMIT 1 "
                 f"CALL {procedure.name}({', '.join(arguments)}) {columns and f'YIELD {columns}'} RETURN {columns or 1}"
