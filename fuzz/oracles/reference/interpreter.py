@@ -17,6 +17,7 @@ from memoradb.memql.functions.registry import FunctionDefinition, FunctionRegist
 from memoradb.memql.parameters import normalise_parameters
 from memoradb.memql.procedures.registry import Procedure, ProcedureRegistry
 from memoradb.memql.syntax import ast as a
+from memoradb.memql.syntax import ast_expr as e
 from memoradb.memql.syntax.parser import parse
 
 from .checks import Checks
@@ -172,4 +173,16 @@ class Reference:
         rows = list(table.rows)
         shown = [tuple(run.graph.value(read(row, name)) for name in columns) for row in rows]
         run.graph.end_statement()
-        return Answer(columns, shown if columns else [], table.keys)
+        return Answer(_titles(body, columns), shown if columns else [], table.keys)
+
+
+def _titles(body: a.Query, columns: tuple[str, ...]) -> tuple[str, ...]:
+    """Call the column of ``n {.key}`` without an alias ``n``, unless that name is taken."""
+    while isinstance(body, a.Union):
+        body = body.left
+    names, last = {name: name for name in columns}, body.clauses[-1]
+    for item in last.projection.items if isinstance(last, a.Return) else ():
+        if item.alias is None and isinstance(item.expression, e.MapProjection):
+            if item.expression.subject.name not in names.values():
+                names[item.text] = item.expression.subject.name
+    return tuple(names.values())
