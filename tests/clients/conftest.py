@@ -1,0 +1,101 @@
+"""Products that were written for Neo4j, against a real server process. ``make test-clients`` runs them.
+
+They need conflicting versions of the driver and of ``mcp``, so each has an environment of its own, without MemoraDB.
+"""
+
+import os
+import subprocess
+import sys
+from collections.abc import Iterator
+from contextlib import contextmanager
+from dataclasses import dataclass
+from pathlib import Path
+from xml.etree import ElementTree
+
+import pytest
+
+from tests.ports import free_port
+
+PYTHON = os.environ.get("MEMORADB_PYTHON", sys.executable)
+"""The interpreter that has MemoraDB."""
+
+MEMORIES = """\
+CALL memory.store('Ada drinks green tea every morning', {about: ['Ada'], concepts: ['tea'], session: 'kitchen'})
+YIELD id WITH id AS first
+CALL memory.store('Ada lives in Lisbon', {subject: 'Ada', predicate: 'lives_in', object: 'Lisbon', session: 'kitchen'})
+YIELD id WITH id AS second
+CALL memory.store('Bo prefers short answers', {type: 'preference', about: ['Bo']}) YIELD id RETURN id"""
+READS = ("recall('Ada tea Lisbon Bo')", "recent()", "topics()", "projects()", "facts()", "review()", "briefing()")
+
+
+@dataclass(frozen=True)
+class Server:
+    """A running server. It has no users, so it accepts any name and password."""
+
+    url: str
+    data: Path
+    auth = ("neo4j", "password")
+
+    def query(self, text: str, **parameters: object) -> list[dict]:
+        """Run a statement over Bolt and return its rows."""
+        import neo4j
+
+        with neo4j.GraphDatabase.driver(self.url, auth=self.auth) as driver, driver.session() as session:
+            return session.run(text, parameters).data()
+
+    def memories(self) -> dict[str, list]:
+        """Return what the memory's reading operations say. Of a hit only the text counts, since scores vary."""
+        rows = {read: self.query(f"CALL memory.{read}") for read in READS}
+        return {read: [row.get("content", row) for row in rows[read]] for read in READS}
+
+
+@contextmanager
+def _serve(data: Path) -> Iterator[Server]:
+    port, log = free_port(), data.with_suffix(".log")
+    ports = ["--bolt-port", str(port), "--http-port", "0", "--wire-port", "0", "--mcp-port", "0"]
+    command = [PYTHON, "-m", "memoradb", "serve", "--data", data, *ports]
+    with (
+        log.open("w") as errors,
+        subprocess.Popen(command, stdout=subprocess.PIPE, stderr=errors, text=True) as process,
+    ):
+        try:
+            assert any("Ctrl-C stops the server." in line for line in process.stdout), log.read_text()
+            yield Server(f"bolt://127.0.0.1:{port}", data)
+        finally:
+            process.terminate()
+
+
+@pytest.fixture
+def empty_server(tmp_path: Path) -> Iterator[Server]:
+    """A server without data, for calls that read or delete every node."""
+    with _serve(tmp_path / "empty") as server:
+        yield server
+
+
+@pytest.fixture
+def server(tmp_path: Path) -> Iterator[Server]:
+    """A server with three memories. The test fails if it changes what the memory says."""
+    with _serve(tmp_path / "data") as server:
+        server.query(MEMORIES)
+        before = server.memories()
+        yield server
+        assert server.memories() == before
+
+
+@pytest.fixture
+def own_suite(tmp_path: Path):
+    """Return a function that runs the tests in a product's source archive, and returns the names of those that fail."""
+
+    def run(requirement: str, *arguments: str, **environment: str) -> set[str]:
+        folder, report = Path(sys.prefix, "source"), tmp_path / "report.xml"
+        if not any(folder.glob("*/")):
+            only = ["--no-deps", "--no-binary", requirement.partition("==")[0]]
+            subprocess.run([PYTHON, "-m", "pip", "download", "-q", *only, "-d", folder, requirement], check=True)
+            subprocess.run([PYTHON, "-m", "tarfile", "-e", *folder.glob("*.tar.gz"), folder], check=True)
+        command = [sys.executable, "-m", "pytest", "-q", "--tb=short", f"--junitxml={report}", *arguments]
+        status = subprocess.run(command, cwd=next(folder.glob("*/")), env=os.environ | environment).returncode
+        assert status in (pytest.ExitCode.OK, pytest.ExitCode.TESTS_FAILED)
+        cases = ElementTree.parse(report).iter("testcase")
+        return {case.attrib["name"] for case in cases if any(part.tag in ("failure", "error") for part in case)}
+
+    return run
