@@ -121,6 +121,23 @@ class Relation(Choice):
 
 IS_MEMORY: Final = "m.id IS NOT NULL AND m.content IS NOT NULL"
 """Excludes nodes that have the label, but no id or no text."""
+ANY_MEMORY: Final = f"MATCH (m:Memory) WHERE {IS_MEMORY} RETURN 1 LIMIT 1"
+REQUIRED: Final = {
+    "Memory": ("id", "content"),
+    "Session": ("id",),
+    "Episode": ("id", "text"),
+    "Trace": ("id", "at"),
+    "Step": ("id", "number"),
+    "ToolCall": ("id", "tool"),
+    "Entity": ("key", "name"),
+    "Concept": ("key", "name"),
+    "Predicate": ("name", "functional"),
+    "MemoryProject": ("origin",),
+    "ImportedDocument": ("id", "keys"),
+    "MessageLog": ("id", "digests"),
+    "Distillation": ("id", "job"),
+}
+"""The properties that tell the memory layer's nodes from those of other programs. The first label of a node counts."""
 
 RESTS_ON: Final = ("BASED_ON", "DERIVES_FROM")
 """The relationship types from a memory to its sources."""

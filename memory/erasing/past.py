@@ -17,24 +17,8 @@ from memoradb.storage.erasure.receipts import erasures
 from memoradb.storage.view import Element, GraphView
 
 from ..call import Call
-from ..schema import BOOKKEEPING
+from ..schema import BOOKKEEPING, REQUIRED
 
-REQUIRED: Final = {
-    "Memory": ("id", "content"),
-    "Session": ("id",),
-    "Episode": ("id", "text"),
-    "Trace": ("id", "at"),
-    "Step": ("id", "number"),
-    "ToolCall": ("id", "tool"),
-    "Entity": ("key", "name"),
-    "Concept": ("key", "name"),
-    "Predicate": ("name", "functional"),
-    "MemoryProject": ("origin",),
-    "ImportedDocument": ("id", "keys"),
-    "MessageLog": ("id", "digests"),
-    "Distillation": ("id", "job"),
-}
-"""The properties that tell the memory layer's nodes from those of other programs. The first label of a node counts."""
 _CODES: Final = frozenset(
     (
         *("id", "key", "keys", "left_out", "digests", "job", "last", "turn", "status", "source", "role", "client"),

@@ -123,10 +123,12 @@ def _digest(view: GraphView, commit: Commit, seen: Seen) -> Digest:
         slots = view.slots_of_ids(Element.NODE, ids)
         rows = np.flatnonzero(slots >= 0 if seen is None else (slots >= 0) & are_seen(ids))
         rows = rows[view.has_label(slots[rows], "Memory")]
-        names = map(str, view.property(Element.NODE, slots[rows], "id").values())
-        for id, value in zip(names, values.take(rows).values() if values else [None] * len(rows), strict=True):
-            texts[id] = value if key == "content" else texts.get(id)
-            effects.append(_effect(key, value))
+        names, contents = (view.property(Element.NODE, slots[rows], own).values() for own in ("id", "content"))
+        given = values.take(rows).values() if values else [None] * len(rows)
+        for id, content, value in zip(names, contents, given, strict=True):
+            if key in ("id", "content") or None not in (id, content):  # other programs use the label too
+                texts[str(id)] = value if key == "content" else texts.get(str(id))
+                effects.append(_effect(key, value))
 
     for put in changes.properties:
         if put.element is Element.NODE and put.key not in BOOKKEEPING and put.key not in ("last", *KEYS):

@@ -42,6 +42,8 @@ _VALIDITY: Final = frozenset(VALIDITY)
 """The properties of a fact that ``facts.settle`` may derive. They are compared and restored together."""
 _CLAIM: Final = frozenset(("content", "object", "valid_from"))
 """The properties that other memories rest on."""
+_OWN: Final = {"Memory": ("content", "key"), "Predicate": ("functional",)}
+"""A node with one of these labels and none of its properties belongs to another program."""
 _SETTINGS: Final = ("Predicate", POLICY, projects.LABEL)
 """Labels of other nodes that are reverted, unless the transaction also stored memories."""
 _REVIEWED: Final = frozenset(("reviewed", "reviewed_earlier"))
@@ -135,7 +137,9 @@ class _Undoing:
     def _labels(self, node: int) -> tuple[str, ...]:
         view = self._call.context.view
         slot = view.slot_of_id(Element.NODE, node)
-        return view.node_labels(slot) if slot >= 0 and view.node_is_live(slot) else ()
+        labels = view.node_labels(slot) if slot >= 0 and view.node_is_live(slot) else ()
+        own = [key for label in labels for key in _OWN.get(label, ())]
+        return () if own and all(view.item(Element.NODE, slot, key) is None for key in own) else labels
 
     def _has_new_aliases(self, node: int) -> bool:
         mine = next(self._versions(node))

@@ -29,7 +29,10 @@ _KINDS: Final = f"""\
 MATCH (m:Memory) WHERE m.status IS NOT NULL
 RETURN labels(m), m.status, m.space, count(*),
   {HAS_LAPSED}"""
-_NAMES: Final = "MATCH (n:{0}) RETURN count(DISTINCT CASE WHEN n:Memory THEN id(n) ELSE coalesce(n.{1}, id(n)) END)"
+_NAMED: Final = {"Session": ("last", "id"), "Entity": ("key", "key"), "Concept": ("key", "key")}
+"""For each label, a property that the nodes of other programs lack, and the one that holds the name."""
+_COUNT: Final = "MATCH (n:{}) WHERE n.{} IS NOT NULL RETURN count({})"
+_NAME: Final = "DISTINCT CASE WHEN n:Memory THEN id(n) ELSE n.{} END"
 """A name counts once, in however many spaces it has a node."""
 _OPEN_SPACES: Final = "MATCH (m:Memory) WHERE m.withheld IS NULL RETURN DISTINCT m.space"
 _FIRST: Final = """\
@@ -110,9 +113,10 @@ def statistics(
         if status in CURRENT and not has_lapsed:
             types.update({label.lower(): count for label in labels if label != "Memory"})
     spaces = {row[2] for row in rows if row[2] is not None}
-    counting = _NAMES if spaces else "MATCH (n:{0}) RETURN count(n)"
-    keys = {"Session": "id", "Entity": "key", "Concept": "key"}
-    sessions, entities, concepts = (call.rows(counting.format(*named))[0][0] for named in keys.items())
+    sessions, entities, concepts = (
+        call.rows(_COUNT.format(label, own, _NAME.format(key) if spaces else "n"))[0][0]
+        for label, (own, key) in _NAMED.items()
+    )
     oldest, newest = (call.rows(_FIRST.format(order))[0][0] for order in ("ASC", "DESC"))
     if call.is_by_model and spaces - {space for _, status, space, *_ in rows if status in CURRENT}:
         spaces &= {space for (space,) in call.rows(_OPEN_SPACES)}

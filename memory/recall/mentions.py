@@ -53,11 +53,13 @@ class Entities:
     def of(self, view: GraphView, analyze: Analyze, spaces: Collection[str] | None = None) -> Entities:
         """Return the entities of some spaces or all: these if they still hold, completed, or else new ones."""
         slots = view.nodes_with_label("Entity")
-        stamp = view.property_stamp(("name", "aliases", "space")) if isinstance(view, Snapshot) else None
+        stamp = view.property_stamp(("key", "name", "aliases", "space")) if isinstance(view, Snapshot) else None
         if stamp is not None and stamp == self._stamp and slots == self._slots:
             return self
         known = self if stamp is not None and stamp == self._stamp and self._slots <= slots else Entities(stamp)
         new = np.array((slots - known._slots).to_array(), np.int64)
+        # Other programs give their entities no key.
+        new = new.compress([key is not None for key in view.property(Element.NODE, new, "key").values()])
         if spaces is not None:
             new = new.compress([(own or "") in spaces for own in view.property(Element.NODE, new, "space").values()])
         names, aliases = (view.property(Element.NODE, new, key).values() for key in ("name", "aliases"))

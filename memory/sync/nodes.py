@@ -17,10 +17,9 @@ from memoradb.core.serde import decode, encode
 from memoradb.storage.view import Element
 
 from ..call import Call
-from ..erasing.past import REQUIRED
 from ..graph.said import DERIVED, said, stored
 from ..graph.separating import make_schema_of_spaces
-from ..schema import BOOKKEEPING, STALE_VECTORS, make_schema
+from ..schema import BOOKKEEPING, REQUIRED, STALE_VECTORS, make_schema
 from .records import BORN, CLAIM, EMPTY, Cell, Entry, Name, Record, winners
 from .state import State
 

@@ -19,7 +19,7 @@ from memoradb.core.caller import Action
 from memoradb.core.errors import ArgumentError
 from memoradb.memory.recall.everyday import COMMON, FILLER
 from memoradb.memory.reminding import CAPTURED
-from memoradb.memory.schema import CURRENT
+from memoradb.memory.schema import ANY_MEMORY, CURRENT
 from memoradb.result import Result
 from memoradb.storage.text.stop_words import STOP_LISTS
 
@@ -64,7 +64,7 @@ def _about(access: Access) -> dict[str, Any]:
         "home": session.spaces and session.spaces.home,
         "writes": session.may(Action.WRITE),
         "administers": session.may(Action.ADMINISTER),
-        "has_memories": bool(access.execute("MATCH (m:Memory) RETURN 1 LIMIT 1").rows),
+        "has_memories": bool(access.execute(ANY_MEMORY).rows),
         "has_graph": bool(access.execute("MATCH (n) RETURN 1 LIMIT 1").rows),
         "machines": _machines(access),
     }
@@ -97,7 +97,7 @@ def _sample(access: Access) -> str:
 
     # It is stored under the names of made-up clients, which no statement of a caller with a token can do.
     database = access.session.restricted(SAMPLE_SPACE)
-    if not database.execute("MATCH (m:Memory) RETURN 1 LIMIT 1").rows:
+    if not database.execute(ANY_MEMORY).rows:
         memories.load(database)
     return SAMPLE_SPACE
 

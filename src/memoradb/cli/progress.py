@@ -90,10 +90,11 @@ def load_sample(place: str | Database, name: str = "python", tests: bool = False
 
 def _load_memories(place: str | Database) -> bool:
     """Load the made-up memories, or return False if they would mix with others."""
+    from memoradb.memory.schema import ANY_MEMORY
     from memoradb.sample import memories
 
     with _opened(place) as database:
-        if database.execute("MATCH (m:Memory) RETURN 1 LIMIT 1", read_only=True):
+        if database.execute(ANY_MEMORY, read_only=True):
             return False
         memories.load(database)
         click.echo(f"Stored {database.memory.statistics().memories} made-up memories.", err=True)

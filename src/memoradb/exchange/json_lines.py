@@ -13,6 +13,7 @@ from msgspec import convert
 from memoradb.bulk.typed_json import dumps, from_json, to_json
 from memoradb.memory.attribute import HasMemory
 from memoradb.memory.operations.transfer import IDENTITY, Links, Node, identity
+from memoradb.memory.schema import REQUIRED
 from memoradb.memory.storing.rejection import claims
 
 from .report import Remarks
@@ -22,7 +23,11 @@ END: Final = {"memoradb": "end"}
 PAGE_NODES: Final = 500
 """Number of nodes that one statement reads."""
 
-_NAMES: Final = "MATCH (n:{}) RETURN id(n), n.{}, n.space ORDER BY id(n)"
+_NAMES: Final = "MATCH (n:{}) WHERE {} RETURN id(n), n.{}, n.space ORDER BY id(n)"
+_IS_OURS: Final = {label: f"n.{keys[-1]} IS NOT NULL" for label, keys in REQUIRED.items()} | {
+    "Session": "n.last IS NOT NULL OR EXISTS { (n)<-[:IN_SESSION]-() }"
+}
+"""By label, the condition that leaves out the nodes of other programs."""
 _RETRACTED: Final = """\
 MATCH (m:Memory {status: 'retracted'}) UNWIND [m.retracted_text, m.retracted_fact] AS claim
 WITH claim, m WHERE claim IS NOT NULL RETURN claim, collect(m.id)"""
@@ -42,7 +47,7 @@ def write(snapshot: HasMemory, file: IO[bytes], skipped: Remarks, with_policy: b
     for label, key in IDENTITY.items():
         if label == "MemoryPolicy" and not with_policy:
             continue
-        for node, value, space in snapshot.execute(_NAMES.format(label, key)).rows:
+        for node, value, space in snapshot.execute(_NAMES.format(label, _IS_OURS.get(label, "true"), key)).rows:
             if isinstance(value, str | int):
                 names.setdefault(node, (label, identity(label, value, space)))
             elif label == "Memory":
