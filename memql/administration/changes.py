@@ -64,6 +64,11 @@ def _change(context: Context, kind: str, encoded: str) -> Rows:
 def _apply(catalogue: Catalogue, kind: str, fields: dict[str, Any]) -> None:
     users, roles, tokens, name = catalogue.users, catalogue.roles, catalogue.tokens, fields.get("name", "")
     match kind:
+        case "create_user" if "replaces" in fields:
+            if "if_not_exists" in fields:
+                raise ArgumentError("OR REPLACE and IF NOT EXISTS contradict each other.")
+            _apply(catalogue, "drop_user", {"name": name, "if_exists": True})
+            _apply(catalogue, kind, {key: value for key, value in fields.items() if key != "replaces"})
         case "create_user" if _is_new(name, users, "user", fields):
             users[name] = _with_settings(User(), fields)
         case "alter_user" if exists(name, users, "user", fields):

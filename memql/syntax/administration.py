@@ -33,7 +33,7 @@ PATTERNS: Final = {
     "show_databases": "SHOW [HOME | DEFAULT:only] (DATABASES | DATABASE) [<name>]",
     "show_servers": "SHOW SERVERS",
     "alter_server": "ALTER SERVER <server> (DRAIN | RESUME:verb)",
-    "create_user": f"CREATE USER <name> [IF NOT EXISTS:if_not_exists] {_SETTINGS}",
+    "create_user": f"CREATE [OR REPLACE:replaces] USER <name> [IF NOT EXISTS:if_not_exists] {_SETTINGS}",
     "change_password": "ALTER CURRENT USER SET PASSWORD FROM <old_password> TO <password>",
     "alter_user": f"ALTER USER <name> [IF EXISTS:if_exists] {_SETTINGS}",
     "drop_user": "DROP USER <name> [IF EXISTS:if_exists]",

@@ -23,11 +23,13 @@ def db() -> Iterator[memoradb.Database]:
     ("statement", "problem"),
     [
         ("CREATE USER ada", "exists"),
+        ("CREATE OR REPLACE USER ada IF NOT EXISTS", "contradict"),
+        ("CREATE OR REPLACE USER ada SET PASSWORD 'short'", "8 to"),
         ("CREATE USER `a b`", "not a valid user name"),
         ("CREATE USER $missing", "Expected parameter"),
         ("CREATE USER $number", "must be text"),
         ("CREATE USER bo SET PASSWORD 'short'", "8 to"),
-        ("CREATE USER bo SET PASSWORD 'no end", "Write CREATE USER <name>"),
+        ("CREATE USER bo SET PASSWORD 'no end", r"Write CREATE \[OR REPLACE\] USER <name>"),
         ("DROP USER adda", "Did you mean `ada`"),
         ("DROP ROLE PUBLIC", "built in"),
         ("DENY WRITE ON GRAPH * TO editor", "built in"),
@@ -49,6 +51,14 @@ def test_a_wrong_statement_says_why_and_changes_nothing(db: memoradb.Database, s
     with pytest.raises(MemoraDBError, match=problem):
         db.execute(statement, {"number": 1})
     assert db.storage.position == position
+
+
+def test_a_replaced_user_keeps_no_roles_or_tokens(db: memoradb.Database) -> None:
+    db.execute("CREATE TOKEN t FOR ada")
+    for name in ("ada", "bo"):
+        db.execute("CREATE OR REPLACE USER $name", {"name": name})
+    catalogue = Catalogue(db.storage.store.notes)
+    assert (catalogue.users, catalogue.tokens) == ({"ada": User(), "bo": User()}, {})
 
 
 def test_privileges_are_listed_and_revoked_by_space(db: memoradb.Database) -> None:
