@@ -85,7 +85,8 @@ class Meaning:
     def _from_index(self, k: int, rows: IntArray) -> IntArray | None:
         """Return the ``k`` nearest of some first passages, or None if there is no suitable index."""
         space, index = self._space, online_index(self._space.view)
-        if not index or dict(index.options)["dimensions"] != len(self._vector) or not (links := space.reader.links()):
+        fits = index and dict(index.options).get("dimensions") in (None, len(self._vector))
+        if not index or not fits or not (links := space.reader.links()):
             return None
 
         def search(count: int, candidates: BitMap | None) -> IntArray:

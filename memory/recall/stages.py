@@ -23,7 +23,7 @@ def recall_stages(layer: MemoryLayer, view: GraphView) -> Iterator[tuple[str, st
     if questions := layer.questions():
         yield "EmbedQuestion", questions.name
         if index := online_index(view):
-            dimensions = dict(index.options)["dimensions"]
+            dimensions = dict(index.options).get("dimensions", "any")
             yield "SearchVectors", f"VECTOR INDEX {index.name} (for {dimensions} dimensions)"
         else:
             yield "SearchVectors", "a scan of all embeddings"

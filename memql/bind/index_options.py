@@ -134,8 +134,8 @@ def index_options(command: Command, kind: IndexKind) -> tuple[tuple[str, Value],
         hint = f"Its settings are {', '.join(f'`{name}`' for name in allowed)}." if allowed else "Leave OPTIONS out."
         hint = did_you_mean(name, list(known)) or hint
         raise SemanticError(f"{what} has no setting `{name}`.", span=command.span, hint=hint)
-    if kind is IndexKind.VECTOR:
-        _check_dimensions(config.get("vector.dimensions"), command)
+    if "vector.dimensions" in config:
+        _check_dimensions(config["vector.dimensions"], command)
     found: list[tuple[str, Value]] = []
     for name, setting in known.items():
         value = config.get(name, setting.default)

@@ -71,6 +71,7 @@ def _index(catalog: RuleCatalog, label: str, key: str, similarity: str) -> Index
             and index.element is Element.NODE
             and index.labels == (label,)
             and index.keys == (key,)
+            and "dimensions" in dict(index.options)  # otherwise a query of the wrong length would not fail
             and dict(index.options).get("similarity", "cosine") == similarity
         ):
             return index

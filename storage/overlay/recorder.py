@@ -328,7 +328,8 @@ class Recorder(TextSearches):
         definition = self._definition(name)
         if definition is not None and len(found.slots) == k > 0:
             # Vectors that score below the last hit cannot change the result.
-            score, least = similarity.Similarity(definition).scorer(query), float(found.scores[-1]) - SCORE_MARGIN
+            score = similarity.Similarity(definition, len(query)).scorer(query)
+            least = float(found.scores[-1]) - SCORE_MARGIN
             self._reads.index_test(definition, lambda values: (got := score(values[0])) is not None and got >= least)
         else:
             self._index_scan(name)

@@ -43,7 +43,7 @@ from ..properties.pieced import decoded_cache
 from ..properties.undo import UndoLog
 from ..view import Element, IndexDefinition, IndexKind
 from .requests import RequestTable
-from .search_indexes import fulltext, vector_index
+from .search_indexes import fulltext, mixed, vector_index
 from .statistics import Measured
 
 if TYPE_CHECKING:
@@ -322,6 +322,8 @@ class GraphStore:
     @staticmethod
     def _empty_index(definition: IndexDefinition) -> Index:
         match definition.kind:
+            case IndexKind.VECTOR if "dimensions" not in dict(definition.options):
+                return mixed.MixedVectorIndex(definition)
             case IndexKind.VECTOR:
                 return vector_index.VectorIndex(definition)
             case IndexKind.FULLTEXT:

@@ -15,12 +15,14 @@ if TYPE_CHECKING:
     from ..text import fulltext as fulltext
     from ..text import links as links
     from ..text.reader import TextReader
+    from ..vector import mixed as mixed
     from ..vector import segment as segment
     from ..vector import similarity as similarity
     from ..vector import vector_index as vector_index
 else:
     fulltext = LazyModule("memoradb.storage.text.fulltext")
     links = LazyModule("memoradb.storage.text.links")
+    mixed = LazyModule("memoradb.storage.vector.mixed")
     segment = LazyModule("memoradb.storage.vector.segment")
     similarity = LazyModule("memoradb.storage.vector.similarity")
     vector_index = LazyModule("memoradb.storage.vector.vector_index")

@@ -25,12 +25,12 @@ STEP_NUMBERS: Final = 1 << 16
 
 
 class Similarity:
-    """The dimension and the similarity function of an index."""
+    """The dimension and the similarity function of an index. ``dimensions`` counts if it declares none."""
 
-    def __init__(self, definition: IndexDefinition) -> None:
+    def __init__(self, definition: IndexDefinition, dimensions: int = 0) -> None:
         options = dict(definition.options)
         self._name = definition.name
-        self.dimensions = int(options.get("dimensions", 0))
+        self.dimensions = int(options.get("dimensions", dimensions))
         self.is_cosine = options.get("similarity", "cosine") == "cosine"
 
     def points(self, column: Column) -> Iterator[tuple[IntArray, Points]]:

@@ -9,7 +9,8 @@ from msgspec.structs import astuple
 
 from memoradb.core.batch import Batch
 from memoradb.core.columns import ListColumn
-from memoradb.storage.view import IndexDefinition
+from memoradb.core.errors import ConfigurationError
+from memoradb.storage.view import IndexDefinition, IndexKind
 
 from ...kernels.compile import compile_expression
 from ...plan import nodes
@@ -27,6 +28,12 @@ class CreateIndex(Operator):
     if_not_exists: bool
 
     def run(self, frame: Frame, context: Context) -> Iterator[Batch]:
+        is_mixed = self.definition.kind is IndexKind.VECTOR and "dimensions" not in dict(self.definition.options)
+        if is_mixed and context.past is not None and not context.past.is_finalized():
+            raise ConfigurationError(
+                "A vector index without `vector.dimensions` needs all members upgraded.",
+                hint="Then run `memoradb cluster finalize`.",
+            )
         context.writer.create_index(self.definition, self.if_not_exists)
         yield from ()
 
