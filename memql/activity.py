@@ -165,6 +165,7 @@ class Activity:
                 continue
             active = found.setdefault(statement.number, Active(statement.principal, statement.began_ns, []))
             active.query, active.query_began_ns = statement.text, statement.began_ns
+            active.caller, active.origin = statement.options.caller, statement.options.origin
             active.stops.append(statement.cancel)
             if statement.is_terminated:
                 active.status = "Terminated"

@@ -102,6 +102,8 @@ class QueryEngine:
     """The hosts that go with that default; see ``Caller.import_hosts``."""
     settings: dict[str, tuple[object, str]] = field(default_factory=dict)
     """What SHOW SETTINGS lists: values and descriptions by name. It holds no secret."""
+    name: str = "memoradb"
+    """The name of the database. A server with several sets it."""
     run_read: Callable[[Statement, Prepared, Mapping[str, Value], GraphView, Options], StatementResult] | None = None
     """Replaces ``run`` for auto-commit reads, so that a server can move long ones to other processes."""
     before_guard: Callable[[], None] = lambda: None

@@ -263,7 +263,7 @@ class Databases:
             return False
         database.storage.memory.join(self.memory)
         endpoint = Endpoint(database, self._system.config, self._system)
-        endpoint.name = name
+        endpoint.name = database.query_engine.name = name
         self.store.attach(self, endpoint)
         self._open[name] = _Open(endpoint, loop.time())
         self._opened += 1

@@ -51,13 +51,13 @@ def databases_table(command: Command, found: Iterable[tuple[str, bool]], home: s
     """Answer SHOW DATABASES. ``found`` has the names, each with whether it is open."""
     only = {"HOME": home or default, "DEFAULT": default}.get(command.fields.get("only", ""))
     rows: list[list[Value]] = []
+    same: dict[str, Value] = {"role": "primary", "currentStatus": "online", "requestedStatus": "online"}
+    same |= {"statusMessage": "", "access": "read-write", "writer": True, "address": None, "constituents": []}
     for name, is_open in found:
         kind, aliases = "system" if name == "system" else "standard", [ALIAS] * (name == default != ALIAS)
         if only in (None, name):
-            rows.append(
-                [name, kind, is_open, name == (home or default), name == default, [*aliases], "primary", "online"]
-            )
-    return table(command, ("name", "type", "open", "home", "default", "aliases", "role", "currentStatus"), rows)
+            rows.append([name, kind, is_open, name == (home or default), name == default, [*aliases], *same.values()])
+    return table(command, ("name", "type", "open", "home", "default", "aliases", *same), rows)
 
 
 def inside_use(command: Command, text: str, parameters: Any) -> Command | str:

@@ -114,6 +114,7 @@ def _show(command: a.Show, builder: StatementBuilder) -> tuple[LogicalNode, tupl
     """Plan SHOW as a row source followed by its optional YIELD, WHERE, ORDER BY and RETURN."""
     scope = Scope()
     plan: LogicalNode
+    hidden = HIDDEN_COLUMNS
     if command.what in ("INDEXES", "CONSTRAINTS"):
         constraints = command.what == "CONSTRAINTS"
         fields = CONSTRAINT_COLUMNS if constraints else INDEX_COLUMNS
@@ -125,12 +126,12 @@ def _show(command: a.Show, builder: StatementBuilder) -> tuple[LogicalNode, tupl
         found = builder.catalog.procedure(procedure)
         assert found is not None
         builder.calls.actions |= {found.action}
-        columns = tuple((o.name, builder.names.user(o.name)) for o in found.outputs)
+        hidden = frozenset(found.further)
+        columns = tuple((f, builder.names.user(f)) for f in (*(o.name for o in found.outputs), *found.further))
         plan = nodes.ProcedureCall(nodes.Argument(), procedure, ids, columns)
     for field, column in columns:
         scope.add(field, BoundVariable(column))
-    hidden = HIDDEN_COLUMNS if command.yields is None else frozenset[str]()
-    shown = [(f, c) for f, c in columns if f not in hidden or command.yield_star]
+    shown = [(f, c) for f, c in columns if f not in hidden or command.yields is not None or command.yield_star]
     if command.what == "FUNCTIONS" and command.kind in ("BUILT IN", "USER DEFINED"):
         wanted = b.Literal(command.kind == "BUILT IN")
         plan = nodes.Selection(plan, b.Call("=", (b.Variable(dict(columns)["isBuiltIn"]), wanted)))

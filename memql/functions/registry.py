@@ -50,13 +50,14 @@ class FunctionDefinition(Struct, frozen=True):
     @property
     def signature(self) -> str:
         """The signature for display, as ``name(parameters) :: result``."""
-        shown = [_type_text(t) + ("" if i < self.required else "?") for i, t in enumerate(self.parameters)]
+        shown = [type_text(t) + ("" if i < self.required else "?") for i, t in enumerate(self.parameters)]
         if self.variadic and shown:
             shown[-1] += "..."
-        return f"{self.name}({', '.join(shown)}) :: {_type_text(self.result)}"
+        return f"{self.name}({', '.join(shown)}) :: {type_text(self.result)}"
 
 
-def _type_text(type: Type) -> str:
+def type_text(type: Type) -> str:
+    """Return a type as signatures show it."""
     plain = type & ~Type.NULL
     if plain == Type.ANY & ~Type.NULL:
         return "ANY"

@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
+from collections.abc import Iterable
+from typing import TYPE_CHECKING, Final
 
-from memoradb.core.caller import Action
+from memoradb.core.caller import Action, Need
 from memoradb.core.spaces import Spaces
 from memoradb.core.values import Value
 
-from ..functions.registry import lookup
+from ..functions.registry import lookup, type_text
 from . import erasure, history, indexes, paths, schema, statistics, system, transactions, vectors  # noqa: F401 - they declare procedures
 from .registry import BUILTINS, Procedure, Rows, procedure
 
@@ -42,15 +43,28 @@ def _keys(context: Context) -> Rows:
 
 @procedure("dbms.components", outputs=[("name", "STRING"), ("versions", "LIST"), ("edition", "STRING")])
 def _components(context: Context) -> Rows:
-    """Return the name, version and edition of the database software."""
-    from memoradb.core.version import __version__
+    """Return the name, version and edition of the database software. Over Bolt, they are those of Neo4j 5.26."""
+    from memoradb.core.version import NEO4J_VERSION, __version__
 
-    yield {"name": "MemoraDB Kernel", "versions": [__version__], "edition": "community"}
+    # One row only, as in Neo4j 5: some drivers fail if a result that they take to be single has two.
+    is_bolt = context.options is not None and context.options.caller.protocol == "bolt"
+    name, version = ("Neo4j", NEO4J_VERSION) if is_bolt else ("MemoraDB", __version__)
+    yield {"name": f"{name} Kernel", "versions": [version], "edition": "community"}
+
+
+_UNUSED: Final = dict.fromkeys(("rolesExecution", "rolesBoostedExecution", "deprecatedBy")) | {"isDeprecated": False}
+"""Neo4j's columns that are the same for all procedures and functions here."""
+
+
+def _described(fields: Iterable[tuple[str, str]]) -> list[Value]:
+    """Describe inputs or outputs, given by name and type, as Neo4j does."""
+    return [{"name": name, "type": type, "description": "", "isDeprecated": False} for name, type in fields]
 
 
 @procedure(
     "dbms.procedures",
     outputs=[("name", "STRING"), ("signature", "STRING"), ("description", "STRING"), ("mode", "STRING")],
+    further=("worksOnSystem", "argumentDescription", "returnDescription", "admin", *_UNUSED, "option"),
 )
 def _procedures(context: Context) -> Rows:
     """List all procedures."""
@@ -60,6 +74,12 @@ def _procedures(context: Context) -> Rows:
             "signature": known.signature,
             "description": known.description,
             "mode": known.mode,
+            "worksOnSystem": False,
+            "argumentDescription": _described((field.name, field.type_text) for field in known.inputs),
+            "returnDescription": _described((field.name, field.type_text) for field in known.outputs),
+            "admin": Need.ADMIN in known.action.needs,
+            "option": {"deprecated": False},
+            **_UNUSED,
         }
 
 
@@ -72,6 +92,7 @@ def _procedures(context: Context) -> Rows:
         ("aggregating", "BOOLEAN"),
         ("isBuiltIn", "BOOLEAN"),
     ],
+    further=("category", "argumentDescription", "returnDescription", *_UNUSED),
 )
 def _functions(context: Context) -> Rows:
     """List all functions."""
@@ -83,6 +104,12 @@ def _functions(context: Context) -> Rows:
                 "description": function.description,
                 "aggregating": function.aggregate,
                 "isBuiltIn": lookup(function.name) is function,
+                "category": "Aggregating" if function.aggregate else "Scalar",
+                "argumentDescription": _described(
+                    (f"input{i}", type_text(type)) for i, type in enumerate(function.parameters, 1)
+                ),
+                "returnDescription": type_text(function.result),
+                **_UNUSED,
             }
 
 

@@ -146,6 +146,8 @@ class Procedure(Struct, frozen=True):
     """What a call needs to be allowed, apart from the writes of its ``mode``."""
     commits: bool = False
     """Whether it commits in batches through ``Context.commit``, where the statement has no other writes."""
+    further: tuple[str, ...] = ()
+    """Keys of its rows that are no outputs. The SHOW command that calls it has them as columns for YIELD."""
 
     @property
     def is_void(self) -> bool:
@@ -384,6 +386,7 @@ def procedure(
     mode: ProcedureMode = "READ",
     action: Action = Action.READ,
     commits: bool = False,
+    further: tuple[str, ...] = (),
 ) -> Callable[[_Function], _Function]:
     """Declare a built-in procedure. The function takes the context, then the inputs.
 
@@ -394,7 +397,7 @@ def procedure(
     def declare(function: _Function) -> _Function:
         description = " ".join(f"{function.__doc__ or ''} {notes}".split())
         made = make_procedure(name, inputs, outputs, function, mode, description, True, optional, action=action)
-        made = structs.replace(made, commits=commits)
+        made = structs.replace(made, commits=commits, further=further)
         if family_of(name):
             _OF_FAMILIES[name.lower()] = made
         else:

@@ -66,6 +66,24 @@ def _current_user(context: Context) -> Rows:
     yield {"username": caller.name, "roles": [*user.roles, PUBLIC] if user else [], "flags": []}
 
 
+@procedure("db.ping", outputs=[("success", "BOOLEAN")])
+def _ping(context: Context) -> Rows:
+    """Return true, to show that the database answers."""
+    yield {"success": True}
+
+
+@procedure("db.info", outputs=[("id", "STRING"), ("name", "STRING"), ("creationDate", "STRING?")])
+def _info(context: Context) -> Rows:
+    """Return the database's id and name, and the time of its first transaction while the history has it."""
+    from ..past import time_of
+    from .history import past_of
+
+    assert context.engine is not None
+    past = past_of(context)
+    first = past.history.commit_at(1) if past.position else None
+    yield {"id": past.uuid, "name": context.engine.name, "creationDate": first and str(time_of(first.time_us))}
+
+
 @procedure("db.resampleOutdatedIndexes")
 @procedure("db.prepareForReplanning", inputs=[("timeOutSeconds", "INTEGER?")], optional=1)
 def _nothing(context: Context, timeout: Value = None) -> Rows:

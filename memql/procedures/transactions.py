@@ -31,6 +31,7 @@ if TYPE_CHECKING:
         ("currentQueryElapsedTime", "DURATION?"),
     ],
     optional=1,
+    further=("protocol", "clientAddress", "currentQueryStartTime", "metaData", "parameters"),
 )
 def _list(context: Context, ids: Value = None) -> Rows:
     """List the open transactions and running statements, like SHOW TRANSACTIONS."""
@@ -41,15 +42,20 @@ def _list(context: Context, ids: Value = None) -> Rows:
         active = visible[id]
         began, elapsed = active.query_began_ns, now - active.began_ns
         yield {
-            "database": "memoradb",
+            "database": context.engine.name,
             "transactionId": id,
             "username": active.principal or "",
             "principal": active.principal,
             "currentQuery": active.query,
-            "startTime": str(time_of((wall - elapsed) // 1_000_000 * 1_000)),
+            "startTime": _time(wall - elapsed),
             "status": active.status,
             "elapsedTime": _duration(elapsed),
             "currentQueryElapsedTime": None if began is None else _duration(now - began),
+            "protocol": active.caller and (active.caller.protocol or "embedded"),
+            "clientAddress": active.caller and active.caller.address,
+            "currentQueryStartTime": None if began is None else _time(wall - now + began),
+            "metaData": {key: text for key in ("tool", "reason") if (text := getattr(active.origin, key, None))},
+            "parameters": {},  # they may hold secrets, or memories of spaces that the viewer cannot read
         }
 
 
@@ -84,6 +90,10 @@ def _ids(given: list[Value], context: Context) -> list[str]:
                 )
             ids[id] = None
     return list(ids)
+
+
+def _time(ns: int) -> str:
+    return str(time_of(ns // 1_000_000 * 1_000))
 
 
 def _duration(ns: int) -> Duration:

@@ -279,8 +279,11 @@ def _holder(
 
 def _not_unique(definition: IndexDefinition, id: int, holder: int, row: Sequence[Value]) -> UniqueViolation:
     values = " and ".join(f"{key} = {_shown(value)}" for key, value in zip(definition.keys, row, strict=True))
-    return UniqueViolation(
-        f"{_these(definition, sorted((id, holder)))} with {values}, which constraint `{definition.name}` forbids."
+    what, kind = ("Node", "label") if definition.element is Element.NODE else ("Relationship", "type")
+    keys = ("property " if len(row) == 1 else "properties ") + ", ".join(f"`{key}`" for key in definition.keys)
+    return UniqueViolation(  # neomodel recognises a duplicate by the second sentence, which is Neo4j's
+        f"{_these(definition, sorted((id, holder)))} with {values}, which constraint `{definition.name}` forbids. "
+        f"{what}({holder}) already exists with {kind} `{definition.labels[0]}` and {keys}."
     )
 
 

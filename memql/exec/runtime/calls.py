@@ -7,6 +7,7 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Protocol
 
+from memoradb.core.caller import Caller
 from memoradb.core.columns import Column
 from memoradb.core.origin import Origin
 from memoradb.core.values import Value
@@ -44,11 +45,15 @@ class Active:
     query: str = ""
     query_began_ns: int | None = None
     status: str = "Running"
+    caller: Caller | None = None
+    """The sender of the running statement."""
+    origin: Origin | None = None
 
 
 class Engine(Protocol):
     """Executes statements. For a nested statement, ``caller`` is the context that called the procedure."""
 
+    name: str
     running: Running
     import_directory: str
     import_hosts: str

@@ -35,7 +35,9 @@ class InTransactions(Operator):
         replay = context.memo.get(STAGE_OUTPUT)
         if replay is None:
             raise MemQLError(
-                "CALL { } IN TRANSACTIONS cannot run inside an explicit transaction or a procedure.",
+                # LangChain and LlamaIndex run the statement again by itself if they find "in an implicit transaction".
+                "CALL { } IN TRANSACTIONS cannot run inside an explicit transaction or a procedure, "
+                "only in an implicit transaction.",
                 hint="Run it as a statement of its own, because it commits as it goes.",
                 code="Neo.DatabaseError.Transaction.TransactionStartFailed",
             )

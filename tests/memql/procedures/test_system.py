@@ -1,0 +1,71 @@
+"""What Neo4j's clients ask when they start, and the words that they look for in errors."""
+
+import pytest
+
+import memoradb
+from memoradb.core.caller import Caller
+from memoradb.core.errors import MemQLError, UniqueViolation
+from memoradb.core.origin import Origin
+from memoradb.memql.options import Options
+
+BOLT = Options(caller=Caller(protocol="bolt", address="127.0.0.1"), origin=Origin(reason="a check"))
+
+
+@pytest.fixture
+def db():
+    with memoradb.open() as db:
+        yield db
+
+
+def test_the_version_is_neo4js_over_bolt_only(db):
+    ask = "CALL dbms.components()"
+    assert db.execute(ask, options=BOLT).rows == [("Neo4j Kernel", ["5.26.0"], "community")]
+    assert db.execute(ask).rows == [("MemoraDB Kernel", [memoradb.__version__], "community")]
+
+
+def test_a_database_answers_and_describes_itself(db):
+    assert db.execute("CALL db.ping()").to_dicts() == [{"success": True}]
+    assert db.execute("CALL db.info()").rows == [(db.storage.uuid, "memoradb", None)]
+    db.execute("CREATE ()")
+    assert db.execute("CALL db.info() YIELD creationDate RETURN datetime(creationDate) <= datetime()").value()
+
+
+@pytest.mark.parametrize(
+    ("what", "columns"),
+    [
+        ("PROCEDURES", "worksOnSystem, argumentDescription, returnDescription, admin, rolesExecution, option"),
+        ("FUNCTIONS", "category, argumentDescription, returnDescription, isDeprecated, deprecatedBy"),
+        ("TRANSACTIONS", "metaData, parameters, protocol, clientAddress, currentQueryStartTime"),
+    ],
+)
+def test_further_columns_come_only_with_yield(db, what, columns):
+    further = set(db.execute(f"SHOW {what} YIELD {columns}").columns)
+    assert further < set(db.execute(f"SHOW {what} YIELD *").columns)
+    assert further.isdisjoint(db.execute(f"SHOW {what}").columns)
+
+
+def test_further_columns_describe_their_row(db):
+    shown = "SHOW TRANSACTIONS YIELD protocol, clientAddress, metaData"
+    assert db.execute(shown, options=BOLT).rows == [("bolt", "127.0.0.1", {"reason": "a check"})]
+    shown = "SHOW PROCEDURES YIELD * WHERE name = 'dbms.listConfig' RETURN admin, argumentDescription[0].name"
+    assert db.execute(shown).rows == [(True, "search")]
+
+
+@pytest.mark.parametrize(
+    ("pattern", "words"),
+    [
+        ("(x:A {k: 1})", r"Node\(0\) already exists with label `A` and property `k`"),
+        ("()-[x:A {k: 1}]->()", r"Relationship\(0\) already exists with type `A` and property `k`"),
+    ],
+)
+def test_a_duplicate_is_refused_in_neo4js_words(db, pattern, words):
+    db.execute(f"CREATE CONSTRAINT FOR {pattern.replace(' {k: 1}', '')} REQUIRE x.k IS UNIQUE")
+    db.execute(f"CREATE {pattern}")
+    with pytest.raises(UniqueViolation, match=words):
+        db.execute(f"CREATE {pattern}")
+
+
+def test_batches_inside_a_transaction_are_refused_in_neo4js_words(db):
+    with pytest.raises(MemQLError, match="in an implicit transaction") as caught, db.transaction() as transaction:
+        transaction.execute("CALL () { CREATE () } IN TRANSACTIONS")
+    assert caught.value.code == "Neo.DatabaseError.Transaction.TransactionStartFailed"
