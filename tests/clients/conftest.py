@@ -27,6 +27,14 @@ YIELD id WITH id AS second
 CALL memory.store('Bo prefers short answers', {type: 'preference', about: ['Bo']}) YIELD id RETURN id"""
 READS = ("recall('Ada tea Lisbon Bo')", "recent()", "topics()", "projects()", "facts()", "review()", "briefing()")
 
+# Some tests of a product name Neo4j's default address, where the developer may have a real database.
+_GUARD = """
+import sys
+def refuse(event, arguments):
+    if event == "socket.connect" and type(to := arguments[1]) is tuple and (to[0] != "127.0.0.1" or to[1] == 7687):
+        raise ConnectionRefusedError(f"{to} is not the test's server")
+sys.addaudithook(refuse)"""
+
 
 @dataclass(frozen=True)
 class Server:
@@ -42,6 +50,11 @@ class Server:
 
         with neo4j.GraphDatabase.driver(self.url, auth=self.auth) as driver, driver.session() as session:
             return session.run(text, parameters).data()
+
+    def add_administrator(self, password: str) -> None:
+        """Create the user ``neo4j``, which turns authentication on."""
+        for text in (f"CREATE USER neo4j SET PASSWORD '{password}' CHANGE NOT REQUIRED", "GRANT ROLE admin TO neo4j"):
+            subprocess.run([PYTHON, "-m", "memoradb", "query", "--data", self.data, text], check=True)
 
     def memories(self) -> dict[str, list]:
         """Return what the memory's reading operations say. Of a hit only the text counts, since scores vary."""
@@ -92,6 +105,9 @@ def own_suite(tmp_path: Path):
             only = ["--no-deps", "--no-binary", requirement.partition("==")[0]]
             subprocess.run([PYTHON, "-m", "pip", "download", "-q", *only, "-d", folder, requirement], check=True)
             subprocess.run([PYTHON, "-m", "tarfile", "-e", *folder.glob("*.tar.gz"), folder], check=True)
+        (tmp_path / "sitecustomize.py").write_text(_GUARD)
+        environment["PYTHONPATH"] = os.pathsep.join(filter(None, (str(tmp_path), environment.get("PYTHONPATH"))))
+        environment["PATH"] = os.pathsep.join((str(Path(sys.executable).parent), os.environ["PATH"]))
         command = [sys.executable, "-m", "pytest", "-q", "--tb=short", f"--junitxml={report}", *arguments]
         status = subprocess.run(command, cwd=next(folder.glob("*/")), env=os.environ | environment).returncode
         assert status in (pytest.ExitCode.OK, pytest.ExitCode.TESTS_FAILED)
