@@ -1,8 +1,9 @@
-"""Network access to a database over HTTP, the wire protocol, MCP and the hook.
+"""Network access to a database over HTTP, the wire protocol, Bolt, MCP and the hook.
 
-Start with ``session``. The protocols in ``http/``, ``wire/``, ``mcp/`` and ``hook/`` each decode to a ``request``.
-The session admits it and hands it to a route: ``local_route``, or the one in ``cluster/``. ``app`` starts and stops the
-listeners according to ``config``. ``client/`` implements ``memoradb.connect``, and shares ``formats/`` with them.
+Start with ``session``. The protocols in ``http/``, ``wire/``, ``bolt/``, ``mcp/`` and ``hook/`` each decode to a
+``request``. The session admits it and hands it to a route: ``local_route``, or the one in ``cluster/``. ``app`` starts
+and stops the listeners according to ``config``. ``client/`` implements ``memoradb.connect``, and shares ``formats/``
+with them.
 
 - A session is one client. It enters through an ``endpoint``: a server's ports, or the door of a shared directory.
   All endpoints of a database share one ``core``, with its counters and ``transactions``.

@@ -1,4 +1,4 @@
-"""Serve one database over HTTP, the wire protocol and MCP on a single event loop."""
+"""Serve one database over HTTP, the wire protocol, MCP and Bolt on a single event loop."""
 
 from __future__ import annotations
 
@@ -21,6 +21,7 @@ from memoradb.core.lazy_modules import import_lazy_modules
 from memoradb.database import Database
 
 from .backup import following, offering
+from .bolt.listener import BoltConnection, bolt_refusal
 from .config import ServerConfig
 from .database_statements import offer_statements
 from .databases import Databases, DatabaseStore
@@ -147,10 +148,10 @@ def listening_socket(host: str, port: int) -> socket.socket:
             listener.close()
         if error.errno == errno.EADDRINUSE:
             message = f"Port {port} on {host} is taken."
-            hint = "Stop what listens there, or choose another: --http-port, --wire-port, --mcp-port (0 is off)."
+            hint = "Stop what listens there, or change --http-port, --wire-port, --mcp-port or --bolt-port (0 is off)."
         else:
             message = f"Cannot listen on {host}, port {port}: {error.strerror or error}."
-            hint = "Choose another address (--host) or port (--http-port, --wire-port, --mcp-port)."
+            hint = "Choose another address (--host) or port (--http-port, --wire-port, --mcp-port, --bolt-port)."
         raise ConfigurationError(message, hint=hint) from error
     listener.setblocking(False)
     return listener
@@ -159,11 +160,7 @@ def listening_socket(host: str, port: int) -> socket.socket:
 def listening_sockets(config: ServerConfig) -> list[socket.socket]:
     """Listen on every non-zero port. If one fails, close the others and raise ``ConfigurationError``."""
     with contextlib.ExitStack() as stack:
-        found = [
-            stack.enter_context(listening_socket(config.host, port))
-            for port in (config.http_port, config.wire_port, config.mcp_port)
-            if port
-        ]
+        found = [stack.enter_context(listening_socket(config.host, port)) for port in config.ports if port]
         stack.pop_all()
         return found
 
@@ -178,7 +175,7 @@ class Server:
         listeners: Sequence[socket.socket] = (),
         is_proxied: bool = False,
     ) -> None:
-        """``listeners`` optionally supplies bound sockets for the non-zero ports, in the order HTTP, wire, MCP.
+        """``listeners`` optionally supplies bound sockets for the non-zero ports, in the order of ``config.ports``.
 
         If it ``is_proxied``, the proxy speaks TLS for it.
         """
@@ -189,6 +186,7 @@ class Server:
         self._http: list[HttpListener] = []
         self._accepting: list[asyncio.Server | TlsListener] = []
         self._connections: set[WireConnection] = set()
+        self._drivers: set[BoltConnection] = set()
         self._mcp_stopped = asyncio.Event()
         self._background: list[asyncio.Task[Any]] = []
         self._sockets = list(listeners)
@@ -245,6 +243,10 @@ class Server:
             routes: Any = [(METADATA, ResourceHandler, {"endpoint": self.endpoint}), (".*", McpHandler, given)]
             self._listen(Routes(routes, log_function=lambda handler: None), next(sockets))
             self._in_background(self._serve_mcp(loaded))
+        if config.bolt_port:
+            bolt = partial(BoltConnection, self.endpoint, self._drivers)
+            context = self._certificate and self._certificate.context
+            self._accepting.append(await listen(next(sockets), bolt, context, bolt_refusal))
 
     def _listen(self, application: Application, listener: socket.socket) -> None:
         # The handlers enforce the body limit and report an error. Tornado would just close the connection.
@@ -297,7 +299,7 @@ class Server:
             parts.append(self.endpoint.databases.close(self.config.grace_seconds))
         await asyncio.gather(*parts)
         self._mcp_stopped.set()
-        for connection in list(self._connections):
+        for connection in (*self._connections, *self._drivers):
             connection.close()
         await asyncio.gather(*self._background, return_exceptions=True)  # this ends MCP's event streams
         for listener in self._http:

@@ -50,6 +50,8 @@ class ServerConfig:
     sync_directory: str | None = None
     sync_bytes_max: int = 4 << 30
     import_hosts: str | None = None
+    bolt_port: int = 0
+    """Off by default, unlike the setting, so that a program's server takes no port that it did not ask for."""
     shown: dict[str, tuple[object, str]] = field(default_factory=dict, repr=False, compare=False)
     """The values and descriptions of all settings but secrets, for SHOW SETTINGS."""
 
@@ -74,7 +76,7 @@ class ServerConfig:
             if not re.fullmatch(r"[a-z][a-z0-9+.-]*://[a-z0-9.:\[\]_-]+", origin):
                 hint = "Name each one, without a path: https://app.example.com,http://localhost:5173."
                 raise ConfigurationError(f"`{origin}` in cors_origins is no origin.", hint=hint)
-        for name in ("http_port", "wire_port", "mcp_port"):
+        for name in ("http_port", "wire_port", "mcp_port", "bolt_port"):
             port = getattr(self, name)
             if not 0 <= port <= 65_535:
                 raise ConfigurationError(f"{name} must be between 0 and 65535, not {port}.")
@@ -92,6 +94,15 @@ class ServerConfig:
     def http_url(self, host: str = "", port: int = 0) -> str:
         """Return the address of the HTTP port or another that speaks HTTP, by default for a local client."""
         return f"http{'s' * bool(self.tls_certificate)}://{host or self.reachable_host}:{port or self.http_port}"
+
+    @property
+    def ports(self) -> tuple[int, ...]:
+        """The ports of HTTP, the wire protocol, MCP and Bolt; 0 for those that are off."""
+        return self.http_port, self.wire_port, self.mcp_port, self.bolt_port
+
+    def bolt_url(self, host: str = "") -> str:
+        """Return the address of the Bolt port, by default for a local client."""
+        return f"bolt{'+s' * bool(self.tls_certificate)}://{host or self.reachable_host}:{self.bolt_port}"
 
     def wire_url(self, host: str = "") -> str:
         """Return the address of the wire port, by default for a local client."""

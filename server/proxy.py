@@ -26,6 +26,7 @@ from memoradb.database import Database
 from memoradb.memql.administration.catalogue import Catalogue
 
 from .app import Server, listening_socket
+from .bolt.listener import bolt_refusal
 from .config import ServerConfig
 from .formats.messages import Cancel, Progress
 from .http.errors import refusal
@@ -74,7 +75,7 @@ class Upstream(msgspec.Struct):
 async def serve(call: Running) -> dict[str, Any]:
     """Run an upstream server for a proxy until it cancels the call. The result has the database's failure, if any."""
     config, database = msgspec.convert(call.arguments["config"], ServerConfig), call.endpoint.core.database
-    public = (config.http_port, config.wire_port, config.mcp_port)
+    public = config.ports
     listeners = [listening_socket(LOOPBACK, 0) for port in public if port]
     free = iter(listeners)
     ports = [next(free).getsockname()[1] if port else 0 for port in public]
@@ -147,10 +148,11 @@ async def forward(
         return ended.result()
     upstream = msgspec.convert(started.result(), Upstream)
     waiting: _Waiting = {}
-    refusals = [refuse for refuse, port in zip((refusal, wire_refusal, refusal), upstream.ports, strict=True) if port]
+    encoders = refusal, wire_refusal, refusal, bolt_refusal  # a holder of an earlier release has no port for Bolt
+    refusals = [refuse for refuse, port in zip(encoders, upstream.ports, strict=False) if port]
     forwarding = [
         await listen(listener, _to(port, refuse, waiting), certificate and certificate.context, refuse)
-        for listener, port, refuse in zip(listeners, filter(None, upstream.ports), refusals, strict=True)
+        for listener, port, refuse in zip(listeners, filter(None, upstream.ports), refusals, strict=False)
     ]
     announce(upstream.contents)
     stop = asyncio.ensure_future(stopped.wait())

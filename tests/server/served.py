@@ -61,6 +61,10 @@ class Served:
         return f"memoradb://127.0.0.1:{self.config.wire_port}"
 
     @property
+    def bolt_url(self) -> str:
+        return self.config.bolt_url()
+
+    @property
     def mcp_url(self) -> str:
         return f"http://127.0.0.1:{self.config.mcp_port}/mcp"
 
@@ -92,12 +96,16 @@ class Served:
 
 
 @contextmanager
-def serve(*, mcp: bool = False, path: Any = None, **config: Any) -> Iterator[Served]:
+def serve(*, mcp: bool = False, bolt: bool = False, path: Any = None, **config: Any) -> Iterator[Served]:
     """A server over a database of its own, in memory unless ``path`` is given."""
     with memoradb.open(path) as database:
         for attempt in range(5):
             ports = ServerConfig(
-                http_port=free_port(), wire_port=free_port(), mcp_port=free_port() if mcp else 0, **config
+                http_port=free_port(),
+                wire_port=free_port(),
+                mcp_port=free_port() if mcp else 0,
+                bolt_port=free_port() if bolt else 0,
+                **config,
             )
             try:
                 with running(database, ports) as server:

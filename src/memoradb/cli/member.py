@@ -78,7 +78,7 @@ def _tell(reason: str) -> None:
 def _listen(config: ServerConfig, sources: Mapping[str, str]) -> tuple[ServerConfig, list[socket]]:
     """Bind the client ports. Members may share a machine, so a default port that is taken gives way to a free one."""
     listeners: dict[str, socket] = {}
-    for name in ("http_port", "wire_port", "mcp_port"):
+    for name in ("http_port", "wire_port", "mcp_port", "bolt_port"):
         if port := getattr(config, name):
             try:
                 listeners[name] = listening_socket(config.host, port)

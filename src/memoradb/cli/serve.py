@@ -26,7 +26,7 @@ from memoradb.core.errors import ConfigurationError, CorruptionError, ForeignDir
 from memoradb.core.garbage import short_collections
 from memoradb.core.printable import printable
 from memoradb.database import open_here
-from memoradb.server.app import Server, listening_sockets
+from memoradb.server.app import Server, listening_socket, listening_sockets
 from memoradb.server.backup import following
 from memoradb.server.config import ServerConfig, is_loopback
 from memoradb.server.databases import SYSTEM, DatabaseStore, Subfolders
@@ -93,7 +93,7 @@ def run_server(settings: Settings) -> None:
 
         run_member(data, settings, config)
         return
-    listeners = listening_sockets(config)  # report a busy port before the slow work
+    config, listeners = listening(config, settings)  # report a busy port before the slow work
     if settings.values["sample"] is not None:
         fill(data, settings.values["sample"])
     given = [name for name in ("durability", "history", "memory_limit") if settings.sources[name] != "default"]
@@ -107,6 +107,18 @@ def run_server(settings: Settings) -> None:
             asyncio.run(_serve_several(data, config, listeners, storage, settings))
             return
         asyncio.run(serve_until_stopped(data, lambda: config, listeners, announce, storage))
+
+
+def listening(config: ServerConfig, settings: Settings) -> tuple[ServerConfig, list[socket]]:
+    """Listen on all ports, and return what is served. Bolt's is left out if it is taken and was not asked for."""
+    if settings.sources["bolt_port"] != "default":
+        return config, listening_sockets(config)
+    listeners = listening_sockets(without := replace(config, bolt_port=0))
+    try:
+        return config, [*listeners, listening_socket(config.host, config.bolt_port)]
+    except ConfigurationError as error:
+        click.echo(f"{error.message} Bolt is off; --bolt-port chooses another port for it.")
+        return without, listeners
 
 
 def _system_in(folder: str, settings: Settings) -> str:
@@ -322,6 +334,7 @@ def announcement(config: ServerConfig, data: str, contents: Contents, place: str
         "HTTP": (config.http_port, config.http_url()),
         "wire": (config.wire_port, config.wire_url()),
         "MCP": (config.mcp_port, f"{config.http_url(port=config.mcp_port)}/mcp"),
+        "Bolt": (config.bolt_port, config.bolt_url()),
     }
     lines += [f"  {name:<5} {address}" for name, (port, address) in addresses.items() if port]
     if config.backup is not None:

@@ -1,0 +1,109 @@
+"""What Bolt says about a statement: counters, plans, notifications and failures, in the form of a version 5.x."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any, Final
+
+from msgspec.structs import asdict
+
+from memoradb.core.errors import Cancelled, DatabaseClosed, MemoraDBError, NotLeader
+from memoradb.core.spans import Position
+from memoradb.memql.notifications import Notification
+from memoradb.memql.result import StatementResult
+
+from .framing import chunked
+from .packing import Packer
+
+AGENT: Final = "Neo4j/5.26.0"
+"""Drivers of version 4 refuse any other product, and libraries choose their syntax by the number."""
+
+IGNORED: Final = chunked(b"\xb0\x7e")
+
+_UNAVAILABLE: Final = "Neo.TransientError.General.DatabaseUnavailable"
+_SEVERITIES: Final = {"INFORMATION": ("INFORMATION", "WARNING"), "WARNING": ("WARNING",), "OFF": ()}
+_RECORD: Final = {"OPERATION": "", "OPERATION_CODE": "0", "CURRENT_SCHEMA": "/"}
+
+
+def success(metadata: dict[str, Any]) -> bytes:
+    """Encode a SUCCESS."""
+    return chunked(Packer().structure("\x70", metadata))
+
+
+def failure(error: MemoraDBError, minor: int) -> bytes:
+    """Encode a FAILURE. Drivers decide by its code whether to run a managed transaction again."""
+    code, message = code_of(error), str(error).removesuffix(f"  [{error.code}, {error.gqlstatus}]")
+    if minor < 7:
+        return chunked(Packer().structure("\x7f", {"code": code, "message": message}))
+    record = {"_classification": code.split(".")[1].upper().replace("ERROR", "_ERROR")} | _at(error.position, "_")
+    status = {"gql_status": error.gqlstatus, "description": f"error: {error.message}", "diagnostic_record": record}
+    return chunked(Packer().structure("\x7f", {"neo4j_code": code, "message": message, **status}))
+
+
+def code_of(error: MemoraDBError) -> str:
+    """Return the code under which Neo4j's drivers know an error."""
+    if isinstance(error, Cancelled):
+        return "Neo.ClientError.Transaction.Terminated"
+    is_retried = error.code.startswith("Neo.TransientError") or isinstance(error, NotLeader)
+    return _UNAVAILABLE if isinstance(error, DatabaseClosed) or (error.retryable and not is_retried) else error.code
+
+
+def summary(result: StatementResult, minor: int, wishes: Mapping[str, Any]) -> dict[str, Any]:
+    """Return the metadata that ends a result. ``wishes`` has the client's filters for notifications."""
+    told = result.summary
+    metadata: dict[str, Any] = {"type": told.query_type, "t_last": 0}
+    if told.query_type != "r":
+        counts = {name.replace("_", "-"): count for name, count in asdict(told.counters).items() if count}
+        if counts:
+            metadata["stats"] = counts | {"contains-updates": True}
+    if told.plan_tree is not None:
+        plan = _plan(told.plan_tree, is_profile := "rows" in told.plan_tree)
+        plan["args"]["string-representation"] = told.plan
+        metadata["profile" if is_profile else "plan"] = plan
+    # Without notifications, drivers derive the status of the outcome themselves.
+    if notes := told.notifications and [note for note in told.notifications if _is_wished(note, wishes)]:
+        if minor < 6:
+            metadata["notifications"] = [_notification(note) for note in notes]
+        else:
+            metadata["statuses"] = _statuses(result, notes)
+    return metadata
+
+
+def _is_wished(note: Notification, wishes: Mapping[str, Any]) -> bool:
+    severities = _SEVERITIES.get(str(wishes.get("notifications_minimum_severity")), _SEVERITIES["INFORMATION"])
+    unwanted = wishes.get("notifications_disabled_classifications", wishes.get("notifications_disabled_categories"))
+    return note.severity in severities and not (type(unwanted) is list and note.category in unwanted)
+
+
+def _at(position: Position | None, prefix: str = "") -> dict[str, Any]:
+    if position is None:
+        return {}
+    return {f"{prefix}position": {"offset": position.offset, "line": position.line, "column": position.column}}
+
+
+def _notification(note: Notification) -> dict[str, Any]:
+    return {name: getattr(note, name) for name in ("code", "title", "description", "severity", "category")} | _at(
+        note.position
+    )
+
+
+def _statuses(result: StatementResult, notes: list[Notification]) -> list[dict[str, Any]]:
+    """Return the outcome and the notifications in GQL's order: no data, warnings, success, information."""
+    outcome = ("00000", "successful completion") if result.row_count else ("02000", "no data")
+    code, words = outcome if result.columns else ("00001", "successful completion - omitted result")
+    statuses = [{"gql_status": code, "status_description": f"note: {words}", "diagnostic_record": _RECORD}]
+    for note in notes:
+        record = _RECORD | {"_severity": note.severity, "_classification": note.category} | _at(note.position, "_")
+        described = f"{'warn' if note.severity == 'WARNING' else 'info'}: {note.description}"
+        status = {"gql_status": note.gqlstatus, "status_description": described, "diagnostic_record": record}
+        statuses.append(status | {"neo4j_code": note.code, "title": note.title, "description": note.description})
+    return sorted(statuses, key=lambda status: {"02": 0, "01": 1, "00": 2}.get(str(status["gql_status"])[:2], 3))
+
+
+def _plan(operator: Mapping[str, Any], is_profile: bool) -> dict[str, Any]:
+    """Return an operator under Neo4j's keys. Accesses to storage are not counted, so ``dbHits`` is 0."""
+    arguments = {"Details": operator["details"], "EstimatedRows": float(operator.get("rows_estimated") or 0)}
+    plan = {"operatorType": operator["operator"], "args": arguments, "identifiers": []}
+    if is_profile:
+        plan |= {"rows": operator.get("rows", 0), "time": int(operator.get("time_ms", 0) * 1e6), "dbHits": 0}
+    return plan | {"children": [_plan(child, is_profile) for child in operator["children"]]}

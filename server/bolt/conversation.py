@@ -1,0 +1,310 @@
+"""Answer one client's Bolt messages in order, by making requests of a ``Session``."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Awaitable, Callable
+from contextlib import suppress
+from dataclasses import dataclass
+from functools import partial
+from itertools import count
+from typing import Any, Final
+
+from msgspec import Struct, ValidationError, convert, structs
+
+from memoradb.core.errors import (
+    ArgumentError,
+    AuthenticationError,
+    LimitError,
+    RemoteProtocolError,
+    TransactionClosed,
+)
+from memoradb.core.origin import Origin
+from memoradb.memql.administration.statements import ALIAS, ONLY_NAME
+from memoradb.memql.result import StatementResult
+from memoradb.memql.syntax.administration import is_administration, parse_administration
+
+from ..authority import FORBIDDEN, Password, Secret
+from ..databases import SYSTEM
+from ..endpoint import Endpoint
+from ..options import DEFAULT_OPTIONS, RequestOptions
+from ..request import Request
+from ..scheduler import Task
+from ..session import Session
+from . import routing
+from .answers import AGENT, success, summary
+from .packing import Records
+from .unpacking import malformed
+
+HELLO, GOODBYE, RESET, RUN, BEGIN, COMMIT, ROLLBACK = 0x01, 0x02, 0x0F, 0x10, 0x11, 0x12, 0x13
+DISCARD, PULL, TELEMETRY, ROUTE, LOGON, LOGOFF = 0x2F, 0x3F, 0x54, 0x66, 0x6A, 0x6B
+
+RESULTS_MAX: Final = 100
+"""Results of one transaction that the client has not read to their end."""
+
+_BOOKMARK: Final = re.compile(r"memoradb:([\w-]+):([0-9]{1,18})")
+_INVALID_BOOKMARK: Final = "Neo.ClientError.Transaction.InvalidBookmark"
+_numbers: Final = count(1)
+
+
+class _Terms(Struct, frozen=True):
+    """The fields of RUN, BEGIN and ROUTE that say how a transaction runs."""
+
+    db: str | None = None
+    mode: str | None = None
+    imp_user: str | None = None
+    bookmarks: list[str] | None = None
+    tx_timeout: int | None = None
+    tx_metadata: dict[str, Any] | None = None
+
+
+@dataclass(slots=True)
+class _Transaction:
+    request: Request
+    """What its statements have in common."""
+    wishes: dict[str, Any]
+    is_used: bool = False
+    command: Request | None = None
+    """A change of users or databases. These know no transactions, so it runs at COMMIT."""
+
+
+class Conversation:
+    """The state of one connection after its handshake. An error leaves the rest to ``reset``."""
+
+    def __init__(self, endpoint: Endpoint, minor: int, address: str, own_address: str) -> None:
+        self._endpoint, self._minor, self._address, self._dialled = endpoint, minor, address, own_address
+        self._hello: dict[str, Any] | None = None
+        self.session: Session | None = None
+        """None until the client has signed in."""
+        self._asked: str | None = None
+        """The database that the session was made for, as the client calls it."""
+        self._transaction: _Transaction | None = None
+        self._results: dict[int, tuple[Records, dict[str, Any]]] = {}
+        self._query_id = -1
+        self._task: Task | None = None
+
+    async def answer(self, tag: int, fields: list[Any], send: Callable[[bytes], Awaitable[None]]) -> None:
+        """Carry out a request, and send its records and its SUCCESS.
+
+        Raises:
+            RemoteProtocolError: the request is malformed or out of place, so the connection must close.
+            MemoraDBError: it has failed.
+        """
+        session, is_idle = self.session, not (self._transaction or self._results)
+        match (tag, *fields):
+            case (0x01, dict(extra)) if self._hello is None:
+                self._hello = extra
+                if not self._minor:
+                    await self._sign_in(extra)
+                metadata = {"server": AGENT, "connection_id": f"bolt-{next(_numbers)}", "hints": {}}
+            case (0x6A, dict(extra)) if self._hello is not None and session is None:
+                metadata = await self._sign_in(extra)
+            case (0x10, str(text), dict(parameters), dict(extra)) if session and (is_idle or self._transaction):
+                metadata = await self._run(text, parameters, extra)
+            case (0x3F | 0x2F, {"n": int(wanted)} as extra) if self._results and (wanted > 0 or wanted == -1):
+                metadata = await self._pull(wanted, extra.get("qid", -1), send if tag == PULL else None)
+            case (0x11, dict(extra)) if session and is_idle:
+                metadata = await self._begin(extra)
+            case (0x12,) if session and self._transaction:
+                metadata = await self._commit(session, self._transaction)
+            case (0x0F,) | (0x13,) if session and (tag == RESET or self._transaction):
+                self.reset()
+                metadata = {}
+            case (0x66, dict(context), list(bookmarks), dict(extra)) if session and is_idle:
+                metadata = await self._route(context, extra | {"bookmarks": bookmarks})
+            case (0x54, int()) if session and is_idle and self._minor >= 4:
+                metadata = {}
+            case (0x6B,) if session and is_idle and self._minor:
+                self.close()
+                self.session, metadata = None, {}
+            case _:
+                raise RemoteProtocolError(f"The message {tag:#x} has the wrong fields, or is not allowed now.")
+        await send(success(metadata))
+
+    def interrupt(self) -> None:
+        """Cancel the running statement."""
+        if self._task is not None:
+            self._task.cancel()
+
+    def reset(self) -> None:
+        """Drop the results, and roll back the transaction."""
+        self._results.clear()
+        self._transaction, self._query_id = None, -1
+        if self.session is not None:
+            with suppress(TransactionClosed):
+                self.session.rollback(0)
+            self.session.leave()
+
+    def close(self) -> None:
+        """Cancel and roll back everything."""
+        self._results.clear()
+        if self.session is not None:
+            self.session.close()
+            self.session.leave()
+
+    # --- users and databases
+
+    async def _sign_in(self, given: dict[str, Any]) -> dict[str, Any]:
+        """Authenticate. Many programs can send only a name and a password, so that may be a token."""
+        authority, secret = self._endpoint.authority, given.get("credentials")
+        if authority.required and (given.get("scheme") not in ("basic", "bearer") or type(secret) is not str):
+            raise AuthenticationError("A password or token is needed.", hint="Give auth=(user, password or token).")
+        found: Secret = secret if type(secret) is str else None
+        if found is not None and given.get("scheme") == "basic" and not authority.is_slow(found):
+            try:
+                authority.identify(found)
+            except AuthenticationError:
+                found = Password(str(given.get("principal")), found)
+        self._open(await authority.login(found, self._address), "")
+        self._asked = None
+        return {}
+
+    def _open(self, secret: Secret, database: str) -> Session:
+        name = str((self._hello or {}).get("user_agent") or "").partition(" ")[0]
+        given = {"secret": secret, "name": name, "address": self._address, "database": database}
+        session = Session(self._endpoint, "bolt", is_connection=True, needs_access=False, **given)
+        self.close()
+        self.session = session
+        return session
+
+    async def _enter(self, extra: dict[str, Any]) -> tuple[Session, Request]:
+        """Return the session of the database that a message names, and a request with the message's terms."""
+        try:
+            terms = convert(extra, _Terms)
+        except ValidationError as error:
+            raise malformed(str(error)) from None
+        if terms.imp_user:
+            raise AuthenticationError("There is no impersonation.", hint="Sign in as that user.", code=FORBIDDEN)
+        session, asked = self.session, (terms.db or "").lower()
+        assert session is not None
+        if asked != self._asked:
+            session, self._asked = self._open(session.secret, await self._database(session, asked)), asked
+        await session.enter()
+        reason = (terms.tx_metadata or {}).get("reason")
+        return session, Request(
+            timeout_ms=terms.tx_timeout if (terms.tx_timeout or 0) > 0 else None,
+            read_only=terms.mode == "r",
+            origin=Origin(reason=reason) if type(reason) is str else None,
+            options=self._after(terms.bookmarks) if terms.bookmarks else DEFAULT_OPTIONS,
+        )
+
+    async def _database(self, session: Session, asked: str) -> str:
+        """Return the name for a ``Session``. ``neo4j`` is the default, unless a database is called so."""
+        if (databases := self._endpoint.databases) is None:
+            return "" if asked in (ALIAS, ONLY_NAME, SYSTEM) else asked
+        home = session.identity and session.identity.home
+        if asked == ALIAS and home and not await session.call(partial(databases.names, ALIAS)):
+            return home
+        return asked or home or ALIAS
+
+    def _name(self, session: Session) -> str:
+        return session.database_name or self._asked or ALIAS
+
+    async def _route(self, context: dict[str, Any], extra: dict[str, Any]) -> dict[str, Any]:
+        session, _ = await self._enter(extra)
+        try:
+            dialled = context.get("address")
+            table = await routing.table(session, dialled if type(dialled) is str else self._dialled)
+            return {"rt": table | {"db": self._name(session)}}
+        finally:
+            session.leave()
+
+    # --- bookmarks
+
+    def _bookmark(self, session: Session) -> dict[str, str]:
+        return {"bookmark": f"memoradb:{self._endpoint.core.database.storage.uuid}:{session.status().bookmark}"}
+
+    def _after(self, bookmarks: list[str]) -> RequestOptions:
+        """Return the options that wait for bookmarks. Drivers send those of all databases, also of dropped ones.
+
+        Among several databases each is read only where it is written, so there is nothing to wait for.
+        """
+        position, uuid = 0, self._endpoint.core.database.storage.uuid
+        for bookmark in bookmarks:
+            if (found := _BOOKMARK.fullmatch(bookmark)) is None:
+                raise ArgumentError(f"`{bookmark[:80]}` is no bookmark of MemoraDB.", code=_INVALID_BOOKMARK)
+            if found[1] == uuid and self._endpoint.databases is None:
+                position = max(position, int(found[2]))
+        return RequestOptions(bookmark=position)
+
+    # --- statements and transactions
+
+    async def _run(self, text: str, parameters: dict[str, Any], extra: dict[str, Any]) -> dict[str, Any]:
+        if len(self._results) >= RESULTS_MAX:
+            raise LimitError("Too many results are open.", limit="RESULTS_MAX", value=RESULTS_MAX, hint="Consume some.")
+        inside, session = self._transaction, self.session
+        if inside is None or session is None:
+            session, request = await self._enter(extra)
+            request = structs.replace(request, text=text, parameters=parameters)
+        else:
+            request = _inside(inside, text, parameters)
+        if self._asked == SYSTEM and not is_administration(text):  # such as CALL dbms.components()
+            request = structs.replace(request, transaction=None, read_only=True)
+        wishes = (self._hello or {}) | (inside.wishes if inside else extra)
+
+        def present(result: StatementResult) -> tuple[StatementResult, Records, dict[str, Any]]:
+            return result, Records(result), summary(result, self._minor, wishes)
+
+        try:
+            result, records, ending = await self._statement(session, request, present)
+            ending |= {"db": self._name(session)} | ({} if inside else self._bookmark(session))
+        finally:
+            if inside is None:
+                session.leave()
+        self._query_id += 1
+        self._results[self._query_id] = records, ending
+        metadata = {"fields": result.columns, "t_first": result.summary.time_ns // 1_000_000}
+        return metadata | ({"qid": self._query_id} if inside else {})
+
+    async def _statement(self, session: Session, request: Request, present: Callable[[StatementResult], Any]) -> Any:
+        self._task = session.task(request.timeout_ms)
+        try:
+            return await session.run(request, present, self._task)
+        finally:
+            self._task = None
+
+    async def _pull(self, wanted: int, number: Any, send: Callable[[bytes], Awaitable[None]] | None) -> dict[str, Any]:
+        number = self._query_id if number == -1 else number
+        if type(number) is not int or number not in self._results:
+            raise RemoteProtocolError("No result with this qid is open.")
+        records, ending = self._results[number]
+        for piece in records.take(wanted, send is not None):
+            if send is not None:
+                await send(piece)
+        if records.left:
+            return {"has_more": True}
+        self._results.pop(number, None)
+        return ending
+
+    async def _begin(self, extra: dict[str, Any]) -> dict[str, Any]:
+        session, request = await self._enter(extra)
+        if self._asked != SYSTEM:
+            await session.begin(request := structs.replace(request, transaction=0))
+        self._transaction, self._query_id = _Transaction(structs.replace(request, timeout_ms=None), extra), -1
+        return {}
+
+    async def _commit(self, session: Session, inside: _Transaction) -> dict[str, Any]:
+        if inside.command is not None:
+            await self._statement(session, inside.command, lambda result: None)
+        elif inside.request.transaction is not None:
+            await session.commit(inside.request)
+        bookmark = self._bookmark(session)
+        self.reset()
+        return bookmark
+
+
+def _inside(transaction: _Transaction, text: str, parameters: dict[str, Any]) -> Request:
+    """Return the request for a statement of a transaction. Drivers put those about users and databases in one too."""
+    if transaction.command is not None:
+        raise ArgumentError("A statement that changes users or databases must be alone in its transaction.")
+    request = structs.replace(transaction.request, text=text, parameters=parameters)
+    command = parse_administration(text, parameters)
+    if command and command.kind == "use" and command.fields["name"].lower() == SYSTEM:
+        command = parse_administration(command.fields["rest"], parameters)
+    if command and (command.kind.startswith("show") or command.is_explained):
+        return structs.replace(request, transaction=None)
+    if command and command.kind not in ("use", "create_token") and not transaction.is_used:
+        transaction.command = structs.replace(request, transaction=None)
+        return structs.replace(transaction.command, text=f"EXPLAIN {text}")
+    transaction.is_used = True
+    return structs.replace(request, transaction=0)

@@ -1,0 +1,81 @@
+"""Bolt's handshake, and the chunks that its messages travel in."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Final
+
+from memoradb.core.errors import LimitError
+from memoradb.core.limits import FRAME_BYTES_MAX
+
+from ..transport.traffic import Payload
+
+MAGIC: Final = b"\x60\x60\xb0\x17"
+HANDSHAKE_BYTES: Final = 20
+CHUNK_BYTES_MAX: Final = 0xFFFF
+END: Final = b"\0\0"
+MINORS: Final = (8, 7, 6, 4, 3, 2, 1, 0)
+"""The versions 5.x that are spoken. 5.5 was withdrawn."""
+
+
+def chosen_minor(handshake: bytes) -> int | None:
+    """Return the newest version 5.x of the first proposal that has one. A proposal is a range of versions.
+
+    >>> chosen_minor(MAGIC + bytes([0, 0, 1, 255, 0, 2, 5, 5]) + bytes(8))
+    4
+    """
+    for start in range(len(MAGIC), HANDSHAKE_BYTES, 4):
+        _, below, newest, major = handshake[start : start + 4]
+        for minor in MINORS:
+            if major == 5 and newest - below <= minor <= newest:
+                return minor
+    return None
+
+
+def chunked(message: bytes) -> bytes:
+    """Return a message as it is sent."""
+    if len(message) <= CHUNK_BYTES_MAX:
+        return len(message).to_bytes(2) + message + END
+    chunks = (message[start : start + CHUNK_BYTES_MAX] for start in range(0, len(message), CHUNK_BYTES_MAX))
+    return b"".join([*(len(chunk).to_bytes(2) + chunk for chunk in chunks), END])
+
+
+class Messages:
+    """Puts chunks together. Only bytes that have arrived take memory."""
+
+    def __init__(self) -> None:
+        self.partial = Payload()
+        self._rest = b""
+        """The first byte of a chunk's length."""
+        self._missing = 0
+        """The bytes that the current chunk still lacks."""
+
+    @property
+    def is_inside(self) -> bool:
+        """Whether a message has begun."""
+        return bool(self.partial.size or self._missing or self._rest)
+
+    def split(self, data: bytes) -> Iterator[Payload]:
+        """Yield the messages that these bytes complete. Raise ``LimitError`` for one that is too large."""
+        data, at, parts = self._rest + data, 0, list[bytes]()
+        while True:
+            if self._missing:
+                parts.append(part := data[at : at + self._missing])
+                at, self._missing = at + len(part), self._missing - len(part)
+            if at + 2 > len(data):
+                break
+            self._missing, at = data[at] << 8 | data[at + 1], at + 2
+            if not self._missing and (parts or self.partial.size):  # otherwise the empty chunk only keeps alive
+                self._keep(parts)
+                whole, self.partial = self.partial, Payload()
+                yield whole
+        self._rest = data[at:]
+        if parts:
+            self._keep(parts)
+
+    def _keep(self, parts: list[bytes]) -> None:
+        self.partial.add(b"".join(parts))
+        parts.clear()
+        if self.partial.size > FRAME_BYTES_MAX:
+            hint = "Send fewer rows at once."
+            raise LimitError("The message is too large.", limit="FRAME_BYTES_MAX", value=FRAME_BYTES_MAX, hint=hint)

@@ -1,0 +1,237 @@
+"""The bytes of a Bolt connection: its handshake, the order of its answers, back pressure and the bounds on traffic."""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+from collections import deque
+from typing import TYPE_CHECKING, Final, cast
+
+from memoradb.core.errors import LimitError, MemoraDBError, RemoteProtocolError
+
+from ..endpoint import Endpoint
+from ..transport.decoding import ON_LOOP_BYTES
+from ..transport.traffic import SMALL_BYTES, Payload, Watchdog, admit, connections, no_room, stalled
+from .answers import IGNORED, failure
+from .conversation import GOODBYE, RESET, Conversation
+from .framing import HANDSHAKE_BYTES, MAGIC, Messages, chosen_minor
+from .unpacking import unpack
+
+if TYPE_CHECKING:
+    from .websocket import WebSocket
+
+AHEAD_MAX: Final = 1_000
+"""Messages that may wait for their turn. Beyond them, or beyond ``SMALL_BYTES``, the socket is not read."""
+
+_RESET, _GOODBYE = bytes([0xB0, RESET]), bytes([0xB0, GOODBYE])
+_log = logging.getLogger("memoradb.bolt")
+
+
+def bolt_refusal(error: MemoraDBError) -> bytes:
+    """Return nothing: without a handshake, a closed connection is the only refusal that Bolt has."""
+    return b""
+
+
+class BoltConnection(asyncio.Protocol):
+    """One client. Its requests run one at a time, except that RESET interrupts those before it at once."""
+
+    _transport: asyncio.Transport
+
+    def __init__(self, endpoint: Endpoint, others: set[BoltConnection]) -> None:
+        self._endpoint, self._others = endpoint, others
+        self._greeting, self._minor = b"", 0
+        self._websocket: WebSocket | None = None
+        self._conversation: Conversation | None = None
+        self._messages, self._waiting, self._waiting_bytes = Messages(), deque[bytes | Payload](), 0
+        self._resets = 0
+        """The RESETs that wait. All before them is ignored."""
+        self._has_failed = False
+        self._worker: asyncio.Task[None] | None = None
+        self._arrived, self._writable = asyncio.Event(), asyncio.Event()
+        self._unsent = bytearray()
+        self._reading, self._writing = Watchdog(), Watchdog()
+
+    # --- asyncio callbacks
+
+    def connection_made(self, transport: asyncio.BaseTransport) -> None:
+        self._transport = cast("asyncio.Transport", transport)
+        self._writable.set()
+        self._others.add(self)
+        try:
+            admit(self)
+        except LimitError:
+            transport.close()
+        self._regulate()
+
+    def connection_lost(self, exc: Exception | None) -> None:
+        connections.discard(self)
+        self._others.discard(self)
+        self._reading.stop()
+        self.resume_writing()
+        self._waiting.clear()
+        self._messages.partial.abandon()
+        if self._conversation is not None and self._worker is not None:
+            self._conversation.close()
+            self._worker.cancel()
+
+    def pause_writing(self) -> None:
+        self._writable.clear()
+        self._writing.watch(self._transport.abort)
+
+    def resume_writing(self) -> None:
+        self._writable.set()
+        self._writing.stop()
+
+    def data_received(self, data: bytes) -> None:
+        try:
+            rest = data if self._websocket is None else self._websocket.unwrap(data)
+            if rest and self._conversation is None:
+                rest = self._greet(rest)
+            if rest is None:
+                return self.close()
+            for message in self._messages.split(rest):
+                self._arrive(message)
+            self._check_size(self._messages.partial)
+            self._regulate(len(data))
+        except MemoraDBError as error:
+            self._refuse(error)
+        except MemoryError:
+            self._refuse(no_room())
+
+    # --- receiving
+
+    def _greet(self, data: bytes) -> bytes | None:
+        """Answer the handshake. Return the bytes after it, or None if the connection must close."""
+        data = self._greeting = self._greeting + data
+        if self._websocket is None and data.startswith(b"GET "):
+            from .websocket import WebSocket
+
+            self._websocket, self._greeting = WebSocket(self._endpoint, self._transport.write), b""
+            rest = self._websocket.unwrap(data)
+            return rest and self._greet(rest)
+        if not (MAGIC.startswith(data[:4]) or (len(data) < 4 and b"GET ".startswith(data))):
+            return None
+        if len(data) < HANDSHAKE_BYTES:
+            return b""
+        minor, self._greeting = chosen_minor(data), b""
+        self._write(bytes(4) if minor is None else bytes([0, 0, minor, 5]))
+        if minor is None:
+            return None
+        address, (host, port, *_) = (
+            self._transport.get_extra_info(name) or ("", 0) for name in ("peername", "sockname")
+        )
+        own = f"[{host}]:{port}" if ":" in host else f"{host}:{port}"
+        self._minor, self._conversation = minor, Conversation(self._endpoint, minor, address[0], own)
+        self._worker = asyncio.create_task(self._work(self._conversation))
+        return data[HANDSHAKE_BYTES:]
+
+    @property
+    def _is_signed_in(self) -> bool:
+        return self._conversation is not None and self._conversation.session is not None
+
+    def _check_size(self, message: Payload) -> None:
+        if message.size > SMALL_BYTES and not self._is_signed_in:
+            raise RemoteProtocolError("Sign in before sending a large message.")
+
+    def _arrive(self, message: Payload) -> None:
+        self._check_size(message)
+        small = message.take() if message.size <= ON_LOOP_BYTES else None
+        if small == _RESET and self._conversation is not None:
+            self._resets += 1
+            self._conversation.interrupt()
+        self._waiting.append(small or message)
+        self._waiting_bytes += message.size
+        self._arrived.set()
+        if self._is_signed_in:
+            self._reading.stop()
+
+    def _regulate(self, moved: int = 0) -> None:
+        """Stop reading while the client is far ahead. Otherwise expect it to sign in, and to finish its message."""
+        if self._transport.is_closing():
+            return
+        if self._waiting_bytes > SMALL_BYTES or len(self._waiting) > AHEAD_MAX:
+            self._transport.pause_reading()
+            self._reading.stop()
+            return
+        self._transport.resume_reading()
+        if self._messages.is_inside or not self._is_signed_in:
+            self._reading.watch(lambda: self._refuse(stalled()), moved * self._is_signed_in)
+        else:
+            self._reading.stop()
+
+    # --- answering
+
+    async def _work(self, conversation: Conversation) -> None:
+        try:
+            while not self._transport.is_closing():
+                await self._arrived.wait()
+                for turn in range(1, len(self._waiting) + 1):
+                    await self._serve(conversation, self._waiting.popleft())
+                    if not turn % 8:
+                        await asyncio.sleep(0)  # pipelined reads that run on the loop would not yield by themselves
+                    if self._transport.is_closing():
+                        return
+                if not self._waiting:
+                    self._arrived.clear()
+                    self._flush()
+                self._regulate()
+        finally:
+            conversation.close()
+
+    async def _serve(self, conversation: Conversation, message: bytes | Payload) -> None:
+        self._waiting_bytes -= len(message) if isinstance(message, bytes) else message.size
+        if message == _GOODBYE:
+            return self.close()
+        if message == _RESET:
+            self._resets, self._has_failed = self._resets - 1, False
+        elif conversation.session is not None and (self._has_failed or self._resets):
+            return await self._send(IGNORED)
+        try:
+            if isinstance(message, bytes) or conversation.session is None:
+                tag, fields = unpack(message if isinstance(message, bytes) else message.take())
+            else:
+                self._regulate()  # so that a RESET or a hang-up is noticed
+                tag, fields = await conversation.session.decode(lambda: unpack(message.take()))
+            await conversation.answer(tag, fields, self._send)
+        except MemoraDBError as error:
+            if isinstance(error, RemoteProtocolError) or conversation.session is None:
+                return self._refuse(error)
+            self._has_failed = True
+            conversation.reset()
+            await self._send(failure(error, self._minor))
+        except Exception:
+            _log.exception("A statement failed inside the server.")
+            self._refuse(MemoraDBError("The server failed; its log says why."))
+
+    async def _send(self, data: bytes) -> None:
+        """Collect answers, so that those to pipelined requests share a packet, and wait while the client lags."""
+        self._unsent += data
+        if len(self._unsent) >= SMALL_BYTES:
+            self._flush()
+            await asyncio.sleep(0)  # a fast reader must not keep the loop to itself
+        if not self._writable.is_set():
+            await self._writable.wait()
+
+    def _flush(self) -> None:
+        if self._unsent:
+            self._write(bytes(self._unsent))
+            self._unsent.clear()
+
+    def _write(self, data: bytes) -> None:
+        if not self._transport.is_closing():
+            self._transport.write(data if self._websocket is None else self._websocket.wrap(data))
+
+    def _refuse(self, error: MemoraDBError) -> None:
+        """Send an error and close the connection."""
+        self._messages.partial.abandon()
+        if self._conversation is not None:
+            self._unsent += failure(error, self._minor)
+        self.close()
+
+    def close(self) -> None:
+        """Close the connection after its last answers, if the client reads them in time."""
+        if not self._transport.is_closing():
+            self._flush()
+            self._transport.close()
+            self._reading.stop()
+            self._reading.watch(self._transport.abort)
