@@ -146,7 +146,7 @@ class Conversation:
 
     async def _sign_in(self, given: dict[str, Any]) -> dict[str, Any]:
         """Authenticate. Many programs can send only a name and a password, so that may be a token."""
-        authority, secret = self._endpoint.authority, given.get("credentials")
+        authority, secret = self._endpoint.authority, given.get("credentials", "")
         if authority.required and (given.get("scheme") not in ("basic", "bearer") or type(secret) is not str):
             raise AuthenticationError("A password or token is needed.", hint="Give auth=(user, password or token).")
         found: Secret = secret if type(secret) is str else None

@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from contextlib import suppress
 from typing import Final
 
-from memoradb.core.errors import LimitError
+from memoradb.core.errors import LimitError, QueryMemoryExceeded
 from memoradb.core.limits import FRAME_BYTES_MAX
 
 from ..transport.traffic import Payload
@@ -49,14 +50,20 @@ class Messages:
         """The first byte of a chunk's length."""
         self._missing = 0
         """The bytes that the current chunk still lacks."""
+        self._dropped = 0
+        """The bytes of the current message, if there is no room for it. Its sender reads no error before its end."""
 
     @property
     def is_inside(self) -> bool:
         """Whether a message has begun."""
-        return bool(self.partial.size or self._missing or self._rest)
+        return bool(self.partial.size or self._dropped or self._missing or self._rest)
 
     def split(self, data: bytes) -> Iterator[Payload]:
-        """Yield the messages that these bytes complete. Raise ``LimitError`` for one that is too large."""
+        """Yield the messages that these bytes complete, empty if there was no room for them.
+
+        Raises:
+            LimitError: a message is too large.
+        """
         data, at, parts = self._rest + data, 0, list[bytes]()
         while True:
             if self._missing:
@@ -65,17 +72,22 @@ class Messages:
             if at + 2 > len(data):
                 break
             self._missing, at = data[at] << 8 | data[at + 1], at + 2
-            if not self._missing and (parts or self.partial.size):  # otherwise the empty chunk only keeps alive
+            if not self._missing and (parts or self.partial.size or self._dropped):  # else the chunk only keeps alive
                 self._keep(parts)
-                whole, self.partial = self.partial, Payload()
+                whole, self.partial, self._dropped = self.partial, Payload(), 0
                 yield whole
         self._rest = data[at:]
         if parts:
             self._keep(parts)
 
     def _keep(self, parts: list[bytes]) -> None:
-        self.partial.add(b"".join(parts))
+        piece = b"".join(parts)
         parts.clear()
-        if self.partial.size > FRAME_BYTES_MAX:
+        size = self._dropped + self.partial.size + len(piece)
+        if not self._dropped:
+            with suppress(QueryMemoryExceeded):  # which empties it
+                self.partial.add(piece)
+        self._dropped = size - self.partial.size
+        if size > FRAME_BYTES_MAX:
             hint = "Send fewer rows at once."
             raise LimitError("The message is too large.", limit="FRAME_BYTES_MAX", value=FRAME_BYTES_MAX, hint=hint)

@@ -187,6 +187,8 @@ class BoltConnection(asyncio.Protocol):
         elif conversation.session is not None and (self._has_failed or self._resets):
             return await self._send(IGNORED)
         try:
+            if isinstance(message, Payload) and not message.size:
+                raise no_room()
             if isinstance(message, bytes) or conversation.session is None:
                 tag, fields = unpack(message if isinstance(message, bytes) else message.take())
             else:

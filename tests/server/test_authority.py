@@ -11,30 +11,38 @@ import pytest
 
 import memoradb
 from memoradb.core.clock import ManualClock
-from memoradb.core.errors import ArgumentError, AuthenticationError, ConfigurationError, MemoraDBError, MemQLError
+from memoradb.core.errors import (
+    ArgumentError,
+    AuthenticationError,
+    ConfigurationError,
+    DeadlineExceeded,
+    MemoraDBError,
+    MemQLError,
+)
 from memoradb.server.authority import FAILURES_MAX, PAUSE_SECONDS, THROTTLED, Authority, Password
 from memoradb.server.tokens import add_token
-from tests.server.served import Served, serve
+from tests.server.served import LONG, Served, serve
+from tests.server.ways_in import URLS, connect
 
 PASSWORD = "correct: hörse"
 
 
 @pytest.fixture
 def team(tmp_path: Path) -> Iterator[Served]:
-    with serve(path=tmp_path / "data", log_statements=True, log_file=str(tmp_path / "log")) as served:
+    with serve(bolt=True, path=tmp_path / "data", log_statements=True, log_file=str(tmp_path / "log")) as served:
         for name, role in (("root", "admin"), ("ada", "editor")):
             served.database.execute(f"CREATE USER {name} SET PASSWORD $p CHANGE NOT REQUIRED", {"p": PASSWORD})
             served.database.execute(f"GRANT ROLE {role} TO {name}")
         yield served
 
 
-@pytest.fixture(params=["http_url", "wire_url"])
+@pytest.fixture(params=URLS)
 def url(team: Served, request: pytest.FixtureRequest) -> str:
     return getattr(team, request.param)
 
 
 def signed_in(url: str, user: str, password: str = PASSWORD) -> memoradb.Database:
-    return memoradb.connect(url, user=user, password=password)
+    return connect(url, user=user, password=password)
 
 
 def status(served: Served, user: str, password: str) -> int:
@@ -78,8 +86,8 @@ def test_a_revoked_right_ends_with_the_next_request(team: Served, url: str, revo
         assert root.execute("MATCH (n) RETURN count(n)").value() == 0
 
 
-def test_only_an_administrator_administers(team: Served) -> None:
-    with signed_in(team.wire_url, "ada") as ada:
+def test_only_an_administrator_administers(url: str) -> None:
+    with signed_in(url, "ada") as ada:
         for statement in (
             "GRANT ROLE admin TO ada",
             "USE system SHOW USERS",
@@ -114,7 +122,7 @@ def test_roles_and_tokens_are_limited_to_their_spaces(team: Served, url: str, tm
         hers = ada.execute("CREATE TOKEN work SPACES ['apollo', 'bo']").value()
     other = add_token(str(tmp_path / "data"), "bot", spaces=("bo",), read_spaces=("news",))
     for token, spaces in ((hers, ["apollo"]), (other, ["bo", "news"])):
-        with memoradb.connect(url, token=token) as client:
+        with connect(url, token=token) as client:
             assert client.execute(seen).column("space") == spaces
 
 
@@ -143,7 +151,7 @@ def test_a_token_narrows_its_user_and_cannot_make_another(team: Served, url: str
     with signed_in(url, "ada") as ada:
         secret = ada.execute("CREATE TOKEN laptop READ ONLY EXPIRES '90d'").value()
         assert ada.execute("SHOW TOKENS").column("token") == ["laptop"]
-        with memoradb.connect(url, token=secret) as laptop:
+        with connect(url, token=secret) as laptop:
             laptop.execute("RETURN 1")
             for statement in ("CREATE ()", "CREATE TOKEN wider"):
                 with pytest.raises(MemQLError, match="may only read"):
@@ -153,15 +161,17 @@ def test_a_token_narrows_its_user_and_cannot_make_another(team: Served, url: str
                 laptop.execute("RETURN 1")
 
 
-def test_tokens_expire_and_one_may_be_limited_to_the_metrics(team: Served, tmp_path: Path) -> None:
+def test_tokens_expire_and_one_may_be_limited_to_the_metrics(team: Served, url: str, tmp_path: Path) -> None:
     old = add_token(str(tmp_path / "data"), "old", expires=datetime(2020, 1, 1, tzinfo=UTC))
     with pytest.raises(AuthenticationError, match="expired on 2020-01-01"):
         memoradb.connect(team.wire_url, token=old)
+    with pytest.raises(AuthenticationError, match="expired on 2020-01-01"), connect(url, token=old) as client:
+        client.execute("RETURN 1")
     secret = add_token(str(tmp_path / "data"), "monitor", metrics_only=True)
     header = {"Authorization": f"Bearer {secret}"}
     paths = ("/metrics", "/api/v1/schema", "/api/v1/changes", "/api/v1/nodes/0")
     assert [team.request("GET", path, None, header).status for path in paths] == [200, 403, 403, 403]
-    with memoradb.connect(team.wire_url, token=secret) as monitor:
+    with connect(url, token=secret) as monitor:
         for statement in ("RETURN 1", "SHOW USERS"):
             with pytest.raises(MemoraDBError, match="may only read"):
                 monitor.execute(statement)
@@ -174,6 +184,22 @@ def test_wrong_passwords_make_even_the_right_one_wait(team: Served, monkeypatch:
     assert [status(team, user, PASSWORD) for user in ("ada", "root")] == [429, 200]
     clock.advance(PAUSE_SECONDS * 10**9)
     assert status(team, "ada", PASSWORD) == 200
+
+
+def test_every_protocol_keeps_the_servers_time_limit_and_is_counted_and_logged(tmp_path: Path) -> None:
+    with serve(
+        bolt=True, token="secret", query_timeout_ms=500, log_statements=True, log_file=str(tmp_path / "log")
+    ) as served:
+        for name in URLS:
+            with connect(getattr(served, name), token="secret") as client:
+                client.execute("UNWIND [1, 2] AS n RETURN n")
+                with pytest.raises(DeadlineExceeded):
+                    client.execute(LONG, timeout_ms=3_600_000)
+        assert served.server.core.served.by_protocol == {"http": 2, "wire": 2, "bolt": 2}
+    entries = [json.loads(line) for line in (tmp_path / "log").read_text().splitlines()]
+    assert [entry["protocol"] for entry in entries[::2]] == ["http", "wire", "bolt"]
+    alike = [(one["client"], one["statement"], one["rows"], one["error"] and one["error"]["code"]) for one in entries]
+    assert alike == alike[:2] * 3
 
 
 def test_guesses_count_while_they_wait_and_equal_passwords_count_once(team: Served) -> None:
@@ -205,14 +231,14 @@ def test_a_client_of_an_open_server_cannot_lock_itself_out(served: Served) -> No
         client.execute("CREATE USER ada")
 
 
-def test_no_secret_reaches_a_file_and_no_entry_the_feed(team: Served, tmp_path: Path) -> None:
-    with signed_in(team.http_url, "root") as root:
+def test_no_secret_reaches_a_file_and_no_entry_the_feed(team: Served, url: str, tmp_path: Path) -> None:
+    with signed_in(url, "root") as root, signed_in(team.http_url, "root") as follower:
         root.execute("CREATE USER zebedee SET PASSWORD 'hunter2hunter2'")
         secret = root.execute("CREATE TOKEN phone FOR zebedee").value()
         for mistyped in ("CRATE USER b SET PASSWORD 'hunter2hunter2'", "CREATE USER b PASSWORD 'hunter2hunter2'"):
             with pytest.raises(MemQLError):
                 root.execute(mistyped)
-        assert "zebedee" not in json.dumps(list(root.changes())) + str(list(root.execute("CALL db.changes(0)")))
+        assert "zebedee" not in json.dumps(list(follower.changes())) + str(list(root.execute("CALL db.changes(0)")))
     team.server.endpoint.log.close(None)
     assert "CREATE USER zebedee SET PASSWORD ******" in (tmp_path / "log").read_text()
     written = b"".join(file.read_bytes() for file in tmp_path.rglob("*") if file.is_file())

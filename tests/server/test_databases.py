@@ -20,16 +20,23 @@ from memoradb.server.window_key import ensure_key
 from memoradb.sharing.open import hold
 from tests.cli.command import memoradb as cli
 from tests.ports import free_port
+from tests.server import ways_in
 from tests.server.served import LONG, Served, eventually, serve
 
 both = pytest.mark.parametrize("url", ["http_url", "wire_url"])
+every = pytest.mark.parametrize("url", ways_in.URLS)
 
 
 @contextmanager
 def several(folder, *names, open_max=10, mcp=False, token=None, tls=None, **storage):
     opener = partial(hold, durability="relaxed", **storage)
     config = ServerConfig(
-        http_port=free_port(), wire_port=free_port(), mcp_port=mcp and free_port(), token=token, **(tls or {})
+        http_port=free_port(),
+        wire_port=free_port(),
+        mcp_port=mcp and free_port(),
+        bolt_port=free_port(),
+        token=token,
+        **(tls or {}),
     )
     with (
         opener(str(folder / "system")) as system,
@@ -108,21 +115,21 @@ def test_a_name_is_one_folder_on_every_system(tmp_path):
         memoradb.connect(served.wire_url, database="")
 
 
-@both
+@every
 def test_a_server_with_one_database_says_so(url):
-    with serve() as served:
+    with serve(bolt=True) as served:
         assert "one database" in served.query("CREATE DATABASE ada").json()["detail"]
         with (
             pytest.raises(errors.DatabaseNotFound, match="one database"),
-            memoradb.connect(getattr(served, url), database="ada") as client,
+            ways_in.connect(getattr(served, url), database="ada") as client,
         ):
             client.execute("CREATE ()")
 
 
-@both
+@every
 def test_dropping_ends_statements_and_transactions(tmp_path, url):
     with several(tmp_path, "ada") as served, ThreadPoolExecutor(1) as pool:
-        connect = partial(memoradb.connect, getattr(served, url), database="ada")
+        connect = partial(ways_in.connect, getattr(served, url), database="ada")
         with connect() as reader, connect() as writer:
             transaction = writer.transaction()
             transaction.execute("CREATE (:Lost)")
@@ -131,7 +138,7 @@ def test_dropping_ends_statements_and_transactions(tmp_path, url):
             assert served.query("DROP DATABASE ada").status == 200
             assert "was dropped" in long.exception().message
             served.query("CREATE DATABASE ada")
-            with pytest.raises(errors.TransactionClosed):
+            with pytest.raises(errors.DatabaseNotFound if url == "bolt_url" else errors.TransactionClosed):
                 transaction.commit()
             assert writer.execute("MATCH (n) RETURN count(n)").value() == 0
 
@@ -198,7 +205,7 @@ def test_interleaved_tenants_on_shared_workers_see_only_their_own(tmp_path):
         assert sum(thread.name.startswith("memoradb-query") for thread in threading.enumerate()) <= 6
 
 
-@both
+@every
 def test_rights_hold_for_each_database(tmp_path, url):
     with several(tmp_path, "ada", "bo", token="root") as served:
         with memoradb.connect(served.wire_url, token="root") as admin:
@@ -209,7 +216,7 @@ def test_rights_hold_for_each_database(tmp_path, url):
             admin.execute("USE system GRANT ROLE own TO ada")
             with pytest.raises(errors.MemoraDBError):
                 admin.restricted(spaces=["a"]).execute("DROP DATABASE bo")
-        connect = partial(memoradb.connect, getattr(served, url), user="ada", password="long enough")
+        connect = partial(ways_in.connect, getattr(served, url), user="ada", password="long enough")
         with connect() as ada, connect(database="bo") as bo:
             assert owner(ada) == "ada" and list(shown(ada)) == ["ada"]
             for refused in (partial(owner, bo), partial(owner, ada, "USE bo"), partial(owner, ada, "USE nothing")):

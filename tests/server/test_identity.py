@@ -14,6 +14,7 @@ from memoradb.core.errors import AuthenticationError, Cancelled, MemQLError, Tra
 from memoradb.core.origin import Origin
 from memoradb.server.tokens import add_token, revoke_token
 from tests.server.served import Served, serve
+from tests.server.ways_in import connect
 
 WRITES = {
     "/query": {"query": "CREATE (:Written)"},
@@ -28,7 +29,7 @@ WRITES = {
 
 @pytest.fixture
 def stored(tmp_path: Path) -> Iterator[Served]:
-    with serve(path=tmp_path) as found:
+    with serve(bolt=True, path=tmp_path) as found:
         yield found
 
 
@@ -44,8 +45,8 @@ def test_every_write_of_a_token_bears_its_name_whatever_it_claims(stored: Served
     secret, claimed = add_token(str(tmp_path), "ada"), Origin("claimed")
     for path, body in WRITES.items():
         assert stored.request("POST", path, body, header(secret)).status < 300
-    for url in (stored.http_url, stored.wire_url):
-        with memoradb.connect(url, token=secret) as client, client.begin() as transaction:
+    for url in (stored.http_url, stored.wire_url, stored.bolt_url):
+        with connect(url, token=secret) as client, client.begin() as transaction:
             transaction.origin = claimed
             transaction.execute("CREATE ()")
     with memoradb.connect(stored.wire_url, token=secret) as client:
@@ -57,16 +58,11 @@ def test_a_read_only_token_writes_by_no_route(stored: Served, tmp_path: Path) ->
     secret = add_token(str(tmp_path), "reader", read_only=True)
     for path, body in WRITES.items():
         assert stored.request("POST", path, body, header(secret)).json()["code"].endswith("AccessMode"), path
-    for url in (stored.http_url, stored.wire_url):
-        with memoradb.connect(url, token=secret) as client, client.begin() as transaction:
-            for runner in (client, transaction):
-                assert runner.execute("RETURN 1").value() == 1
-                for text in (
-                    "CREATE ()",
-                    "CREATE INDEX FOR (n:A) ON (n.a)",
-                    "PROFILE CREATE ()",
-                    "CALL db.checkpoint()",
-                ):
+    for url in (stored.http_url, stored.wire_url, stored.bolt_url):
+        with connect(url, token=secret) as client:
+            for text in ("CREATE ()", "CREATE INDEX FOR (n:A) ON (n.a)", "PROFILE CREATE ()", "CALL db.checkpoint()"):
+                for runner in (client, client.begin()):  # over Bolt, an error ends a transaction
+                    assert runner.execute("RETURN 1").value() == 1
                     with pytest.raises(MemQLError, match="only read"):
                         runner.execute(text)
     assert principals(stored.database) == []
@@ -77,8 +73,8 @@ def test_open_connections_lose_access_when_tokens_change(stored: Served, tmp_pat
         add_token(str(tmp_path), "first")
         with pytest.raises(AuthenticationError):
             anonymous.execute("RETURN 1")
-    for url in (stored.http_url, stored.wire_url):
-        with memoradb.connect(url, token=add_token(str(tmp_path), "ada")) as client:
+    for url in (stored.http_url, stored.wire_url, stored.bolt_url):
+        with connect(url, token=add_token(str(tmp_path), "ada")) as client:
             transaction = client.begin()
             transaction.execute("CREATE ()")
             revoke_token(str(tmp_path), "ada")
@@ -130,13 +126,13 @@ def test_mcp_applies_the_token_of_each_request(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize("token", ["pässword", "пароль", "voilà"])
-def test_a_token_beyond_ascii_works_for_curl_and_both_clients(token: str) -> None:
-    with serve(token=token) as served:
+def test_a_token_beyond_ascii_works_for_curl_and_all_clients(token: str) -> None:
+    with serve(bolt=True, token=token) as served:
         assert (
             served.request("POST", "/query", WRITES["/query"], header(token.encode().decode("latin-1"))).status == 200
         )
-        for url in (served.http_url, served.wire_url):
-            with memoradb.connect(url, token=token) as client:
+        for url in (served.http_url, served.wire_url, served.bolt_url):
+            with connect(url, token=token) as client:
                 assert client.execute("RETURN 1").value() == 1
 
 

@@ -11,12 +11,12 @@ import pytest
 from cryptography.hazmat.primitives.asymmetric import ec
 from jwt.algorithms import ECAlgorithm
 
-import memoradb
 from memoradb.core.clock import ManualClock
 from memoradb.core.errors import ConfigurationError
 from memoradb.server.config import ServerConfig
 from memoradb.server.provider import FRESH_NS, RETRY_NS, STALE_NS, Provider
 from tests.server.served import Served, serve
+from tests.server.ways_in import connect
 
 AUDIENCE = "https://memory.example.com"
 KEYS = {name: ec.generate_private_key(ec.SECP256R1()) for name in ("first", "second")}
@@ -58,7 +58,7 @@ def issuer() -> Iterator[Issuer]:
 
 @pytest.fixture
 def trusting(issuer: Issuer) -> Iterator[Served]:
-    with serve(oidc_issuer=issuer.url, oidc_audience=AUDIENCE) as served:
+    with serve(bolt=True, oidc_issuer=issuer.url, oidc_audience=AUDIENCE) as served:
         served.server.endpoint.authority._provider = Provider(served.config, issuer.clock)
         yield served
 
@@ -69,8 +69,8 @@ def status(served: Served, token: str) -> int:
 
 def test_claims_name_the_principal_the_roles_and_the_spaces(issuer: Issuer, trusting: Served) -> None:
     trusting.database.execute("CREATE ({space: 'other'})")
-    for url in (trusting.http_url, trusting.wire_url):
-        with memoradb.connect(url, token=issuer.token(spaces=["ada"])) as ada:
+    for url in (trusting.http_url, trusting.wire_url, trusting.bolt_url):
+        with connect(url, token=issuer.token(spaces=["ada"])) as ada:
             ada.execute("CREATE ()")
             assert ada.execute("MATCH (n) RETURN DISTINCT n.space AS space").column("space") == ["ada"]
     assert list(trusting.database.changes())[-1].principal == "oidc:ada"

@@ -124,10 +124,15 @@ def test_each_process_has_its_own_directory(folder, monkeypatch):
 
 def test_a_server_reads_files_only_if_allowed(folder, monkeypatch):
     from memoradb.server.client.wire_client import WireClient
+    from tests.server.ways_in import connect
 
     monkeypatch.chdir(folder.parent)
-    with serve() as served:
-        for client in (memoradb.connect(served.http_url), WireClient(served.socket, import_directory=str(folder))):
+    with serve(bolt=True) as served:
+        for client in (
+            connect(served.http_url),
+            connect(served.bolt_url),
+            WireClient(served.socket, import_directory=str(folder)),
+        ):
             with client, pytest.raises(MemQLError, match="turned off"):
                 client.execute(LOAD)
     with serve(import_directory=str(folder)) as served, memoradb.connect(served.wire_url) as client:

@@ -5,7 +5,6 @@ import threading
 from contextlib import ExitStack, contextmanager
 from itertools import count
 
-import memoradb
 from memoradb.server.app import running
 from memoradb.server.config import ServerConfig
 from memoradb.server.fleet.keys import Keys
@@ -14,6 +13,7 @@ from tests.backup.sites import Store
 from tests.ports import free_port
 from tests.server.fleet.in_memory import MemoryGossip
 from tests.server.served import Served, eventually
+from tests.server.ways_in import connect
 
 
 class Servers(ExitStack):
@@ -24,12 +24,13 @@ class Servers(ExitStack):
         self.served, self.members, self.stores, self._loops, self._running = {}, {}, {}, {}, {}
         self._numbers = count()
 
-    def start(self, *names, mcp=False):
+    def start(self, *names, mcp=False, bolt=True):
         for name in names:
             stack = self._running[name] = self.enter_context(ExitStack())
             store = self.stores[name] = Store(self._objects)
             stored = stack.enter_context(StoredDatabases(store, str(self._folder / name)))
             ports = {"http_port": free_port(), "wire_port": free_port(), "mcp_port": mcp and free_port()}
+            ports["bolt_port"] = bolt and free_port()
 
             def prepare(server, name=name, stored=stored):
                 async def join_and_start():
@@ -75,7 +76,7 @@ class Servers(ExitStack):
 
     def connect(self, name, database="", url="wire_url", **options):
         options = {"token": self._config.get("token"), **options}
-        return memoradb.connect(getattr(self.served[name], url), database=database or None, **options)
+        return connect(getattr(self.served[name], url), database=database or None, **options)
 
     def create(self, owner):
         """Create a database that a server owns, and return its name."""

@@ -24,7 +24,7 @@ from memoradb.server.peers.addresses import split_address
 from tests.backup.sites import Store
 from tests.server.fleet.servers import Servers
 from tests.server.served import LONG, eventually
-from tests.server.test_databases import several
+from tests.server.test_databases import every, several
 
 pytestmark = pytest.mark.slow
 
@@ -191,7 +191,7 @@ def test_every_tool_and_resource_of_mcp_works_at_another_server(shared):
     assert "Memory" in answers["memoradb://schema"].contents[0].text
 
 
-@both
+@every
 def test_rights_spaces_and_the_principal_hold_at_the_owner(shared, url):
     name, other, user = shared.create("b"), shared.create("b"), f"ada_{url}"
     with shared.connect("a", name) as admin:
@@ -272,9 +272,10 @@ def test_large_requests_and_answers_pass(shared):
     assert request("GET", f"/db/{name}/api/v1/nodes/0").json()["properties"]["text"] == text
 
 
-def test_a_time_limit_and_a_disconnection_stop_the_statement_at_the_owner(shared):
+@every
+def test_a_time_limit_and_a_disconnection_stop_the_statement_at_the_owner(shared, url):
     name = shared.create("b")
-    with shared.connect("a", name) as client, pytest.raises(errors.DeadlineExceeded):
+    with shared.connect("a", name, url) as client, pytest.raises(errors.DeadlineExceeded):
         client.execute(LONG, timeout_ms=50)
     eventually(lambda: not running_at(shared, "b", name))
     body = f'{{"query": "{LONG}"}}'

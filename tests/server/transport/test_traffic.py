@@ -8,7 +8,6 @@ from http.client import HTTPConnection
 
 import pytest
 
-import memoradb
 from memoradb.core.errors import QueryMemoryExceeded
 from memoradb.server.formats.frames import encode_frame
 from memoradb.server.formats.messages import Hello, Run, to_frame
@@ -18,6 +17,7 @@ from memoradb.server.transport import traffic
 from memoradb.server.transport.traffic import Payload, bytes_in_flight
 from tests.server.mcp.test_stream import request
 from tests.server.served import eventually, serve
+from tests.server.ways_in import URLS, connect
 
 PROTOCOLS = ("http", "wire", "mcp")
 MCP = {"Content-Type": "application/json", "Accept": "application/json, text/event-stream"}
@@ -25,7 +25,7 @@ MCP = {"Content-Type": "application/json", "Accept": "application/json, text/eve
 
 @pytest.fixture(scope="module")
 def served():
-    with serve(mcp=True) as found:
+    with serve(mcp=True, bolt=True) as found:
         post(found, "mcp", "/mcp", b"{}", {})  # waits until the SDK is loaded
         yield found
 
@@ -97,10 +97,10 @@ def test_connections_of_all_protocols_count_together(served, protocol, monkeypat
             assert b"CONNECTIONS_MAX" in rest(fourth)
 
 
-@pytest.mark.parametrize("url", ["http_url", "wire_url"])
+@pytest.mark.parametrize("url", URLS)
 def test_at_the_bound_only_small_messages_and_results_of_writes_pass(served, url):
     large = list(range(50_000))
-    with memoradb.connect(getattr(served, url)) as client:
+    with connect(getattr(served, url)) as client:
         with closing(Payload()) as others:
             others.count(traffic.IN_FLIGHT_BYTES_MAX)
             assert len(client.execute("RETURN 1")) == len(client.execute("CREATE () RETURN range(1, 50000)")) == 1
