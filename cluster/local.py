@@ -57,13 +57,14 @@ class LocalMember:
         self.number = number
         self.data = root / str(number) / "data"
         self.peer = f"{host}:{port()}"
-        http, wire, mcp = port(), port(), port() if has_mcp else 0
+        http, wire, bolt, mcp = port(), port(), port(), port() if has_mcp else 0
         self.http = f"http://{host}:{http}"
         self.wire = f"memoradb://{host}:{wire}"
+        self.bolt = f"bolt://{host}:{bolt}"
         self.mcp = f"http://{host}:{mcp}/mcp"
         self.options = [f"--data={self.data}"] if store is None else [f"--databases={self.data}", f"--store={store}"]
         self.options += [f"--listen={self.peer}", f"--host={host}"]
-        self.options += [f"--http-port={http}", f"--wire-port={wire}", f"--mcp-port={mcp}"]
+        self.options += [f"--http-port={http}", f"--wire-port={wire}", f"--bolt-port={bolt}", f"--mcp-port={mcp}"]
         self.environment = {name: value for name, value in os.environ.items() if not name.startswith("MEMORADB_")}
         self.group: int | None = None
         """The id of the group that it runs in, by which a packet filter knows its sockets."""

@@ -63,6 +63,7 @@ def open_member(
     listen: str | None = None,
     advertise: str | None = None,
     contact: Contact | None = None,
+    bolt: str = "",
     **settings: Any,
 ) -> RunningMember:
     """Start the member that ``path`` belongs to. Return once its graph is open, without waiting for a leader.
@@ -72,6 +73,7 @@ def open_member(
         listen: HOST:PORT of the cluster port; by default the address that the directory records.
         advertise: the address at which the others reach that port, if it is not ``listen``.
         contact: the client addresses and the format to announce.
+        bolt: HOST:PORT of the Bolt port to announce.
         settings: as for ``memoradb.open``.
 
     Raises:
@@ -82,7 +84,7 @@ def open_member(
     if settings.get("durability") == "relaxed":
         raise ConfigurationError("A cluster's member cannot have relaxed durability: Raft needs every write synced.")
     with ExitStack() as stack:
-        return RunningMember(os.path.abspath(path), listen, advertise, contact or Contact(), settings, stack)
+        return RunningMember(os.path.abspath(path), listen, advertise, contact or Contact(), bolt, settings, stack)
 
 
 class RunningMember:
@@ -94,6 +96,7 @@ class RunningMember:
         listen: str | None,
         advertise: str | None,
         contact: Contact,
+        bolt: str,
         settings: dict[str, Any],
         stack: ExitStack,
     ) -> None:
@@ -127,7 +130,7 @@ class RunningMember:
         self.database = open_here(path, opener=self._open_engine, **settings)
         self._core = core_of(self.database)  # which lives only as long as something refers to it
         self._core.make_route = partial(ClusterRoute, self)
-        self.operator = Operator(self, replace(contact, peer=self.address))
+        self.operator = Operator(self, replace(contact, peer=self.address), bolt)
         self._link = Link(self.replica, child, start_voter, self._heard)
         self._link.start()
         stack.callback(self._link.close)

@@ -25,7 +25,7 @@ from .bolt.listener import BoltConnection, bolt_refusal
 from .config import ServerConfig
 from .database_statements import offer_statements
 from .databases import Databases, DatabaseStore
-from .endpoint import Endpoint
+from .endpoint import POLL_SECONDS, Endpoint
 from .http.admin import HealthHandler, MetricsHandler, SnapshotHandler
 from .http.backup import BackupCommandHandler, BackupHandler
 from .http.base import Handler, Routes
@@ -294,10 +294,15 @@ class Server:
             listener.stop()
         for accepting in (*self._accepting, *self._sockets):
             accepting.close()
+        loop = asyncio.get_running_loop()
+        end = loop.time() + self.config.grace_seconds
         parts = [self.endpoint.drain(self.config.grace_seconds)]
         if self.endpoint.databases is not None:
             parts.append(self.endpoint.databases.close(self.config.grace_seconds))
         await asyncio.gather(*parts)
+        # A driver runs a transaction again if its COMMIT is refused, but not if that finds the connection closed.
+        while any(driver.is_in_transaction for driver in self._drivers) and loop.time() < end:
+            await asyncio.sleep(POLL_SECONDS)
         self._mcp_stopped.set()
         for connection in (*self._connections, *self._drivers):
             connection.close()

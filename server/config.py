@@ -52,6 +52,7 @@ class ServerConfig:
     import_hosts: str | None = None
     bolt_port: int = 0
     """Off by default, unlike the setting, so that a program's server takes no port that it did not ask for."""
+    bolt_advertise: str | None = None
     shown: dict[str, tuple[object, str]] = field(default_factory=dict, repr=False, compare=False)
     """The values and descriptions of all settings but secrets, for SHOW SETTINGS."""
 
@@ -72,6 +73,12 @@ class ServerConfig:
             raise ConfigurationError(
                 "oidc_algorithms takes algorithms with public keys, such as RS256, ES256 and EdDSA."
             )
+        if self.bolt_advertise is not None:
+            found = re.fullmatch(
+                r"(?:[\w.-]{1,150}|\[[0-9a-fA-F:.]{2,45}\]):([0-9]{1,5})", self.bolt_advertise, re.ASCII
+            )
+            if not (found and 0 < int(found[1]) <= 65_535):
+                raise ConfigurationError(f"bolt_advertise must be HOST:PORT, not `{self.bolt_advertise}`.")
         for origin in self.origins:
             if not re.fullmatch(r"[a-z][a-z0-9+.-]*://[a-z0-9.:\[\]_-]+", origin):
                 hint = "Name each one, without a path: https://app.example.com,http://localhost:5173."
@@ -103,6 +110,17 @@ class ServerConfig:
     def bolt_url(self, host: str = "") -> str:
         """Return the address of the Bolt port, by default for a local client."""
         return f"bolt{'+s' * bool(self.tls_certificate)}://{host or self.reachable_host}:{self.bolt_port}"
+
+    def bolt_address(self, peer: str) -> str:
+        """Return HOST:PORT for the routing tables of other servers, which know this one as ``peer``, or nothing."""
+        if not self.bolt_port:
+            return ""
+        if self.bolt_advertise:
+            return self.bolt_advertise
+        host = peer.rpartition(":")[0]
+        if is_loopback(self.host) and not is_loopback(host.strip("[]")):
+            return ""  # their clients would dial their own machines
+        return f"{host if self.host in ('', '0.0.0.0', '::') else self.reachable_host}:{self.bolt_port}"
 
     def wire_url(self, host: str = "") -> str:
         """Return the address of the wire port, by default for a local client."""

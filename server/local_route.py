@@ -128,6 +128,9 @@ class LocalRoute:
     def status(self) -> ServerStatus:
         return ServerStatus(self._engine.storage.position)
 
+    def bolt_addresses(self, database: str) -> tuple[list[str], str]:
+        return [], ""
+
     def health(self) -> dict[str, object]:
         return {"mode": "single", "role": "leader", "nodes": 1}
 

@@ -88,6 +88,10 @@ class Route(Protocol):
         """Return what an answer says about this server."""
         ...
 
+    def bolt_addresses(self, database: str) -> tuple[list[str], str]:
+        """Return the Bolt addresses of the servers that clients should use, and of the one that commits, if known."""
+        ...
+
     def health(self) -> dict[str, object]:
         """Describe this server's role. Clients should use it unless it has a ``state`` other than ``ok``."""
         ...

@@ -47,8 +47,10 @@ VERIFY_SECONDS: Final = 600.0
 class Operator:
     """Gives a running member its procedures, its health report and its answer to joiners. Thread-safe."""
 
-    def __init__(self, member: RunningMember, contact: Contact) -> None:
-        self._member, self._contact = member, contact
+    def __init__(self, member: RunningMember, contact: Contact, bolt: str) -> None:
+        self._member, self._contact, self._bolt = member, contact, bolt
+        self._bolts = {member.number: bolt}
+        """The Bolt address in each member's latest report, however old."""
         self._status, self._status_at = Status(member.number), 0.0
         self._waiting: dict[int, Future[Outcome]] = {}
         self._salt, self._keeping = "", threading.Lock()
@@ -59,6 +61,7 @@ class Operator:
 
     def _hear(self, word: words.Managed) -> None:
         self._status, self._status_at = word.status, time.monotonic()
+        self._bolts = self._bolts | {number: report.condition.bolt for number, report in word.status.reports.items()}
         if (salt := word.status.membership.roster.salt) not in ("", self._salt):
             with self._keeping, suppress(MemoraDBError):  # with a full disk, the next status tries again
                 keep_salt(self._member.path, self._member.cluster, salt)
@@ -70,7 +73,9 @@ class Operator:
         times = (round(float(ms), 1) for ms in (vitals.sync_ms, vitals.late_ms, vitals.election_ms))
         self._followers.hear(word.status)
         failure = member.database.storage.failure or ""
-        condition = Condition(self._contact, __version__, failure, *times, copies=self._followers.own())
+        condition = Condition(
+            self._contact, __version__, failure, *times, copies=self._followers.own(), bolt=self._bolt
+        )
         if condition != word.status.reports[member.number].condition:
             member.replica.manage(words.Describe(condition))
 
@@ -179,6 +184,14 @@ class Operator:
             "leader": status.leader or None,
             "state": state,
         }
+
+    def bolt_addresses(self) -> tuple[list[str], str]:
+        """Return the Bolt addresses of the members that clients should use, and the leader's."""
+        status = self._latest()
+        known = {n: bolt for n, bolt in self._bolts.items() if bolt and not status.membership.roster.has_removed(n)}
+        # Without a leader, this member may be the one that is cut off, and must not keep drivers to itself.
+        fit = [bolt for n, bolt in known.items() if status.leader and status.state(n) == "ok"]
+        return fit or list(known.values()), known.get(status.leader, "")
 
     def metrics(self) -> dict[str, float]:
         """Return the gauges that docs/operations/cluster.md defines."""

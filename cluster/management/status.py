@@ -33,6 +33,8 @@ class Condition(Struct, frozen=True):
     timer_late_ms: float = 0.0
     election_timeout_ms: float = 0.0
     copies: Copies | None = None
+    bolt: str = ""
+    """HOST:PORT of its Bolt port, or empty. It is not in ``contact``, which earlier releases store without it."""
 
 
 class Report(Struct, frozen=True, tag=True):

@@ -7,11 +7,20 @@ from typing import Any, Final
 
 from msgspec.structs import asdict
 
-from memoradb.core.errors import Cancelled, DatabaseClosed, MemoraDBError, NotLeader
+from memoradb.core.errors import (
+    Cancelled,
+    ConnectionLost,
+    DatabaseClosed,
+    MemoraDBError,
+    NotLeader,
+    OutcomeUnknown,
+    ProposalDropped,
+)
 from memoradb.core.spans import Position
 from memoradb.memql.notifications import Notification
 from memoradb.memql.result import StatementResult
 
+from ..attempts import COMMITTED
 from .framing import chunked
 from .packing import Packer
 
@@ -30,9 +39,9 @@ def success(metadata: dict[str, Any]) -> bytes:
     return chunked(Packer().structure("\x70", metadata))
 
 
-def failure(error: MemoraDBError, minor: int) -> bytes:
+def failure(error: MemoraDBError, minor: int, is_routed: bool = False) -> bytes:
     """Encode a FAILURE. Drivers decide by its code whether to run a managed transaction again."""
-    code, message = code_of(error), str(error).removesuffix(f"  [{error.code}, {error.gqlstatus}]")
+    code, message = code_of(error, is_routed), str(error).removesuffix(f"  [{error.code}, {error.gqlstatus}]")
     if minor < 7:
         return chunked(Packer().structure("\x7f", {"code": code, "message": message}))
     record = {"_classification": code.split(".")[1].upper().replace("ERROR", "_ERROR")} | _at(error.position, "_")
@@ -40,12 +49,19 @@ def failure(error: MemoraDBError, minor: int) -> bytes:
     return chunked(Packer().structure("\x7f", {"neo4j_code": code, "message": message, **status}))
 
 
-def code_of(error: MemoraDBError) -> str:
+def code_of(error: MemoraDBError, is_routed: bool = False) -> str:
     """Return the code under which Neo4j's drivers know an error."""
     if isinstance(error, Cancelled):
         return "Neo.ClientError.Transaction.Terminated"
-    is_retried = error.code.startswith("Neo.TransientError") or isinstance(error, NotLeader)
-    return _UNAVAILABLE if isinstance(error, DatabaseClosed) or (error.retryable and not is_retried) else error.code
+    if isinstance(error, NotLeader) and is_routed:  # the driver turns to another server, and keeps this one as a router
+        return error.code
+    if error.detail == COMMITTED:
+        return OutcomeUnknown.code
+    # A route reports any other lost connection only if the request had no effect.
+    if isinstance(error, NotLeader | ProposalDropped | ConnectionLost):
+        return "Neo.TransientError.Transaction.LeaderSwitch"
+    # A driver that gets this code forgets the server.
+    return _UNAVAILABLE if isinstance(error, DatabaseClosed) else error.code
 
 
 def summary(result: StatementResult, minor: int, wishes: Mapping[str, Any]) -> dict[str, Any]:

@@ -15,6 +15,7 @@ from msgspec import Struct, ValidationError, convert, structs
 from memoradb.core.errors import (
     ArgumentError,
     AuthenticationError,
+    Cancelled,
     LimitError,
     RemoteProtocolError,
     TransactionClosed,
@@ -24,6 +25,7 @@ from memoradb.memql.administration.statements import ALIAS, ONLY_NAME
 from memoradb.memql.result import StatementResult
 from memoradb.memql.syntax.administration import is_administration, parse_administration
 
+from ..attempts import lost_transaction
 from ..authority import FORBIDDEN, Password, Secret
 from ..databases import SYSTEM
 from ..endpoint import Endpoint
@@ -42,7 +44,7 @@ DISCARD, PULL, TELEMETRY, ROUTE, LOGON, LOGOFF = 0x2F, 0x3F, 0x54, 0x66, 0x6A, 0
 RESULTS_MAX: Final = 100
 """Results of one transaction that the client has not read to their end."""
 
-_BOOKMARK: Final = re.compile(r"memoradb:([\w-]+):([0-9]{1,18})")
+_BOOKMARK: Final = re.compile(r"memoradb:([\w.-]+):([0-9]{1,18})")
 _INVALID_BOOKMARK: Final = "Neo.ClientError.Transaction.InvalidBookmark"
 _numbers: Final = count(1)
 
@@ -121,6 +123,16 @@ class Conversation:
                 raise RemoteProtocolError(f"The message {tag:#x} has the wrong fields, or is not allowed now.")
         await send(success(metadata))
 
+    @property
+    def is_routed(self) -> bool:
+        """Whether the driver follows routing tables."""
+        return (self._hello or {}).get("routing") is not None
+
+    @property
+    def is_in_transaction(self) -> bool:
+        """Whether the next message may be a COMMIT."""
+        return self._transaction is not None
+
     def interrupt(self) -> None:
         """Cancel the running statement."""
         if self._task is not None:
@@ -185,7 +197,7 @@ class Conversation:
             timeout_ms=terms.tx_timeout if (terms.tx_timeout or 0) > 0 else None,
             read_only=terms.mode == "r",
             origin=Origin(reason=reason) if type(reason) is str else None,
-            options=self._after(terms.bookmarks) if terms.bookmarks else DEFAULT_OPTIONS,
+            options=self._after(session, terms.bookmarks) if terms.bookmarks else DEFAULT_OPTIONS,
         )
 
     async def _database(self, session: Session, asked: str) -> str:
@@ -203,27 +215,30 @@ class Conversation:
     async def _route(self, context: dict[str, Any], extra: dict[str, Any]) -> dict[str, Any]:
         session, _ = await self._enter(extra)
         try:
-            dialled = context.get("address")
-            table = await routing.table(session, dialled if type(dialled) is str else self._dialled)
-            return {"rt": table | {"db": self._name(session)}}
+            dialled = address if type(address := context.get("address")) is str else self._dialled
+            return {"rt": routing.table(session, dialled, self._name(session), bool(self._asked))}
         finally:
             session.leave()
 
     # --- bookmarks
 
-    def _bookmark(self, session: Session) -> dict[str, str]:
-        return {"bookmark": f"memoradb:{self._endpoint.core.database.storage.uuid}:{session.status().bookmark}"}
+    def _log_of(self, session: Session) -> str:
+        """Return the name that all servers give to the log of the session's database."""
+        return session.database_name if self._endpoint.databases else self._endpoint.core.database.storage.uuid
 
-    def _after(self, bookmarks: list[str]) -> RequestOptions:
+    def _bookmark(self, session: Session) -> dict[str, str]:
+        return {"bookmark": f"memoradb:{self._log_of(session)}:{session.status().bookmark}"}
+
+    def _after(self, session: Session, bookmarks: list[str]) -> RequestOptions:
         """Return the options that wait for bookmarks. Drivers send those of all databases, also of dropped ones.
 
-        Among several databases each is read only where it is written, so there is nothing to wait for.
+        One server with several databases has nothing to wait for. In a fleet, an owner may have been replaced unawares.
         """
-        position, uuid = 0, self._endpoint.core.database.storage.uuid
+        position, log = 0, self._log_of(session)
         for bookmark in bookmarks:
             if (found := _BOOKMARK.fullmatch(bookmark)) is None:
                 raise ArgumentError(f"`{bookmark[:80]}` is no bookmark of MemoraDB.", code=_INVALID_BOOKMARK)
-            if found[1] == uuid and self._endpoint.databases is None:
+            if found[1] == log and (session.is_forwarding or self._endpoint.databases is None):
                 position = max(position, int(found[2]))
         return RequestOptions(bookmark=position)
 
@@ -260,6 +275,10 @@ class Conversation:
         self._task = session.task(request.timeout_ms)
         try:
             return await session.run(request, present, self._task)
+        except Cancelled:
+            if self._endpoint.is_draining and request.transaction is not None:  # another server can run it again
+                raise lost_transaction() from None
+            raise
         finally:
             self._task = None
 

@@ -200,7 +200,7 @@ class BoltConnection(asyncio.Protocol):
                 return self._refuse(error)
             self._has_failed = True
             conversation.reset()
-            await self._send(failure(error, self._minor))
+            await self._send(failure(error, self._minor, conversation.is_routed))
         except Exception:
             _log.exception("A statement failed inside the server.")
             self._refuse(MemoraDBError("The server failed; its log says why."))
@@ -229,6 +229,11 @@ class BoltConnection(asyncio.Protocol):
         if self._conversation is not None:
             self._unsent += failure(error, self._minor)
         self.close()
+
+    @property
+    def is_in_transaction(self) -> bool:
+        """Whether the client believes that it has an open transaction."""
+        return self._conversation is not None and self._conversation.is_in_transaction
 
     def close(self) -> None:
         """Close the connection after its last answers, if the client reads them in time."""

@@ -19,13 +19,17 @@ class Credentials(Protocol):
 
 
 class Monitor(Protocol):
-    """A member's part of the health report and the metrics."""
+    """A member's part of the health report, the metrics and the routing table."""
 
     def health(self) -> dict[str, object]:
         """Describe the member. Its ``state`` is ``ok`` if clients should use it."""
         ...
 
     def metrics(self) -> dict[str, float]: ...
+
+    def bolt_addresses(self) -> tuple[list[str], str]:
+        """See ``Route.bolt_addresses``."""
+        ...
 
 
 class Member(Protocol):

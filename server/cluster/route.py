@@ -229,6 +229,9 @@ class ClusterRoute(Sender):
     def status(self) -> ServerStatus:
         return ServerStatus(self._core.bookmark, self.member.number, self.member.leader)
 
+    def bolt_addresses(self, database: str) -> tuple[list[str], str]:
+        return self.member.operator.bolt_addresses()
+
     def health(self) -> dict[str, object]:
         return self.member.operator.health()
 

@@ -57,6 +57,7 @@ class Fleet:
         self._databases.owns = lambda name: members.owner(name).name == members.me.name
         self._warned: set[str] = set()
         members.on_change(self._changed)
+        members.offer_bolt(front.config.bolt_address(members.me.name))
         members.publish(
             _TOKEN, hmac.digest(members.keys.gossip, os.fsencode(front.config.token or ""), "sha256")[:4].hex()
         )

@@ -43,6 +43,8 @@ class Member(Struct, frozen=True):
     protocol: int = PROTOCOL
     is_suspect: bool = False
     """Whether it has missed a probe. It keeps its databases until it is declared dead."""
+    bolt: str = ""
+    """Where drivers reach its Bolt port, as ``host:port``, or empty."""
 
 
 class Gossip(Protocol):
@@ -85,6 +87,10 @@ class Members:
     def publish(self, key: str, value: int | str) -> None:
         """Set one of ``me.notes``, which reach all servers within about a second. All must fit in 100 bytes."""
         self._become(replace(self.me, notes={**self.me.notes, key: value}))
+
+    def offer_bolt(self, address: str) -> None:
+        """Tell all servers where drivers reach this one."""
+        self._become(replace(self.me, bolt=address))
 
     def set_draining(self, is_draining: bool) -> None:
         """Give up this server's share, or take it back."""

@@ -175,6 +175,12 @@ class FleetRoute(Sender):
         # To a client, each server is like a cluster's leader: it takes all requests, and knows a repeated one.
         return ServerStatus(self._position, member=1, leader=1)
 
+    def bolt_addresses(self, database: str) -> tuple[list[str], str]:
+        members = self._links.members
+        offering = [one for one in members.all() if one.bolt]
+        fit = [one for one in offering if not (one.is_draining or one.is_suspect)]
+        return [one.bolt for one in fit or offering], members.owner(database).bolt
+
     def health(self) -> dict[str, object]:
         return {"mode": "fleet", "role": "server", "nodes": len(self._links.members.all())}
 

@@ -54,7 +54,7 @@ def run_member(data: str, settings: Settings, config: ServerConfig) -> None:
         wire=config.wire_url(host) if config.wire_port else "",
     )
     storage = {name: values[name] for name in ("history", "memory_limit")}
-    member = open_member(data, contact=contact, **storage)
+    member = open_member(data, contact=contact, bolt=config.bolt_address(contact.peer), **storage)
 
     def announce() -> None:
         title, *lines = announcement(config, data, contents_of(member.database))
