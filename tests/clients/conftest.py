@@ -57,9 +57,9 @@ class Server:
             subprocess.run([PYTHON, "-m", "memoradb", "query", "--data", self.data, text], check=True)
 
     def memories(self) -> dict[str, list]:
-        """Return what the memory's reading operations say. Of a hit only the text counts, since scores vary."""
+        """Return what the memory's reading operations say. Scores and statements vary, so they are left out."""
         rows = {read: self.query(f"CALL memory.{read}") for read in READS}
-        return {read: [row.get("content", row) for row in rows[read]] for read in READS}
+        return {read: [row.get("content") or row.get("cases") or row for row in rows[read]] for read in READS}
 
 
 @contextmanager
