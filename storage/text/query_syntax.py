@@ -5,7 +5,7 @@ r"""Parser for full-text queries, in a syntax close to Lucene's.
     "parse a date"          phrase                      pars*             prefix
     name:parse              in one property only        (a OR b) AND c    grouping
     date^2                  double weight               \(date\)          no operators
-    dtae~1                  within one edit
+    dtae~1                  within one edit             *                 everything, as the whole query
 
 The mode ``plain`` reads no operators. In ``syntax``, a malformed query is an error. ``auto`` reads the operators of a
 well-formed query that does not end in a question mark, and takes anything else as plain text.
@@ -88,6 +88,8 @@ def parse(text: str, mode: Literal["auto", "plain", "syntax"] = "auto", fields: 
     >>> [t.text for t in group.must], [t.text for t in group.must_not]
     (['date'], ['time'])
     """
+    if mode != "plain" and text.strip() in ("*", "*:*"):
+        return Group(must_not=(Term(""),))  # excludes nothing
     if mode != "plain" and (any(map(text.__contains__, _OPERATORS)) or ("~" in text and _EDITS.search(text))):
         if mode == "syntax":
             return _Parser(text, None).query()

@@ -92,6 +92,14 @@ def test_a_store_with_only_their_nodes_has_no_memories(db):
     assert db.memory.recall("Ada") == []
 
 
+@pytest.mark.parametrize("everything", ["*", "*:*"])
+def test_their_index_lists_all_of_their_nodes_and_no_memory(db, everything):
+    remember(db)
+    add_theirs(db)
+    text = "CALL db.index.fulltext.queryNodes('search', $query) YIELD node RETURN count(*), count(node.name)"
+    assert db.execute(text, {"query": everything}).rows == [(6, 6)]
+
+
 def test_storing_undoing_and_erasing_leave_their_nodes_alone(db):
     theirs = add_theirs(db)
     before = theirs()
