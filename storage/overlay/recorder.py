@@ -122,13 +122,17 @@ class Recorder(TextSearches):
         self._overlay.replace_properties(element, slot, properties)
 
     def create_index(self, definition: IndexDefinition, if_not_exists: bool = False) -> bool:
-        self._reads.schema()
+        is_created = False
         try:
-            return self._overlay.create_index(definition, if_not_exists)
+            is_created = self._overlay.create_index(definition, if_not_exists)
         except ConstraintError:
             with suppress(ConstraintError):
                 check_view(self, definition)  # the error reveals data, so repeat the check with recording
             raise
+        finally:
+            if not is_created:  # the commit compares a new index with those that were created meanwhile
+                self._reads.schema()
+        return is_created
 
     def drop_index(self, name: str, if_exists: bool = False) -> bool:
         self._reads.schema()

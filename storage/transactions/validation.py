@@ -308,6 +308,19 @@ def _same(old: list[Value] | None, new: list[Value] | None) -> bool:
 _NONE = BitMap()
 
 
+def _schemas_clash(changeset: Changeset, since: Since) -> bool:
+    """Return whether the schema has changed, unless the changeset only adds indexes with other names and places."""
+    changed = set(since.head.indexes()) ^ set(since.base.indexes())
+    return any(
+        changeset.drop_indexes
+        or any(
+            new.name == other.name or (new.element, new.labels, new.keys) == (other.element, other.labels, other.keys)
+            for new in changeset.create_indexes
+        )
+        for other in changed
+    )
+
+
 def check_commit(store: GraphStore, transaction: Transaction, changeset: Changeset) -> None:
     """Check a transaction against concurrent commits, if there were any, and against the constraints.
 
@@ -324,7 +337,7 @@ def check_commit(store: GraphStore, transaction: Transaction, changeset: Changes
     since = Since(base, store.head().guarded(base.spaces), store.undo)
     if base.spaces is not None and transaction.reads is not None and base.deleted_nodes - since.head.deleted_nodes:
         raise WriteConflict("Another transaction moved a node into this one's spaces.", hint="Run it again.")
-    if (changeset.create_indexes or changeset.drop_indexes) and since.head.indexes() != base.indexes():
+    if (changeset.create_indexes or changeset.drop_indexes) and _schemas_clash(changeset, since):
         raise WriteConflict("Another transaction changed the schema first.", hint="Run the transaction again.")
     validate(transaction.overlay.write_set(), transaction.reads, since)
     try:

@@ -299,6 +299,18 @@ def test_who_loses_a_race_for_a_unique_value_runs_again_however_it_was_written(d
     assert db.execute("RETURN COUNT { (:X) } + COUNT { ()-->() }").value() == 1
 
 
+def test_transactions_that_create_unrelated_indexes_both_commit(db):
+    db.execute("CREATE (:Y {a: 1, b: 2})")
+    one, two = db.begin(), db.begin()
+    one.execute("CREATE INDEX i IF NOT EXISTS FOR (n:Y) ON (n.a)")
+    two.execute("CREATE CONSTRAINT j IF NOT EXISTS FOR (n:Y) REQUIRE n.b IS UNIQUE")
+    one.commit()
+    db.execute("CREATE (:Y {a: 3, b: 4})")
+    two.commit()
+    assert db.execute("SHOW INDEXES YIELD name RETURN collect(name)").value() == ["i", "j"]
+    assert db.execute("MATCH (n:Y) WHERE n.b IN [2, 4] RETURN sum(n.a)").value() == 4
+
+
 @pytest.mark.parametrize("isolation", ["serializable", "snapshot"])
 def test_of_two_who_change_the_schema_one_runs_again(db, isolation):
     one, two = db.begin(isolation=isolation), db.begin(isolation=isolation)
