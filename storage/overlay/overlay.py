@@ -219,7 +219,7 @@ class Overlay(OverlayView):
                 called = f"called `{known.name}`" if known.name == definition.name else None
                 what = "a constraint" if known.kind.is_constraint else "an index"
                 raise SchemaError(
-                    f"There is {what} {called or f'of that kind on the same properties: `{known.name}`'}.",
+                    f"There already exists {what} {called or f'of that kind on the same properties: `{known.name}`'}.",
                     hint="IF NOT EXISTS makes this no error." if is_equivalent else f"Drop `{known.name}` first.",
                     code="Neo.ClientError.Schema.EquivalentSchemaRuleAlreadyExists",
                 )

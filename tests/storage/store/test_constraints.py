@@ -164,7 +164,7 @@ def test_a_constraint_goes_by_drop_constraint_alone(database: memoradb.Database)
     database.execute("CREATE CONSTRAINT c FOR (p:P) REQUIRE p.a IS UNIQUE")
     with pytest.raises(SchemaError, match="is a constraint"):
         database.execute("DROP INDEX c")
-    with pytest.raises(SchemaError, match="There is a constraint"):
+    with pytest.raises(SchemaError, match="There already exists a constraint"):
         database.execute("CREATE CONSTRAINT d FOR (p:P) REQUIRE p.a IS NODE KEY")
     database.execute("CREATE CONSTRAINT d IF NOT EXISTS FOR (p:P) REQUIRE p.a IS UNIQUE")
     database.execute("DROP CONSTRAINT c")
