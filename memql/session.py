@@ -12,7 +12,7 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable, Collection, Iterator, Mapping
-from contextlib import closing, contextmanager
+from contextlib import closing, contextmanager, nullcontext
 from dataclasses import dataclass, field
 from traceback import clear_frames
 from typing import TYPE_CHECKING, Final
@@ -44,6 +44,7 @@ from memoradb.core.spaces import NONE, Spaces
 from memoradb.core.spans import Span
 from memoradb.core.values import Value
 from memoradb.storage.overlay import Overlay
+from memoradb.storage.overlay.indexes import checking_uniqueness
 from memoradb.storage.transactions.transaction import check_begin
 from memoradb.storage.view import Counters, GraphView, GraphWriter
 
@@ -362,7 +363,9 @@ class QueryEngine:
         try:
             if options.origin is not None:
                 overlay.put_origin(options.origin)
-            return self.run(text, prepared, given, view, options, overlay)
+            # Neo4j's clients expect the error from the statement, and do not recognise it at the commit.
+            with checking_uniqueness(overlay) if options.caller.protocol == "bolt" else nullcontext():
+                return self.run(text, prepared, given, view, options, overlay)
         except BaseException:
             overlay.rollback_to(savepoint)
             raise

@@ -8,7 +8,8 @@ copy-on-write fork of the snapshot's and answers alone, so its scores are those 
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager
 from typing import TYPE_CHECKING
 
 import numpy as np
@@ -27,6 +28,7 @@ from ..index.condition import Condition
 from ..index.index import Index
 from ..index.range_index import RangeIndex
 from ..index.rebuilt import RebuiltIndex
+from ..store.constraints import not_unique
 from ..store.search_indexes import is_fulltext, is_vector, vector_index
 from ..view import Element, IndexDefinition, IndexKind, RangeBound, Scored
 
@@ -239,6 +241,27 @@ def _dirty(view: OverlayView, definition: IndexDefinition) -> BitMap:
         for table in (changes.labels_added, changes.labels_removed):
             dirty = dirty | table.get(label, BitMap())
     return dirty & BitMap(range(changes.chunks(element).base))
+
+
+@contextmanager
+def checking_uniqueness(view: OverlayView) -> Iterator[None]:
+    """Raise ``UniqueViolation`` if the block writes a duplicate. Composite constraints are left to the commit."""
+    changes = view.changes
+    unique = [definition for definition in view.indexes() if definition.kind.is_unique and len(definition.keys) == 1]
+    tops, written = {element: changes.chunks(element).top for element in Element}, [BitMap() for _ in unique]
+    for definition, slots in zip(unique, written, strict=True):
+        labels = definition.labels if definition.element is Element.NODE else ()
+        for subject in (*labels, (definition.element, definition.keys[0])):
+            changes.watchers.setdefault(subject, {})[f"\0{definition.name}"] = slots  # apart from its private index
+    yield
+    for definition, slots in zip(unique, written, strict=True):
+        slots.add_range(tops[definition.element], changes.chunks(definition.element).top)
+        if slots and definition in view.indexes() and (columns := _entries(view, definition, slots_of(slots))[1]):
+            values = columns[0].values()
+            positions, found = view.index_seek(definition.name, values)
+            for at in np.flatnonzero(positions[1:] == positions[:-1])[:1].tolist():
+                holder, id = view.ids(definition.element, found[at : at + 2]).tolist()
+                raise not_unique(definition, id, holder, (values[positions[at]],))
 
 
 def _entries(view: OverlayView, definition: IndexDefinition, slots: IntArray) -> tuple[IntArray, list[Column]]:

@@ -218,7 +218,7 @@ def _check_unique(
             if holder == id and index is not None and store is not None:
                 holder = _holder(store, index, definition, row, id, leaving)
             if holder != id:
-                raise _not_unique(definition, id, holder, row)
+                raise not_unique(definition, id, holder, row)
 
 
 def _is_plainly_unique(definition: IndexDefinition, index: Index, changeset: Changeset) -> bool:
@@ -277,7 +277,8 @@ def _holder(
 # --- error messages
 
 
-def _not_unique(definition: IndexDefinition, id: int, holder: int, row: Sequence[Value]) -> UniqueViolation:
+def not_unique(definition: IndexDefinition, id: int, holder: int, row: Sequence[Value]) -> UniqueViolation:
+    """Return the error for two elements with the same values."""
     values = " and ".join(f"{key} = {_shown(value)}" for key, value in zip(definition.keys, row, strict=True))
     what, kind = ("Node", "label") if definition.element is Element.NODE else ("Relationship", "type")
     keys = ("property " if len(row) == 1 else "properties ") + ", ".join(f"`{key}`" for key in definition.keys)

@@ -69,3 +69,30 @@ def test_batches_inside_a_transaction_are_refused_in_neo4js_words(db):
     with pytest.raises(MemQLError, match="in an implicit transaction") as caught, db.transaction() as transaction:
         transaction.execute("CALL () { CREATE () } IN TRANSACTIONS")
     assert caught.value.code == "Neo.DatabaseError.Transaction.TransactionStartFailed"
+
+
+@pytest.mark.parametrize(
+    "duplicate",
+    [
+        "CREATE (:U {k: 1})",
+        "CREATE (:U {k: 2.0})",
+        "MATCH (n:U {k: 2}) SET n.k = 1",
+        "MATCH (n:V) SET n:U",
+        "CREATE ()-[:W {k: 1}]->(), ()-[:W {k: 1}]->()",
+    ],
+)
+def test_over_bolt_the_statement_that_writes_a_duplicate_fails(db, duplicate):
+    db.execute("CREATE CONSTRAINT FOR (n:U) REQUIRE n.k IS UNIQUE")
+    db.execute("CREATE CONSTRAINT FOR ()-[r:W]-() REQUIRE r.k IS UNIQUE")
+    db.execute("CREATE (:U {k: 1}), (:V {k: 1})")
+    with db.storage.begin() as tx:
+        for fine in (
+            "CREATE (:U {k: 2}), (:U), (:U)",
+            "MATCH (n:U) SET n.k = 3 - n.k",
+            "MATCH (n:U) SET n.k = 3 - n.k",
+        ):
+            db.query_engine.execute(fine, transaction=tx, options=BOLT)
+        with pytest.raises(UniqueViolation, match="already exists with"):
+            db.query_engine.execute(duplicate, transaction=tx, options=BOLT)
+        tx.commit()
+    assert db.execute("MATCH (n:U) RETURN count(n)").value() == 4
