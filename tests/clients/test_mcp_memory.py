@@ -47,3 +47,9 @@ def test_every_tool_works_beside_memories(server):
 
     before = server.memories()
     asyncio.run(main())
+
+
+def test_its_own_suite(empty_server, own_suite):
+    # Its conftest.py starts a container, which the tests of its HTTP transports need.
+    arguments = ["--noconftest", "tests/integration/test_neo4j_memory_IT.py"]
+    assert own_suite("mcp-neo4j-memory==0.4.5", *arguments, NEO4J_URI=empty_server.url) == set()

@@ -11,8 +11,6 @@ from pathlib import Path
 import pytest
 from scripted import scripted
 
-from memoradb.integrations.graphiti import MemoraDBDriver
-
 # The only other file that uses a database, test_entity_exclusion_int.py, tests what a real model extracts.
 FILES = ["test_node_int.py", "test_edge_int.py", "test_graphiti_int.py", "test_graphiti_mock.py", "test_add_triplet.py"]
 # These contradict Graphiti's own code, and fail alike with its Kuzu driver. Its CI runs them on no database.
@@ -27,6 +25,8 @@ OUTDATED = {
 
 @pytest.fixture(params=[None, 384], ids=["exact", "indexed"])
 async def graph_driver(request):
+    from memoradb.integrations.graphiti import MemoraDBDriver  # tests/clients uses the rest of this file without it
+
     driver = MemoraDBDriver(dimensions=request.param)
     yield driver
     await driver.close()
