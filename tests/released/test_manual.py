@@ -27,8 +27,17 @@ def released_pages():
 PAGES = released_pages()
 
 
+def promised(page):
+    """That something is "not supported yet" is no promise: a later version may support it."""
+    return [
+        block
+        for block in page.examples
+        if block.not_run is None and not (block.result and "not supported yet" in block.result.text)
+    ]
+
+
 def examples(page):
-    return [(block.database, block.flags, block.text) for block in page.examples if block.not_run is None]
+    return [(block.database, block.flags, block.text) for block in promised(page)]
 
 
 def has_changed(name):
@@ -43,7 +52,7 @@ def test_the_examples_of_a_released_page_run(name, tmp_path, monkeypatch):
     page = parse_page(PAGES[name], ROOT / name)
     monkeypatch.chdir(tmp_path)
     with PageRun(page, tmp_path) as run:
-        assert [run.run(block) for block in page.examples if block.not_run is None]
+        assert [run.run(block) for block in promised(page)]
 
 
 def import_paths():
