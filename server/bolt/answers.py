@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Mapping
 from typing import Any, Final
 
@@ -11,11 +12,14 @@ from memoradb.core.errors import (
     Cancelled,
     ConnectionLost,
     DatabaseClosed,
+    DeadlineExceeded,
     MemoraDBError,
     NotLeader,
     OutcomeUnknown,
     ProposalDropped,
+    SchemaError,
 )
+from memoradb.core.printable import printable
 from memoradb.core.spans import Position
 from memoradb.memql.notifications import Notification
 from memoradb.memql.result import StatementResult
@@ -32,6 +36,17 @@ IGNORED: Final = chunked(b"\xb0\x7e")
 _UNAVAILABLE: Final = "Neo.TransientError.General.DatabaseUnavailable"
 _SEVERITIES: Final = {"INFORMATION": ("INFORMATION", "WARNING"), "WARNING": ("WARNING",), "OFF": ()}
 _RECORD: Final = {"OPERATION": "", "OPERATION_CODE": "0", "CURRENT_SCHEMA": "/"}
+_INDEX_DROP: Final = "Neo.DatabaseError.Schema.IndexDropFailed"
+_CONSTRAINT_DROP: Final = "Neo.DatabaseError.Schema.ConstraintDropFailed"
+_CALL: Final = "Neo.ClientError.Procedure.ProcedureCallFailed"
+_SCHEMA_ERRORS: Final = (
+    (True, "There is no index `(.*)`", _INDEX_DROP, "Unable to drop index called `{}`. There is no such index."),
+    (True, "`(.*)` is a constraint", _INDEX_DROP, "Unable to drop index: Index belongs to constraint: `{}`"),
+    (True, "There is no constraint `(.*)`", _CONSTRAINT_DROP, "Unable to drop constraint: No such constraint {}."),
+    (False, "There is no FULLTEXT index called `(.*)`", _CALL, "There is no such fulltext schema index: {}"),
+    (False, "There is no VECTOR index called `(.*)`", _CALL, "There is no such vector schema index: {}"),
+)
+"""Whether our error has a position, and its start; then Neo4j's code and words, which programs look for."""
 
 
 def success(metadata: dict[str, Any]) -> bytes:
@@ -39,9 +54,17 @@ def success(metadata: dict[str, Any]) -> bytes:
     return chunked(Packer().structure("\x70", metadata))
 
 
-def failure(error: MemoraDBError, minor: int, is_routed: bool = False) -> bytes:
-    """Encode a FAILURE. Drivers decide by its code whether to run a managed transaction again."""
+def failure(error: MemoraDBError, minor: int, is_routed: bool = False, is_overdue: bool = False) -> bytes:
+    """Encode a FAILURE. Drivers decide by its code whether to run a managed transaction again.
+
+    ``is_overdue`` says that the time limit which the client has set is over.
+    """
     code, message = code_of(error, is_routed), str(error).removesuffix(f"  [{error.code}, {error.gqlstatus}]")
+    if is_overdue and code == DeadlineExceeded.code:
+        code += "ClientConfiguration"
+    for is_placed, start, theirs, words in _SCHEMA_ERRORS if isinstance(error, SchemaError) else ():
+        if is_placed == (error.position is not None) and (found := re.match(start, error.message)):
+            code, message = theirs, f"{message}\n{printable(words.format(found[1]))}"
     if minor < 7:
         return chunked(Packer().structure("\x7f", {"code": code, "message": message}))
     record = {"_classification": code.split(".")[1].upper().replace("ERROR", "_ERROR")} | _at(error.position, "_")
@@ -86,6 +109,8 @@ def summary(result: StatementResult, minor: int, wishes: Mapping[str, Any]) -> d
 
 
 def _is_wished(note: Notification, wishes: Mapping[str, Any]) -> bool:
+    if note.category == "DEPRECATION" and note.description.lower().startswith("db.index."):
+        return False  # the version that we answer as has no SEARCH, so libraries must call these procedures
     severities = _SEVERITIES.get(str(wishes.get("notifications_minimum_severity")), _SEVERITIES["INFORMATION"])
     unwanted = wishes.get("notifications_disabled_classifications", wishes.get("notifications_disabled_categories"))
     return note.severity in severities and not (type(unwanted) is list and note.category in unwanted)

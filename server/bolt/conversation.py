@@ -84,6 +84,9 @@ class Conversation:
         self._results: dict[int, tuple[Records, dict[str, Any]]] = {}
         self._query_id = -1
         self._task: Task | None = None
+        self._clock = endpoint.core.database.query_engine.clock
+        self._due_ns: int | None = None
+        """When the client's own time limit for its latest transaction ends."""
 
     async def answer(self, tag: int, fields: list[Any], send: Callable[[bytes], Awaitable[None]]) -> None:
         """Carry out a request, and send its records and its SUCCESS.
@@ -132,6 +135,11 @@ class Conversation:
     def is_in_transaction(self) -> bool:
         """Whether the next message may be a COMMIT."""
         return self._transaction is not None
+
+    @property
+    def is_overdue(self) -> bool:
+        """Whether the client's own time limit is over."""
+        return self._due_ns is not None and self._clock.monotonic_ns() >= self._due_ns
 
     def interrupt(self) -> None:
         """Cancel the running statement."""
@@ -193,8 +201,10 @@ class Conversation:
             session, self._asked = self._open(session.secret, await self._database(session, asked)), asked
         await session.enter()
         reason = (terms.tx_metadata or {}).get("reason")
+        timeout_ms = max(terms.tx_timeout or 0, 0) or None
+        self._due_ns = timeout_ms and self._clock.monotonic_ns() + timeout_ms * 1_000_000
         return session, Request(
-            timeout_ms=terms.tx_timeout if (terms.tx_timeout or 0) > 0 else None,
+            timeout_ms=timeout_ms,
             read_only=terms.mode == "r",
             origin=Origin(reason=reason) if type(reason) is str else None,
             options=self._after(session, terms.bookmarks) if terms.bookmarks else DEFAULT_OPTIONS,

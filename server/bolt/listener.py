@@ -200,7 +200,7 @@ class BoltConnection(asyncio.Protocol):
                 return self._refuse(error)
             self._has_failed = True
             conversation.reset()
-            await self._send(failure(error, self._minor, conversation.is_routed))
+            await self._send(failure(error, self._minor, conversation.is_routed, conversation.is_overdue))
         except Exception:
             _log.exception("A statement failed inside the server.")
             self._refuse(MemoraDBError("The server failed; its log says why."))

@@ -153,9 +153,9 @@ def test_errors_have_neo4js_codes_and_leave_the_connection_usable(driver):
         with failing(code), driver.session(**terms) as session:
             session.run("RETURN 1")
     with driver.session() as session:
-        with failing("TransactionTimedOut"):
+        with failing("TransactionTimedOutClientConfiguration"):
             session.run(neo4j.Query(ENDLESS, timeout=0.01))
-        with failing("TransactionTimedOut"), session.begin_transaction(timeout=0.01) as tx:
+        with failing("TransactionTimedOutClientConfiguration"), session.begin_transaction(timeout=0.01) as tx:
             tx.run(ENDLESS)
         assert session.run("RETURN 1").single()[0] == 1
 

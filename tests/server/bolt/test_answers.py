@@ -1,0 +1,56 @@
+"""Programs get the codes and words that they know from Neo4j."""
+
+import pytest
+
+from tests.server.served import serve
+
+neo4j = pytest.importorskip("neo4j", reason="needs the dependency group `drivers`")
+
+
+@pytest.fixture(scope="module")
+def session():
+    with (
+        serve(bolt=True) as served,
+        neo4j.GraphDatabase.driver(served.bolt_url) as driver,
+        driver.session() as session,
+    ):
+        served.database.execute("CREATE CONSTRAINT one FOR (n:A) REQUIRE n.k IS UNIQUE")
+        served.database.execute("CREATE FULLTEXT INDEX words FOR (n:A) ON EACH [n.k]")
+        yield session
+
+
+@pytest.mark.parametrize(
+    ("text", "code", "words"),
+    [
+        ("DROP INDEX x", "DatabaseError.Schema.IndexDropFailed", "called `x`. There is no such index."),
+        ("DROP INDEX $name", "DatabaseError.Schema.IndexDropFailed", "called `x`. There is no such index."),
+        ("DROP INDEX one", "DatabaseError.Schema.IndexDropFailed", "Index belongs to constraint: `one`"),
+        ("DROP CONSTRAINT x", "DatabaseError.Schema.ConstraintDropFailed", "No such constraint x."),
+        ("CALL db.awaitIndex('x')", "ClientError.Schema.IndexNotFound", "There is no index `x`."),
+        ("CALL db.index.fulltext.queryNodes('x', 'a')", "ProcedureCallFailed", "no such fulltext schema index: x"),
+        ("CALL db.index.vector.queryNodes('x', 1, [1.0])", "ProcedureCallFailed", "no such vector schema index: x"),
+    ],
+)
+def test_a_missing_index_is_reported_as_neo4j_does(session, text, code, words):
+    with pytest.raises(neo4j.exceptions.Neo4jError, match=words) as caught:
+        session.run(text, name="x").consume()
+    assert caught.value.code.endswith(code)
+
+
+def test_only_what_neo4j_5_deprecates_is_called_deprecated(session):
+    def statuses(text):
+        return [status.gql_status for status in session.run(text).consume().gql_status_objects]
+
+    assert statuses("CALL db.index.fulltext.queryNodes('words', 'a')") == ["02000"]
+    assert statuses("WITH 1 AS a CALL { WITH a RETURN a AS b } RETURN b") == ["01N01", "00000"]
+
+
+def test_the_servers_time_limit_is_not_blamed_on_the_client():
+    endless = "UNWIND range(1, 1000000) AS a UNWIND range(1, 1000000) AS b RETURN max(a % b)"
+    with (
+        serve(bolt=True, query_timeout_ms=10) as served,
+        neo4j.GraphDatabase.driver(served.bolt_url) as driver,
+        pytest.raises(neo4j.exceptions.ClientError) as caught,
+    ):
+        driver.execute_query(neo4j.Query(endless, timeout=600))
+    assert caught.value.code == "Neo.ClientError.Transaction.TransactionTimedOut"
