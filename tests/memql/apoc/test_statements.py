@@ -2,6 +2,7 @@
 
 import pytest
 
+import memoradb
 from memoradb.core.caller import Caller, Need
 from memoradb.core.errors import DeadlineExceeded, LimitError, MemoraDBError, QueryMemoryExceeded
 from memoradb.memql.options import Options
@@ -159,3 +160,11 @@ def test_a_caller_sees_and_changes_only_its_spaces(db):
     assert values(db) == [2, 3, 10]
     made = "CALL apoc.create.node(['B'], {}) YIELD node AS a CALL apoc.merge.node(['B'], {k: 1}) YIELD node AS b"
     assert values(mine, f"{made} CREATE (c) RETURN [a.space, b.space, c.space]") == [["mine"] * 3]
+
+
+def test_constraints_and_then_indexes_are_listed_by_label():
+    with memoradb.open() as db:
+        db.execute("CREATE CONSTRAINT a FOR (n:Z) REQUIRE n.k IS UNIQUE")
+        db.execute("CREATE INDEX b FOR (n:A) ON n.k")
+        rows = db.execute("CALL apoc.schema.nodes() YIELD label, type WHERE type <> 'LOOKUP' RETURN label, type").rows
+    assert [*map(tuple, rows)] == [("Z", "UNIQUENESS"), ("A", "RANGE"), ("Z", "RANGE")]
