@@ -73,6 +73,7 @@ class BoltConnection(asyncio.Protocol):
         if self._conversation is not None and self._worker is not None:
             self._conversation.close()
             self._worker.cancel()
+            self._worker = None  # its traceback holds the unsent result, which must not wait for the collector
 
     def pause_writing(self) -> None:
         self._writable.clear()

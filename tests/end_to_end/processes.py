@@ -115,16 +115,17 @@ def memoradb_command(*arguments: str | Path) -> list[str | Path]:
 
 
 class Ports:
-    """Three free ports and the corresponding command-line options."""
+    """Free ports and the corresponding command-line options."""
 
-    def __init__(self, *, http: bool = True, wire: bool = True, mcp: bool = False) -> None:
+    def __init__(self, *, http: bool = True, wire: bool = True, mcp: bool = False, bolt: bool = False) -> None:
         self.http = free_port() if http else 0
         self.wire = free_port() if wire else 0
         self.mcp = free_port() if mcp else 0
+        self.bolt = free_port() if bolt else 0
 
     @property
     def options(self) -> list[str]:
-        return ["--http-port", str(self.http), "--wire-port", str(self.wire), "--mcp-port", str(self.mcp)]
+        return [f"--{name}-port={port}" for name, port in vars(self).items()]
 
     @property
     def wire_url(self) -> str:

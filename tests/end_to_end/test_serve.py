@@ -6,6 +6,7 @@ import os
 import signal
 import socket
 import subprocess
+import sys
 import threading
 from pathlib import Path
 from typing import Any
@@ -15,6 +16,7 @@ import pytest
 import memoradb
 from memoradb.storage.opening.check import check
 from tests.end_to_end.processes import READY, Ports, environment, memoradb_command, running, served
+from tests.server.ways_in import connect
 
 LONG = "UNWIND range(1, 100000) AS a UNWIND range(1, 100000) AS b RETURN count(*) AS n"
 
@@ -55,12 +57,13 @@ def get_status(port: int, path: str) -> int:
 
 
 def test_it_says_what_it_serves_where_and_to_whom(tmp_path: Path) -> None:
-    ports = Ports(mcp=True)
+    ports = Ports(mcp=True, bolt=True)
     with served(tmp_path / "data", ports) as server:
         assert f"MemoraDB {memoradb.__version__}: 0 nodes, 0 relationships" in server.output
         assert f"http://127.0.0.1:{ports.http}" in server.output
         assert f"memoradb://127.0.0.1:{ports.wire}" in server.output
         assert f"http://127.0.0.1:{ports.mcp}/mcp" in server.output
+        assert f"bolt://127.0.0.1:{ports.bolt}" in server.output
         assert "Authentication is off: only this machine can connect." in server.output
 
 
@@ -82,6 +85,22 @@ def test_a_taken_port_is_said_before_anything_is_made(tmp_path: Path) -> None:
     assert not list(tmp_path.iterdir())
 
 
+def test_a_taken_bolt_port_stops_the_server_only_if_it_was_asked_for(tmp_path: Path) -> None:
+    with socket.create_server(("127.0.0.1", 0)) as other:
+        port, ports = other.getsockname()[1], Ports()
+        command = ("serve", "--data", tmp_path, *ports.options[:3])
+        assert f"Port {port} on 127.0.0.1 is taken." in refused(*command, f"--bolt-port={port}")
+        # The real default is not this test's to take.
+        another_default = (
+            "from memoradb.server.settings import SETTINGS as S; from memoradb.__main__ import main; "
+            f"S['bolt_port'] = S['bolt_port']._replace(default={port}); main()"
+        )
+        with running([sys.executable, "-c", another_default, *command]) as server:
+            server.wait_for(READY)
+            assert f"Bolt  is off, because port {port} is taken." in server.output
+            assert get_status(ports.http, "/api/v1/health") == 200
+
+
 def test_what_needs_the_directory_itself_is_told_who_has_it(tmp_path: Path) -> None:
     with served(tmp_path / "data", Ports(http=False)) as server:
         said = refused("check", "--data", tmp_path / "data", status=2)
@@ -91,9 +110,11 @@ def test_what_needs_the_directory_itself_is_told_who_has_it(tmp_path: Path) -> N
 
 @pytest.mark.slow
 def test_a_store_that_is_open_elsewhere_is_served_all_the_same(tmp_path: Path) -> None:
-    ports = Ports(mcp=True)
+    ports = Ports(mcp=True, bolt=True)
 
     def names() -> list[Any]:
+        with connect(f"bolt://127.0.0.1:{ports.bolt}") as bolt:
+            assert "by the program" in bolt.execute("MATCH (n:Note) RETURN n.text AS text").column("text")
         with memoradb.connect(f"http://127.0.0.1:{ports.http}") as http, memoradb.connect(ports.wire_url) as wire:
             wire.execute("CREATE (:Note {text: 'by wire'})")
             return http.execute("MATCH (n:Note) RETURN n.text AS text ORDER BY text").column("text")

@@ -88,12 +88,13 @@ def run_server(settings: Settings) -> None:
     handler = logging.StreamHandler()
     handler.setFormatter(LogFormatter("%(asctime)s %(levelname)s %(name)s: %(message)s"))
     logging.basicConfig(level=logging.WARNING, handlers=[handler])
+    _allow_more_files()
     if folder is None and (any(map(settings.values.get, _OF_MEMBERS)) or read_seat(RealVfs(), data)):
         from .member import run_member
 
         run_member(data, settings, config)
         return
-    config, listeners = listening(config, settings)  # report a busy port before the slow work
+    config, listeners = _listening(config, settings)  # report a busy port before the slow work
     if settings.values["sample"] is not None:
         fill(data, settings.values["sample"])
     given = [name for name in ("durability", "history", "memory_limit") if settings.sources[name] != "default"]
@@ -109,15 +110,14 @@ def run_server(settings: Settings) -> None:
         asyncio.run(serve_until_stopped(data, lambda: config, listeners, announce, storage))
 
 
-def listening(config: ServerConfig, settings: Settings) -> tuple[ServerConfig, list[socket]]:
+def _listening(config: ServerConfig, settings: Settings) -> tuple[ServerConfig, list[socket]]:
     """Listen on all ports, and return what is served. Bolt's is left out if it is taken and was not asked for."""
     if settings.sources["bolt_port"] != "default":
         return config, listening_sockets(config)
     listeners = listening_sockets(without := replace(config, bolt_port=0))
     try:
         return config, [*listeners, listening_socket(config.host, config.bolt_port)]
-    except ConfigurationError as error:
-        click.echo(f"{error.message} Bolt is off; --bolt-port chooses another port for it.")
+    except ConfigurationError:
         return without, listeners
 
 
@@ -153,7 +153,6 @@ async def _serve_several(
         return hold(path, keeping_seconds=KEEPING_SECONDS, create=create, **storage)
 
     stopped = stopping()
-    _allow_more_files()
     async with AsyncExitStack() as stack:
         store: DatabaseStore
         if settings.values["store"] is None:
@@ -200,7 +199,7 @@ async def _join_fleet(
 
 
 def _allow_more_files() -> None:
-    """Raise the limit on descriptors as far as allowed. Each open database takes four, and the usual limit is 1,024."""
+    """Raise the limit on descriptors, often 1,024, as far as allowed. A connection takes one, and a database four."""
     if sys.platform != "win32":
         import resource
 
@@ -337,6 +336,8 @@ def announcement(config: ServerConfig, data: str, contents: Contents, place: str
         "Bolt": (config.bolt_port, config.bolt_url()),
     }
     lines += [f"  {name:<5} {address}" for name, (port, address) in addresses.items() if port]
+    if not config.bolt_port and (usual := config.shown.get("bolt_port", (0,))[0]):
+        lines.append(f"  Bolt  is off, because port {usual} is taken. --bolt-port chooses another.")
     if config.backup is not None:
         lines.append(f"Backing up to {config.backup}, {'encrypted' if config.backup_key else 'not encrypted'}.")
     needs_token = Tokens(data, config.token).required or contents.has_users or bool(config.oidc_issuer)

@@ -8,9 +8,10 @@ import pytest
 
 import memoradb
 from memoradb.server.app import running
+from memoradb.server.bolt import framing
 from memoradb.server.config import ServerConfig
 from memoradb.server.databases import Subfolders
-from tests.server.bolt.values import EXPRESSIONS
+from tests.server.bolt.values import EXPRESSIONS, comparison
 from tests.server.certificates import certify
 from tests.server.served import eventually, free_port, serve
 
@@ -47,10 +48,7 @@ def value(driver, text, **parameters):
 def test_a_value_goes_out_and_comes_back_equal(driver, expression):
     (once,) = value(driver, f"RETURN [{expression}]")
     column = driver.execute_query(f"UNWIND range(1, 20) AS i RETURN {expression}").records[-1][0]
-    same = (
-        f"WITH {expression} AS v RETURN all(x IN [$a, $b] WHERE valueType(x) = valueType(v) AND coalesce(x = v, true))"
-    )
-    assert value(driver, same, a=once, b=column) is True
+    assert value(driver, comparison(expression), a=once, b=column) is True
 
 
 def test_values_are_the_drivers_own(driver):
@@ -139,6 +137,17 @@ def test_a_summary_has_counters_plans_and_notifications(driver):
         with driver.session(**unwanted) as session:
             (outcome,) = session.run("MATCH (n:Nothing) RETURN n").consume().gql_status_objects
         assert outcome.gql_status == "02000"
+
+
+@pytest.mark.parametrize("minor", framing.MINORS)
+def test_every_version_has_its_own_forms(shared, minor, monkeypatch):
+    monkeypatch.setattr(framing, "MINORS", (minor,))
+    with neo4j.GraphDatabase.driver(shared[0].bolt_url.replace("bolt", "neo4j")) as driver:
+        summary = driver.execute_query("MATCH (n:Nothing) RETURN n").summary
+        (warning,) = [status for status in summary.gql_status_objects if status.is_notification]
+        assert (summary.server.protocol_version, warning.raw_classification) == ((5, minor), "UNRECOGNIZED")
+        with pytest.raises(errors.CypherSyntaxError, match="Undefined variable `x`"):
+            driver.execute_query("RETURN x")
 
 
 def test_errors_have_neo4js_codes_and_leave_the_connection_usable(driver):

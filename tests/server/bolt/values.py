@@ -20,3 +20,10 @@ EXPRESSIONS = [
     *("duration('P1Y-2DT-0.000000001S')", "duration('PT0S')"),
     *("point({x: 1, y: 2})", "point({x: 1, y: 2, z: -3.5})", "point({longitude: -179.5, latitude: 2})"),
 ]
+
+
+def comparison(expression):
+    """Return a statement that says whether the parameters ``a`` and ``b`` have the value of an expression."""
+    return (
+        f"WITH {expression} AS v RETURN all(x IN [$a, $b] WHERE valueType(x) = valueType(v) AND coalesce(x = v, true))"
+    )

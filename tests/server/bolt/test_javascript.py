@@ -1,0 +1,63 @@
+"""Neo4j's JavaScript driver works in Node, and over a WebSocket in a browser."""
+
+import json
+import os
+import shutil
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+
+from tests.server.bolt.values import EXPRESSIONS, comparison
+from tests.server.certificates import certify
+from tests.server.served import serve
+from tests.window.browser import CHROMIUM, chromium
+
+pytestmark = pytest.mark.slow
+
+DRIVER = "neo4j-driver@6.3.0"
+SCRIPT = Path(__file__).with_name("javascript.js").read_text("utf-8")
+CASES = [(expression, comparison(expression)) for expression in EXPRESSIONS]
+EXPECTED = {
+    "unequal": [],
+    "others": [True, True, [1, 0.5]],
+    "path": [["A"], {"k": "é"}, "R", True],
+    "created": 2,
+    "sum": 5050,
+    "error": ["Neo.ClientError.Statement.ArithmeticError", "22012"],
+    "recalled": "Ada lives in Lisbon.",
+}
+
+
+def need(program):
+    return program or (pytest.fail if os.environ.get("CI") else pytest.skip)("needs Node, npm and Chromium")
+
+
+@pytest.fixture(scope="module")
+def package():
+    home = Path(sys.prefix, DRIVER)
+    if not (home / "package-lock.json").exists():
+        options = ("--silent", "--ignore-scripts", "--no-audit", "--no-fund", "--prefix", home)
+        subprocess.run([need(shutil.which("npm")), "install", *options, DRIVER], check=True)
+    return home / "node_modules" / "neo4j-driver"
+
+
+def test_in_node(package):
+    with serve(bolt=True, token="the token") as served:
+        given = json.dumps([served.bolt_url.replace("bolt", "neo4j"), "the token", CASES])
+        call = f"observe(require({json.dumps(str(package))}), ...{given}).then((seen) => console.log('%j', seen))"
+        done = subprocess.run([need(shutil.which("node"))], input=(SCRIPT + call).encode(), capture_output=True)
+    assert not done.returncode, done.stderr.decode()
+    assert json.loads(done.stdout) == EXPECTED
+
+
+def test_in_a_browser_also_over_tls(package, tmp_path):
+    need(CHROMIUM)
+    with chromium() as browser, browser.new_context(ignore_https_errors=True) as context:
+        for options in ({}, certify(tmp_path)):
+            with serve(bolt=True, token="the token", **options) as served, context.new_page() as page:
+                page.add_script_tag(path=package / "lib" / "browser" / "neo4j-web.min.js")
+                page.add_script_tag(content=SCRIPT)
+                given = [served.bolt_url.replace("bolt", "neo4j"), "the token", CASES]
+                assert page.evaluate("given => observe(neo4j, ...given)", given) == EXPECTED
