@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Mapping
+from functools import lru_cache
 from typing import Any, Final
 
 from msgspec.structs import asdict
@@ -51,7 +52,15 @@ _SCHEMA_ERRORS: Final = (
 
 def success(metadata: dict[str, Any]) -> bytes:
     """Encode a SUCCESS."""
-    return chunked(Packer().structure("\x70", metadata))
+    try:
+        return _flat_success(*metadata.items())
+    except TypeError:  # it has a list or a map, so it is seldom sent twice
+        return _flat_success.__wrapped__(*metadata.items())
+
+
+@lru_cache(maxsize=64)
+def _flat_success(*entries: tuple[str, Any]) -> bytes:
+    return chunked(Packer().structure("\x70", dict(entries)))
 
 
 def failure(error: MemoraDBError, minor: int, is_routed: bool = False, is_overdue: bool = False) -> bytes:

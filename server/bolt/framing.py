@@ -9,6 +9,7 @@ from typing import Final
 from memoradb.core.errors import LimitError, QueryMemoryExceeded
 from memoradb.core.limits import FRAME_BYTES_MAX
 
+from ..transport.decoding import ON_LOOP_BYTES
 from ..transport.traffic import Payload
 
 MAGIC: Final = b"\x60\x60\xb0\x17"
@@ -58,8 +59,8 @@ class Messages:
         """Whether a message has begun."""
         return bool(self.partial.size or self._dropped or self._missing or self._rest)
 
-    def split(self, data: bytes) -> Iterator[Payload]:
-        """Yield the messages that these bytes complete, empty if there was no room for them.
+    def split(self, data: bytes) -> Iterator[bytes | Payload]:
+        """Yield the messages that these bytes complete. A large one is a payload, empty if there was no room for it.
 
         Raises:
             LimitError: a message is too large.
@@ -73,9 +74,12 @@ class Messages:
                 break
             self._missing, at = data[at] << 8 | data[at + 1], at + 2
             if not self._missing and (parts or self.partial.size or self._dropped):  # else the chunk only keeps alive
+                if len(parts) == 1 and not (self.partial.size or self._dropped) and len(parts[0]) <= ON_LOOP_BYTES:
+                    yield parts.pop()
+                    continue
                 self._keep(parts)
                 whole, self.partial, self._dropped = self.partial, Payload(), 0
-                yield whole
+                yield whole.take() if 0 < whole.size <= ON_LOOP_BYTES else whole
         self._rest = data[at:]
         if parts:
             self._keep(parts)

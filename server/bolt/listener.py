@@ -10,7 +10,6 @@ from typing import TYPE_CHECKING, Final, cast
 from memoradb.core.errors import LimitError, MemoraDBError, RemoteProtocolError
 
 from ..endpoint import Endpoint
-from ..transport.decoding import ON_LOOP_BYTES
 from ..transport.traffic import SMALL_BYTES, Payload, Watchdog, admit, connections, no_room, stalled
 from .answers import IGNORED, failure
 from .conversation import GOODBYE, RESET, Conversation
@@ -134,14 +133,14 @@ class BoltConnection(asyncio.Protocol):
         if message.size > SMALL_BYTES and not self._is_signed_in:
             raise RemoteProtocolError("Sign in before sending a large message.")
 
-    def _arrive(self, message: Payload) -> None:
-        self._check_size(message)
-        small = message.take() if message.size <= ON_LOOP_BYTES else None
-        if small == _RESET and self._conversation is not None:
+    def _arrive(self, message: bytes | Payload) -> None:
+        if isinstance(message, Payload):
+            self._check_size(message)
+        elif message == _RESET and self._conversation is not None:
             self._resets += 1
             self._conversation.interrupt()
-        self._waiting.append(small or message)
-        self._waiting_bytes += message.size
+        self._waiting.append(message)
+        self._waiting_bytes += len(message) if isinstance(message, bytes) else message.size
         self._arrived.set()
         if self._is_signed_in:
             self._reading.stop()

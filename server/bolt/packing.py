@@ -8,9 +8,11 @@ from collections import deque
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from functools import partial
 from itertools import chain, repeat
+from operator import attrgetter, itemgetter
 from typing import Any, Final
 
 import numpy as np
+from msgspec import structs
 
 from memoradb.core.calendar import DAY_SECONDS, SECOND_NS
 from memoradb.core.duration import Duration
@@ -134,7 +136,7 @@ class Packer:
         return list(map(b"".join, zip(map(_LENGTH, sizes), bodies, repeat(END))))
 
     def _column(self, values: Sequence[Any]) -> list[Iterable[bytes]]:
-        """Return one or two sequences whose items, taken together, encode each value."""
+        """Return sequences whose items, taken together, encode each value."""
         kinds = set(map(type, values)) if len(values) > _FEW else None
         if kinds == {str}:
             raw = list(map(str.encode, values))
@@ -143,6 +145,17 @@ class Packer:
             width = _width(min(values), max(values)) if int in kinds else 3
             made = _marked(values, 0xC8 + width, f">i{1 << width}") if int in kinds else _marked(values, 0xC1, ">f8")
             return [made.view(f"V{made.itemsize}").tolist()]
+        if kinds == {dict} and len(shapes := set(map(tuple, values))) == 1:
+            parts: list[Iterable[bytes]] = [repeat(_MAP[len(values[0])], len(values))]
+            for key in shapes.pop():
+                parts += repeat(_text(key)), *self._column(list(map(itemgetter(key), values)))
+            return parts
+        if kinds == {Node}:
+            self._node(max(values, key=attrgetter("id")))  # notes how element ids begin
+            ids, labels, properties, element_ids = zip(*map(structs.astuple, values), strict=True)
+            labelled = {names: self._list(names) for names in set(labels)}
+            tail = map(labelled.__getitem__, labels), *self._column(properties), *self._column(element_ids)
+            return [repeat(b"\xb4N"), *self._column(ids), *tail]
         return [list(map(self.pack, values))]
 
 

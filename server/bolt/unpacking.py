@@ -18,7 +18,7 @@ from memoradb.core.temporal import Date, DateTime, LocalDateTime, LocalTime, Tim
 from memoradb.core.values import Value
 
 from ..transport.traffic import no_room
-from .packing import MARKED_FLOAT
+from .packing import MARKED_FLOAT, Packer
 
 VALUE_BYTES: Final = 64
 """What a decoded value is taken to need, since one byte can stand for a list or a map."""
@@ -30,6 +30,8 @@ _SIZED: Final = {
     for i in range(3)
 }
 """By marker: the marker of the kind's short form (0xC0 for bytes, which have none), and the bytes of the length."""
+_PULLS: Final = {Packer().structure("\x3f", {"n": count}): count for count in (-1, 1_000)}
+"""Every second message of a driver is one of these."""
 
 
 def malformed(what: str) -> RemoteProtocolError:
@@ -44,6 +46,8 @@ def unpack(message: bytes) -> tuple[int, list[Any]]:
         RemoteProtocolError: it is malformed.
         MemoraDBError: it holds a value that MemQL does not take, or is too deep or large.
     """
+    if len(message) < 9 and (count := _PULLS.get(message)):
+        return message[1], [{"n": count}]
     if len(message) < 2 or message[0] >> 4 != 0xB:
         raise malformed("it is no structure")
     reader = _Reader(message)

@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
+from itertools import chain, islice, repeat
+from operator import attrgetter
 from sys import getsizeof
-from typing import Final
+from typing import Any, Final
 
 import numpy as np
 
@@ -33,6 +35,12 @@ SHOWN_ROWS_MIN: Final = 1_024
 
 PATHS_MIN: Final = 16
 """The minimum number of paths for columnar reads; used only on snapshots, where nothing can be deleted."""
+
+ELEMENTS_MIN: Final = 16
+"""The minimum number of nodes or relationships for columnar reads."""
+
+_STEP_BYTES: Final = 1 << 20
+"""The size of the elements that are built in one step, as judged by those before them."""
 
 _PLAIN = frozenset((type(None), bool, int, float, str, bytes))
 
@@ -66,11 +74,15 @@ class Meter:
 
     def counted(self, element: Node | Relationship) -> Value:
         """Count ``element`` and return it."""
-        size = _ELEMENT_BYTES
-        for value in element.properties.values():
-            size += value_bytes(value, stored=True) if value.__class__ in PACKABLE else getsizeof(value)
-        self.add(size)
+        self.add(_ELEMENT_BYTES + _properties_bytes(element.properties.values()))
         return element
+
+
+def _properties_bytes(values: Iterable[Value]) -> int:
+    size = 0
+    for value in values:
+        size += value_bytes(value, stored=True) if value.__class__ in PACKABLE else getsizeof(value)
+    return size
 
 
 def node_value(slot: int, view: GraphView) -> Node:
@@ -96,6 +108,33 @@ def relationship_value(slot: int, view: GraphView) -> Relationship:
         view.properties(Element.RELATIONSHIP, slot) if live else {},
         view.element_id(Element.RELATIONSHIP, slot),
     )
+
+
+def _element_values(element: Element, slots: list[int], view: GraphView) -> list[Any]:
+    """Return ``node_value`` or ``relationship_value`` of each slot."""
+    is_node, array = element is Element.NODE, np.array(slots, np.int64)
+    if len(slots) < ELEMENTS_MIN or (view.slots_of_ids(element, ids := view.ids(element, array)) < 0).any():
+        return list(map(node_value if is_node else relationship_value, slots, repeat(view)))
+    prefix = view.element_id(element, slots[0]).rstrip("0123456789")
+    rest: tuple[list[Any], list[Any]] = view.property_maps(element, array), ElementIds(prefix, ids).items
+    if is_node:
+        return list(map(Node, ids.tolist(), view.labels_of(array).rows(), *rest))
+    starts, ends = (view.ids(Element.NODE, nodes).tolist() for nodes in view.endpoints(array))
+    return list(map(Relationship, ids.tolist(), view.relationship_type(array), starts, ends, *rest))
+
+
+def _elements(column: TypedColumn, view: GraphView, meter: Meter) -> list[Value]:
+    """Convert a column of nodes or relationships, in steps. Each distinct one is read once."""
+    element = Element.NODE if column.kind == Kind.NODE else Element.RELATIONSHIP
+    rows = (column.data if column.mask is None else np.where(column.mask, -1, column.data)).tolist()
+    known: dict[int, Value] = dict.fromkeys(rows)
+    slots, count = filter((-1).__ne__, list(known)), ELEMENTS_MIN
+    while some := list(islice(slots, count)):
+        known.update(zip(some, made := _element_values(element, some, view), strict=True))
+        values = chain.from_iterable(map(dict.values, map(attrgetter("properties"), made)))
+        meter.add(size := _ELEMENT_BYTES * len(made) + _properties_bytes(values))
+        count = max(1, min(4 * count, count * _STEP_BYTES // size))
+    return list(map(known.__getitem__, rows))
 
 
 def value_of(value: Value, view: GraphView, meter: Meter | None = None) -> Value:
@@ -136,19 +175,7 @@ def materialise(column: Column, view: GraphView, meter: Meter | None = None) -> 
     if isinstance(column, TypedColumn):
         if column.kind not in (Kind.NODE, Kind.RELATIONSHIP):
             return column.values()
-        read = node_value if column.kind == Kind.NODE else relationship_value
-        meter = meter or Meter()
-        known: dict[int, Value] = {}
-        out: list[Value] = []
-        for slot in column.data.tolist():
-            value = known.get(slot)
-            if value is None:
-                value = known[slot] = meter.counted(read(slot, view))
-            out.append(value)
-        if column.mask is not None:
-            for i in np.flatnonzero(column.mask).tolist():
-                out[i] = None
-        return out
+        return _elements(column, view, meter or Meter())
     if isinstance(column, (StringColumn, TemporalColumn, ElementIds)):
         return column.values()
     if isinstance(column, PathColumn) and len(column) >= PATHS_MIN and not view.is_writable:

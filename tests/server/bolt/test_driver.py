@@ -78,6 +78,16 @@ def test_elements_and_paths_form_one_graph(driver):
     assert first.start_node["name"] == "C"
 
 
+def test_a_column_of_nodes_or_maps_arrives_like_its_single_values(driver):
+    driver.execute_query(
+        "UNWIND range(1, 40) AS i CREATE (:$(['A', 'B'][i % 2]) {i: i, s: 'é'})-[:R]->({`i`: [i, null][i % 2]})"
+    )
+    text = "MATCH (a)-[r]->(b) WITH r, a, b, {k: {i: a.i}, l: b.i} AS m, {} AS e RETURN r, a, b, m, e, [a, b, m, e]"
+    for r, a, b, m, e, each in driver.execute_query(text).records:
+        assert ([a, b, m, e], r.nodes, a.labels, dict(a)) == (each, (a, b), {"AB"[a["i"] % 2]}, {"i": a["i"], "s": "é"})
+        assert (m, b.labels) == ({"k": {"i": a["i"]}, "l": b.get("i")}, set())
+
+
 def test_rows_come_as_they_are_asked_for_also_of_several_results(driver):
     with driver.session(fetch_size=7) as session, session.begin_transaction() as tx:
         first = tx.run("UNWIND range(1, 3000) AS i RETURN i, toString(i) + 'é', i / 2.0")

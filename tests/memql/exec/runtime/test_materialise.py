@@ -1,6 +1,8 @@
 """Elements are materialised at the end of a query, and only if they are returned."""
 
 import numpy as np
+import pytest
+from msgspec.structs import astuple
 
 import memoradb
 from memoradb.core.columns import ConstantColumn, ListColumn, PathColumn, lift, node_column
@@ -53,6 +55,26 @@ def test_an_element_is_read_once_for_a_column():
     found = materialise(node_column(np.array([2, 1, 2, 2]), np.array([False, False, False, True])), graph)  # pyright: ignore[reportArgumentType]
     assert [None if n is None else n.id for n in found] == [102, 101, 102, None]
     assert found[0] is found[2] and graph.whole == [2, 1]
+
+
+@pytest.mark.parametrize(
+    "change", ["", "SET a.k = 'new', a:C, r.k = null REMOVE a:A CREATE (a)-[:U {k: [1]}]->(:D {z: 1})", "DELETE r"]
+)
+def test_many_elements_are_read_as_each_one_is(change):
+    with memoradb.open(None) as database:
+        database.execute(
+            "UNWIND range(1, 300) AS i CREATE (:A:$(['B', 'C'][i % 2]) {k: [i, 'é', null][i % 3], d: date(), "
+            "v: vector([i, 1], 2, FLOAT32)})-[:$(['T', 'U'][i % 2]) {k: [[i / 2.0], null][i % 2]}]->()"
+        )
+        before = "MATCH (a)-[r]->() WITH a, r"
+        if change:
+            before += f" CALL (a, r) {{ WITH * WHERE id(a) % 7 = 0 {change} }}"
+        text = f"{before} OPTIONAL MATCH (a)-[s:U]->(b) RETURN a, r, s, b, [a, r, s, b] AS each"
+        rows = list(database.execute(text))
+    assert len(rows) >= 300
+    assert [[one and astuple(one) for one in row[:4]] for row in rows] == [
+        [one and astuple(one) for one in row[4]] for row in rows
+    ]
 
 
 def test_references_inside_lists_maps_and_paths_become_values():
