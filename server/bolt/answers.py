@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from functools import lru_cache
 from typing import Any, Final
 
@@ -137,7 +137,7 @@ def _notification(note: Notification) -> dict[str, Any]:
     )
 
 
-def _statuses(result: StatementResult, notes: list[Notification]) -> list[dict[str, Any]]:
+def _statuses(result: StatementResult, notes: Sequence[Notification]) -> list[dict[str, Any]]:
     """Return the outcome and the notifications in GQL's order: no data, warnings, success, information."""
     outcome = ("00000", "successful completion") if result.row_count else ("02000", "no data")
     code, words = outcome if result.columns else ("00001", "successful completion - omitted result")

@@ -76,6 +76,7 @@ class Conversation:
     def __init__(self, endpoint: Endpoint, minor: int, address: str, own_address: str) -> None:
         self._endpoint, self._minor, self._address, self._dialled = endpoint, minor, address, own_address
         self._hello: dict[str, Any] | None = None
+        self.is_python = False
         self.session: Session | None = None
         """None until the client has signed in."""
         self._asked: str | None = None
@@ -99,6 +100,7 @@ class Conversation:
         match (tag, *fields):
             case (0x01, dict(extra)) if self._hello is None:
                 self._hello = extra
+                self.is_python = "neo4j-python" in str(extra.get("bolt_agent") or extra.get("user_agent"))
                 if not self._minor:
                     await self._sign_in(extra)
                 metadata = {"server": AGENT, "connection_id": f"bolt-{next(_numbers)}", "hints": {}}

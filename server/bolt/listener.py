@@ -190,10 +190,10 @@ class BoltConnection(asyncio.Protocol):
             if isinstance(message, Payload) and not message.size:
                 raise no_room()
             if isinstance(message, bytes) or conversation.session is None:
-                tag, fields = unpack(message if isinstance(message, bytes) else message.take())
+                tag, fields = unpack(message if isinstance(message, bytes) else message.take(), conversation.is_python)
             else:
                 self._regulate()  # so that a RESET or a hang-up is noticed
-                tag, fields = await conversation.session.decode(lambda: unpack(message.take()))
+                tag, fields = await conversation.session.decode(lambda: unpack(message.take(), conversation.is_python))
             await conversation.answer(tag, fields, self._send)
         except MemoraDBError as error:
             if isinstance(error, RemoteProtocolError) or conversation.session is None:

@@ -137,7 +137,7 @@ class Packer:
 
     def _column(self, values: Sequence[Any]) -> list[Iterable[bytes]]:
         """Return sequences whose items, taken together, encode each value."""
-        kinds = set(map(type, values)) if len(values) > _FEW else None
+        kinds = set(map(type, values)) if len(values) > _FEW else set[type]()
         if kinds == {str}:
             raw = list(map(str.encode, values))
             return [map(_TEXT.__getitem__, map(len, raw)), raw]

@@ -39,8 +39,8 @@ def malformed(what: str) -> RemoteProtocolError:
     return RemoteProtocolError(f"This is no Bolt message: {what}.", code="Neo.ClientError.Request.InvalidFormat")
 
 
-def unpack(message: bytes) -> tuple[int, list[Any]]:
-    """Return a message's tag and fields.
+def unpack(message: bytes, is_python: bool = False) -> tuple[int, list[Any]]:
+    """Return a message's tag and fields. A client that ``is_python`` writes the offset Z as the zone UTC.
 
     Raises:
         RemoteProtocolError: it is malformed.
@@ -50,7 +50,7 @@ def unpack(message: bytes) -> tuple[int, list[Any]]:
         return message[1], [{"n": count}]
     if len(message) < 2 or message[0] >> 4 != 0xB:
         raise malformed("it is no structure")
-    reader = _Reader(message)
+    reader = _Reader(message, is_python)
     try:
         fields = [reader.value(-2) for _ in range(message[0] & 15)]  # the map of parameters is no level of theirs
     except (IndexError, struct.error):
@@ -65,8 +65,8 @@ def unpack(message: bytes) -> tuple[int, list[Any]]:
 
 
 class _Reader:
-    def __init__(self, data: bytes) -> None:
-        self._data, self.at = data, 2
+    def __init__(self, data: bytes, is_python: bool) -> None:
+        self._data, self.at, self._is_python = data, 2, is_python
         self._values = self._declared = 0
 
     def value(self, depth: int) -> Any:
@@ -117,6 +117,8 @@ class _Reader:
         types, make = _STRUCTURES.get(tag, ((), None))
         if make is None or tuple(map(type, fields)) != types:
             raise malformed(f"there is no structure {ord(tag):#x} with such fields")
+        if self._is_python and fields[-1] == "UTC":
+            fields[-1] = 0
         return make(*fields)
 
     def _key(self) -> str:
@@ -144,7 +146,6 @@ def _local(seconds: int, ns: int) -> LocalDateTime:
 
 def _zoned(seconds: int, ns: int, zone: int | str) -> DateTime:
     _days(seconds // DAY_SECONDS)
-    zone = 0 if zone == "UTC" else zone  # Python's driver gives the offset Z back under this name
     return at_instant(seconds * SECOND_NS + _ns(ns, 1), zone if isinstance(zone, str) else _offset(zone))
 
 

@@ -51,7 +51,7 @@ from tests.ports import free_port
 ROOT = Path(__file__).parents[2]
 PEOPLE = ROOT / "docs" / "memql" / "people.md"
 NOW_NS = 1_749_983_400 * 1_000_000_000
-PORTS = {"http": "8080", "wire": "7688", "mcp": "9090"}
+PORTS = {"http": "8080", "wire": "7688", "mcp": "9090", "bolt": "7687"}
 """The documented ports, which are replaced by free ones when an example runs."""
 MEMBER_PORTS = r"\b(?:760|770|800)[1-9]\b"
 
@@ -130,8 +130,7 @@ class PageRun:
                 if "mcp" in self._ports:
                     # Import before the server thread does, or an example could see a partly imported SDK.
                     import_module("memoradb.server.mcp.app")
-                http, wire, mcp = (self._ports.get(name, 0) for name in ("http", "wire", "mcp"))
-                config = ServerConfig(http_port=http, wire_port=wire, mcp_port=mcp)
+                config = ServerConfig(**{f"{name}_port": self._ports.get(name, 0) for name in PORTS})
                 self._server.enter_context(running(self._database, config))
         return self._database
 

@@ -18,7 +18,8 @@ pytestmark = pytest.mark.slow
 
 DRIVER = "neo4j-driver@6.3.0"
 SCRIPT = Path(__file__).with_name("javascript.js").read_text("utf-8")
-CASES = [(expression, comparison(expression)) for expression in EXPRESSIONS]
+NOT_IN_PYTHON = ["datetime('2020-01-01T00:00[UTC]')", "time('00:00+01:00:30')", "date({year: -99999})"]
+CASES = [(expression, comparison(expression)) for expression in (*EXPRESSIONS, *NOT_IN_PYTHON)]
 EXPECTED = {
     "unequal": [],
     "others": [True, True, [1, 0.5]],
