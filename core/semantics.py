@@ -418,6 +418,8 @@ def slice_list(subject: Value, low: Value, high: Value, has_low: bool = True, ha
     """Evaluate ``subject[low..high]``. An omitted bound is open, and a null bound gives null."""
     if subject is None or (has_low and low is None) or (has_high and high is None):
         return None
+    if type(subject) is Vector:  # clients that receive vectors as lists slice them
+        subject = list(subject)
     if type(subject) is not list:
         raise TypeMismatch(f"{type_name(subject)} cannot be sliced.")
     for bound, present in ((low, has_low), (high, has_high)):

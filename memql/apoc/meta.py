@@ -129,7 +129,9 @@ def _data(context: Context, config: Map | None) -> list[Map]:
     def add_properties(element: Element, label: str, some: IntArray) -> None:
         for key, value in _properties(view, element, some):
             if (element.value.lower(), label, key, True) not in found:
-                entries = _rules(view, element, [label], key) | {"type": _kind(value), "array": _kind(value) == "LIST"}
+                # Neo4j 5 has no vectors, and LangChain and LlamaIndex fail on a type that they do not know.
+                kind = _kind(value).replace("VECTOR", "LIST")
+                entries = _rules(view, element, [label], key) | {"type": kind, "array": kind == "LIST"}
                 if entries["unique"] and element is _NODE:
                     entries["otherLabels"] = [other for other in _labels(view, some) if other != label]
                 add(element, label, key, entries)

@@ -58,7 +58,8 @@ def _size(context: Context, index: IndexDefinition) -> tuple[int, int]:
 )
 def _nodes(context: Context, config: Map | None = None) -> Iterator[Value]:
     """List the indexes and constraints of nodes, with the number of entries of range indexes."""
-    entries = _entries(context, Element.NODE, config, "Labels")
+    # Not the memory's own: LlamaIndex fails on an index with few values on a large label, such as of retracted texts.
+    entries = (one for one in _entries(context, Element.NODE, config, "Labels") if not one[0].name.startswith(_MEMORY))
     for index, name, label, type, status in sorted(entries, key=lambda entry: (bool(entry[4]), str(entry[2]))):
         state = context.view.index_state(index.name) if status else None
         size, different = _size(context, index) if (type, status) == ("RANGE", "ONLINE") else (0, 0)

@@ -193,7 +193,8 @@ class ExpressionBinder:
         aggregation: Aggregation | None,
     ) -> Bound:
         target, kind = self.bind(subject, scope, aggregation)
-        require(kind, Type.LIST, "be sliced", subject.span)
+        if not kind & Type.VECTOR:
+            require(kind, Type.LIST, "be sliced", subject.span)
         bounds = [self.bind(x, scope, aggregation)[0] for x in (low, high) if x is not None]
         if not bounds:
             return target, kind

@@ -168,3 +168,14 @@ def test_constraints_and_then_indexes_are_listed_by_label():
         db.execute("CREATE INDEX b FOR (n:A) ON n.k")
         rows = db.execute("CALL apoc.schema.nodes() YIELD label, type WHERE type <> 'LOOKUP' RETURN label, type").rows
     assert [*map(tuple, rows)] == [("Z", "UNIQUENESS"), ("A", "RANGE"), ("Z", "RANGE")]
+
+
+def test_memories_are_described_in_terms_that_libraries_for_neo4j_5_know():
+    with memoradb.open() as db:
+        db.memory.store("Ada lives in Lisbon")
+        db.execute("MATCH (m:Memory) SET m.v = vector([1, 0.5, 0], 3, FLOAT32)")
+        assert values(db, "CALL apoc.meta.data() YIELD property, type WHERE property = 'v' RETURN DISTINCT type") == [
+            "LIST"
+        ]
+        assert values(db, "MATCH (m:Memory) RETURN m.v[..2] + vector([1, 2], 2, FLOAT32)[1..]") == [[1, 0.5, 2]]
+        assert values(db, "CALL apoc.schema.nodes({labels: ['Memory']}) YIELD name RETURN name") == []
