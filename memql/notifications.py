@@ -111,6 +111,13 @@ class NotificationKind(Enum):
         "GENERIC",
         "A recall by words alone",
     )
+    UNSUPPORTED_TYPE = _Kind(
+        "Neo.ClientNotification.Request.UnsupportedType",
+        "01N83",
+        "WARNING",
+        "UNSUPPORTED",
+        "A value that the protocol has no type for",
+    )
 
 
 class Remark(Struct, frozen=True):

@@ -22,7 +22,7 @@ from memoradb.core.errors import (
 )
 from memoradb.core.printable import printable
 from memoradb.core.spans import Position
-from memoradb.memql.notifications import Notification
+from memoradb.memql.notifications import Notification, NotificationKind
 from memoradb.memql.result import StatementResult
 
 from ..attempts import COMMITTED
@@ -37,6 +37,10 @@ IGNORED: Final = chunked(b"\xb0\x7e")
 _UNAVAILABLE: Final = "Neo.TransientError.General.DatabaseUnavailable"
 _SEVERITIES: Final = {"INFORMATION": ("INFORMATION", "WARNING"), "WARNING": ("WARNING",), "OFF": ()}
 _RECORD: Final = {"OPERATION": "", "OPERATION_CODE": "0", "CURRENT_SCHEMA": "/"}
+_AS_LISTS: Final = Notification(
+    *NotificationKind.UNSUPPORTED_TYPE.value,
+    "Bolt 5 has no vectors, so they are sent as lists. vector($list, size($list), FLOAT32) gives the vector again.",
+)
 _INDEX_DROP: Final = "Neo.DatabaseError.Schema.IndexDropFailed"
 _CONSTRAINT_DROP: Final = "Neo.DatabaseError.Schema.ConstraintDropFailed"
 _CALL: Final = "Neo.ClientError.Procedure.ProcedureCallFailed"
@@ -96,7 +100,7 @@ def code_of(error: MemoraDBError, is_routed: bool = False) -> str:
     return _UNAVAILABLE if isinstance(error, DatabaseClosed) else error.code
 
 
-def summary(result: StatementResult, minor: int, wishes: Mapping[str, Any]) -> dict[str, Any]:
+def summary(result: StatementResult, minor: int, wishes: Mapping[str, Any], has_vectors: bool) -> dict[str, Any]:
     """Return the metadata that ends a result. ``wishes`` has the client's filters for notifications."""
     told = result.summary
     metadata: dict[str, Any] = {"type": told.query_type, "t_last": 0}
@@ -109,7 +113,8 @@ def summary(result: StatementResult, minor: int, wishes: Mapping[str, Any]) -> d
         plan["args"]["string-representation"] = told.plan
         metadata["profile" if is_profile else "plan"] = plan
     # Without notifications, drivers derive the status of the outcome themselves.
-    if notes := told.notifications and [note for note in told.notifications if _is_wished(note, wishes)]:
+    notes = (*told.notifications, _AS_LISTS) if has_vectors else told.notifications
+    if notes := notes and [note for note in notes if _is_wished(note, wishes)]:
         if minor < 6:
             metadata["notifications"] = [_notification(note) for note in notes]
         else:

@@ -270,7 +270,8 @@ class Conversation:
         wishes = (self._hello or {}) | (inside.wishes if inside else extra)
 
         def present(result: StatementResult) -> tuple[StatementResult, Records, dict[str, Any]]:
-            return result, Records(result), summary(result, self._minor, wishes)
+            records = Records(result)
+            return result, records, summary(result, self._minor, wishes, records.packer.has_vectors)
 
         try:
             result, records, ending = await self._statement(session, request, present)

@@ -78,11 +78,12 @@ def _marked(values: Sequence[Any], marker: int, kind: str) -> Any:
 class Packer:
     """Encodes the values of one result."""
 
+    has_vectors = False
     _nodes = ""
     """What the element ids of its nodes begin with, once an element has shown that."""
 
     def pack(self, value: Any) -> bytes:
-        """Return the encoding of a value. A vector becomes a list, because Bolt 5 has none."""
+        """Return the encoding of a value."""
         if plain := _PLAIN.get(type(value)):
             return plain(value)
         return _NESTED[type(value)](self, value)
@@ -121,6 +122,10 @@ class Packer:
             steps += hops[one] if one.start == before.id else -hops[one], nodes[after]
         unbound = (self.structure("r", one.id, one.type, one.properties, one.element_id) for one in paced(hops))
         return b"".join([b"\xb3P", self._list([*nodes]), _LIST[len(hops)], *unbound, self._list(steps)])
+
+    def _vector(self, vector: Vector) -> bytes:
+        self.has_vectors = True
+        return self._list(vector.elements)
 
     def _datetime(self, value: DateTime) -> bytes:
         zone = value.offset if value.zone is None else value.zone
@@ -175,7 +180,7 @@ _NESTED: Final[dict[type, Callable[[Packer, Any], bytes]]] = {
     Relationship: Packer._relationship,
     Path: Packer._path,
     DateTime: Packer._datetime,
-    Vector: lambda to, value: to.pack(value.elements),
+    Vector: Packer._vector,
     Date: lambda to, value: to.structure("D", value.days),
     LocalTime: lambda to, value: to.structure("t", value.ns),
     Time: lambda to, value: to.structure("T", value.ns, value.offset),
@@ -190,14 +195,14 @@ class Records:
 
     def __init__(self, result: StatementResult) -> None:
         self.left = result.row_count if result.columns else 0
+        self.packer = Packer()
         self._sizes: array[int] = array("q")
         self._payload = checked(self._encoded(result), is_owed=result.summary.query_type != "r")
         self._steps, self._rest = self._payload.steps(), deque[bytes]()
 
     def _encoded(self, result: StatementResult) -> Iterator[bytes]:
-        packer = Packer()
         for run, _ in () if not self.left else [(result.values, True)] if is_short(result) else runs(result.values):
-            self._sizes.extend(map(len, records := packer.records(run)))
+            self._sizes.extend(map(len, records := self.packer.records(run)))
             yield b"".join(records)
 
     def take(self, count: int, is_wanted: bool = True) -> Iterator[bytes]:

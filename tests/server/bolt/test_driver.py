@@ -67,6 +67,17 @@ def test_values_are_the_drivers_own(driver):
     assert (vector, raw, is_nan, nan != nan) == ([1.0, 0.5], b"\0" * 70_000, True, True)
 
 
+def test_a_vector_arrives_as_a_list_with_a_warning_that_says_how_to_get_it_back(driver):
+    vector = "vector([0.1, -3e30, 1e-40], 3, FLOAT32)"
+    (record,), summary, _ = driver.execute_query(f"CREATE (n {{v: {vector}}}) RETURN n")
+    warning, _ = summary.gql_status_objects
+    way_back = warning.status_description.partition(". ")[2].partition(" gives")[0]
+    assert (warning.gql_status, value(driver, f"RETURN {way_back} = {vector}", list=record["n"]["v"])) == (
+        "01N83",
+        True,
+    )
+
+
 def test_elements_and_paths_form_one_graph(driver):
     driver.execute_query("CREATE (a:A:B {k: 1})<-[:R {w: 2}]-(b:C)-[:S]->(b)-[:T]->(a)")
     with driver.session() as session:
