@@ -144,14 +144,15 @@ class Conversation:
         return self._due_ns is not None and self._clock.monotonic_ns() >= self._due_ns
 
     def interrupt(self) -> None:
-        """Cancel the running statement."""
+        """Cancel the statement that runs, or that still waits for its database."""
+        self._is_interrupted = True
         if self._task is not None:
             self._task.cancel()
 
     def reset(self) -> None:
         """Drop the results, and roll back the transaction."""
         self._results.clear()
-        self._transaction, self._query_id = None, -1
+        self._transaction, self._query_id, self._is_interrupted = None, -1, False
         if self.session is not None:
             with suppress(TransactionClosed):
                 self.session.rollback(0)
@@ -286,6 +287,8 @@ class Conversation:
 
     async def _statement(self, session: Session, request: Request, present: Callable[[StatementResult], Any]) -> Any:
         self._task = session.task(request.timeout_ms)
+        if self._is_interrupted:
+            self._task.cancel()
         try:
             return await session.run(request, present, self._task)
         except Cancelled:

@@ -1,5 +1,6 @@
 """Whatever bytes a client sends, and however slowly, it gets an answer or is hung up on, and others go on."""
 
+import asyncio
 import random
 import socket
 import struct
@@ -10,9 +11,11 @@ import pytest
 from wsproto import ConnectionType, WSConnection, events
 
 from memoradb.server.bolt import framing
+from memoradb.server.bolt.conversation import Conversation
 from memoradb.server.bolt.framing import MAGIC, chunked
 from memoradb.server.bolt.packing import Packer
 from memoradb.server.bolt.unpacking import unpack
+from memoradb.server.session import Session
 from memoradb.server.transport import traffic
 from memoradb.server.transport.traffic import bytes_in_flight
 from tests.campaigns import seeds
@@ -240,6 +243,20 @@ def test_reset_and_hanging_up_cancel_the_statement_and_roll_back(served):
                 assert client.failure() == "Neo.ClientError.Transaction.Terminated"
                 assert client.tags(3) == [IGNORED, IGNORED, SUCCESS]
                 assert client.value("RETURN COUNT { (:Undone) }") == 0
+
+
+def test_reset_cancels_a_statement_that_still_waits_for_its_database(client, monkeypatch):
+    interrupt, interrupted = Conversation.interrupt, asyncio.Event()
+
+    async def enter(session):
+        client.send(RESET)
+        await interrupted.wait()
+
+    monkeypatch.setattr(Session, "enter", enter)
+    monkeypatch.setattr(Conversation, "interrupt", lambda self: (interrupt(self), interrupted.set()))
+    client.send(run(LONG), PULL)
+    assert client.tags(3) == [FAILURE, IGNORED, SUCCESS]
+    monkeypatch.undo()
 
 
 def test_a_client_that_does_not_read_holds_up_only_itself_and_then_loses_its_result(served, client, monkeypatch):
