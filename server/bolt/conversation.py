@@ -85,6 +85,7 @@ class Conversation:
         self._results: dict[int, tuple[Records, dict[str, Any]]] = {}
         self._query_id = -1
         self._task: Task | None = None
+        self._is_interrupted = False
         self._clock = endpoint.core.database.query_engine.clock
         self._due_ns: int | None = None
         """When the client's own time limit for its latest transaction ends."""
