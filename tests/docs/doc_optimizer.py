@@ -9,7 +9,7 @@ import re
 import sys
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
-from functools import cache
+from functools import cache, cached_property
 from inspect import cleandoc, getsource
 from pathlib import Path
 
@@ -54,8 +54,9 @@ class _Planned:
     database: memoradb.Database
     case: Case
 
+    @cached_property
     def rules(self) -> tuple[str, ...]:
-        """Return the rules and alternatives that the plan uses."""
+        """The rules and alternatives that the plan uses."""
         return self._plan(NO_CACHE).rules
 
     def example(self, name: str, logical: bool) -> Example:
@@ -101,7 +102,7 @@ def alternative_example(name: str) -> Example:
     found: list[tuple[tuple[bool, bool, bool, bool, int, str], Example]] = []
     for path in sorted((DIRECTORY / "plans").glob("*.txt")):
         for case in _cases(path):
-            if name in case.rules():
+            if name in case.rules:
                 example = case.example(name, False)
                 same, about = example.without == example.with_it, case.case.options.get("expect") == name
                 rank = (
