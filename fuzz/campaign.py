@@ -193,6 +193,8 @@ def _smaller(
     engine: str | None = None,
 ) -> tuple[GraphSpec, Query, Finding]:
     """Shrink a failing case and return it with its finding."""
+    if finding.oracle in modes:  # the other oracles would only slow down each attempt
+        modes = (finding.oracle,)
 
     def found(graph: GraphSpec, query: Query) -> Finding | None:
         bench = Bench(graph.statement(), sql_engine=engine)
