@@ -90,6 +90,7 @@ def server(tmp_path: Path) -> Iterator[Server]:
     """A server with three memories. The test fails if it changes what the memory says."""
     with _serve(tmp_path / "data") as server:
         server.query(MEMORIES)
+        server.query("MATCH (m:Memory) SET m.embedding = vector([1, 0, 0, 0], 4, FLOAT32)")  # as an embedder does
         before = server.memories()
         yield server
         assert server.memories() == before

@@ -1,8 +1,6 @@
 """mcp-neo4j-memory, started as an assistant starts it. Its entities have the label ``Memory``."""
 
 import asyncio
-import sys
-from pathlib import Path
 
 import pytest
 
@@ -10,6 +8,8 @@ pytest.importorskip("mcp_neo4j_memory", reason="needs the product: run `make tes
 
 from fastmcp import Client
 from fastmcp.client.transports import StdioTransport
+
+from tests.clients.examples import example_command
 
 ADA = {"name": "Ada", "type": "person", "observations": ["Drinks black tea", "Lives in London"]}
 TEA = {"name": "tea", "type": "Concept", "observations": []}
@@ -40,8 +40,7 @@ def test_every_tool_works_beside_memories(server):
         assert await call("read_graph") == {"entities": [TEA], "relations": []}
 
     async def main():
-        options = ["--db-url", server.url, "--username", server.auth[0], "--password", server.auth[1]]
-        program = str(Path(sys.executable).with_name("mcp-neo4j-memory"))
+        program, options = example_command("mcp-neo4j-memory", server.url)
         async with Client(StdioTransport(program, options, {"FASTMCP_CHECK_FOR_UPDATES": "off"})) as client:
             await use(client)
 

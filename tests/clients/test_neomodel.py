@@ -4,6 +4,8 @@ from datetime import UTC, datetime
 
 import pytest
 
+from tests.clients.examples import run_example
+
 neomodel = pytest.importorskip("neomodel", reason="needs the product: run `make test-clients`")
 
 FAILING = {
@@ -33,6 +35,10 @@ class Entity(neomodel.StructuredNode):
     code = neomodel.StringProperty(unique_index=True)
     name = neomodel.StringProperty(index=True)
     said = neomodel.RelationshipTo(Memory, "ABOUT", model=Said)
+
+
+def test_the_manuals_example_runs(empty_server):
+    run_example("neomodel", empty_server.url)
 
 
 def test_models_with_our_labels_work_beside_memories(server):

@@ -14,6 +14,7 @@ Rules for page authors:
 - A page that names ``cluster init`` starts its own servers, on ``MEMBER_PORTS``. Background jobs end with the page.
 - In a result, ``...`` matches anything within a line.
 - ``<!-- not run: reason -->`` skips the next block. A test limits the number of skipped blocks.
+- The ``py``, ``js`` and ``sh`` blocks on Neo4j's clients are run elsewhere: see ``tests/clients/examples.py``.
 
 The clock is fixed at 2025-06-15T10:30:00Z and the random source is seeded, so results are reproducible.
 """

@@ -1,0 +1,17 @@
+"""The manual's example for the JavaScript driver prints what it says."""
+
+import shutil
+
+import pytest
+
+from tests.clients.examples import run_example
+from tests.server.bolt.test_javascript import need, package  # noqa: F401
+from tests.server.served import serve
+
+pytestmark = pytest.mark.slow
+
+
+def test_it_stores_and_recalls_a_memory(package):  # noqa: F811
+    with serve(bolt=True) as served:
+        node = need(shutil.which("node")), "--input-type=module"
+        run_example("JavaScript driver", served.bolt_url, *node, cwd=package.parents[1])
