@@ -312,6 +312,11 @@ class Server:
         self._close()
         QUICK_SWITCHES.release()
         await self._backup.aclose()
+        # Closing TLS waits for the client, but the loop is about to end, and would leave those sockets open.
+        for connection in (*self._connections, *self._drivers):
+            connection.abort()
+        for _ in range(3):  # the socket tells TLS in one turn of the loop, which tells the connection in the next
+            await asyncio.sleep(0)
 
     def _close(self) -> None:
         for listener in self._sockets:

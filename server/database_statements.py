@@ -1,16 +1,19 @@
-"""``CREATE``, ``DROP`` and ``SHOW DATABASE``. The session runs ``USE`` itself."""
+"""``CREATE``, ``DROP`` and ``SHOW DATABASE``, and the probes of ``system``. The session runs ``USE`` itself."""
 
 from __future__ import annotations
 
 import asyncio
+import re
 from functools import partial
-from typing import cast
+from typing import Final, cast
 
-from memoradb.core.caller import Action
+from memoradb.core.caller import Action, Caller, Need
 from memoradb.core.errors import ConfigurationError, OutcomeUnknown
-from memoradb.memql.administration.statements import ALIAS, databases_table, table
+from memoradb.memql.administration.statements import ALIAS, databases_table, on_empty_graph, table
+from memoradb.memql.options import Options
 from memoradb.memql.result import StatementResult
 from memoradb.memql.syntax.administration import Command
+from memoradb.memql.syntax.parser import parse
 
 from .attempts import COMMITTED
 from .databases import Databases, not_found
@@ -19,12 +22,29 @@ from .options import DEFAULT_OPTIONS
 from .request import Request
 from .session import Session, at_owner
 
+PROBE_MS: Final = 5_000
+_PROBE: Final = re.compile(r"\s*(RETURN|CALL\s+(dbms\.components|db\.ping))\b", re.IGNORECASE)
+
 
 def offer_statements(system: Endpoint, databases: Databases) -> None:
     """Let the sessions of all databases run the statements."""
     system.statements.update(
-        create_database=_change, drop_database=_change, show_databases=partial(_show, system, databases)
+        create_database=_change, drop_database=_change, show_databases=partial(_show, system, databases), probe=_probe
     )
+
+
+async def _probe(session: Session, command: Command, request: Request) -> StatementResult:
+    """Answer what Neo4j's clients send to ``system`` to learn whether the server runs, and which it is."""
+
+    def answer() -> StatementResult:
+        if not _PROBE.match(command.text):
+            parse(command.text)  # a misspelt SHOW deserves its own error
+            raise ConfigurationError("`system` takes only statements about users and databases.", hint="Name another.")
+        nobody = Caller(protocol="bolt", is_read_only=True, is_local=False, lacks=~Need.NOTHING)
+        limits = Options(PROBE_MS, read_only=True, import_directory="", caller=nobody)
+        return on_empty_graph(command.text, request.parameters, limits)
+
+    return await session.call(answer)
 
 
 async def _change(session: Session, command: Command, request: Request) -> StatementResult:

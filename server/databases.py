@@ -20,6 +20,7 @@ from typing import Any, Final, Protocol, TypeVar
 
 from memoradb.core.errors import ConfigurationError, DatabaseClosed, DatabaseNotFound, MemoraDBError, TargetUnavailable
 from memoradb.database import Database
+from memoradb.memql.administration.statements import ALIAS
 from memoradb.storage.disk.vfs import RealVfs, translate
 from memoradb.storage.memory_limit import MemoryTotal
 
@@ -344,4 +345,5 @@ def _delete(path: Path) -> None:
 
 def not_found(name: str) -> DatabaseNotFound:
     """Return the error for a missing database."""
-    return DatabaseNotFound(f"There is no database `{name}`.", hint="SHOW DATABASES lists them.")
+    usual = f" Neo4j's drivers use this one if they name none: CREATE DATABASE {ALIAS}." * (name == ALIAS)
+    return DatabaseNotFound(f"There is no database `{name}`.", hint=f"SHOW DATABASES lists them.{usual}")

@@ -410,6 +410,9 @@ class Session:
                 if isinstance(command := inside_use(command, request.text, request.parameters), str):
                     return await self._dispatch(structs.replace(request, text=command), present, task, may_use=False)
             return present(await self._administer(command, request, task))
+        if self.database_name == SYSTEM and self.caller.protocol == "bolt" and not self.has_database:
+            self._admit(needs_access=False)
+            return present(await self._administer(Command("probe", {}, request.text), request, task))
         if self._endpoint.databases is not None and names_databases(request):
             return present(await recall_in_each(request, task, partial(self.run, present=lambda result: result)))
         return await self._run(self._admitted(request, request.transaction is not None), present, task)

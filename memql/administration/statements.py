@@ -108,11 +108,15 @@ def with_tail(command: Command, shown: StatementResult, parameters: Any, options
     text += " WITH" + (command.tail[len("YIELD") :] if returns.yields is not None else f" * {command.tail}")
     text += "" if returns.returns else f"\nRETURN {', '.join(names or columns)}"
     given = {**(parameters or {}), " rows": [list(row) for row in zip(*shown.values, strict=True)]}
-    with closing(Engine.open(None, background=False)) as empty:
-        limits = Options(options.timeout_ms, cancellation=options.cancellation, read_only=True)
-        result = QueryEngine(empty).execute(text, given, options=limits)
+    result = on_empty_graph(text, given, Options(options.timeout_ms, cancellation=options.cancellation, read_only=True))
     result.summary = shown.summary
     return result
+
+
+def on_empty_graph(text: str, parameters: Any, options: Options) -> StatementResult:
+    """Run a statement that belongs to no database."""
+    with closing(Engine.open(None, background=False)) as empty:
+        return QueryEngine(empty).execute(text, parameters, options=options)
 
 
 def run_embedded(

@@ -230,7 +230,8 @@ class Conversation:
         session, _ = await self._enter(extra)
         try:
             dialled = address if type(address := context.get("address")) is str else self._dialled
-            return {"rt": routing.table(session, dialled, self._name(session), bool(self._asked))}
+            name = extra.get("db") or self._name(session)  # a driver looks for the name as it has spelt it
+            return {"rt": routing.table(session, dialled, name, bool(self._asked))}
         finally:
             session.leave()
 

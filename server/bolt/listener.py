@@ -27,8 +27,8 @@ _log = logging.getLogger("memoradb.bolt")
 
 
 def bolt_refusal(error: MemoraDBError) -> bytes:
-    """Return nothing: without a handshake, a closed connection is the only refusal that Bolt has."""
-    return b""
+    """Encode an error for a connection that is closed before it is served. All drivers of Bolt 5 speak 5.0."""
+    return bytes([0, 0, 0, 5]) + failure(error, 0)
 
 
 class BoltConnection(asyncio.Protocol):
@@ -58,7 +58,8 @@ class BoltConnection(asyncio.Protocol):
         self._others.add(self)
         try:
             admit(self)
-        except LimitError:
+        except LimitError as error:
+            self._transport.write(bolt_refusal(error))
             transport.close()
         self._regulate()
 
@@ -103,14 +104,14 @@ class BoltConnection(asyncio.Protocol):
     def _greet(self, data: bytes) -> bytes | None:
         """Answer the handshake. Return the bytes after it, or None if the connection must close."""
         data = self._greeting = self._greeting + data
-        if self._websocket is None and data.startswith(b"GET "):
+        if not MAGIC.startswith(data[:4]):
+            if self._websocket is not None:
+                return None
             from .websocket import WebSocket
 
             self._websocket, self._greeting = WebSocket(self._endpoint, self._transport.write), b""
             rest = self._websocket.unwrap(data)
             return rest and self._greet(rest)
-        if not (MAGIC.startswith(data[:4]) or (len(data) < 4 and b"GET ".startswith(data))):
-            return None
         if len(data) < HANDSHAKE_BYTES:
             return b""
         minor, self._greeting = chosen_minor(data), b""
@@ -241,4 +242,8 @@ class BoltConnection(asyncio.Protocol):
             self._flush()
             self._transport.close()
             self._reading.stop()
-            self._reading.watch(self._transport.abort)
+            self._reading.watch(self.abort)
+
+    def abort(self) -> None:
+        """Close the connection immediately."""
+        self._transport.abort()

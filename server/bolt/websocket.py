@@ -43,7 +43,9 @@ class WebSocket:
         except MemoraDBError as error:
             return self._refuse("403 Forbidden", f"{error.message} {error.hint}")
         except (Malformed, ValueError):
-            return self._refuse("400 Bad Request", "This port speaks Bolt, also over a WebSocket. HTTP has another.")
+            return self._refuse(
+                "400 Bad Request", "This port speaks Bolt, also over a WebSocket. Other protocols have other ports."
+            )
         return b"".join(parts)
 
     def wrap(self, data: bytes) -> bytes:

@@ -113,7 +113,7 @@ class TlsListener:
                 async with asyncio.timeout(HANDSHAKE_SECONDS):
                     await _readable(connection)
                     if connection.recv(1, socket.MSG_PEEK) != _HANDSHAKE:
-                        hint = "Use https:// or memoradb+s://."
+                        hint = "Use https://, memoradb+s://, bolt+s:// or neo4j+s://."
                         connection.send(self._encode(RemoteProtocolError("This port speaks only TLS.", hint=hint)))
                         connection.shutdown(socket.SHUT_WR)
                         while await asyncio.get_running_loop().sock_recv(connection, 1 << 16):

@@ -344,7 +344,7 @@ def announcement(config: ServerConfig, data: str, contents: Contents, place: str
     if not needs_token:
         lines.append("Authentication is off: only this machine can connect. Set MEMORADB_TOKEN to change that.")
     else:
-        lines.append("Authentication is on: clients must present a token.")
+        lines.append(f"Authentication is on: clients must present a token{' or a password' * contents.has_users}.")
     if not (config.tls_certificate or is_loopback(config.host)):
         lines.append("TLS is off: tokens, passwords and data cross the network unencrypted. See --tls-certificate.")
     if config.http_port:

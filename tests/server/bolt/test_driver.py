@@ -2,7 +2,7 @@
 
 import ssl
 import threading
-from contextlib import contextmanager
+from contextlib import ExitStack, contextmanager
 
 import pytest
 
@@ -11,6 +11,7 @@ from memoradb.server.app import running
 from memoradb.server.bolt import framing
 from memoradb.server.config import ServerConfig
 from memoradb.server.databases import Subfolders
+from memoradb.server.transport import traffic
 from tests.server.bolt.values import EXPRESSIONS, comparison
 from tests.server.certificates import certify
 from tests.server.served import eventually, free_port, serve
@@ -222,6 +223,19 @@ def test_passwords_and_tokens_sign_in_over_tls(tmp_path):
             assert not driver.verify_authentication(("ada", "wrong"))
         with neo4j.GraphDatabase.driver(url, ssl_context=trusted) as driver, pytest.raises(errors.AuthError):
             driver.verify_connectivity()
+        plain = neo4j.GraphDatabase.driver(url.replace("bolt", "neo4j"))
+        with plain, pytest.raises(errors.ClientError, match="speaks only TLS"):
+            plain.verify_connectivity()
+
+
+def test_a_server_that_stops_leaves_no_idle_tls_connection_open(tmp_path):
+    files, before = certify(tmp_path), set(traffic.connections)
+    with ExitStack() as clients:
+        with serve(bolt=True, **files) as served:
+            driver = clients.enter_context(neo4j.GraphDatabase.driver(served.bolt_url.replace("+s", "+ssc")))
+            wire = clients.enter_context(memoradb.connect(served.config.wire_url(), ca_file=files["tls_certificate"]))
+            assert value(driver, "RETURN 1") == len(wire.execute("RETURN 1")) == 1
+        assert traffic.connections <= before
 
 
 def test_each_of_several_databases_is_reached_by_name(tmp_path):
@@ -232,11 +246,22 @@ def test_each_of_several_databases_is_reached_by_name(tmp_path):
         running(system, config, lambda server: server.add_databases(store, 10)),
         neo4j.GraphDatabase.driver(config.bolt_url().replace("bolt", "neo4j")) as driver,
     ):
-        with failing("DatabaseNotFound"):
+        with pytest.raises(errors.ClientError, match="if they name none: CREATE DATABASE neo4j"):
             driver.execute_query("RETURN 1")
+        with driver.session(database="system") as session:
+            probes = ("RETURN 1", "call db.ping()", "CALL dbms.components() YIELD versions RETURN versions[0]")
+            assert [session.run(text).single()[0] for text in probes] == [1, True, "5.26.0"]
+            for text, code in [
+                ("SHOW USRS", "SyntaxError"),
+                ("MATCH (n) RETURN n", "InvalidConfiguration"),
+                ("CALL db.ping() YIELD success CREATE ()", "AccessMode"),
+                ("CALL db.ping() YIELD success LOAD CSV FROM 'file:///a' AS row RETURN row", "Forbidden"),
+            ]:
+                with failing(code):
+                    session.run(text)
         for name in ("neo4j", "other"):
             driver.execute_query("CREATE DATABASE $name WAIT", name=name, database_="system")
-            driver.execute_query("CREATE ({name: $name})", name=name, database_=name)
+            driver.execute_query("CREATE ({name: $name})", name=name, database_=name.title())
         assert value(driver, "MATCH (n) RETURN collect(n.name)") == ["neo4j"]
         driver.execute_query("CREATE OR REPLACE DATABASE other")
         assert driver.execute_query("MATCH (n) RETURN n", database_="other").records == []

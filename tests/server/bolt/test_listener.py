@@ -84,6 +84,10 @@ class Client:
         self.socket.close()
 
 
+def drivers(served):
+    return len(served.server._drivers)
+
+
 @pytest.fixture(scope="module")
 def shared():
     with serve(bolt=True) as served:
@@ -93,10 +97,10 @@ def shared():
 @pytest.fixture
 def served(shared, caplog):
     """After each test another client is still served, nothing is left over, and nothing has crashed."""
-    eventually(lambda: not traffic.connections)
+    eventually(lambda: not drivers(shared))
     with closing(Client(shared)) as other:
         yield shared
-        eventually(lambda: len(traffic.connections) == 1 and not shared.running and not bytes_in_flight())
+        eventually(lambda: drivers(shared) == 1 and not shared.running and not bytes_in_flight())
         assert other.value("SHOW TRANSACTIONS YIELD currentQuery RETURN count(*)") == 1
     assert not [record for record in caplog.get_records("call") if record.exc_info]
 
@@ -183,7 +187,7 @@ def test_a_client_that_stalls_before_signing_in_or_inside_a_message_is_hung_up_o
         client.socket.sendall((OPENING + chunked(run("RETURN 1")))[:sent])
         with suppress(ConnectionError):
             client.file.read()
-        eventually(lambda: len(traffic.connections) == 1)
+        eventually(lambda: drivers(served) == 1)
 
 
 @pytest.mark.parametrize("marker", [0xCE, 0xD2, 0xD6, 0xDA])
@@ -211,13 +215,14 @@ def test_a_message_without_end_is_cut_off(served, opening, most, monkeypatch):
             for _ in range(10_000):
                 client.socket.sendall(b"\xff" * (2 + 0xFFFF))
                 assert bytes_in_flight() <= 2 * most + (1 << 18)
-        eventually(lambda: len(traffic.connections) == 1)
+        eventually(lambda: drivers(served) == 1)
 
 
 def test_other_versions_and_protocols_are_refused(served):
     for opening, answer in [
         (MAGIC + bytes([0, 2, 4, 4, 0, 0, 5, 5]) + bytes(8), bytes(4)),
-        (b"POST / HTTP/1.1\r\n\r\n", b""),
+        (b"POST / HTTP/1.1\r\nHost: localhost\r\n\r\n", b"HTTP/1.1 400"),
+        (bytes(10), b"HTTP/1.1 400"),
         (b"GET / HTTP/1.1\r\nHost: localhost\r\n\r\n", b"HTTP/1.1 400"),
     ]:
         with closing(Client(served, opening)) as client:
@@ -267,4 +272,4 @@ def test_a_client_that_does_not_read_holds_up_only_itself_and_then_loses_its_res
     monkeypatch.setattr(traffic, "STALL_SECONDS", 0.02)
     with suppress(ConnectionError):
         client.file.read(10_000_000)
-    eventually(lambda: len(traffic.connections) == 1)
+    eventually(lambda: drivers(served) == 1)

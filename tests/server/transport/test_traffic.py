@@ -87,7 +87,7 @@ def test_a_client_that_does_not_read_loses_its_result(served, protocol, monkeypa
         eventually(is_quiet)
 
 
-@pytest.mark.parametrize("protocol", PROTOCOLS)
+@pytest.mark.parametrize("protocol", [*PROTOCOLS, "bolt"])
 def test_connections_of_all_protocols_count_together(served, protocol, monkeypatch):
     eventually(is_quiet)
     monkeypatch.setattr(traffic, "CONNECTIONS_MAX", 3)
