@@ -34,10 +34,11 @@ def _our_errors():
     try:
         yield
     except neo4j.exceptions.Neo4jError as error:
-        same = [kind for kind in _KINDS if kind.code == error.code]
+        code = error.code.removesuffix("ClientConfiguration")  # only Bolt tells whose time limit has passed
+        same = [kind for kind in _KINDS if kind.code == code]
         exact = [kind for kind in same if kind.gqlstatus == error.gql_status]
         kind = [*exact, *same, _Forbidden if error.category == "Security" else errors.MemQLError][0]
-        errors.MemoraDBError.__init__(ours := kind.__new__(kind), error.message, code=error.code)
+        errors.MemoraDBError.__init__(ours := kind.__new__(kind), error.message, code=code)
         raise ours from error
 
 
