@@ -15,7 +15,8 @@ import pytest
 import memoradb
 from tests.end_to_end.checkout import ROOT, copy_checkout, run
 
-pytestmark = [pytest.mark.slow, pytest.mark.timeout(600)]  # allows for a busy machine and an empty pip cache
+# All are in one tier, since each tier would install again. The timeout allows for a busy machine and an empty cache.
+pytestmark = [pytest.mark.slow, pytest.mark.walk, pytest.mark.timeout(600)]
 
 FOLDERS = sorted(p.parent.name for p in ROOT.glob("*/__init__.py") if p.parent.name not in ("tests", "bench"))
 
@@ -84,7 +85,6 @@ def wheel(sdist: Path, installed: Environment) -> Path:
     return found
 
 
-@pytest.mark.walk
 def test_pip_install_gives_a_command_that_works_from_any_directory(installed: Environment, tmp_path: Path) -> None:
     shown = run(installed.memoradb, "--help", cwd=tmp_path).stdout
     assert "Usage: memoradb" in shown
