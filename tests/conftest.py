@@ -22,12 +22,12 @@ signal.signal(signal.SIGINT, signal.default_int_handler)
 gc.set_threshold(20_000)
 
 LONG_FILES = (
+    "tests/end_to_end/test_versions.py",
     "tests/kit/test_kit.py",
     "tests/end_to_end/test_packaging.py",
     "tests/fuzz/test_campaign.py",
     "tests/fuzz/simulator/test_planted_bugs.py",
     "tests/end_to_end/test_make_run.py",
-    "tests/end_to_end/test_versions.py",
     "tests/memql/rewrite/test_each_rule.py",
     "tests/memql/rewrite/test_each_kernel.py",
     "tests/fuzz/simulator/test_campaign.py",
@@ -35,6 +35,13 @@ LONG_FILES = (
     "tests/memql/optimize/test_scrambled.py",
     "tests/fuzz/oracles/reference/test_kit.py",
     "tests/storage/test_state_machine.py",
+    "tests/window/test_every_view.py",
+    "tests/cluster/management/test_life_cycle.py",
+    "tests/fuzz/processes/test_fleet.py",
+    "tests/memql/lower/test_kit.py",
+    "tests/storage/test_corruption.py",
+    "tests/storage/test_guard.py",
+    "tests/server/test_two_stores.py",
 )
 """Files that a parallel run starts with, so that the workers finish together."""
 
