@@ -64,11 +64,12 @@ lint: $(VENV)/.test
 types: $(VENV)/.test
 	PATH="$(CURDIR)/$(BIN):$$PATH" $(BIN)/basedpyright
 
+# Tests wait for disks, servers and browsers, so one more worker keeps the processors busy.
+unit test-long: WORKERS := 3
+
 unit: $(VENV)/.test
 	$(PYTEST) -m 'walk or not slow' --quick --durations=25
 
-# Many of these wait for servers and browsers, so one more worker keeps the processors busy.
-test-long: WORKERS := 3
 test-long: $(VENV)/.test
 	$(PYTEST) -m 'slow and not walk' --durations=25
 
