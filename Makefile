@@ -96,7 +96,7 @@ test-clients: $(VENV)/.test
 	grep '^$(or $(ONLY),[a-z])' tests/clients/products.txt | { set -f; status=0; while read -r name needs; do \
 		env=$(VENV)/clients/$$name; $(BIN)/uv venv -q --allow-existing -p $(BIN)/python $$env && \
 		$(BIN)/uv pip install -q -p $$env pytest pytest-asyncio pytest-timeout $$needs && \
-		MEMORADB_PYTHON='$(abspath $(BIN))/python' $$env/bin/python -m pytest -qs -p no:asyncio --confcutdir tests/clients \
+		SERVER_PYTHON='$(abspath $(BIN))/python' $$env/bin/python -m pytest -qs -p no:asyncio --confcutdir tests/clients \
 			-o filterwarnings= --timeout 1200 tests/clients/test_$$name.py </dev/null || status=1; done; exit $$status; }
 
 # CLONE is where github.com/langchain-ai/langgraph is checked out. LangGraph gets an environment of its own.

@@ -16,7 +16,7 @@ import pytest
 
 from tests.ports import free_port
 
-PYTHON = os.environ.get("MEMORADB_PYTHON", sys.executable)
+PYTHON = os.environ.get("SERVER_PYTHON", sys.executable)
 """The interpreter that has MemoraDB."""
 
 MEMORIES = """\
