@@ -63,7 +63,7 @@ def test_variables_of_other_programs_change_nothing() -> None:
     of_make = re.findall(r"MEMORADB_\w+", (ROOT / "Makefile").read_text())
     settings = Settings({}, dict.fromkeys(others + of_make, "1"))
     assert settings.ignored == others
-    assert settings.server_config() == ServerConfig()
+    assert settings.server_config() == ServerConfig(bolt_port=7687)
 
 
 def test_a_log_file_inside_the_database_is_refused(tmp_path: Path) -> None:
