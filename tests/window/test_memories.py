@@ -144,8 +144,11 @@ def test_the_briefing_is_edited_and_a_correction_says_what_rests_on_it(db, windo
     page = window("briefing")
     page.get_by_role("button", name="Change").click()
     page.get_by_role("textbox", name="text").fill("Likes coffee")
+    page.route("**/memory/inspect", lambda route: None)  # held until the route is removed
     page.get_by_role("button", name="Save").click()
     expect(page.get_by_role("status")).to_contain_text("1 memory rests on it and may be stale: “Order a teapot”")
+    expect(page.get_by_role("button", name="Leave out")).to_be_disabled()  # it would name the old version
+    page.unroute("**/memory/inspect")
     expect(page.get_by_role("link", name="Stale 1")).to_be_visible()
     page.get_by_role("button", name="Leave out").click()
     expect(page.get_by_text("The briefing is empty")).to_be_visible()

@@ -15,6 +15,8 @@
   let { id }: { id: string } = $props();
   const inspected = load(() => call<Inspected>('inspect', { id }));
   const found = $derived(inspected.value);
+  /** Right after a change, `found` still has the text and version from before it. */
+  const disabled = $derived(inspected.loading);
 
   function edit({ text, details }: Inspected) {
     const base = { text, object: details?.object };
@@ -33,11 +35,11 @@
   {:else if found}
     <p><Speaker name={found.memory.speaker} /><Stored text={found.text} limit={600} /></p>
     <div class="filters">
-      <button class="quiet" onclick={() => edit(found)}>Change</button>
+      <button class="quiet" {disabled} onclick={() => edit(found)}>Change</button>
       {#if found.memory.pinned}<button class="quiet" onclick={() => togglePin([found.memory])}>Unpin</button>
       {:else if found.session?.startsWith('captured:')}
         <button class="quiet" onclick={() => archive([found.memory])}>Put away</button>
-      {:else}<button class="quiet" onclick={() => leaveOut(found)}>Leave out</button>{/if}
+      {:else}<button class="quiet" {disabled} onclick={() => leaveOut(found)}>Leave out</button>{/if}
       <a class="lead" href={address('memories', id)}>Open</a>
     </div>
   {/if}
