@@ -56,6 +56,15 @@ class NameSets(NamedTuple):
         codes[~places], codes[places] = self.codes, more.codes + len(self.sets)
         return NameSets(codes, self.sets + more.sets)
 
+    def normalised(self) -> NameSets:
+        """Return the same with sorted names, and one code for each set.
+
+        >>> NameSets.of_rows([("B", "A"), ("A", "B")]).normalised().sets
+        [('A', 'B')]
+        """
+        distinct = NameSets.of_rows(tuple(sorted(names)) for names in self.sets)
+        return NameSets(distinct.codes.take(self.codes), distinct.sets)
+
     def rows(self) -> list[tuple[str, ...]]:
         """Return the names of each element."""
         return list(map(self.sets.__getitem__, self.codes.tolist()))

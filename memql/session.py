@@ -150,6 +150,10 @@ class QueryEngine:
         """Return the transactions that the calling statement may see, by id."""
         return self.activity.visible()
 
+    def statement_text(self) -> str:
+        """Return the text of the statement that the calling thread runs."""
+        return "" if (statement := self.activity.current()) is None else statement.text
+
     def on_failure(self, undo: Callable[[], None]) -> None:
         """Call ``undo`` if the calling thread's statement fails, or before it runs again."""
         if (statement := self.activity.current()) is not None:

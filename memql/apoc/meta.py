@@ -15,6 +15,7 @@ from memoradb.core.values import Value
 from memoradb.storage.view import Direction, Element, GraphView, IndexKind
 
 from ..exec.runtime.context import Context
+from ..procedures.schema import java_class
 from .declare import Map, function, option, procedure
 from .elements import slots, steps, virtual_node, virtual_relationship
 
@@ -26,7 +27,6 @@ _TYPES: Final = {
     "LOCAL TIME": "LOCAL_TIME",
     "BYTES": "LIST",
 }
-_CLASSES: Final = {"INTEGER": "Long", "FLOAT": "Double", "BYTES": "ByteArray"}
 _ELEMENTS_AT_ONCE: Final = 256
 """The number of elements whose properties are read in one step."""
 _OBSERVED: Final = (
@@ -44,13 +44,6 @@ _DATA: Final = {
 
 def _kind(value: Value) -> str:
     return _TYPES.get(name := type_name(value), name).removeprefix("VIRTUAL ")
-
-
-def _class(value: Value) -> str:
-    """Return the name of a property's class in Neo4j's Java API."""
-    if type(value) is list:
-        return f"{_class(value[0] if value else '')}Array"
-    return _CLASSES.get(type_name(value)) or _kind(value).title().replace("_", "")
 
 
 @function("meta.cypher.type(ANY?) STRING")
@@ -98,7 +91,9 @@ def _labels(view: GraphView, nodes: IntArray) -> list[str]:
 def _patterns(context: Context, links: IntArray) -> Iterator[tuple[tuple[str, ...], tuple[str, ...], IntArray]]:
     """Group relationships by the labels of their starts and of their ends."""
     context.check()
-    (starts, start_sets), (ends, end_sets) = map(context.view.labels_of, context.view.endpoints(links))
+    (starts, start_sets), (ends, end_sets) = (
+        context.view.labels_of(x).normalised() for x in context.view.endpoints(links)
+    )
     order = np.argsort(codes := starts * len(end_sets) + ends, kind="stable")
     for group in np.split(order, np.flatnonzero(np.diff(codes[order])) + 1) if len(links) else ():
         yield start_sets[starts[group[0]]], end_sets[ends[group[0]]], links[group]
@@ -236,7 +231,7 @@ def _observed(view: GraphView, element: Element, labels: Value, some: IntArray, 
     """Yield the ``_OBSERVED`` outputs for each property of some elements, or one row if they have none."""
     classes: dict[str, Counter[str]] = {}
     for key, value in _properties(view, element, some):
-        classes.setdefault(key, Counter())[_class(value)] += 1
+        classes.setdefault(key, Counter())[java_class(value)] += 1
     for key, seen in classes.items():
         yield key, sorted(seen), _rules(view, element, labels, key)["existence"], seen.total(), total
     if not classes:
@@ -259,9 +254,9 @@ def _node_types(context: Context, config: Map | None = None) -> Iterator[Value]:
     if len(types) < len(view.relationship_types()):  # leave out nodes whose relationships are all unwanted
         wanted = view.degrees(nodes, types, Direction.BOTH) > 0 if types else False
         nodes = nodes[wanted | (view.degrees(nodes, None, Direction.BOTH) == 0)]
-    codes, sets = view.labels_of(nodes)
+    codes, sets = view.labels_of(nodes).normalised()
     for code in np.unique(codes).tolist():
-        labels, some = sorted(sets[code]), nodes[codes == code]
+        labels, some = list(sets[code]), nodes[codes == code]
         for row in _observed(view, _NODE, labels, some, len(some)):
             yield "".join(f":`{label}`" for label in labels), labels, *row
 

@@ -219,7 +219,7 @@ def _entry(context: Context, one: Projection) -> dict[str, Value]:
     }
     return {
         "graphName": one.name,
-        "database": past_of(context).uuid,
+        "database": context.engine and context.engine.name,
         "databaseLocation": "local",
         "configuration": one.configuration,
         "nodeCount": size,
@@ -245,9 +245,12 @@ def _list(context: Context, name: str | None = None) -> Rows:
             yield _entry(context, one) | {"degreeDistribution": distribution(degrees)}
 
 
-@procedure("gds.graph.drop", fields("graphName:ANY failIfMissing:BOOLEAN?"), fields(_ENTRY), optional=1)
-def _drop(context: Context, names: Value, must_exist: bool | None = None) -> Rows:
-    """Remove a projection, or a list of them."""
+@procedure("gds.graph.drop", fields("graphName:ANY failIfMissing:BOOLEAN? dbName:STRING?"), fields(_ENTRY), optional=2)
+def _drop(context: Context, names: Value, must_exist: bool | None = None, database: str | None = None) -> Rows:
+    """Remove a projection, or a list of them. `dbName` is empty, or names the statement's database."""
+    assert context.engine is not None
+    if database and database != context.engine.name:
+        raise ArgumentError(f"This is the database `{context.engine.name}`, not `{database}`.", hint="Leave it out.")
     catalogue = catalogue_of(context)
     for name in named(names, "projections"):
         if must_exist is not False or name in catalogue.own(context):

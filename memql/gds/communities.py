@@ -80,7 +80,7 @@ def weak_components(run: Run) -> Results:
     """Group the nodes that are connected in any direction, by relationships that weigh more than `threshold`."""
     graph, threshold = run.graph, run.options["threshold"]
     if graph.weight_key is None:
-        if threshold is not None:
+        if threshold:  # clients send 0 by default
             raise ArgumentError("`threshold` needs `relationshipWeightProperty`.")
         return _grouped(run, "component", components(graph.matrix))
     kept = graph.given_weights > (-np.inf if threshold is None else threshold)

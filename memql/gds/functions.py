@@ -41,6 +41,12 @@ def _version_row(context: Context) -> Rows:
     yield {"gdsVersion": VERSION}
 
 
+@procedure("gds.debug.arrow", outputs=fields("running:BOOLEAN enabled:BOOLEAN listenAddress:STRING versions:LIST"))
+def _arrow(context: Context) -> Rows:
+    """Say that there is no Arrow server, so that clients use statements."""
+    yield {"running": False, "enabled": False, "listenAddress": "", "versions": []}
+
+
 @procedure(
     "gds.list",
     fields("name:STRING?"),

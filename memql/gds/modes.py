@@ -35,7 +35,7 @@ WEIGHTED: Final = {"relationshipWeightProperty": None}
 
 ESTIMATE: Final = fields(
     "requiredMemory:STRING bytesMin bytesMax nodeCount relationshipCount "
-    "heapPercentageMin:FLOAT heapPercentageMax:FLOAT"
+    "heapPercentageMin:FLOAT heapPercentageMax:FLOAT treeView:STRING mapView:MAP"
 )
 
 _NOTHING: Final = {"INTEGER": 0, "FLOAT": 0.0, "BOOLEAN": True, "LIST": [], "MAP": {}}
@@ -191,7 +191,9 @@ def _keep_relationships(declared: Algorithm, mode: str, run: Run, results: Resul
 def estimate(context: Context, nodes: int, relationships: int, bytes: int) -> dict[str, Value]:
     """Return the row of an estimate. Its percentages refer to the statement's memory limit."""
     share = round(100 * bytes / context.memory_limit, 1)
-    values = size_text(bytes), bytes, bytes, nodes, relationships, share, share
+    size, whole = size_text(bytes), "Memory Estimation"
+    parts: dict[str, Value] = {"name": whole, "memoryUsage": size}
+    values = size, bytes, bytes, nodes, relationships, share, share, f"{whole}: {size}\n", parts
     return {name: value for (name, _), value in zip(ESTIMATE, values, strict=True)}
 
 

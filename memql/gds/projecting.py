@@ -310,7 +310,8 @@ def _project_rows(context: Context, rows: list[list[Value]]) -> Value:
                 edges = found.edges.setdefault(_name(data.get("relationshipType") or ALL, "A type"), [])
                 edges += source, target, _map(data.get("relationshipProperties"))
         parts = found.parts(context, listed(options["undirectedRelationshipTypes"]), False)
-        return _kept(context, str(names[0]), parts, options, started) | {"configuration": options}
+        shown = {"configuration": options, "query": context.engine and context.engine.statement_text()}
+        return _kept(context, str(names[0]), parts, options, started) | shown
 
 
 def _map(value: Value) -> Mapping[str, Value]:

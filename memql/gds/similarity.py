@@ -66,6 +66,7 @@ def _least_sums(some: Matrix, transposed: Matrix) -> Matrix:
     _SUMMARY,
     {"similarityMetric": "JACCARD", "similarityCutoff": 1e-42, "degreeCutoff": 1, "upperDegreeCutoff": None}
     | {"topK": 10, "bottomK": None, "topN": 0, "bottomN": 0, **WEIGHTED},
+    hints="useComponents",
 )
 def node_similarity(run: Run) -> Results:
     """Pair each node with those that point to the most of the same nodes."""

@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+from itertools import islice
 from typing import TYPE_CHECKING, Final
 
+from memoradb.core.caller import Action
 from memoradb.core.columns import Kind, TypedColumn
 from memoradb.core.errors import ArgumentError, DeadlineExceeded, SchemaError, TypeMismatch
 from memoradb.core.semantics import type_name
@@ -11,6 +13,7 @@ from memoradb.core.values import NodeRef, RelationshipRef, Value
 from memoradb.core.vectors import as_floats
 from memoradb.storage.view import Element, IndexKind, Scored
 
+from ..syntax.print_expressions import print_name
 from .registry import Rows, procedure
 
 if TYPE_CHECKING:
@@ -65,6 +68,26 @@ def _check_failures(context: Context, name: str | None) -> None:
 
 
 @procedure(
+    "db.index.vector.createNodeIndex",
+    inputs=[
+        *((name, "STRING") for name in ("indexName", "label", "propertyKey")),
+        ("vectorDimension", "INTEGER"),
+        ("vectorSimilarityFunction", "STRING"),
+    ],
+    mode="WRITE",
+    action=Action.CHANGE_SCHEMA,
+)
+def create_vector_index(context: Context, index: str, label: str, key: str, dimensions: int, similarity: str) -> Rows:
+    """The earlier form of CREATE VECTOR INDEX."""
+    context.execute(
+        f"CREATE VECTOR INDEX $index FOR (n:{print_name(label)}) ON n.{print_name(key)} "
+        "OPTIONS {indexConfig: {`vector.dimensions`: $dimensions, `vector.similarity_function`: $similarity}}",
+        {"index": index, "dimensions": dimensions, "similarity": similarity},
+    )
+    yield from ()
+
+
+@procedure(
     "db.index.vector.queryNodes",
     inputs=[("indexName", "STRING"), ("numberOfNearestNeighbours", "INTEGER"), ("query", "VECTOR")],
     outputs=[("node", "NODE"), ("score", "FLOAT")],
@@ -97,14 +120,20 @@ def query_vector_relationships(context: Context, index: Value, count: Value, vec
     optional=1,
 )
 def query_text(context: Context, index: Value, text: Value, options: Value = None, name: str = "node") -> Rows:
-    """Find the nodes that match a full-text query."""
+    """Find the nodes that match a full-text query. The options are `skip` and `limit`."""
     from ..exec.scans.search_request import find_index, wanted
 
     definition = find_index(context.view, index, IndexKind.FULLTEXT)
     _check_element(definition.element, name, index)
-    limit = (options or {}).get("limit")
-    hits = context.view.text_search(index, text, None if limit is None else wanted(limit))
-    return _hits(hits, name)
+
+    def count(key: str) -> int | None:
+        given = (options or {}).get(key)
+        is_whole = type(given) is float and given.is_integer()  # JavaScript sends every number as a float
+        return None if given is None else wanted(int(given) if is_whole else given, f"`{key}`")
+
+    skip, limit = count("skip") or 0, count("limit")
+    hits = context.view.text_search(index, text, limit and skip + limit)
+    return islice(_hits(hits, name), skip, None)
 
 
 @procedure(

@@ -17,6 +17,7 @@ from memoradb.core.errors import (
     MemoraDBError,
     NotLeader,
     OutcomeUnknown,
+    ProcedureError,
     ProposalDropped,
     SchemaError,
 )
@@ -44,7 +45,9 @@ _AS_LISTS: Final = Notification(
 _INDEX_DROP: Final = "Neo.DatabaseError.Schema.IndexDropFailed"
 _CONSTRAINT_DROP: Final = "Neo.DatabaseError.Schema.ConstraintDropFailed"
 _CALL: Final = "Neo.ClientError.Procedure.ProcedureCallFailed"
-_SCHEMA_ERRORS: Final = (
+_NO_PROCEDURE: Final = "There is no procedure with the name `{}` registered for this database instance."
+_KNOWN_ERRORS: Final = (
+    (True, "There is no procedure `(.*)`", "Neo.ClientError.Procedure.ProcedureNotFound", _NO_PROCEDURE),
     (True, "There is no index `(.*)`", _INDEX_DROP, "Unable to drop index called `{}`. There is no such index."),
     (True, "`(.*)` is a constraint", _INDEX_DROP, "Unable to drop index: Index belongs to constraint: `{}`"),
     (True, "There is no constraint `(.*)`", _CONSTRAINT_DROP, "Unable to drop constraint: No such constraint {}."),
@@ -75,7 +78,7 @@ def failure(error: MemoraDBError, minor: int, is_routed: bool = False, is_overdu
     code, message = code_of(error, is_routed), str(error).removesuffix(f"  [{error.code}, {error.gqlstatus}]")
     if is_overdue and code == DeadlineExceeded.code:
         code += "ClientConfiguration"
-    for is_placed, start, theirs, words in _SCHEMA_ERRORS if isinstance(error, SchemaError) else ():
+    for is_placed, start, theirs, words in _KNOWN_ERRORS if isinstance(error, SchemaError | ProcedureError) else ():
         if is_placed == (error.position is not None) and (found := re.match(start, error.message)):
             code, message = theirs, f"{message}\n{printable(words.format(found[1]))}"
     if minor < 7:

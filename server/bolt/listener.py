@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import logging
 from collections import deque
+from functools import cache
 from typing import TYPE_CHECKING, Final, cast
 
 from memoradb.core.errors import LimitError, MemoraDBError, RemoteProtocolError
@@ -29,6 +30,12 @@ _log = logging.getLogger("memoradb.bolt")
 def bolt_refusal(error: MemoraDBError) -> bytes:
     """Encode an error for a connection that is closed before it is served. All drivers of Bolt 5 speak 5.0."""
     return bytes([0, 0, 0, 5]) + failure(error, 0)
+
+
+@cache
+def _report_old_driver() -> None:
+    """Log once what the handshake has no words for."""
+    _log.warning("A client was refused because it does not speak Bolt 5. Neo4j's drivers do since their version 5.")
 
 
 class BoltConnection(asyncio.Protocol):
@@ -117,6 +124,7 @@ class BoltConnection(asyncio.Protocol):
         minor, self._greeting = chosen_minor(data), b""
         self._write(bytes(4) if minor is None else bytes([0, 0, minor, 5]))
         if minor is None:
+            _report_old_driver()
             return None
         address, (host, port, *_) = (
             self._transport.get_extra_info(name) or ("", 0) for name in ("peername", "sockname")

@@ -73,7 +73,8 @@ class Similarity:
         """Score points against a query: (1 + cosine) / 2, or 1 / (1 + squared distance)."""
         if self.is_cosine:
             # Not ``points @ query``: BLAS starts a thread for each core, and on a busy machine waits for all of them.
-            return (1.0 + np.einsum("ij,j->i", points, query).astype(np.float64)) / 2.0
+            cosines = np.einsum("ij,j->i", points, query).astype(np.float64)
+            return (1.0 + np.minimum(np.maximum(cosines, -1.0), 1.0)) / 2.0  # rounding can take them past these
         with np.errstate(over="ignore"):
             difference = (points - query).astype(np.float64)
         return 1.0 / (1.0 + np.einsum("ij,ij->i", difference, difference))

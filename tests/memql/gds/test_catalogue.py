@@ -414,3 +414,17 @@ def test_a_run_is_cancelled_between_its_steps(db, name):
     options = Options(cancellation=InTheAlgorithm(db.query_engine.clock))
     with pytest.raises(Cancelled):
         db.execute(f"CALL gds.{name}.stats('g', $o)", {"o": NEEDED.get(f"gds.{name}", {})}, options=options)
+
+
+def test_what_the_python_client_sends_by_default_is_accepted(db):
+    assert rows(db, "CALL gds.debug.arrow() YIELD enabled, running") == [(False, False)]
+    for name, options in (("wcc", "{threshold: 0.0}"), ("nodeSimilarity", "{useComponents: false}")):
+        assert rows(db, f"CALL gds.{name}.stream('g', {options})") == rows(db, f"CALL gds.{name}.stream('g')")
+    [(size, tree, parts)] = rows(db, "CALL gds.wcc.stream.estimate('g') YIELD requiredMemory, treeView, mapView")
+    assert size in tree and parts["memoryUsage"] == size
+    text = "MATCH (a)-->(b) RETURN gds.graph.project('rows', a, b).query"
+    assert rows(db, text) == [(text,)]
+    with pytest.raises(ArgumentError, match="not `other`"):
+        db.execute("CALL gds.graph.drop('g', false, 'other')")
+    [(database,)] = rows(db, "CALL gds.graph.drop('g', false, '') YIELD database")
+    assert rows(db, "CALL gds.graph.drop('rows', true, $name) YIELD graphName", name=database) == [("rows",)]

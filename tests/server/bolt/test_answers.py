@@ -29,12 +29,29 @@ def session():
         ("CALL db.awaitIndex('x')", "ClientError.Schema.IndexNotFound", "There is no index `x`."),
         ("CALL db.index.fulltext.queryNodes('x', 'a')", "ProcedureCallFailed", "no such fulltext schema index: x"),
         ("CALL db.index.vector.queryNodes('x', 1, [1.0])", "ProcedureCallFailed", "no such vector schema index: x"),
+        ("CALL no.such()", "Procedure.ProcedureNotFound", "no procedure with the name `no.such` registered for this"),
     ],
 )
-def test_a_missing_index_is_reported_as_neo4j_does(session, text, code, words):
+def test_what_is_missing_is_reported_as_neo4j_does(session, text, code, words):
     with pytest.raises(neo4j.exceptions.Neo4jError, match=words) as caught:
         session.run(text, name="x").consume()
     assert caught.value.code.endswith(code)
+
+
+def test_the_schema_has_a_row_for_each_set_of_labels_and_the_types_of_java(session):
+    def rows(text):
+        return [tuple(record) for record in transaction.run(text)]
+
+    with session.begin_transaction() as transaction:
+        assert rows("CALL db.schema.nodeTypeProperties()") == []
+        rows("CREATE (:C:B {x: 1, y: ['a']})-[:R {t: localtime()}]->(:B:C {x: datetime()})-[r:GONE]->(:B) DELETE r")
+        assert sorted(rows("CALL db.schema.nodeTypeProperties()")) == [
+            (":`B`", ["B"], None, None, False),
+            (":`B`:`C`", ["B", "C"], "x", ["DateTime", "Long"], True),
+            (":`B`:`C`", ["B", "C"], "y", ["StringArray"], False),
+        ]
+        assert rows("CALL db.schema.relTypeProperties()") == [(":`R`", "t", ["LocalTime"], True)]
+        transaction.rollback()
 
 
 def test_only_what_neo4j_5_deprecates_is_called_deprecated(session):
