@@ -50,6 +50,7 @@ class Affected:
         self.memories: dict[str, dict[str, Any]] = {}
         self._topics: dict[tuple[str, ...], list[Fact]] = {}
         self._facts: set[str] = set()
+        """The memories whose ends ``settle_again`` decides."""
         names, predicate, seen = names_by_space(call), cache(partial(Predicate.read, call)), set[Any]()
         waiting = set(ids)
         while waiting := {id for id in waiting if isinstance(id, str)} - self.memories.keys():
@@ -59,7 +60,11 @@ class Affected:
                 self.memories[memory["id"]] = memory
                 waiting.update(memory["replaced"])
                 topic = memory["subject"], memory["predicate"], memory["space"] or "", memory["project"] or ""
-                if {*map(type, topic)} == {str} and topic not in seen and predicate(topic[1]).is_functional:
+                if {*map(type, topic)} != {str}:
+                    continue
+                if not predicate(topic[1]).is_functional:
+                    self._facts.update([memory["id"]] if predicate(topic[1]).declared else [])
+                elif topic not in seen:
                     seen.add(topic)
                     for facts in stored_facts(call, names(topic[2]), topic, predicate(topic[1])):
                         self._topics[members := tuple(fact.id for fact in facts)] = facts

@@ -194,6 +194,18 @@ def test_a_fact_stays_merged_into_one_that_is_forgotten(mode: str) -> None:
         assert held(db)["B"] == ("archived", kept, None)
 
 
+@pytest.mark.parametrize("functional", [True, False])
+def test_a_declared_fact_keeps_its_given_end_when_what_it_was_merged_into_is_retracted(functional: bool) -> None:
+    with memoradb.open() as db:
+        db.memory.declare("likes", functional=functional)
+        fact: Any = {"subject": "Ann", "predicate": "likes", "valid_to": "2040"}
+        kept, other = (db.memory.store(text, object=text, **fact).id for text in "AB")
+        db.memory.merge([kept, other])
+        db.memory.forget(kept)
+        within(db, assert_derivable)
+        assert held(db)["B"] == ("archived", None, 2040)
+
+
 def test_a_fact_whose_successor_was_erased_contradicts_no_other() -> None:
     with memoradb.open() as db:
         fact: Any = {"subject": "Ann", "predicate": "lives in", "valid_from": "2004"}
