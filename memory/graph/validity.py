@@ -63,7 +63,8 @@ class Affected:
                 if {*map(type, topic)} != {str}:
                     continue
                 if not predicate(topic[1]).is_functional:
-                    self._facts.update([memory["id"]] if predicate(topic[1]).declared else [])
+                    if predicate(topic[1]).declared:
+                        self._facts.add(memory["id"])
                 elif topic not in seen:
                     seen.add(topic)
                     for facts in stored_facts(call, names(topic[2]), topic, predicate(topic[1])):

@@ -15,6 +15,7 @@ from memoradb.core.values import Value
 from memoradb.storage.view import Direction, Element, GraphView, IndexKind
 
 from ..exec.runtime.context import Context
+from ..kernels.grouping import rows_by_code
 from ..procedures.schema import java_class
 from .declare import Map, function, option, procedure
 from .elements import slots, steps, virtual_node, virtual_relationship
@@ -94,8 +95,7 @@ def _patterns(context: Context, links: IntArray) -> Iterator[tuple[tuple[str, ..
     (starts, start_sets), (ends, end_sets) = (
         context.view.labels_of(x).normalised() for x in context.view.endpoints(links)
     )
-    order = np.argsort(codes := starts * len(end_sets) + ends, kind="stable")
-    for group in np.split(order, np.flatnonzero(np.diff(codes[order])) + 1) if len(links) else ():
+    for group in rows_by_code(starts * len(end_sets) + ends)[0] if len(links) else ():
         yield start_sets[starts[group[0]]], end_sets[ends[group[0]]], links[group]
 
 
@@ -255,8 +255,8 @@ def _node_types(context: Context, config: Map | None = None) -> Iterator[Value]:
         wanted = view.degrees(nodes, types, Direction.BOTH) > 0 if types else False
         nodes = nodes[wanted | (view.degrees(nodes, None, Direction.BOTH) == 0)]
     codes, sets = view.labels_of(nodes).normalised()
-    for code in np.unique(codes).tolist():
-        labels, some = list(sets[code]), nodes[codes == code]
+    for group in rows_by_code(codes)[0] if len(nodes) else ():
+        labels, some = list(sets[codes[group[0]]]), nodes[group]
         for row in _observed(view, _NODE, labels, some, len(some)):
             yield "".join(f":`{label}`" for label in labels), labels, *row
 

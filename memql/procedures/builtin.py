@@ -47,8 +47,7 @@ def _components(context: Context) -> Rows:
     from memoradb.core.version import NEO4J_VERSION, __version__
 
     # One row only, as in Neo4j 5: some drivers fail if a result that they take to be single has two.
-    is_bolt = context.options is not None and context.options.caller.protocol == "bolt"
-    name, version = ("Neo4j", NEO4J_VERSION) if is_bolt else ("MemoraDB", __version__)
+    name, version = ("Neo4j", NEO4J_VERSION) if context.caller.protocol == "bolt" else ("MemoraDB", __version__)
     yield {"name": f"{name} Kernel", "versions": [version], "edition": "community"}
 
 

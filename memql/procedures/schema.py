@@ -12,6 +12,7 @@ from memoradb.core.semantics import type_name
 from memoradb.core.values import Node, Relationship, Value
 from memoradb.storage.view import Element
 
+from ..kernels.grouping import rows_by_code
 from ..plan.schema_rows import create_statement
 from .registry import Rows, procedure
 
@@ -20,8 +21,15 @@ if TYPE_CHECKING:
 
 SAMPLE: Final = 1_000
 _PROPERTY: Final = [("propertyName", "STRING?"), ("propertyTypes", "LIST?"), ("mandatory", "BOOLEAN")]
-_CLASSES: Final = {"INTEGER": "Long", "FLOAT": "Double", "BYTES": "ByteArray", "VECTOR": "FloatArray"}
-_CLASSES.update({"ZONED DATETIME": "DateTime", "LOCAL DATETIME": "LocalDateTime", "ZONED TIME": "Time"})
+_CLASSES: Final = {
+    "INTEGER": "Long",
+    "FLOAT": "Double",
+    "BYTES": "ByteArray",
+    "VECTOR": "FloatArray",
+    "ZONED DATETIME": "DateTime",
+    "LOCAL DATETIME": "LocalDateTime",
+    "ZONED TIME": "Time",
+}
 
 
 def java_class(value: Value) -> str:
@@ -94,11 +102,9 @@ def _by_label(context: Context) -> Rows:
 def _by_set_of_labels(context: Context) -> Rows:
     nodes = np.asarray(context.view.nodes().to_array(), np.int64)
     codes, sets = context.view.labels_of(nodes).normalised()
-    order = np.argsort(codes, kind="stable")
-    present, starts = np.unique(codes[order], return_index=True)
-    for code, some in zip(present.tolist(), np.split(nodes[order], starts)[1:], strict=True):
-        labels = sets[code]
-        for row in _properties(context, Element.NODE, some, java_class):
+    for group in rows_by_code(codes)[0] if len(nodes) else ():
+        labels = sets[codes[group[0]]]
+        for row in _properties(context, Element.NODE, nodes[group], java_class):
             yield {"nodeType": "".join(f":`{label}`" for label in labels), "nodeLabels": [*labels], **row}
 
 
