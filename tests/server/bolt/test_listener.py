@@ -10,7 +10,7 @@ from contextlib import closing, suppress
 import pytest
 from wsproto import ConnectionType, WSConnection, events
 
-from memoradb.server.bolt import framing
+from memoradb.server.bolt import framing, listener
 from memoradb.server.bolt.conversation import Conversation
 from memoradb.server.bolt.framing import MAGIC, chunked
 from memoradb.server.bolt.packing import Packer
@@ -227,6 +227,14 @@ def test_other_versions_and_protocols_are_refused(served):
     ]:
         with closing(Client(served, opening)) as client:
             assert client.file.read()[:12] == answer
+
+
+def test_the_log_says_once_why_old_drivers_are_refused(served, caplog):
+    listener._report_old_driver.cache_clear()
+    for _ in range(2):
+        with closing(Client(served, MAGIC + bytes([0, 2, 4, 4]) + bytes(12))) as client:
+            client.file.read()
+    assert caplog.text.count("does not speak Bolt 5") == 1
 
 
 @pytest.mark.parametrize(("origin", "status"), [(b"https://elsewhere.example", b"403"), (None, b"101")])
