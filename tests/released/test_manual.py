@@ -11,20 +11,20 @@ import pytest
 from tests.docs.doc_blocks import parse_page, read_page
 from tests.docs.doc_runner import ROOT, PageRun
 
-RELEASE = "14e83bd"
+RELEASES = ("14e83bd", "4312983")
 _PATHS = re.compile(r"\bfrom (memoradb[\w.]*) import ([\w, ]+)|(?:`|import )(memoradb(?:\.\w+)+)(?=[`(\s])")
 _FILES = (".json", ".toml", ".mcpb", ".yaml", ".service")
 
 
-def released_pages():
-    done = subprocess.run(["git", "archive", RELEASE, "README.md", "docs"], cwd=ROOT, capture_output=True, check=False)
+def released_pages(release):
+    done = subprocess.run(["git", "archive", release, "README.md", "docs"], cwd=ROOT, capture_output=True, check=False)
     if done.returncode:
-        pytest.skip(f"needs a clone with the commit {RELEASE}", allow_module_level=True)
+        pytest.skip(f"needs a clone with the commit {release}", allow_module_level=True)
     with tarfile.open(fileobj=io.BytesIO(done.stdout)) as archive:
         return {one.name: archive.extractfile(one).read().decode() for one in archive if one.name.endswith(".md")}
 
 
-PAGES = released_pages()
+PAGES = {(release, name): text for release in RELEASES for name, text in released_pages(release).items()}
 
 
 def promised(page):
@@ -40,16 +40,16 @@ def examples(page):
     return [(block.database, block.flags, block.text) for block in promised(page)]
 
 
-def has_changed(name):
+def has_changed(release, name):
     """The examples of the other pages run with today's manual."""
-    old = examples(parse_page(PAGES[name], ROOT / name))
+    old = examples(parse_page(PAGES[release, name], ROOT / name))
     return old != (examples(read_page(ROOT / name)) if (ROOT / name).exists() else [])[: len(old)]
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("name", [name for name in PAGES if has_changed(name)])
-def test_the_examples_of_a_released_page_run(name, tmp_path, monkeypatch):
-    page = parse_page(PAGES[name], ROOT / name)
+@pytest.mark.parametrize(("release", "name"), [page for page in PAGES if has_changed(*page)])
+def test_the_examples_of_a_released_page_run(release, name, tmp_path, monkeypatch):
+    page = parse_page(PAGES[release, name], ROOT / name)
     monkeypatch.chdir(tmp_path)
     with PageRun(page, tmp_path) as run:
         assert [run.run(block) for block in promised(page)]

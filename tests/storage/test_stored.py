@@ -23,6 +23,7 @@ from tests.storage.stored.sample_memories import KEY, answers
 from tests.traces import traces
 
 STORED = Path(__file__).parent / "stored"
+WITH_MEMORIES = pytest.mark.parametrize("release", ["14e83bd", "4312983"])
 
 
 def unpack(name, folder):
@@ -67,7 +68,7 @@ def test_a_database_with_redacted_records_and_a_pending_erasure_is_purged(tmp_pa
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("name", ["67932ab-killed", "14e83bd-closed"])
+@pytest.mark.parametrize("name", ["67932ab-killed", "14e83bd-closed", "4312983-closed"])
 def test_a_database_of_an_earlier_version_can_be_erased_from(name, tmp_path):
     unpack(name, tmp_path)
     (directory,) = {path.parent for path in tmp_path.rglob("log") if path.is_dir()}
@@ -96,9 +97,10 @@ def is_allowed(port, token, query):
         connection.close()
 
 
-@pytest.mark.parametrize("name", ["14e83bd-closed", "14e83bd-killed"])
-def test_memories_and_tokens_of_an_earlier_version_are_as_they_were(name, tmp_path):
-    expected = unpack(name, tmp_path)
+@WITH_MEMORIES
+@pytest.mark.parametrize("end", ["closed", "killed"])
+def test_memories_and_tokens_of_an_earlier_version_are_as_they_were(release, end, tmp_path):
+    expected = unpack(f"{release}-{end}", tmp_path)
     assert ask(tmp_path) == expected and ask(tmp_path) == expected
     config = ServerConfig(http_port=free_port(), wire_port=0, mcp_port=0, grace_seconds=0)
     with memoradb.open(tmp_path / "db") as db, running(db, config):
@@ -108,9 +110,10 @@ def test_memories_and_tokens_of_an_earlier_version_are_as_they_were(name, tmp_pa
     assert check(str(tmp_path / "db")).ok
 
 
-@pytest.mark.parametrize(("name", "key"), [("14e83bd-backup", None), ("14e83bd-backup-encrypted", KEY)])
-def test_a_backup_of_an_earlier_version_is_restored_and_continued(name, key, tmp_path):
-    expected = unpack(name, tmp_path)
+@WITH_MEMORIES
+@pytest.mark.parametrize(("name", "key"), [("backup", None), ("backup-encrypted", KEY)])
+def test_a_backup_of_an_earlier_version_is_restored_and_continued(release, name, key, tmp_path):
+    expected = unpack(f"{release}-{name}", tmp_path)
     backup = memoradb.Backup(tmp_path / "backup", key=key)
     backup.restore(tmp_path / "db")
     assert ask(tmp_path) == expected
@@ -137,8 +140,9 @@ def test_a_store_is_served_with_its_users_and_restored(tmp_path):
 
 
 @pytest.mark.slow
-def test_a_member_of_an_earlier_version_becomes_a_cluster_that_serves(tmp_path):
-    expected = unpack("14e83bd-member", tmp_path)
+@WITH_MEMORIES
+def test_a_member_of_an_earlier_version_becomes_a_cluster_that_serves(release, tmp_path):
+    expected = unpack(f"{release}-member", tmp_path)
     assert command("cluster", "recover", "--data", tmp_path / "db", "--accept-loss").exit_code == 0
     with served(tmp_path / "db", Ports(), "--listen", f"127.0.0.1:{free_port()}") as server:
         assert command("cluster", "status", "--data", tmp_path / "db", "--wait", "1").exit_code == 0

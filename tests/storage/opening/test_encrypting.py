@@ -243,7 +243,7 @@ def test_a_half_encrypted_store_says_so_and_a_damaged_one_is_left_alone(tmp_path
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("name", ["67932ab-killed", "14e83bd-killed"])
+@pytest.mark.parametrize("name", ["67932ab-killed", "14e83bd-killed", "4312983-killed"])
 def test_a_store_of_an_earlier_release_can_be_encrypted(name, tmp_path):
     expected = unpack(name, folder := tmp_path / "stored")
     (path,) = {found.parent for found in folder.rglob("log") if found.is_dir()}
@@ -251,7 +251,7 @@ def test_a_store_of_an_earlier_release_can_be_encrypted(name, tmp_path):
     assert traces(path, ["MEMORSEC"])
     run("encrypt", "--data", path, "--key-file", tmp_path / "key")
     assert check(str(path)).audit == audit
-    assert (ask(folder) if "14e83bd" in name else list(map(json.loads, dump(str(path))))) == expected
+    assert (list(map(json.loads, dump(str(path)))) if "67932ab" in name else ask(folder)) == expected
     assert check(str(path)).ok and not traces(path, ["MEMORSEC"])
 
 
