@@ -6,6 +6,8 @@ from unittest.mock import Mock
 
 import pytest
 
+from memoradb.cli import install
+
 
 @pytest.fixture
 def home(tmp_path, monkeypatch):
@@ -18,4 +20,5 @@ def home(tmp_path, monkeypatch):
     for name in ("MEMORADB_DATA", "GOOSE_MOIM_MESSAGE_FILE"):
         monkeypatch.setenv(name, "")
     monkeypatch.setattr(os, "fsync", Mock())
+    monkeypatch.setattr(install, "_is_temporary", lambda program: False)  # the clone may be in a temporary folder
     return Path.home()

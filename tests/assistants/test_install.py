@@ -6,6 +6,7 @@ import re
 import shutil
 import subprocess
 import sys
+import tempfile
 from pathlib import Path
 from unittest.mock import Mock
 
@@ -19,6 +20,7 @@ from memoradb.assistants.install.clients import clients
 from memoradb.assistants.install.entries import Document, Entry, Hook
 from memoradb.assistants.install.launch import Launch, is_hook_line, shell_line, shell_words, this_program
 from memoradb.cli import install as command
+from memoradb.cli.install import _is_temporary
 from tests.cli.command import memoradb as cli
 
 LAUNCH, NODE = Launch(["/bin/memoradb"], [], ["--capture"]), shutil.which("node")
@@ -164,6 +166,14 @@ def test_the_output_is_a_few_lines_with_something_to_try():
     lines = install("claude-code", "codex", "zed", "--yes").splitlines()
     assert "claude-code  ~/.claude.json, ~/.claude/settings.json".replace("/", os.sep) in lines and len(lines) < 10
     assert all(text in "".join(lines) for text in ("mcp__memoradb", "Remember that", "memoradb doctor"))
+
+
+@pytest.mark.parametrize("folder", ["temporary", "home/.cache/uv", "home/.local"])
+def test_a_program_that_may_vanish_gets_a_warning(folder, tmp_path, monkeypatch):
+    monkeypatch.setattr(command, "_is_temporary", _is_temporary)
+    monkeypatch.setattr(tempfile, "gettempdir", lambda: str(Path(tmp_path.anchor, "temporary")))
+    monkeypatch.setattr(command, "this_program", lambda: [str(Path(tmp_path.anchor, folder, "memoradb"))])
+    assert ("is in a temporary folder" in install("zed", "--dry-run")) == (folder != "home/.local")
 
 
 def test_only_the_capturing_hook_gets_the_folders(home):
