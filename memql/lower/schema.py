@@ -7,9 +7,11 @@ ends of every relationship exist, and a flag that is false is false for every ro
 
 from __future__ import annotations
 
-from typing import Final
+from collections.abc import Callable
+from typing import Final, Self
 
 from msgspec import Struct
+from msgspec.structs import replace
 
 from memoradb.core.semantics import type_name
 from memoradb.core.temporal import Date, DateTime, LocalDateTime
@@ -76,6 +78,10 @@ class Table(Struct, frozen=True, kw_only=True, omit_defaults=True):
         """The number of rows."""
         return sum(file.rows for file in self.files)
 
+    def relocated(self, address: Callable[[str], str]) -> Self:
+        """Return the table with the ``address`` of each file in place of its path."""
+        return replace(self, files=tuple(replace(file, path=address(file.path)) for file in self.files))
+
 
 class NodeTable(Table, frozen=True, kw_only=True, omit_defaults=True):
     """All nodes with one label."""
@@ -120,6 +126,15 @@ class Schema(Struct, frozen=True, omit_defaults=True):
     uuid: str = ""
     location: str = ""
     """The folder or URL at which the engine finds the files."""
+
+    def relocated(self, address: Callable[[str], str]) -> Schema:
+        """Return the schema with the ``address`` of each path or URL in its place."""
+        return replace(
+            self,
+            nodes=tuple(table.relocated(address) for table in self.nodes),
+            relationships=tuple(table.relocated(address) for table in self.relationships),
+            location=address(self.location),
+        )
 
 
 def column_type(value: Value) -> str:

@@ -14,6 +14,7 @@ from memoradb.core import errors
 from memoradb.core.cancellation import Cancellation
 from memoradb.core.clock import SystemClock
 from memoradb.fuzz.processes.store import environment, running_store
+from memoradb.memql.lower.schema import File, NodeTable, Schema
 from memoradb.memql.options import Options
 from memoradb.remote.duck import DuckDB
 from tests.cli.command import memoradb as cli
@@ -186,6 +187,25 @@ def test_a_mistake_is_named(directory, options, message):
     ran = cli("query", *(option.format(directory) for option in options), "RETURN 1 AS one")
     said = f"{ran.output}{ran.exception}"
     assert ran.exit_code and message in said and "secret" not in said
+
+
+def test_spark_gets_the_addresses_of_object_stores_as_hadoop_spells_them():
+    files = {"A": "nodes-A/1.parquet", "B": "az://other/b.parquet", "C": "s3://bucket/c.parquet"}
+    nodes = tuple(NodeTable(name=label, files=(File(path),)) for label, path in files.items())
+    with (
+        patch.dict(os.environ, {"AZURE_STORAGE_ACCOUNT_NAME": "shop"}, clear=True),
+        patch("memoradb.remote.tables.read_manifest", return_value=Schema(nodes, location="az://lake/graph")),
+        patch("memoradb.remote.spark.import_extra"),
+        patch("memoradb.remote.spark.Spark.prepare"),
+        patch("memoradb.remote.spark.Spark.write") as write,
+        memoradb.tables("az://lake/graph", "sc://127.0.0.1:1") as tables,
+    ):
+        tables.write("az://lake/result", "MATCH (n) RETURN count(n) AS n")
+    sql, path = write.call_args.args
+    assert path == "abfss://lake@shop.dfs.core.windows.net/result"
+    assert "`abfss://lake@shop.dfs.core.windows.net/graph/nodes-A/1.parquet`" in sql
+    assert "`abfss://other@shop.dfs.core.windows.net/b.parquet`" in sql
+    assert "`s3a://bucket/c.parquet`" in sql
 
 
 @pytest.mark.parametrize(("module", "engine", "extra"), [("duckdb", None, "tables"), ("pyspark", "sc://h:1", "spark")])

@@ -36,6 +36,9 @@ class DuckDB:
         self._connection = self._duckdb.connect(config=config | off)
         self._connection.execute("SET enable_progress_bar = true; SET enable_progress_bar_print = false")
 
+    def address(self, location: str) -> str:
+        return location
+
     def prepare(self, reads_objects: bool, settings: Mapping[str, str]) -> None:
         if reads_objects and not self._connection.filesystem_is_registered("s3"):
             from .objects import Objects  # loads fsspec

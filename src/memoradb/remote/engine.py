@@ -17,6 +17,10 @@ class Engine(Protocol):
     name: str
     dialect: Literal["duckdb", "spark"]
 
+    def address(self, location: str) -> str:
+        """Return a path or a URL in the engine's spelling."""
+        ...
+
     def prepare(self, reads_objects: bool, settings: Mapping[str, str]) -> None:
         """Get ready for SQL that needs some settings, and perhaps files in an object store."""
         ...

@@ -8,6 +8,7 @@ from collections.abc import Iterable, Iterator, Mapping
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any, Final, Literal
 
+from memoradb.bulk.open_tables.places import public_url
 from memoradb.core.errors import ConfigurationError, ConnectionLost, MemoraDBError
 from memoradb.core.extras import import_extra
 
@@ -36,13 +37,16 @@ class Spark:
     def __init__(self, address: str) -> None:
         if not (found := _ADDRESS.fullmatch(address)):  # not quoted, since its parameters may hold a token
             raise ConfigurationError("An engine's address has the form sc://HOST:PORT.", hint="Omit it for DuckDB.")
-        self._address, self._shown = address, found[1]
+        self._server, self._shown = address, found[1]
         with warnings.catch_warnings():  # rows arrive as Arrow, so its limits with pandas do not matter
             warnings.filterwarnings("ignore", "PySpark does not yet fully support pandas")
             self._sessions = import_extra("pyspark.sql.connect.session", "spark", "A query on Spark")
         self._session: Any = None
         self._settings: dict[str, str] = {}
         self._share = 0.0
+
+    def address(self, location: str) -> str:
+        return re.sub(r"\As3://", "s3a://", public_url(location))
 
     def prepare(self, reads_objects: bool, settings: Mapping[str, str]) -> None:
         self._share = 0.0
@@ -53,7 +57,7 @@ class Spark:
 
     def _connect(self) -> Any:
         retries = import_extra("pyspark.sql.connect.client.retries", "spark", "A query on Spark")
-        self._session = self._sessions.SparkSession(self._address)
+        self._session = self._sessions.SparkSession(self._server)
         self._session.client.set_retry_policies([retries.DefaultPolicy(max_retries=RETRIES)])
         self._session.registerProgressHandler(self._note_progress)
         if int((version := self._session.version).partition(".")[0]) < VERSION_MIN:

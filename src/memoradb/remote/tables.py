@@ -156,7 +156,8 @@ class Tables:
         for note in lowered.notifications:
             if note.is_misspelling:  # a number of rows has no place for it
                 warnings.warn(printable(note.description), QueryWarning, stacklevel=2)
-        return self._run(partial(self._engine.write, lowered.sql, path), schema, lowered, stop, progress)
+        write = partial(self._engine.write, lowered.sql, self._engine.address(path))
+        return self._run(write, schema, lowered, stop, progress)
 
     def sql(self, query: str, parameters: Mapping[str, Any] | None = None) -> str:
         """Return the SQL that ``execute`` would run, without asking the engine."""
@@ -168,7 +169,8 @@ class Tables:
 
         schema = read_manifest(self._location)
         given = normalise_parameters(parameters or {})
-        return schema, lower(query, given, schema, self._engine.dialect, flat=flat, clock=self._clock)
+        addressed = schema.relocated(self._engine.address)
+        return schema, lower(query, given, addressed, self._engine.dialect, flat=flat, clock=self._clock)
 
     def _cancellation(self, options: Options) -> Cancellation:
         deadline_ns = None if options.timeout_ms is None else self._clock.monotonic_ns() + options.timeout_ms * 10**6

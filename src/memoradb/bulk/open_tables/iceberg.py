@@ -15,6 +15,8 @@ from typing import Any
 from memoradb.backup.target import Target
 from memoradb.memql.lower.schema import File
 
+from .places import public_url
+
 
 def describe(
     place: Target,
@@ -27,7 +29,7 @@ def describe(
     now_ms: int,
 ) -> list[str]:
     """Write a table's metadata as version ``number``, unless it is current. Return the names of its files."""
-    root = f"file://{place.location}" if os.path.isabs(place.location) else place.location
+    root = f"file://{place.location}" if os.path.isabs(place.location) else public_url(place.location)
     digest = hashlib.sha256(ascii([root, files]).encode()).hexdigest()[:24]
     hint, entries, snapshot = (
         f"{folder}/metadata/{name}" for name in ("version-hint.text", f"{digest}-m0.avro", f"snap-{digest}.avro")

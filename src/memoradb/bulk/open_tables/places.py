@@ -5,16 +5,39 @@ from __future__ import annotations
 import os
 from collections.abc import Callable, Sequence
 from contextlib import suppress
+from urllib.parse import urlsplit
 
 from memoradb.backup.folder import Folder
 from memoradb.backup.location import target_at
 from memoradb.backup.target import Stat, Target
+from memoradb.core.errors import ConfigurationError
 from memoradb.storage.disk.vfs import translate
 
 
 def place_at(location: str) -> Target:
     """Return the place at a location that ``backup.location.locate`` returned. ``stat("")`` lists all its files."""
     return _Tree(location) if os.path.isabs(location) else target_at(location)
+
+
+def public_url(location: str) -> str:
+    """Return a location as Hadoop and the readers of Iceberg know it. They have no ``az://``, and need the account."""
+    if not location.startswith("az://"):
+        return location
+    container, slash, path = location.removeprefix("az://").partition("/")
+    return f"abfss://{container}@{_azure_host()}{slash}{path}"
+
+
+def _azure_host() -> str:
+    endpoint = os.environ.get("AZURE_STORAGE_ENDPOINT") or os.environ.get("AZURE_ENDPOINT", "")
+    host = urlsplit(endpoint).hostname or ""
+    if ".blob." in host:  # national clouds have their own domains
+        return host.replace(".blob.", ".dfs.", 1)
+    account = os.environ.get("AZURE_STORAGE_ACCOUNT_NAME")
+    if not account and os.environ.get("AZURE_STORAGE_USE_EMULATOR"):
+        account = "devstoreaccount1"
+    if not account:
+        raise ConfigurationError("The account of an az:// location is unknown.", hint="Set AZURE_STORAGE_ACCOUNT_NAME.")
+    return f"{account}.dfs.core.windows.net"
 
 
 class _Tree(Folder):
