@@ -14,6 +14,7 @@ from memoradb.core.calendar import SECOND_NS
 from memoradb.core.temporal import DateTime
 
 from ..call import Call
+from ..text.secrets import stored_forms
 
 Mark: TypeAlias = tuple[str, str]
 """The name of a source's note, and a position in the source."""
@@ -70,10 +71,17 @@ class Erased:
             self._positions[source] = dict.fromkeys(str(self._notes.get(source, "")).split())
         return self._positions[source]
 
-    def has(self, item: Mapping[str, Any], file: str | None = None) -> bool:
-        """Return whether a captured or imported item was erased."""
-        at = item.get("at")
-        return (by_time(item, at) if isinstance(at, DateTime) else by_length(item, item.get("session") or file)) in self
+    def has(self, item: Mapping[str, Any], file: str | None = None, document: str | None = None) -> bool:
+        """Return whether a captured or imported item was erased. ``document`` is the id of one that can change."""
+        if not self:
+            return False
+        at, source = item.get("at"), item.get("session") or file
+        for content in stored_forms(str(item["content"])):
+            form = {**item, "content": content}
+            mark = by_time(form, at) if isinstance(at, DateTime) else by_length(form, source)
+            if mark in self or (document and by_length(form, document) in self):
+                return True
+        return False
 
     def of_spaces(self, spaces: Iterable[str] | None) -> dict[str, list[str]]:
         """Return the marks that a sync sends, by source: the ids of some spaces, or else all."""

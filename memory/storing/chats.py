@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from difflib import SequenceMatcher
 from hashlib import blake2b
+from itertools import chain
 from typing import Any, Final
 
 from memoradb.core.errors import ArgumentError
@@ -25,7 +26,7 @@ from ..schema import possible_values
 from ..selection import session_in
 from ..text.chat_messages import Said
 from ..text.redacting import HIDDEN, Redaction, without_private
-from ..text.secrets import for_key
+from ..text.secrets import for_key, stored_forms
 from .items import store_items
 
 PAGE: Final = 64
@@ -46,12 +47,13 @@ def add_messages(call: Call, messages: Sequence[Said], session: str, shared: Map
     """Store the new messages in the caller's transaction. ``shared`` has the inputs of ``store`` for all of them."""
     view, space = call.context.view, shared["space"]
     redaction = Redaction(call.rows(HIDDEN, space=space) if "hidden" in view.property_keys() else ())
-    spoken = [
-        (one, *redaction.masked(text)) for one in checked(messages) if (text := without_private(one.text).strip())
-    ]
     log = log_id(session, space or None)
-    keyed = (f"{log}\n{one.role}\n{one.speaker}\n{one.at}\n{for_key(text)}" for one, text, _ in checked(spoken))
-    passed = [_digest(text, 6) for text in keyed]
+    spoken: list[tuple[Said, str, int]] = []
+    passed: list[str] = []
+    for message in checked(messages):
+        if text := without_private(message.text).strip():
+            spoken.append((message, *redaction.masked(text)))
+            passed.append(_digest(f"{log}\n{message.role}\n{message.speaker}\n{message.at}\n{for_key(text)}", 6))
     pages = call.rows(_READ, id=log) if "MessageLog" in view.labels() else ()
     erased = Erased(call)
     stored = " ".join(str(page) for (page,) in pages).split() or list(erased.positions(source_of(log)))
@@ -102,10 +104,13 @@ def _recognise_erased(stored: Sequence[str], passed: list[str], texts: Sequence[
         if ":" in digest:
             numbers.setdefault(digest.partition(":")[2], []).append(number)
     for place, text in enumerate(checked(texts)):
-        for number in numbers.get(str(len(text)), ()) if passed[place] not in known else ():
+        if passed[place] in known:
+            continue
+        for number in chain.from_iterable(numbers.get(str(len(form)), ()) for form in stored_forms(text)):
             follows = number and place and stored[number - 1] == passed[place - 1]
             after = stored[number + 1 : number + 2]
-            is_next_erased = after == [placeholder(number + 1, text) for text in texts[place + 1 : place + 2]]
+            next_forms = stored_forms(texts[place + 1]) if place + 1 < len(texts) else ()
+            is_next_erased = any(after == [placeholder(number + 1, form)] for form in next_forms)
             if follows or (not place and (is_next_erased or after in ([], passed[1:2]))):
                 passed[place] = stored[number]
                 break

@@ -37,7 +37,7 @@ class Redaction:
         self._secrets: list[str] = []
 
     def masked(self, text: str) -> tuple[str, int]:
-        """Return a text without its secrets, and their number. It depends on nothing else; see ``for_key``."""
+        """Return a text without its secrets, and their number. It depends on no other message."""
         return without_secrets(text, self._secrets)
 
     def storable(self, masked: str) -> str:

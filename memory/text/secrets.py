@@ -1,17 +1,19 @@
 """Leave strings that look like credentials out of what is stored, and of what is offered unasked.
 
-The patterns are heuristics, and take linear time. Commit hashes, UUIDs, paths, addresses of pictures and names in code
-are kept.
+The patterns are heuristics, and take linear time. Commit hashes, UUIDs, names in code, and the hosts and paths of
+addresses are kept.
 """
 
 from __future__ import annotations
 
 import re
 from collections.abc import Callable, Collection
-from typing import Annotated, Any, Final
+from typing import Annotated, Any, Final, NamedTuple
 
 from memoradb.core.cancellation import check_cancelled
 from memoradb.core.pieces import checked
+
+from .addresses import is_in_location
 
 MARK: Final = "[secret]"
 Keep = Annotated[bool, "Store what looks like a key or password as it is. Models cannot."]
@@ -38,40 +40,106 @@ def _is_no_word(value: str) -> bool:
     return _is_literal(value) and re.search(r"""["'\d@#$%^&+]""", value) is not None
 
 
+def _is_no_switch(value: str) -> bool:
+    return _is_literal(value) and value not in ("true", "false")
+
+
 def _is_random(text: str) -> bool:
     """Test whether letters of both cases and digits alternate more often than in names and paths."""
     runs = [len(re.findall(kind, text)) for kind in ("[a-z]+", "[A-Z]+", "[0-9]+")]
     return all(runs) and sum(runs) > 0.45 * len(text)
 
 
+def _is_opaque(text: str) -> bool:
+    """Test whether a text has a part that no person chose. Unlike ``_is_random``, this holds for a single case too."""
+    for part in re.findall(rf"[A-Za-z\d]{{{_PART_MIN},}}", text):
+        if len(re.findall(r"\d[A-Za-z]", part)) > 1:
+            return True
+    return _has_random_part(text) or _UUID.search(text) is not None
+
+
+def _has_random_part(path: str) -> bool:
+    return any(len(part) >= _PART_MIN and _is_random(part) for part in path.split("/"))
+
+
+def _is_key(text: str) -> bool:
+    """Test whether a string is random by more than its UUIDs."""
+    rest = _UUID.sub("", text)
+    return _is_random(text) and (rest == text or _has_random_part(rest))
+
+
 def _is_public(match: re.Match[str]) -> bool:
-    """Test whether a random string is so only by UUIDs, or by the name of a media file in a web address."""
-    rest = _UUID.sub("", match[1])
-    before, after = match.string[max(0, match.start() - 300) : match.start()], match.end()
-    if _MEDIA.match(match.string, after) and _ADDRESS.search(before):
-        return not any(len(folder) >= _PART_MIN and _is_random(folder) for folder in rest.split("/")[:-1])
-    return rest != match[1] and not any(len(part) >= _PART_MIN and _is_random(part) for part in rest.split("/"))
+    """Test whether what a rule has found only says where something is, or is random only by its UUIDs."""
+    value, before = match[1], match.string[max(0, match.start(1) - 1) : match.start(1)]
+    if match.re.pattern == _RANDOM:
+        last = match.start(1) + len(value.rstrip("=")) - 1  # the string may begin in a host, so its end decides
+        return not _is_key(value) or is_in_location(match.string, last)
+    if before == "/":
+        return _SLUG.fullmatch(value) is not None
+    # As in "Change your password: https://example.com/account".
+    return before != "=" and value.startswith(("https://", "http://")) and not _is_opaque(value)
+
+
+class _Rule(NamedTuple):
+    """A pattern whose group is a secret if it passes a test."""
+
+    hints: tuple[str, ...]
+    """A text that matches has one of these in lower case. Without any, it matches within one long word."""
+    pattern: str
+    is_secret: Callable[[str], bool]
 
 
 _RANDOM: Final = r"(?<![\w+/-])([\w+/-]{32,}={0,2})"
 _UUID: Final = re.compile(r"(?i)(?<![^/])[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}")
 """Not after a prefix, as some keys have it."""
-_ADDRESS: Final = re.compile(r"https?://[\w.,%~+/-]*\Z")
-_MEDIA: Final = re.compile(r"(?i)[\w.,@%-]{0,80}\.(?:jpe?g|png|gif|webp|avif|svg|mp[34]|webm)(?![\w/])")
 _PART_MIN: Final = 12
 _NAMED: Final = ("pass", "_pwd", "secret", "token", "api", "access", "private", "account")
-_RULES: Final[tuple[tuple[tuple[str, ...], str, Callable[[str], bool]], ...]] = (
-    (("private key",), r"(?s)(-----BEGIN [A-Z ]{0,20}PRIVATE KEY.*?(?:-----END [A-Z ]{1,40}-----|\Z))", bool),
-    ((), _TOKENS, bool),
-    (("://",), r"://[^\s:/@]*:([^\s/]+)@", _is_literal),
-    (("bearer", "authorization"), r"(?i)(?:bearer|authorization: (?:basic|token)) +([\w.~+/=-]{16,})", bool),
-    (("=",), rf"(?:PASSWORD|SECRET|TOKEN|_KEY|_PASS|--password)={_VALUE}", _is_literal),
-    (("password",), rf"(?im)password(?:: | is ){_VALUE}\.?\r?$", lambda value: _is_literal(value) and len(value) > 8),
-    (_NAMED, rf"{_NAME}{_IS}`?{_VALUE}", _is_no_word),
-    (("password", "--"), rf"(?i)(?:password(?: to)?|--token|--api-key) `?{_VALUE}", _is_no_word),
-    ((), _RANDOM, _is_random),
+_RULES: Final = (
+    _Rule(("private key",), r"(?s)(-----BEGIN [A-Z ]{0,20}PRIVATE KEY.*?(?:-----END [A-Z ]{1,40}-----|\Z))", bool),
+    _Rule((), _TOKENS, bool),
+    _Rule(("://",), r"://[^\s:/@]*:([^\s/]+)@", _is_literal),
+    _Rule(("bearer", "authorization"), r"(?i)(?:bearer|authorization: (?:basic|token)) +([\w.~+/=-]{16,})", bool),
+    _Rule(("=",), rf"(?:PASSWORD|SECRET|TOKEN|_KEY|_PASS|--password)={_VALUE}", _is_literal),
+    _Rule(
+        ("password",), rf"(?im)password(?:: | is ){_VALUE}\.?\r?$", lambda value: _is_literal(value) and len(value) > 8
+    ),
+    _Rule(_NAMED, rf"{_NAME}{_IS}`?{_VALUE}", _is_no_word),
+    _Rule(("password", "--"), rf"(?i)(?:password(?: to)?|--token|--api-key) `?{_VALUE}", _is_no_word),
 )
-"""Patterns whose group is a secret if it passes the test. Each needs one of its hints, or else a long word."""
+"""Secrets that are known by their form or by the words before them. ``for_key`` uses these, so they must not change."""
+
+_WEBHOOK: Final = r"""(?x)(?:
+    \bhooks\.(?:slack\.com/(?:services|workflows|triggers|actions|commands)|zapier\.com/hooks/\w+)
+    | \bdiscord(?:app)?\.com/api/(?:v\d+/)?webhooks/\d+ | \.office(?:365)?\.com/webhook\w{0,2}
+    | \bhook\.(?:\w{1,9}\.)?(?:make|integromat)\.com | \bhc-ping\.com | \bapi\.vercel\.com/v1/integrations/deploy
+    | \bevents\.(?:eu\.)?pagerduty\.com/integration | \bmaker\.ifttt\.com/(?:use|trigger/[\w/-]{1,80}/with/key)
+    )/([\w/@+=-]{6,})"""
+_AFTER_HOOK: Final = r"(?i)[/_-](?:web|incoming|incomingweb)?hooks?/(?:\d{1,20}/)?([\w+-]{12,}(?:/[\w+-]{12,})*=*)"
+_AFTER_WORD: Final = r"""(?xi)[/_-]
+    (?:(?:api|access|auth)?(?:token|key)|secret|password|private|sig|signature|o?auth|reset|verify|confirm|activate
+       |magic|login|signin|unsubscribe)s?
+    (?:[_-][a-z]{1,12})?[/=:](?:\d{1,20}/|\w{1,3}/)?([\w+-]{16,}(?:/[\w+-]{12,})*=*)"""
+_PARAMETER: Final = r"(?i)(?:[?&#]|&amp;)"
+_ARGUMENT: Final = r"""((?:(?!&[\w.;%-]{1,40}=|\]\()[^\s"'`<>|\u2e80-\uffff]){3,}(?<![,;.)\]]))"""
+"""Ends with the next parameter or with the address, since a password may have a bare ``&``."""
+_SECRET_NAME: Final = rf"[\w.-]{{0,40}}(?:{_NAME.removeprefix('(?i)')}|signature|credential)|pwd?|pass|passcode|sig"
+_AMBIGUOUS_NAME: Final = r"(?:[\w.-]{1,40}[_-])?(?:key|code|auth|hmac|jwt)|appid|authkey|session_?id"
+_ADDRESS_RULES: Final = (
+    _Rule(("hook", "hc-ping", "vercel", "pagerduty", "ifttt"), _WEBHOOK, bool),
+    _Rule(("hook",), _AFTER_HOOK, _is_opaque),
+    _Rule(("/bot",), r"/bot(\d{6,12}:[\w-]{30,})", bool),  # Telegram
+    _Rule(("/private-",), r"/private-(\w{16,})", _is_opaque),  # a calendar's secret address
+    _Rule(("/",), _AFTER_WORD, _is_key),
+    _Rule(("/file/", "/api/", "/v"), r"/(?:file|api|v\d)/([\w+-]{32,}=*)", _is_key),
+    _Rule(("@",), r"://([\w+=-]{20,})(?=@|:[^\s/@]{0,200}@)", _is_opaque),
+    _Rule(("=",), f"{_PARAMETER}(?:{_SECRET_NAME})={_ARGUMENT}", _is_no_switch),
+    _Rule(("=",), f"{_PARAMETER}(?:{_AMBIGUOUS_NAME})={_ARGUMENT}", _is_opaque),
+)
+"""The parts of an address that grant access by themselves. These go first, since they know where such a part ends."""
+_RANDOM_RULE: Final = _Rule((), _RANDOM, _is_random)
+
+_SLUG: Final = re.compile(r"(?:sk|xai|pplx)(?:-(?:[a-z]{1,20}|[a-z\d]{1,4}))+")
+"""The name of an article that begins like a token, such as "xai-raises-6-billion"."""
 _HINT: Final = re.compile("pass|_pwd|secret|token|key|@")
 _TOKEN_MIN: Final = 13
 """Every rule needs a ``_HINT`` or a word of this many characters. Testing that first is ten times faster."""
@@ -94,23 +162,37 @@ def without_secrets(text: str, found: list[str] | None = None) -> tuple[str, int
     return text, len(own)
 
 
-def for_key(masked: str) -> str:
-    """Also mask the random strings that are public. Stored keys of messages derive from this, so it must not change."""
-    return re.sub(_RANDOM, lambda match: MARK if _is_random(match[1]) else match[1], masked, flags=re.ASCII)
+def for_key(text: str) -> str:
+    """Mask a text as the first release did. Stored keys of messages derive from this, so it must not change.
+
+    >>> for_key("https://example.com/d/aB3xK9aB3xK9aB3xK9aB3xK9aB3xK9/edit")
+    'https://example.[secret]'
+    """
+    return _replaced(text, (*_RULES, _RANDOM_RULE), [], keeps_public=False)
+
+
+def stored_forms(masked: str) -> list[str]:
+    """Return a masked text, and what earlier releases made of its addresses. An erasure noted the length of either."""
+    return list(dict.fromkeys((masked, for_key(masked))))
 
 
 def _masked_text(text: str, found: list[str], is_name: bool = False) -> str:
     """Mask a text, and append its secrets to ``found``."""
+    rules = (*_ADDRESS_RULES, *_RULES) if is_name else (*_ADDRESS_RULES, *_RULES, _RANDOM_RULE)
+    return _replaced(text, rules, found, keeps_public=True)
+
+
+def _replaced(text: str, rules: tuple[_Rule, ...], found: list[str], keeps_public: bool) -> str:
+    """Apply the rules in turn."""
     lower, long_words = text.lower(), " ".join([word for word in text.split() if len(word) >= _TOKEN_MIN])
     if not long_words and not _HINT.search(lower):
         return text
-    for hints, pattern, is_secret in _RULES:
-        may_match = any(map(lower.__contains__, hints)) if hints else re.search(pattern, long_words, re.ASCII)
-        if may_match and not (is_name and is_secret is _is_random):
+    for rule in rules:
+        if any(map(lower.__contains__, rule.hints)) if rule.hints else re.search(rule.pattern, long_words, re.ASCII):
             check_cancelled()
             kept, start = list[str](), 0
-            for match in re.finditer(pattern, text, re.ASCII):
-                if is_secret(match[1]) and not (is_secret is _is_random and _is_public(match)):
+            for match in re.finditer(rule.pattern, text, re.ASCII):
+                if rule.is_secret(match[1]) and not (keeps_public and _is_public(match)):
                     kept.append(text[start : match.start(1)])
                     found.append(match[1].strip("\"'"))
                     start = match.end(1)

@@ -23,7 +23,7 @@ from memoradb.core.errors import ArgumentError
 
 from ..call import Call
 from ..editing.changes import Known, link_names
-from ..graph.erased import PLACEHOLDER, Erased, by_length, source_of
+from ..graph.erased import PLACEHOLDER, Erased, source_of
 from ..graph.facts import hold
 from ..graph.projects import placed
 from ..graph.spaces import around, stored, written
@@ -140,8 +140,7 @@ def _leave_out_erased(call: Call, documents: Sequence[Any], revisions: _Revision
             if _key(item) in held:
                 continue
             is_edited_in_place = len(before) == len(document["items"]) and before[place] == PLACEHOLDER
-            is_in_document = document["id"] and by_length(item, document["id"]) in erased
-            if is_edited_in_place or is_in_document or erased.has(item, _file_of(document)):
+            if is_edited_in_place or erased.has(item, _file_of(document), document["id"]):
                 if document.get("former"):  # these keys are hashes of texts too
                     document["former"] = {old: new for old, new in document["former"].items() if item["key"] not in new}
                 item["key"], document["title"] = PLACEHOLDER, None
@@ -247,12 +246,12 @@ class _Revisions:
         return self._stored.get(id or "", {}).get("keys", [])
 
     def accept(self, document: Any) -> bool:
-        """Record a revision, or return False if a newer one was imported."""
+        """Record a revision. Return False if a newer one was imported, or if there is nothing to record."""
         last, revised = self._latest.get(document["id"], {}), document["revised"]
         if revised and "revised" in last and revised.utc_ns() < last["revised"].utc_ns():
             return False
         keys = list(map(_key, document["items"]))
-        if not last and {key for key, _ in keys} == {PLACEHOLDER}:  # its path and its space were erased too
+        if not last and {key for key, _ in keys} <= {PLACEHOLDER}:  # it is empty, or was erased with its path and space
             return False
         concepts = crc32(ascii([item.get("concepts") for item in document["items"]]).encode())
         if not keys or keys[0][1] == last.get("space"):

@@ -82,7 +82,7 @@ class Capture:
         self._damaged: list[int] = []
         self._redaction = Redaction(database.execute(HIDDEN, {"space": space}).rows)
         self.masked = 0
-        """Number of secrets left out of the new messages. They are masked here, before their keys are computed."""
+        """Number of secrets left out of the new messages. They are masked here, not by the store."""
         rows = database.execute(_PROGRESS, {"session": self._session}).rows
         self._turn, self._offset_bytes, self._question = rows[0] if rows else (None, None, None)
 
@@ -109,7 +109,7 @@ class Capture:
             self._question = None
         for number, message in enumerate(turn.messages, 1):
             text, secrets = self._redaction.masked(message.text)
-            keys = self._keys(turn, message._replace(text=for_key(text)))
+            keys = self._keys(turn, message._replace(text=for_key(message.text)))
             text = self._redaction.storable(text)
             item = {"content": text, "speaker": message.speaker, "at": message.at, "key": keys[0]}
             item |= {"source": "user_input" if message.speaker == "user" else "llm_inference", "project": place.project}

@@ -1,3 +1,6 @@
+from base64 import b64encode
+from random import Random
+
 import pytest
 
 import memoradb
@@ -67,6 +70,125 @@ def test_ids_and_addresses_of_pictures_are_kept_and_their_keys_stay(db, monkeypa
 )
 def test_a_secret_beside_an_id_or_in_an_address_is_masked(text):
     assert without_secrets(text)[1] == 1
+
+
+DOCUMENT = "1Qx7vT3kLm9ZpR2aWc8HbN5yJd4FsE6uGo0iKt1XeVrM"
+SHORT = DOCUMENT[:22]
+HEX = "9f3a" * 8
+LINK = f"https://docs.google.com/document/d/{DOCUMENT}/edit"
+LOCATIONS = [
+    LINK,
+    f"https://docs.google.com/spreadsheets/d/{DOCUMENT}/edit?usp=sharing#gid=0",
+    f"docs.google.com/forms/d/e/{DOCUMENT}/viewform",
+    f"https://drive.google.com/file/d/{DOCUMENT}/view?resourcekey=0-{SHORT}",
+    f"https://drive.google.com/uc?export=download&id={DOCUMENT}",
+    f"https://colab.research.google.com/drive/{DOCUMENT}#scrollTo=aB3xK9",
+    f"https://mail.google.com/mail/u/0/#inbox/{DOCUMENT}",
+    f"https://www.google.com/url?q={LINK}&sa=D",
+    f"https://www.google.com/maps/@52.52,13.40,17z/data=!4m6!1s{DOCUMENT}",
+    f"https://www.figma.com/file/{SHORT}/Q3?node-id=0-1",
+    f"https://airtable.com/app{SHORT}/tbl{SHORT}/viw{SHORT}",
+    f"open.spotify.com/playlist/{SHORT}?si={HEX[:16]}",
+    f"www.youtube.com/channel/UC{SHORT}",
+    f"https://www.youtube.com/watch?v=aB3xK9&amp;list=PL{DOCUMENT[:32]}",
+    f"https://example.sharepoint.com/:x:/g/personal/ada_example_com/{DOCUMENT}?e=aB3xK9",
+    f"https://www.dropbox.com/scl/fi/{HEX[:21]}/plan.pdf?rlkey={HEX[:25]}&dl=0",
+    f"https://www.notion.so/Überblick-(neu)-{DOCUMENT}",
+    f"https://example.com/w_100,h_100/{DOCUMENT}/a.jpg",
+    f"https://github.com/ada/auth/commit/{HEX}",
+    "https://github.com/ada/app/blob/main/src/hooks/useOAuth2Session.ts",
+    "https://docs.github.com/en/webhooks/about-webhooks-for-repositories",
+    "https://example.com/news/xai-raises-6-billion-in-2024?code=DE&key=title",
+    f"http://wiki/pages/{DOCUMENT}",
+    f"localhost:3000/d/{DOCUMENT}",
+    f"10.0.0.7:8080/d/{DOCUMENT}",
+    f"s3://reports/{DOCUMENT}/part-0.parquet",
+    f"file:///d/{DOCUMENT}",
+    f"/home/jörg/{DOCUMENT}/Plan",
+    f"~/Downloads/{DOCUMENT}.pdf",
+    f"../{DOCUMENT}/index",
+    f"uploads/{DOCUMENT}.pdf",
+    f"data/exports/{DOCUMENT}",
+    rf"C:\Users\Ada\{DOCUMENT}\plan.xlsx",
+]
+SURROUNDINGS = ["%s", "See %s.", "[the plan](%s), too", "<%s|plan>", '<a href="%s">', "a,%s", "计划在%s。", "`%s`"]
+
+
+@pytest.mark.parametrize("location", LOCATIONS)
+def test_an_address_or_a_path_is_kept(location):
+    for text in (around % location for around in SURROUNDINGS):
+        assert without_secrets(text) == (text, 0)
+
+
+def test_an_address_in_words_is_no_password():
+    text = "Change your password: https://example.com/account\nGet a token: https://example.com/v2/settings"
+    assert without_secrets(text) == (text, 0)
+
+
+@pytest.mark.parametrize(
+    ("address", "secret"),
+    [
+        ("https://ada:%s@example.com/d/" + DOCUMENT, "hunter2"),
+        ("https://%s@o1.ingest.sentry.io/42", HEX),
+        (LINK + "?access_token=%s&page=2", "abc123"),
+        (LINK + "?q=%s&page=2", RANDOM),
+        (LINK + "#%s", RANDOM),
+        ("https://example.com/cb#id_token=%s&state=1", SHORT),
+        ("https://example.com/cb?code=%s&state=1", SHORT),
+        ("https://example.com/a?x=1&amp;key=%s", HEX),
+        ("https://example.com/login?user=ada&password=%s&next=home", "sword&fish"),
+        ("https://b.s3.amazonaws.com/a.pdf?X-Amz-Expires=60&X-Amz-Signature=%s", HEX),
+        ("https://a.blob.core.windows.net/c/a.pdf?sv=2022-11-02&sig=%s&sp=r", "aB3%2BxK9%2FaB3xK9%3D"),
+        ("https://example.zoom.us/j/123456789?pwd=%s", SHORT + ".1"),
+        ("https://example.com/d/%s/edit", "ghp_" + "a1" * 18),
+        ("https://example.com/d/%s", "sk-proj-" + "a1" * 18),
+        ("https://example.com/open?id=%s", "eyJ" + "a1" * 8 + "." + "b2" * 8 + ".c3"),
+        ("https://hooks.slack.com/services/%s", "T000/B000/" + "X" * 24),
+        ("hooks.slack.com/triggers/%s", "T000/123/" + HEX),
+        ("https://discord.com/api/webhooks/123456/%s", RANDOM),
+        ("https://a.webhook.office.com/webhookb2/%s", f"{UUID}@{UUID}/IncomingWebhook/{HEX}/{UUID}"),
+        ("https://hooks.zapier.com/hooks/catch/%s", "123456/abcdef/"),
+        ("https://maker.ifttt.com/trigger/door/with/key/%s", SHORT),
+        ("https://chat.example.com/hooks/%s", HEX),
+        ("https://api.telegram.org/bot%s/getMe", "123456789:" + RANDOM),
+        ("https://calendar.google.com/calendar/ical/ada/private-%s/basic.ics", HEX),
+        ("https://eth-mainnet.g.alchemy.com/v2/%s", RANDOM),
+        ("https://example.com/reset-password/%s", RANDOM),
+        ("https://example.com/api-key/%s/usage", RANDOM),
+        ("/run/secrets/%s", RANDOM),
+        (LINK + ",%s", RANDOM),
+        (LINK + "密钥是%s", RANDOM),
+        ("/usr/bin:%s", RANDOM),
+    ],
+)
+def test_a_secret_in_an_address_is_masked_and_the_rest_is_kept(address, secret):
+    for text in (around % address for around in SURROUNDINGS):
+        assert without_secrets(text.replace("%s", secret)) == (text.replace("%s", MARK), 1)
+        assert without_secrets(text.replace("%s", MARK))[1] == 0
+
+
+def test_a_key_in_base64_is_not_taken_for_a_path():
+    random = Random(50)
+    for _ in range(2000):
+        key = b64encode(random.randbytes(30)).decode()
+        for text in (key, "/" + key):
+            assert without_secrets(text)[0] == for_key(text)
+
+
+def test_texts_that_differ_only_in_a_link_are_two_memories(db):
+    texts = [f"The plan is at {LINK}", f"The plan is at {LINK.replace('Qx7', 'Qy8')}"]
+    assert [db.memory.store(text).masked for text in texts] == [None, None]
+    db.memory.add(f"Or at {LINK}?sig={HEX}", session="s")
+    assert {memory.content for memory in db.memory.recent()} == {*texts, f"Or at {LINK}?sig={MARK}"}
+
+
+def test_a_message_that_was_erased_with_a_masked_link_stays_out(db, monkeypatch):
+    messages = ["Hello there", f"The plan is at {LINK}", "Thank you"]
+    with monkeypatch.context() as earlier:
+        earlier.setattr("memoradb.memory.text.secrets._is_public", lambda _: False)
+        db.memory.add(messages, session="s")
+        db.memory.erase(text="The plan is")
+    assert db.memory.add(messages, session="s").ids == []
 
 
 TOKEN = "ghp_" + "a1B2" * 9
