@@ -3,6 +3,7 @@
 import gzip
 import json
 import zipfile
+from contextlib import nullcontext
 from pathlib import Path
 
 import pytest
@@ -13,6 +14,7 @@ from memoradb.server.app import running
 from memoradb.server.config import ServerConfig
 from tests.cli.command import memoradb
 from tests.exchange.exports import AGENTS, CHATGPT, EXPORTS, MEM0, NOTE, SERVER_MEMORY, chat
+from tests.memory.text.test_secrets import LINK
 from tests.ports import free_port
 
 
@@ -221,6 +223,52 @@ def test_import_and_export_work_on_a_server(db):
             db.execute("MATCH (n) DETACH DELETE n")
             bring(scheme, to=url)
             assert graph(db) == before
+
+
+LINKED = {
+    "a.md": f"The plan is [here]({LINK}).",
+    "a.txt": f"21/03/2024, 14:05 - Bo: The plan is at {LINK}",
+    "a.html": f"<p>The plan is at {LINK}</p>",
+    "a.csv": f"content\nThe plan is at {LINK}",
+    "chat.json": [chat("a", f"The plan is at {LINK}", "Thanks")],
+}
+
+
+@pytest.mark.parametrize("name", LINKED)
+def test_a_link_to_a_shared_document_is_kept(db, name):
+    assert "secret" not in bring(write(name, LINKED[name]))
+    assert LINK in next(iter(current(db)))
+
+
+@pytest.mark.parametrize("name", LINKED)
+def test_what_was_erased_with_a_masked_link_stays_out(db, monkeypatch, name):
+    with monkeypatch.context() as earlier:
+        earlier.setattr("memoradb.memory.text.secrets._is_public", lambda _: False)
+        bring(write(name, LINKED[name]))
+        db.memory.erase(text="The plan is")
+    assert "0 added" in bring(name)
+
+
+@pytest.mark.parametrize("options", [(), ("--space", "ada"), ("--end-deleted",)])
+@pytest.mark.parametrize("name", LINKED)
+def test_a_restricted_user_imports_into_the_own_space_only(db, monkeypatch, name, options):
+    monkeypatch.setattr("memoradb.cli.memory_import.opened", lambda *_, **__: nullcontext(db.restricted("ada")))
+    bring(write(name, LINKED[name]), *options)
+    assert db.execute("MATCH (n) RETURN DISTINCT n.space").rows == [("ada",)]
+
+
+def test_the_export_of_a_space_names_only_the_predicates_that_it_uses(db):
+    for space, predicate in (("team", "meets on"), ("team", "resides in"), ("ada", "treated for")):
+        db.memory.store(f"Bo {predicate} X", subject="Bo", predicate=predicate, object="X", space=space)
+    for name in ("meets_on", "lives_in", "treated_for"):
+        db.execute("CREATE (:Predicate {name: $name, functional: true})", {"name": name})
+
+    def predicates(*options):
+        lines = map(json.loads, memoradb("memory", "export", "--data", "data", *options).stdout.splitlines())
+        return {line["properties"]["name"] for line in lines if line.get("labels") == ["Predicate"]}
+
+    assert predicates("--space", "team") == {"meets_on", "lives_in"}
+    assert predicates() == {"meets_on", "lives_in", "treated_for"}
 
 
 def test_secrets_are_masked_and_counted_unless_they_are_kept_and_an_export_keeps_them(db):

@@ -102,6 +102,11 @@ def test_a_chat_that_was_imported_as_a_note_ends_that_note(db):
     assert "1 added, 1 ended" in bring(write("a.txt", "21/03/2024, 14:05 - Bo: Hi"))
 
 
+def test_a_chat_that_never_was_a_note_leaves_no_document(db):
+    bring(write("a.txt", "21/03/2024, 14:05 - Bo: Hi"), "--space", "ada")
+    assert not db.execute("MATCH (d:ImportedDocument) WHERE d.keys = [] RETURN d").rows
+
+
 def telegram(id, sender, text, **more):
     sent = {"date": "2024-03-21T14:05:00", "date_unixtime": "1711026300", "from": sender}
     return {"id": id, "type": "message", **sent, "from_id": f"user{len(sender)}", "text": text, **more}

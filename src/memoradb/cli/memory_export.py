@@ -68,7 +68,7 @@ def command(
                 nullcontext(sys.stdout.buffer) if path == "-" else writing(path, 0o600) as file,
                 sealing(file, key) if key else nullcontext(file) as plain,
             ):
-                count = json_lines.write(snapshot, plain, skipped, with_policy=not spaces)
+                count = json_lines.write(snapshot, plain, skipped, is_whole=not spaces)
     click.echo(f"Memories exported: {count:,}", err=True)
     for what, remark in skipped.items():
         click.echo(f"Skipped {what} ({remark.count:,}); `memoradb export` writes the whole graph.", err=True)

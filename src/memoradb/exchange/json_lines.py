@@ -12,6 +12,7 @@ from msgspec import convert
 
 from memoradb.bulk.typed_json import dumps, from_json, to_json
 from memoradb.memory.attribute import HasMemory
+from memoradb.memory.graph.predicates import predicate_name, spellings
 from memoradb.memory.operations.transfer import IDENTITY, Links, Node, identity
 from memoradb.memory.schema import REQUIRED
 from memoradb.memory.storing.rejection import claims
@@ -33,6 +34,7 @@ MATCH (m:Memory {status: 'retracted'}) UNWIND [m.retracted_text, m.retracted_fac
 WITH claim, m WHERE claim IS NOT NULL RETURN claim, collect(m.id)"""
 _SHARED_KEYS: Final = """\
 MATCH (m:Memory) WHERE m.key IS NOT NULL WITH m.key AS key, collect(m.id) AS ids WHERE size(ids) > 1 RETURN ids"""
+_PREDICATES: Final = "MATCH (m:Memory) WHERE m.predicate IS NOT NULL RETURN DISTINCT m.predicate"
 _NODES: Final = "UNWIND $ids AS id MATCH (n) WHERE id(n) = id RETURN labels(n), properties(n) ORDER BY id"
 _LINKS: Final = """\
 UNWIND $ids AS id MATCH (n)-[r]->(other) WHERE id(n) = id
@@ -41,19 +43,33 @@ _COMPUTED: Final = frozenset(("embedding", "embedder", "next_embedding", "next_e
 _OF_SYNC: Final = ("synced", "received_from")
 
 
-def write(snapshot: HasMemory, file: IO[bytes], skipped: Remarks, with_policy: bool = True) -> int:
-    """Write the memories of all spaces and statuses that a transaction sees, and return their number."""
+def write(snapshot: HasMemory, file: IO[bytes], skipped: Remarks, is_whole: bool = True) -> int:
+    """Write the memories of all spaces and statuses that a transaction sees, and return their number.
+
+    Every space sees the policy and the declared predicates. Unless the export ``is_whole``, it gets only the predicates
+    of its own memories, since the rest would tell of other spaces.
+    """
     names: dict[int, tuple[str, Any]] = {}
+    used = None if is_whole else _used_predicates(snapshot)
     for label, key in IDENTITY.items():
-        if label == "MemoryPolicy" and not with_policy:
+        if label == "MemoryPolicy" and not is_whole:
             continue
         for node, value, space in snapshot.execute(_NAMES.format(label, _IS_OURS.get(label, "true"), key)).rows:
+            if label == "Predicate" and used is not None and value not in used:
+                continue
             if isinstance(value, str | int):
                 names.setdefault(node, (label, identity(label, value, space)))
             elif label == "Memory":
                 skipped.add("memories without an id")
     file.writelines(dumps(line) + b"\n" for line in _lines(snapshot, names, skipped))
     return sum(label == "Memory" for label, _ in names.values())
+
+
+def _used_predicates(snapshot: HasMemory) -> set[str]:
+    used: set[str] = set()
+    for (predicate,) in snapshot.execute(_PREDICATES).rows:
+        used.update(spellings(predicate_name(str(predicate))))
+    return used
 
 
 def _lines(snapshot: HasMemory, names: dict[int, tuple[str, Any]], skipped: Remarks) -> Iterator[dict[str, Any]]:
