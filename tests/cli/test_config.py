@@ -66,6 +66,15 @@ def test_variables_of_other_programs_change_nothing() -> None:
     assert settings.server_config() == ServerConfig(bolt_port=7687)
 
 
+def test_no_variable_of_the_manual_is_said_to_be_ignored() -> None:
+    manual = "".join(page.read_text("utf-8") for page in (ROOT / "docs").rglob("*.md"))
+    of_settings = {f"MEMORADB_{name.upper()}" for name in SETTINGS} | {"MEMORADB_CONFIG"}
+    counterexamples = {"MEMORADB_TIMEOUT", "MEMORADB_SERVICE_HOST"}
+    variables = set(re.findall(r"\bMEMORADB_[A-Z_]+", manual)) - of_settings - counterexamples
+    assert "MEMORADB_SYNC_TOKEN" in variables
+    assert Settings({}, dict.fromkeys(variables, "1")).ignored == []
+
+
 def test_a_log_file_inside_the_database_is_refused(tmp_path: Path) -> None:
     no_ports = ("--http-port", "0", "--wire-port", "0", "--mcp-port", "0")
     found = memoradb("serve", "--data", tmp_path, "--log-file", tmp_path / "statements", *no_ports)
