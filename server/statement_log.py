@@ -41,6 +41,24 @@ CLOSE_SECONDS: Final = 2.0
 _ERASING: Final = re.compile(r"(?i)\bmemory[`\s]*\.[`\s]*erase\b")
 _ERASED: Final = "CALL memory.erase(...)"
 """Stands for a statement that may spell out what is to be erased."""
+_DOT: Final = r"[`\s]*\.[`\s]*"
+_PASSWORD_PROCEDURE: Final = re.compile(rf"(?i)\bdbms{_DOT}(?:security{_DOT})?(?:createUser|change\w*Password)\b")
+_PASSWORD_CLAUSE: Final = re.compile(
+    r"""(?is)^(\s*\w+\s+(?:\w+\s+){0,2}(?:USER|ALIAS)\s.{0,500}?\b(?:PASSWORD|IDENTIFIED\s+BY))[\s=]*['"].*"""
+)
+
+
+def without_credentials(statement: str) -> str:
+    """Leave out the passwords of a statement, also in the forms of other databases, which fail here.
+
+    >>> without_credentials("WITH 'secret' AS p CALL dbms.security.createUser('ada', p, false)")
+    'CALL dbms.security.createUser(******)'
+    >>> without_credentials("CREATE USER ada IDENTIFIED BY 'secret'")
+    'CREATE USER ada IDENTIFIED BY ******'
+    """
+    if procedure := _PASSWORD_PROCEDURE.search(statement):
+        return f"CALL {procedure[0]}(******)"
+    return _PASSWORD_CLAUSE.sub(r"\1 ******", without_passwords(statement))
 
 
 class StatementLog:
@@ -77,8 +95,8 @@ class StatementLog:
         is_slow = duration_ns >= self._slow_ns
         if not (is_slow or self._logs_all):
             return
-        if is_erasing := _ERASING.search(statement):
-            statement = _ERASED
+        given, statement = statement, _ERASED if _ERASING.search(statement) else without_credentials(statement)
+        is_cut = statement != given  # then an error's message may quote what was left out
         entry = {
             "time": datetime.fromtimestamp(self._engine.clock.now_ns() / 1e9, UTC).isoformat(timespec="milliseconds"),
             "principal": principal,
@@ -87,7 +105,7 @@ class StatementLog:
             "duration_ms": round(duration_ns / 1e6, 3),
             "statement": statement if is_slow and len(self._waiting) < WHOLE_MAX else _shortened(statement),
             "rows": rows,
-            "error": None if error is None else _described(error) | ({"message": None} if is_erasing else {}),
+            "error": None if error is None else _described(error) | ({"message": None} if is_cut else {}),
             "slow": is_slow,
             **({"database": database} if database else {}),
         }
@@ -117,7 +135,6 @@ class StatementLog:
                 if entry["slow"]:
                     entry["plan"] = self._plan(entry["statement"])
                     entry["statement"] = _shortened(entry["statement"])
-                entry["statement"] = without_passwords(entry["statement"])  # of a mistyped statement about a user
             try:
                 self.write("".join(f"{json.dumps(entry)}\n" for entry in entries).encode())
             except OSError:

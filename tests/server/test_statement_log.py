@@ -5,6 +5,8 @@ import threading
 from pathlib import Path
 from typing import Any
 
+import pytest
+
 import memoradb
 from memoradb.core.errors import DeadlineExceeded
 from memoradb.server.config import ServerConfig
@@ -49,3 +51,22 @@ def test_what_is_to_be_erased_is_not_logged(tmp_path: Path) -> None:
     statement = "CALL memory.erase(null, {text: 'zorblax'})"
     (entry,) = logged(tmp_path / "log", {statement: 1_000}, DeadlineExceeded(statement))
     assert "memory.erase" in entry["statement"] and "zorblax" not in str(entry)
+
+
+@pytest.mark.parametrize(
+    "statement",
+    [
+        "CALL dbms.security.createUser('ada', 'zorblax', false)",
+        "call `dbms` . security.changeUserPassword('ada', 'zorblax')",
+        "CALL dbms.security.changePassword('zorblax')",
+        "WITH 'zorblax' AS new CALL dbms.changePassword(new)",
+        "CRATE USER ada SET PASSWORD 'zorblax'",
+        "CREATE USER ada WITH PASSWORD 'zorblax'",
+        "ALTER USER ada SET PASSWORD = 'zorblax'",
+        'CREATE USER ada IDENTIFIED BY "zorblax"',
+        "CREATE ALIAS far FOR DATABASE db AT 'neo4j://far' USER ada PASSWORD 'zorblax'",
+    ],
+)
+def test_a_password_is_neither_in_the_statement_nor_in_its_error(tmp_path: Path, statement: str) -> None:
+    (entry,) = logged(tmp_path / "log", {statement: 1_000}, DeadlineExceeded(statement))
+    assert "******" in entry["statement"] and "zorblax" not in str(entry)
