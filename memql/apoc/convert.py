@@ -27,7 +27,8 @@ from ..parameters import normalise
 from ..syntax.print_expressions import print_name
 from .create import set_properties
 from .declare import Map, checked, choice, function, option, procedure
-from .elements import path_elements
+from .elements import has_properties, path_elements
+from .lists import distinct
 from .text import joined
 
 _BYTES_PER_CHARACTER: Final = 8
@@ -147,12 +148,8 @@ def _json_text(context: Context, value: Value, order: Callable[[str], Any] | Non
                 return joined(["{", joined([f"{text(key)}:{text(x[key])}" for key in paced(keys)], ","), "}"])
             case NodeRef() | RelationshipRef():
                 return text(value_of(x, context.view))
-            case PathRef():
+            case PathRef() | Path():
                 return text(path_elements(x))
-            case Path():
-                return text(
-                    [x.nodes[0], *(one for hop in zip(x.relationships, x.nodes[1:], strict=True) for one in hop)]
-                )
             case Node():
                 parts = {"id": str(x.id), "type": "node", "labels": sorted(x.labels), "properties": x.properties}
                 return text({key: part for key, part in parts.items() if part})
@@ -180,7 +177,7 @@ function(
     "convert.toSortedJsonMap(ANY?, BOOLEAN) STRING",
     "A value as JSON with sorted keys; with false, case matters.",
     lambda context, value, ignore_case=True: _json_text(
-        context, _to_map(context, value) or value, str.lower if ignore_case else str
+        context, properties_of(context, value) if has_properties(value) else value, str.lower if ignore_case else str
     ),
 )
 procedure(
@@ -194,15 +191,37 @@ procedure(
 @function("convert.toMap(ANY) MAP")
 def _to_map(context: Context, value: Value) -> Value:
     """A map, or the properties of an element; null for other values."""
-    return (
-        properties_of(context, value) if type(value) in (dict, NodeRef, RelationshipRef, Node, Relationship) else None
-    )
+    return properties_of(context, value) if has_properties(value) else None
 
 
-function("convert.toList(ANY) LIST", "A list, or the elements of a path.", lambda x: _to_list(x, "LIST"))
-function("convert.toNodeList(ANY) LIST", "A list of nodes.", lambda x: _to_list(x, "LIST<NODE?>"))
+def _is_node(value: Value) -> bool:
+    return type(value) in (NodeRef, Node)
+
+
+def _is_relationship(value: Value) -> bool:
+    return type(value) in (RelationshipRef, Relationship)
+
+
+@function("convert.toList(ANY) LIST")
+def _to_list(value: Value) -> list[Value]:
+    """A list, the elements of a path, or any other value as a list of one item."""
+    if type(value) in (PathRef, Path):
+        return path_elements(value)
+    if type(value) is Vector:
+        return list(value.elements)
+    return value if type(value) is list else [value]
+
+
+function("convert.toSet(ANY) LIST", "A value as a list without repetitions.", lambda x: distinct(_to_list(x)))
 function(
-    "convert.toRelationshipList(ANY) LIST", "A list of relationships.", lambda x: _to_list(x, "LIST<RELATIONSHIP?>")
+    "convert.toNodeList(ANY) LIST",
+    "A list of nodes, with null for other items.",
+    lambda x: [item if _is_node(item) else None for item in paced(_to_list(x))],
+)
+function(
+    "convert.toRelationshipList(ANY) LIST",
+    "A list of relationships, with null for other items.",
+    lambda x: [item if _is_relationship(item) else None for item in paced(_to_list(x))],
 )
 function("convert.toNode(ANY) NODE", "A node; null for other values.", lambda x: x if type(x) is NodeRef else None)
 function(
@@ -210,10 +229,6 @@ function(
     "A relationship; null for other values.",
     lambda x: x if type(x) is RelationshipRef else None,
 )
-
-
-def _to_list(value: Value, declared: str) -> Value:
-    return checked(path_elements(value) if type(value) is PathRef else value, declared, "apoc.convert")
 
 
 @function("text.toCypher(ANY?) STRING")

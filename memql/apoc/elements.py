@@ -11,7 +11,7 @@ import numpy as np
 from memoradb.core.columns import IntArray
 from memoradb.core.errors import EntityNotFound
 from memoradb.core.pieces import paced
-from memoradb.core.values import Node, NodeRef, PathRef, Relationship, RelationshipRef, Value
+from memoradb.core.values import Node, NodeRef, Path, PathRef, Relationship, RelationshipRef, Value
 from memoradb.storage.view import Direction, Element
 
 from ..exec.runtime.context import Context
@@ -79,10 +79,18 @@ def between(context: Context, nodes: list[NodeRef]) -> list[RelationshipRef]:
     return [*map(RelationshipRef, found.relationship[np.isin(found.node, inside)].tolist())]
 
 
-def path_elements(path: PathRef) -> list[Value]:
+def has_properties(value: Value) -> bool:
+    """Return whether a value is a map, a node or a relationship."""
+    return type(value) in (dict, NodeRef, RelationshipRef, Node, Relationship)
+
+
+def path_elements(path: PathRef | Path) -> list[Value]:
     """The nodes and relationships of a path, in turn."""
-    pairs = zip(map(RelationshipRef, path.relationships), map(NodeRef, path.nodes[1:]), strict=True)
-    return [NodeRef(path.nodes[0]), *chain.from_iterable(pairs)]
+    if isinstance(path, Path):
+        nodes, links = path.nodes, path.relationships
+    else:
+        nodes, links = [*map(NodeRef, path.nodes)], [*map(RelationshipRef, path.relationships)]
+    return [nodes[0], *chain.from_iterable(zip(links, nodes[1:], strict=True))]
 
 
 def built_in(context: Context, name: str, value: Value) -> Value:
@@ -119,12 +127,21 @@ function("rel.type(RELATIONSHIP) STRING", "A relationship's type.", lambda conte
 function("rel.startNode(RELATIONSHIP) ANY", "The start node.", lambda context, x: built_in(context, "startNode", x))
 function("rel.endNode(RELATIONSHIP) ANY", "The end node.", lambda context, x: built_in(context, "endNode", x))
 function("label.exists(ANY, STRING) BOOLEAN", "Whether an element has a label or type.", _has_label)
-function("any.property(MAP, STRING) ANY", "A property of an element or map.", lambda entries, key: entries.get(key))
 function(
-    "any.properties(MAP, LIST<STRING>?) MAP",
-    "All or some properties of an element or map.",
-    lambda entries, keys=None: {key: value for key, value in entries.items() if keys is None or key in keys},
+    "any.property(ANY, STRING) ANY",
+    "A property of an element or map; null for other values.",
+    lambda context, value, key: properties_of(context, value).get(key) if has_properties(value) else None,
 )
+
+
+@function("any.properties(ANY, LIST<STRING?>?) MAP")
+def _properties(context: Context, value: Value, keys: list[str | None] | None = None) -> Map | None:
+    """All or some properties of an element or map; null for other values."""
+    if not has_properties(value):
+        return None
+    return {key: entry for key, entry in properties_of(context, value).items() if keys is None or key in keys}
+
+
 for _name, _direction in (("degree", Direction.BOTH), ("degree.in", Direction.IN), ("degree.out", Direction.OUT)):
     function(
         f"node.{_name}(NODE, STRING?) INTEGER",

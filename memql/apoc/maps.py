@@ -14,18 +14,24 @@ from ..exec.runtime.context import Context
 from ..functions.graph import properties_of
 from ..kernels.compile import property_value
 from .declare import Map, function, option
+from .elements import has_properties
 from .text import java_text
 
 
-def _from_pairs(pairs: list[list[Value]] | None) -> Map:
-    return {java_text(pair[0]): pair[1] if len(pair) > 1 else None for pair in paced(pairs or ()) if pair}
+def _from_pairs(pairs: Sequence[Sequence[Value]] | None) -> Map:
+    """Make a map from pairs, without those whose key is null."""
+    entries: Map = {}
+    for pair in paced(pairs or ()):
+        if pair and pair[0] is not None:
+            entries[java_text(pair[0])] = pair[1] if len(pair) > 1 else None
+    return entries
 
 
 def from_lists(keys: Sequence[Value] | None, values: Sequence[Value] | None) -> Map:
     """A map from a list of keys and a list of values."""
     if len(keys or ()) != len(values or ()):
         raise ArgumentError("There must be as many keys as values.")
-    return dict(zip(map(java_text, paced(keys or ())), values or (), strict=True))
+    return _from_pairs(list(zip(keys or (), values or (), strict=True)))
 
 
 def _from_values(flat: list[Value] | None) -> Map:
@@ -40,7 +46,11 @@ function("map.fromPairs(LIST<LIST>?) MAP", "A map from pairs of key and value.",
 function("map.fromLists(LIST?, LIST?) MAP")(from_lists)
 function("map.fromValues(LIST?) MAP", "A map from keys and values in turn.", _from_values)
 function("map.merge(MAP?, MAP?) MAP", "The entries of two maps; the second wins.", _set)
-function("map.setKey|map.setEntry(MAP?, STRING, ANY?) MAP", "The map with an entry.", lambda m, k, v: _set(m, {k: v}))
+function(
+    "map.setKey|map.setEntry(MAP?, STRING?, ANY?) MAP",
+    "The map with an entry.",
+    lambda entries, key, value: _set(entries, _from_pairs([(key, value)])),
+)
 function("map.setPairs(MAP?, LIST<LIST>?) MAP", "The map with more pairs.", lambda m, ps: _set(m, _from_pairs(ps)))
 function(
     "map.setLists(MAP?, LIST?, LIST?) MAP",
@@ -56,7 +66,7 @@ function(
     lambda context, maps: {k: v for one in paced(maps) for k, v in properties_of(context, one, "mergeList").items()},
 )
 function(
-    "map.values(MAP, LIST<STRING>?, BOOLEAN) LIST",
+    "map.values(MAP, LIST<STRING?>?, BOOLEAN) LIST",
     "The values of some keys; with true, null for those that are missing.",
     lambda m, keys=None, with_nulls=False: [m.get(key) for key in keys or () if with_nulls or key in m],
 )
@@ -89,7 +99,7 @@ function(
 )
 
 
-@function("map.removeKeys(MAP, LIST<STRING>, MAP?) MAP")
+@function("map.removeKeys(MAP, LIST<STRING?>, MAP?) MAP")
 def _remove(entries: Map, keys: Iterable[str], config: Map | None = None) -> Map:
     """The map without some keys; with `{recursive: true}`, also inner maps, which go when they become empty."""
     unwanted = set(keys)
@@ -105,19 +115,26 @@ def _remove(entries: Map, keys: Iterable[str], config: Map | None = None) -> Map
     return {key: found for key, value in kept.items() if (found := inner(value)) not in ({}, []) or value == []}
 
 
-function("map.removeKey(MAP, STRING, MAP?) MAP", "The map without a key.", lambda m, k, c=None: _remove(m, [k], c))
+function("map.removeKey(MAP, STRING?, MAP?) MAP", "The map without a key.", lambda m, k, c=None: _remove(m, [k], c))
 
 
-@function("map.clean(MAP, LIST<STRING>?, LIST?) MAP")
+@function("map.clean(MAP, LIST<STRING?>?, LIST?) MAP")
 def _clean(entries: Map, keys: list[str] | None, values: list[Value] | None) -> Map:
-    """The map without some keys, some values, and nulls."""
+    """The map without some keys, some values, and nulls. A string also removes the numbers and booleans it spells."""
     unwanted = {None, *map(equivalence_key, values or ())}
-    return {key: value for key, value in _remove(entries, keys or ()).items() if equivalence_key(value) not in unwanted}
+
+    def is_unwanted(value: Value) -> bool:
+        return equivalence_key(value) in unwanted or (
+            type(value) in (int, float, bool) and java_text(value) in unwanted
+        )
+
+    return {key: value for key, value in _remove(entries, keys or ()).items() if not is_unwanted(value)}
 
 
-@function("map.flatten(MAP, STRING) MAP")
-def _flatten(entries: Map, delimiter: str = ".") -> Map:
+@function("map.flatten(MAP, STRING?) MAP")
+def _flatten(entries: Map, delimiter: str | None = None) -> Map:
     """The map with the entries of inner maps under joined keys."""
+    delimiter = "." if delimiter is None else delimiter
     flat = {}
     for key, value in paced(entries.items()):
         inner = _flatten(value, delimiter) if type(value) is dict else None
@@ -125,8 +142,8 @@ def _flatten(entries: Map, delimiter: str = ".") -> Map:
     return flat
 
 
-@function("map.unflatten(MAP, STRING) MAP")
-def _unflatten(entries: Map, delimiter: str = ".") -> Map:
+@function("map.unflatten(MAP, STRING?) MAP")
+def _unflatten(entries: Map, delimiter: str | None = None) -> Map:
     """The map with joined keys turned into inner maps."""
     root: Map = {}
     made = {id(root)}  # the maps that may be changed
@@ -147,7 +164,8 @@ def _groups(context: Context, items: list[Value], key: str) -> Map:
     """Lists of maps or elements, by their value of a key."""
     groups: Map = {}
     for item in paced(items):
-        if (value := property_value(item, key, context)) is not None:
+        value = property_value(item, key, context) if has_properties(item) else None
+        if value is not None:
             groups.setdefault(java_text(value), []).append(item)
     return groups
 
@@ -168,7 +186,9 @@ function(
 @function("map.updateTree(MAP, STRING, LIST<LIST>) MAP")
 def _update_tree(tree: Map, key: str, pairs: list[list[Value]]) -> Map:
     """A tree in which the maps with a given value of a key get more entries, from pairs of value and map."""
-    more = {equivalence_key(value): option({"data": entries}, "data", "MAP", {}) for value, entries in pairs}
+    if any(len(pair) < 2 for pair in pairs):
+        raise ArgumentError("`apoc.map.updateTree` takes pairs of a value and a map.")
+    more = {equivalence_key(value): option({"data": entries}, "data", "MAP", {}) for value, entries, *_ in pairs}
 
     def updated(value: Value) -> Value:
         if type(value) is not dict:

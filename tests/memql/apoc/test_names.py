@@ -61,9 +61,13 @@ def test_a_procedure_gives_its_rows(people, call, sign, expected):
         ("apoc.agg.last(DISTINCT x)", 2, None),
         ("apoc.agg.nth(x, -2)", 2, None),
         ("apoc.agg.slice(x, 1, 2)", [1, 2], []),
-        ("apoc.agg.product(x)", 18, 0),
+        ("apoc.agg.product(x)", 18, 0.0),
         ("apoc.agg.median(x)", 2.5, None),
-        ("apoc.agg.percentiles(x, [0.5, 1])", [2, 3], [None] * 5),
+        ("apoc.agg.median(CASE x WHEN 3 THEN 'a' ELSE x END)", 1.5, None),
+        ("apoc.agg.slice(x, -1, 3)", [3, 1], []),
+        ("apoc.agg.percentiles(x, [0.5, null, 1])", [2, None, 3], [None] * 5),
+        ("apoc.agg.percentiles(CASE x WHEN 1 THEN 1.0 ELSE x END, [1])", [3.0], [None] * 5),
+        ("size(keys(apoc.agg.statistics(x, [0.5, null])))", 7, 6),
         ("apoc.agg.maxItems(-x, x)", {"items": [-3, -3], "value": 3}, {"items": [], "value": None}),
         ("apoc.agg.minItems(x, x % 2, 1).items", [2], []),
         ("apoc.agg.statistics(x)['0.75'] + count(*)", 8, None),
@@ -79,6 +83,15 @@ def test_an_aggregate_ignores_nulls_and_works_on_each_group(people, call, of_som
 def test_a_graph_is_collected_from_paths(people):
     text = "MATCH p = ()-->() WITH apoc.agg.graph(p) AS g RETURN size(g.nodes), size(g.relationships)"
     assert tuple(people.execute(text).rows[0]) == (3, 3)
+
+
+@pytest.mark.parametrize(
+    "value", ["knows", "[knows, null]", "{a: [knows]}", "apoc.create.vRelationship(ada, 'R', {}, bo)"]
+)
+def test_a_collected_relationship_brings_its_ends(people, value):
+    text = f"{BOUND} WITH {value} AS value WITH apoc.agg.graph(value) AS g"
+    [found] = people.execute(f"{text} RETURN [n IN g.nodes | n.name], size(g.relationships)", ENDLESS).rows
+    assert tuple(found) == (["Ada", "Bo"], 1)
 
 
 def test_the_edit_distance_is_that_of_the_table(people):
