@@ -1,7 +1,7 @@
 """A second judge: the query is lowered to SQL, and DuckDB or Spark runs it on the exported graph.
 
 The lowering shares only parser, binder and the evaluation of constants with MemoraDB, so a difference may be a bug of
-either, or of the export. A refusal, or an error from one of the lowering's guards, is only counted.
+either, or of the export. A refusal is only counted, if it comes before the start.
 
 SQL does not say on which rows an expression is evaluated. An engine may therefore give rows where an expression fails
 in MemoraDB, but only if they do not depend on its value: the reference must give them with any of ``STAND_INS``.
@@ -25,14 +25,13 @@ from .reference.run import Exhausted
 
 RAN: Final = "ran"
 REFUSED: Final = "were refused"
-GUARDED: Final = "hit a guard"
 SKIPPED: Final = 'were skipped (pip install "memoradb[tables]")'
 WITH_ROWS: Final = "have a MATCH and rows"
 
 STAND_INS: Final = (None, 1, -1_000, True, False, "a")
 """The values that replace an expression that fails, to see whether a result depends on it."""
 
-_FAULTS: Final = ("ArithmeticOverflow at runtime", "DivisionByZero at runtime")
+_FAULTS: Final = ("ArithmeticOverflow at runtime", "DivisionByZero at runtime", "TypeMismatch at runtime")
 
 
 def on_tables(bench: Bench, prepared: Prepared, counts: Counter[str], details: Counter[str]) -> Finding | None:
@@ -44,7 +43,9 @@ def on_tables(bench: Bench, prepared: Prepared, counts: Counter[str], details: C
     try:
         found = bench.outcome_of(bench.tables.execute(query.text, query.parameters, timeout_ms=6 * TIMEOUT_MS))
     except UnsupportedFeature as error:
-        counts[GUARDED if error.phase == "runtime" else REFUSED] += 1
+        if error.phase == "runtime":
+            return Finding("tables", "It is refused after its start.", "rows, or an earlier refusal", error.message)
+        counts[REFUSED] += 1
         return None
     except MemoraDBError as error:
         if type(error) is MemoraDBError:  # wrong even if the reference cannot decide

@@ -3,6 +3,6 @@
 Start with ``statement``. ``schema`` describes the tables, and is the only module that needs no sqlglot.
 
 - ``operators`` lowers the logical plan to ``relations``, using ``patterns``, ``scans`` and ``grouping``.
-- ``expressions`` lowers expressions to typed ``terms``, using ``comparison`` and ``functions``.
+- ``expressions`` lowers expressions to typed ``terms``, using ``comparison``, ``functions`` and ``texts``.
 - ``sql`` builds the trees, and spells them in a dialect.
 """

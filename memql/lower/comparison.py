@@ -75,7 +75,9 @@ def _equal(a: Term, b: Term) -> Term:
     kinds, both = {a.kind, b.kind}, s.all_of((a.present(), b.present()))
     if kinds <= set(NUMBERS):
         return _numbers("=", a, b)
-    if (ENCODED in kinds and kinds.isdisjoint(_NEVER_ENCODED)) or kinds in ({"PROPERTIES"}, {"PROPERTIES", "MAP"}):
+    # A text is encoded only if it has half a surrogate pair, which no other text has.
+    is_opaque = ENCODED in kinds and kinds.isdisjoint((*_NEVER_ENCODED, "STRING"))
+    if is_opaque or kinds in ({"PROPERTIES"}, {"PROPERTIES", "MAP"}):
         raise refusal(f"Comparing {described(a, b)}")
     if a.kind != b.kind or (a.kind == "MAP" and a.parts.keys() != b.parts.keys()):
         return when(both, boolean(False))
@@ -128,13 +130,6 @@ def is_mixed_number(term: Term) -> bool:
     return term.kind == "ANY" and term.parts.keys() >= set(NUMBERS)
 
 
-def _refused_key(term: Term, one: Term, action: str) -> Sql:
-    error = refusal(f"{action} {described(one)}")
-    if term is one:
-        raise error
-    return s.case((one.present(), s.failure(error)), otherwise=False)
-
-
 def _number_keys(term: Term) -> list[Sql]:
     """Return keys for integers and floats together: the nearest float, and an integer's distance from it."""
     whole, real = term.parts["INTEGER"], term.parts["FLOAT"]
@@ -161,7 +156,7 @@ def sort_keys(term: Term) -> list[Sql]:
 
             keys.append(s.transformed(one.sql, item_key))
         elif one.kind not in ORDERED:
-            keys.append(_refused_key(term, one, "Sorting by"))
+            raise refusal(f"Sorting by {described(one)}")
         elif one.kind not in NUMBERS or not is_mixed_number(term):
             keys.append(one.sql)
     return keys + _number_keys(term) if is_mixed_number(term) else keys
@@ -175,8 +170,8 @@ def equivalence_keys(term: Term, exact: bool = False) -> list[Sql]:
         if merged and one.kind in NUMBERS:
             continue
         if not exact and (one.kind == ENCODED or (one.kind == "PROPERTIES" and one is not term)):
-            keys.append(_refused_key(term, one, "Grouping by"))
-        elif one.kind == "LIST" and one.items.kind not in ("NULL", "INTEGER", "STRING"):
+            raise refusal(f"Grouping by {described(one)}")
+        if one.kind == "LIST" and one.items.kind not in ("NULL", "INTEGER", "STRING"):
             inner = one.items
             keys.append(s.transformed(one.sql, lambda x, i=inner: s.struct(equivalence_keys(unpacked(x, i), exact))))
         else:

@@ -245,7 +245,7 @@ def _quantified(kind: QuantifierKind, tests: Term) -> Sql:
 
 def _has_labels(element: Term, test: e.LabelTest) -> Term:
     if element.kind not in ELEMENTS:
-        raise refusal(f"A label test of {described(element)}")
+        raise s.mistyped(f"A label test of {described(element)}")
 
     def holds(test: e.LabelTest) -> Sql:
         is_node = element.kind == "NODE"

@@ -6,17 +6,22 @@ import math
 from collections.abc import Callable
 from functools import partial
 from itertools import product
+from types import SimpleNamespace
 from typing import Final
 
 from msgspec import UNSET
 from msgspec.structs import replace
 
-from memoradb.core.errors import ArgumentError, DivisionByZero
-from memoradb.core.values import INTEGER_MAX, INTEGER_MIN
+from memoradb.core.errors import ArgumentError, DivisionByZero, MemoraDBError, TypeMismatch
+from memoradb.core.temporal import Date, DateTime, Duration, LocalDateTime
+from memoradb.core.values import INTEGER_MAX, INTEGER_MIN, Value
+from memoradb.core.vectors import rounded_vector
 
+from ..functions.registry import lookup
 from . import sql as s
+from . import texts
 from .comparison import INTEGERS_END, as_float, size
-from .sql import Sql, refusal
+from .sql import NotLowered, Sql, refusal
 from .terms import (
     ELEMENTS,
     NUMBERS,
@@ -44,15 +49,12 @@ _VECTORS: Final = ("LIST", "VECTOR")
 _POSITION_MAX: Final = 2**30
 """A position beyond the end of every string and list, which still fits the engines' 32 bits."""
 
-SPACE: Final = r"\x{9}-\x{d}\x{1c}-\x{20}\x{85}\x{a0}\x{1680}\x{2000}-\x{200a}\x{2028}\x{2029}\x{202f}\x{205f}\x{3000}"
-"""The characters that ``trim`` removes, as the inside of a regular expression's class."""
-
-CASED_ALIKE: Final = (
-    r"\x{0}-\x{de}\x{e0}-\x{12f}\x{131}-\x{148}\x{14a}-\x{17f}\x{391}-\x{3a1}\x{3a4}-\x{3af}\x{3b1}-\x{3ce}"
-    r"\x{400}-\x{4ff}\x{590}-\x{109f}\x{1ea0}-\x{1eff}\x{2000}-\x{20ff}\x{3000}-\x{9fff}\x{ac00}-\x{d7a3}"
-    r"\x{1f000}-\x{1faff}"
-)
-"""Characters whose other case is one character, whatever its neighbours and the version of Unicode."""
+_SAMPLES: Final[dict[str, Value]] = {
+    **{"BOOLEAN": True, "INTEGER": 1, "FLOAT": 1.0, "STRING": "a", "BYTES": b"a", "LIST": [1], "MAP": {}},
+    **{"DATE": Date(0), "LOCAL DATETIME": LocalDateTime(0, 0), "ZONED DATETIME": DateTime(0, 0, 0)},
+    **{"DURATION": Duration(), "VECTOR": rounded_vector([1.0])},
+}
+"""A value of each kind, to ask MemoraDB's own functions whether they take the kind."""
 
 
 def lowers(names: str, *operands: tuple[str, ...]) -> Callable[[Callable[..., Term]], Callable[..., Term]]:
@@ -72,10 +74,27 @@ def applied(name: str, *operands: Term) -> Term:
     def compute(*kinds: Term) -> Term:
         found = _OVERLOADS.get((name, *(one.kind for one in kinds)))
         if found is None:
-            raise refusal(f"`{name}` of {described(*kinds)}" if kinds else f"`{name}`")
+            raise _missing(name, kinds)
         return found(*kinds)
 
     return distributed(compute, *operands)
+
+
+def _missing(name: str, operands: tuple[Term, ...]) -> NotLowered:
+    """Return the refusal of a call that has no SQL, which tells whether MemoraDB itself rejects these kinds."""
+    what = f"`{name}` of {described(*operands)}" if operands else f"`{name}`"
+    definition = lookup(name)
+    if definition is None or not all(operand.kind in _SAMPLES for operand in operands):
+        return refusal(what)
+    samples = [_SAMPLES[operand.kind] for operand in operands]
+    context = [SimpleNamespace(now_ns=0)] if definition.needs_context else []
+    try:
+        definition.evaluate(*context, *samples)
+    except TypeMismatch:
+        return s.mistyped(what)
+    except MemoraDBError:  # it takes the kinds, though not these values
+        pass
+    return refusal(what)
 
 
 def _known(term: Term, what: str) -> object:
@@ -192,16 +211,9 @@ def _truncated(a: Term) -> Term:
     return Term("INTEGER", clamped)
 
 
-def _parsed(kind: str, to: str, plain: str, a: Term) -> Term:
-    is_word = s.negated(s.call("regexp_matches", a.sql, "[^ -/:-~]|NaN|Infinity"))
-    other = s.failure(refusal("Reading a number that is not written with plain digits"))
-    is_plain = s.call("regexp_matches", a.sql, rf"\A{plain}\z")
-    return Term(kind, s.case((is_plain, s.cast(a.sql, to)), (is_word, None), (a.present(), other)))
-
-
-lowers("tointeger,tointegerornull", _S)(partial(_parsed, "INTEGER", "BIGINT", "-?[0-9]{1,18}"))
+lowers("tointeger,tointegerornull", _S)(texts.parsed_integer)
 lowers("tointeger,tointegerornull", _I + _B)(lambda a: Term("INTEGER", s.cast(a.sql, "BIGINT"), large=a.large))
-lowers("tofloat,tofloatornull", _S)(partial(_parsed, "FLOAT", "DOUBLE", "-?[0-9]{1,18}([.][0-9]{1,18})?"))
+lowers("tofloat,tofloatornull", _S)(texts.parsed_float)
 lowers("tofloat,tofloatornull", NUMBERS)(lambda a: Term("FLOAT", as_float(a), nan=a.kind == "FLOAT" and a.nan))
 lowers("toboolean,tobooleanornull", _I + _B)(lambda a: boolean(s.cast(a.sql, "BOOLEAN")))
 lowers("tostring,tostringornull", (*_S, *_I, *_B, "DATE"))(lambda a: _string(s.cast(a.sql, "TEXT")))
@@ -215,18 +227,6 @@ lowers("date", ("DATE", "LOCAL DATETIME"))(lambda a: Term("DATE", s.cast(a.sql, 
 @lowers("+", _I + _B, _S)
 def _joined(a: Term, b: Term) -> Term:
     return _string(s.op(s.cast(a.sql, "TEXT"), "||", s.cast(b.sql, "TEXT")))
-
-
-def _recased(name: str, a: Term) -> Term:
-    other = s.call("regexp_matches", a.sql, f"[^{CASED_ALIKE}]")
-    return guarded(_string(s.call(name, a.sql)), other, refusal("Changing the case of one of this text's characters"))
-
-
-def _trimmed(patterns: tuple[str, ...], a: Term) -> Term:
-    text = a.sql
-    for pattern in patterns:
-        text = s.call("regexp_replace", text, pattern, "")
-    return _string(text)
 
 
 def _characters(count: Term) -> Sql:
@@ -251,11 +251,11 @@ def _split(a: Term, delimiter: Term) -> Term:
 
 for _names, _name in (("starts with", "starts_with"), ("ends with", "ends_with"), ("contains", "contains")):
     lowers(_names, _S, _S)(lambda a, b, name=_name: boolean(s.call(name, a.sql, b.sql)))
-lowers("tolower,lower", _S)(partial(_recased, "lower"))
-lowers("toupper,upper", _S)(partial(_recased, "upper"))
-lowers("trim,btrim", _S)(partial(_trimmed, (rf"\A[{SPACE}]+", rf"[{SPACE}]+\z")))
-lowers("ltrim", _S)(partial(_trimmed, (rf"\A[{SPACE}]+",)))
-lowers("rtrim", _S)(partial(_trimmed, (rf"[{SPACE}]+\z",)))
+lowers("tolower,lower", _S)(texts.lower_case)
+lowers("toupper,upper", _S)(texts.upper_case)
+lowers("trim,btrim", _S)(texts.trimmed)
+lowers("ltrim", _S)(partial(texts.trimmed, right=False))
+lowers("rtrim", _S)(partial(texts.trimmed, left=False))
 lowers("left", _S, _I)(lambda a, count: _string(s.call("substring", a.sql, 1, _characters(count))))
 lowers("right", _S, _I)(lambda a, count: _both(a, count, _string(s.call("right", a.sql, _characters(count)))))
 lowers("replace", _S, _S, _S)(lambda a, old, new: _string(s.call("replace", a.sql, old.sql, new.sql)))
@@ -355,7 +355,7 @@ def floats(a: Term) -> Term:
 
     def number(one: Term) -> Term:
         if one.kind not in NUMBERS:
-            raise refusal(f"A vector of {described(one)}")
+            raise s.mistyped(f"A vector of {described(one)}")
         return _float(as_float(one))
 
     def checked(item: Term) -> Term:

@@ -17,6 +17,7 @@ from memoradb.core.spans import Span
 from . import sql as s
 from .comparison import as_float, equivalence_keys, is_mixed_number
 from .relations import Builder, Relation
+from .schema import ENCODED
 from .sql import Sql, refusal
 from .terms import (
     NULL,
@@ -52,7 +53,7 @@ def grouped(builder: Builder, rows: Relation, keys: Sequence[str], aggregates: d
         return [key for name in (*keys, *names) for key in equivalence_keys(rows.columns[name])]
 
     within()  # refuses the keys that cannot be compared
-    loose = [name for name in keys if rows.columns[name].has(lambda t: is_mixed_number(t) or t.kind == "ENCODED")]
+    loose = [name for name in keys if rows.columns[name].has(is_mixed_number)]
     collects = any(a.function in ("collect", "gather") for a in aggregates.values())
     builder.has_choices |= collects
     if loose or (rows.order and keys) or (collects and (rows.order or builder.is_repeatable)):
@@ -138,7 +139,7 @@ def _aggregated(function: str, term: Term, distinct: bool, rank: Term | None) ->
 
 def _number(function: str, term: Term) -> Term:
     if term.kind not in NUMBERS:
-        raise refusal(f"`{function}` of {described(term)}")
+        raise (refusal if term.kind == ENCODED else s.mistyped)(f"`{function}` of {described(term)}")
     return term
 
 

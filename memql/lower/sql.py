@@ -17,7 +17,7 @@ from typing import Any, Final, Literal, TypeAlias
 
 from sqlglot import exp
 
-from memoradb.core.errors import MemoraDBError, UnsupportedFeature
+from memoradb.core.errors import MemoraDBError, TypeMismatch, UnsupportedFeature
 from memoradb.core.spans import NOWHERE, Span
 
 Dialect: TypeAlias = Literal["duckdb", "spark"]
@@ -27,6 +27,9 @@ Sql: TypeAlias = Any
 NODES_MAX: Final = 400_000
 """The nodes of one statement's tree. Guards repeat their operands, so nesting can multiply the size."""
 
+REPEATED_NODES_MAX: Final = 24
+"""The nodes of an operand that is written out wherever it is read. A longer one is computed once, in a lambda."""
+
 PLACE: Final[ContextVar[Span | None]] = ContextVar("PLACE", default=None)
 """The place of the expression that is being lowered."""
 
@@ -34,7 +37,10 @@ _numbers = count()
 
 
 class NotLowered(UnsupportedFeature):
-    """SQL cannot give the exact answer. ``phase`` is "runtime" if only the data could tell."""
+    """SQL cannot give the exact answer. It is raised before anything runs."""
+
+    fault: TypeMismatch | None = None
+    """The error that MemoraDB itself raises in each row that gets this far, if it does."""
 
 
 @contextmanager
@@ -51,6 +57,13 @@ def refusal(what: str, span: Span | None = None) -> NotLowered:
     """Return the error for something that has no exact SQL."""
     hint = "Run the statement on a database, or leave this part to the program that reads the rows."
     return NotLowered(f"{what} cannot run on tables.", span=span or PLACE.get(), hint=hint)
+
+
+def mistyped(what: str) -> NotLowered:
+    """Return the refusal of an operation that is a type error in every row that reaches it."""
+    error = refusal(what)
+    error.fault = TypeMismatch(f"{what} is a type error.")
+    return error
 
 
 def fresh(prefix: str) -> Sql:
@@ -107,6 +120,11 @@ def cast(value: Sql, to: Sql) -> Sql:
     """Return a cast to a type, or to the type of a name."""
     to = plain_type(to) if isinstance(to, str) else to
     return value if isinstance(value, exp.Cast) and value.to == to else exp.Cast(this=node(value), to=to)
+
+
+def try_cast(value: Sql, to: str) -> Sql:
+    """Return a cast that gives null where it would fail."""
+    return exp.TryCast(this=value, to=plain_type(to))
 
 
 _OPERATORS: Final = {
@@ -177,6 +195,11 @@ def can_fail(value: Sql) -> bool:
     return any(type(part) is exp.Anonymous and part.this == "error" for part in islice(value.walk(), NODES_MAX))
 
 
+def is_long(value: Sql) -> bool:
+    """Return whether an expression is too long to be repeated."""
+    return any(True for _ in islice(value.walk(), REPEATED_NODES_MAX, None))
+
+
 def in_turn(tests: Iterable[Sql], decisive: bool) -> Sql:
     """Return AND, or OR if ``decisive`` is true. A test that can fail runs only if no earlier one has decided."""
     connect, made = any_of if decisive else all_of, []
@@ -205,6 +228,11 @@ def struct(fields: Iterable[Sql]) -> Sql:
 def field(value: Sql, index: int) -> Sql:
     """Return a field of a struct."""
     return exp.Dot(this=value if isinstance(value, exp.Column) else exp.Paren(this=value), expression=field_name(index))
+
+
+def struct_of(value: Sql) -> Sql:
+    """Return the computed struct of which a value is a ``field``, or else the value."""
+    return value.this.this if isinstance(value, exp.Dot) and isinstance(value.this, exp.Paren) else value
 
 
 def function(body: Callable[..., Sql], parameters: int = 1) -> Sql:
@@ -250,6 +278,8 @@ _SPELLINGS: Final[dict[Dialect, dict[str, str | Callable[..., Sql]]]] = {
         "fold": lambda items, first, step: call("list_reduce", items, step, first),
         "hexadecimal": lambda digits: cast(op(exp.Literal.string("0x"), "||", digits), "BIGINT"),
         "squared_distance": lambda a, b: call("power", call("list_distance", a, b), 2),
+        "replace_all": lambda *arguments: call("regexp_replace", *arguments, exp.Literal.string("g")),
+        "group": lambda number: op(exp.Literal.string("\\"), "||", number),
     },
     "spark": {
         # How Spark reads quotes, backslashes and ${name} in a string depends on the session's settings.
@@ -260,6 +290,8 @@ _SPELLINGS: Final[dict[Dialect, dict[str, str | Callable[..., Sql]]]] = {
         "hexadecimal": lambda digits: cast(call("conv", digits, 16, 10), "BIGINT"),
         "squared_distance": lambda a, b: _sum_of_pairs(a, b, lambda x, y: op(op(x, "-", y), "*", op(x, "-", y))),
         "list_dot_product": lambda a, b: _sum_of_pairs(a, b, lambda x, y: op(x, "*", y)),
+        "replace_all": "regexp_replace",
+        "group": lambda number: op(call("chr", ord("$")), "||", number),
         "error": "raise_error",
         "unnest": "explode",
         "array_length": "array_size",
@@ -275,7 +307,9 @@ _SPELLINGS: Final[dict[Dialect, dict[str, str | Callable[..., Sql]]]] = {
         "starts_with": "startswith",
         "ends_with": "endswith",
         "regexp_matches": "regexp_like",
+        "string_split": "split",
         "string_split_regex": "split",
+        "array_to_string": "array_join",
         "epoch_us": "unix_micros",
         "make_timestamptz": "timestamp_micros",
     },

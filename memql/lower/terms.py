@@ -19,6 +19,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
 from datetime import date
+from functools import wraps
 from itertools import product
 from typing import Any, Final
 
@@ -236,21 +237,52 @@ def guarded(term: Term, bad: Sql, error: MemoraDBError) -> Term:
 def distributed(compute: Callable[..., Term], *operands: Term) -> Term:
     """Apply a function that is null for null to each combination of the operands' kinds.
 
-    A combination that is refused fails at run time, in the rows that have it, unless no other gives a value.
+    A combination that is a type error fails in the rows that have it, as it does in MemoraDB, unless no other gives a
+    value. Any other refusal of one combination refuses all, so that no statement stops halfway for lack of SQL.
     """
     results: list[Term] = []
-    refused: list[tuple[Sql, NotLowered]] = []
+    mistyped: list[tuple[Sql, NotLowered]] = []
     for kinds in product(*(operand.alternatives() for operand in operands)):
         try:
             results.append(compute(*kinds))
         except NotLowered as error:
-            refused.append((s.all_of(one.present() for one in kinds), error))
+            if error.fault is None:
+                raise
+            mistyped.append((s.all_of(one.present() for one in kinds), error))
     result = results[0] if len(results) == 1 else chosen(results, s.coalesce)
-    for bad, error in refused:
-        if result.kind == "NULL":
+    for bad, error in mistyped:
+        if result.kind == "NULL" or error.fault is None:
             raise error
-        result = guarded(result, bad, error)
+        result = guarded(result, bad, error.fault)
     return result
+
+
+def shared(compute: Callable[..., Term]) -> Callable[..., Term]:
+    """Decorate a function that reads its operands several times, so that its SQL computes long ones only once.
+
+    The operands become the parameter of a lambda over a list of one item. Without that, the SQL would grow
+    exponentially with the depth of an expression.
+    """
+
+    @wraps(compute)
+    def with_shared_operands(*operands: Term, **options: Any) -> Term:
+        leaves = (leaf for operand in operands if operand.value is UNSET for leaf in operand.leaves())
+        sources = {id(source): source for source in (s.struct_of(leaf.sql) for leaf in leaves)}
+        if not any(map(s.is_long, sources.values())):
+            return compute(*operands, **options)
+        name, places = s.fresh("x"), list(sources)
+
+        def read(leaf: Term) -> Sql:
+            source = s.struct_of(leaf.sql)
+            held = s.field(s.column(name), places.index(id(source)))
+            return held if source is leaf.sql else exp.Dot(this=exp.Paren(this=held), expression=leaf.sql.expression)
+
+        within = [operand.mapped(read) if operand.value is UNSET else operand for operand in operands]
+        made = compute(*within, **options)
+        body = exp.Lambda(this=packed(made), expressions=[name], colon=True)
+        return unpacked(s.call("item", s.call("list_transform", s.array([s.struct(sources.values())]), body), 0), made)
+
+    return with_shared_operands
 
 
 def only(term: Term, kind: str) -> Term:
@@ -258,7 +290,8 @@ def only(term: Term, kind: str) -> Term:
 
     def checked(one: Term) -> Term:
         if one.kind != kind:
-            raise refusal(f"{described(one)} in place of {kind}")
+            may_be_list = kind == "LIST" and one.kind in (ENCODED, "VECTOR")
+            raise (refusal if may_be_list else s.mistyped)(f"{described(one)} in place of {kind}")
         return one
 
     found = distributed(checked, term)

@@ -13,15 +13,16 @@ from memoradb.fuzz import campaign
 from memoradb.fuzz.campaign import Settings, replay, stress, tables
 from memoradb.fuzz.examine import Tally, examine
 from memoradb.fuzz.oracles.engine import Bench
-from memoradb.fuzz.oracles.on_tables import GUARDED, RAN, REFUSED, WITH_ROWS
+from memoradb.fuzz.oracles.on_tables import RAN, REFUSED, WITH_ROWS
 from memoradb.fuzz.strategies.queries import Query
 from tests import campaigns
 
 pytest.importorskip("duckdb")
 pytest.importorskip("sqlglot")
 
-from memoradb.memql.lower import comparison, sql
+from memoradb.memql.lower import comparison, functions, sql
 from memoradb.memql.lower.patterns import Matcher
+from memoradb.memql.lower.terms import guarded
 
 
 def judged(text):
@@ -65,11 +66,11 @@ def test_a_planted_bug_is_found_and_saved(plant, seed, monkeypatch, tmp_path):
         ("MATCH (n) RETURN 6 / n.x, date()", RAN),
         ("MATCH (n) RETURN n.x, date()", RAN),
         ("MATCH (n) RETURN rand() < 1", REFUSED),
-        ("MATCH (n) RETURN toUpper(n.s)", GUARDED),
+        ("MATCH (n) RETURN toUpper(n.s)", RAN),
     ],
 )
 @pytest.mark.slow
-def test_equal_answers_refusals_and_guards_are_only_counted(text, fate):
+def test_equal_answers_and_refusals_are_only_counted(text, fate):
     finding, tally = judged(text)
     assert finding is None
     assert tally.on_tables == {fate: 1}
@@ -78,6 +79,11 @@ def test_equal_answers_refusals_and_guards_are_only_counted(text, fate):
 def test_sql_that_the_engine_rejects_is_a_finding(monkeypatch):
     monkeypatch.setitem(sql._SPELLINGS["duckdb"], "abs", "no_such_function")
     assert "no_such_function" in judged("MATCH (n) RETURN abs(n.x)")[0].found
+
+
+def test_a_refusal_at_run_time_is_a_finding(monkeypatch):
+    monkeypatch.setitem(functions._OVERLOADS, ("abs", "INTEGER"), lambda a: guarded(a, True, sql.refusal("It")))
+    assert judged("MATCH (n) RETURN abs(n.x)")[0].what == "It is refused after its start."
 
 
 def test_rows_in_place_of_an_error_must_not_depend_on_the_value_that_fails(monkeypatch):

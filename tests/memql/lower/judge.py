@@ -17,7 +17,6 @@ import memoradb
 from memoradb.bulk.open_tables.export import export_tables
 from memoradb.bulk.open_tables.manifest import read_manifest
 from memoradb.core import values
-from memoradb.core.errors import MemoraDBError
 from memoradb.core.values import Value
 from memoradb.memql.lower.schema import Schema
 from memoradb.memql.lower.statement import Dialect, NotLowered, lower
@@ -116,8 +115,6 @@ def run_kit(scenarios: Iterable[Scenario], engine: Engine, folder: Path) -> tupl
             elif ERROR.match(expected.text):
                 assert run.error is not None, f"expected an error, got {run.rows}"
                 outcome = "failed alike"
-            elif isinstance(run.error, MemoraDBError) and "cannot run on tables" in run.error.message:
-                outcome = "stopped"
             else:
                 run.step(expected)
                 outcome = "equal"

@@ -2,7 +2,6 @@
 
 import datetime
 import re
-import sys
 
 import duckdb
 import pytest
@@ -10,7 +9,6 @@ import sqlglot
 
 from memoradb.core.clock import ManualClock
 from memoradb.core.errors import DivisionByZero, MemQLSyntaxError, ParameterMissing, UndefinedVariable
-from memoradb.memql.lower.functions import CASED_ALIKE, SPACE
 from memoradb.memql.lower.schema import Column, File, Id, NodeTable, RelationshipTable, Schema, VectorIndex
 from memoradb.memql.lower.statement import NotLowered, lower
 from tests.golden import DIRECTORY, check
@@ -128,14 +126,3 @@ def test_spark_gets_no_text_whose_meaning_depends_on_its_settings(spelling):
     assert "${" not in sql
     texts = [text.this for text in sqlglot.parse_one(sql, "spark").find_all(sqlglot.exp.Literal)]
     assert spelling in texts or spelling.encode().hex() in texts
-
-
-@pytest.mark.slow
-def test_the_listed_characters_have_pythons_cases_and_spaces():
-    def matching(characters):
-        text = "SELECT c, lower(c), upper(c) FROM (SELECT chr(range::INT) AS c FROM range(131072) "
-        text += "WHERE range NOT BETWEEN 55296 AND 57343) WHERE regexp_matches(c, ?)"
-        return duckdb.connect().execute(text, [f"[{characters}]"]).fetchall()
-
-    assert [c for c, *cases in matching(CASED_ALIKE) if cases != [c.lower(), c.upper()]] == []
-    assert {c for c, *_ in matching(SPACE)} == set(filter(str.isspace, map(chr, range(sys.maxunicode))))

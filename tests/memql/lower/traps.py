@@ -4,8 +4,7 @@ Each line of ``traps.txt`` starts with what must happen:
 
 - ``equal``: the same rows; ``ordered``: in the same order; ``lists``: but for the order within lists;
   ``search``: in the same order, with scores that agree to float32's precision;
-- ``fails``: the same class of error; ``stops``: an error at run time that says that tables cannot do this;
-- ``refused``: no SQL.
+- ``fails``: the same class of error; ``refused``: no SQL.
 """
 
 from __future__ import annotations
@@ -83,7 +82,7 @@ def graph() -> memoradb.Database:
 
 def check(trap: Trap, database: memoradb.Database, schema: Schema, engine: Engine) -> None:
     """Assert that an engine does what a trap expects. ``schema`` describes an export of ``database``."""
-    if trap.expected in ("fails", "stops", "refused"):
+    if trap.expected in ("fails", "refused"):
         with pytest.raises(MemQLError) as raised:
             engine.execute(schema, trap.text, trap.parameters)
         if trap.expected == "fails":
@@ -91,7 +90,7 @@ def check(trap: Trap, database: memoradb.Database, schema: Schema, engine: Engin
                 database.execute(trap.text, trap.parameters)
         else:
             assert type(raised.value) is NotLowered
-            assert (raised.value.phase == "runtime") == (trap.expected == "stops")
+            assert raised.value.phase != "runtime"
             assert raised.value.position is not None
         return
 
