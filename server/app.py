@@ -218,6 +218,8 @@ class Server:
             self._sockets = self._sockets or listening_sockets(config)
             if config.backup is not None:
                 await self._start_backup()
+            if self.endpoint.databases is not None and self._fleet is None:
+                await asyncio.to_thread(self.endpoint.databases.tidy_sync_files)
         except MemoraDBError:
             self._close()
             raise
@@ -233,6 +235,7 @@ class Server:
         if self._fleet is not None:
             self._accepting.append(await self._fleet.listen())
             self._in_background(self._fleet.follow_catalogue())
+            self._in_background(self._fleet.follow_drops())
         if self.endpoint.core.make_route is not None:
             from .cluster.forwarded import accept_links
 

@@ -14,6 +14,7 @@ import re
 import secrets
 import shutil
 from collections.abc import Callable, Coroutine
+from contextlib import nullcontext
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any, Final, Protocol, TypeVar
@@ -23,8 +24,10 @@ from memoradb.database import Database
 from memoradb.memql.administration.statements import ALIAS
 from memoradb.storage.disk.vfs import RealVfs, translate
 from memoradb.storage.memory_limit import MemoryTotal
+from memoradb.storage.opening.directory import read_identity
 
 from .endpoint import POLL_SECONDS, Endpoint
+from .sync_directory import SyncDirectory
 
 T = TypeVar("T")
 
@@ -69,6 +72,10 @@ class DatabaseStore(Protocol):
 
     def exists(self, name: str) -> bool: ...
 
+    def uuid_of(self, name: str) -> str | None:
+        """Return a database's UUID without opening it, ``DROPPED`` if a drop has left a trace, or else None."""
+        ...
+
     def open(self, name: str, create: bool) -> Database | None:
         """Open a database. Return None if it is missing or, with ``create``, if it exists."""
         ...
@@ -97,6 +104,9 @@ class Subfolders:
 
     def exists(self, name: str) -> bool:
         return os.path.exists(self._folder / name / "memoradb.json")
+
+    def uuid_of(self, name: str) -> str | None:
+        return read_identity(RealVfs(), str(self._folder / name)) if self.exists(name) else None
 
     def open(self, name: str, create: bool) -> Database | None:
         return self._opener(str(self._folder / name), create=create)
@@ -135,6 +145,10 @@ class Databases:
         self._changing: dict[str, asyncio.Task[Any]] = {}
         self.owns: Callable[[str], bool] = lambda name: True
         """Whether a database is this server's. In a fleet, those of the others are refused."""
+        self.on_drop: Callable[[], None] = lambda: None
+        """In a fleet, tells the other servers, which may have sync files of the database."""
+        root = system.config.sync_directory
+        self.sync_directory = None if root is None else SyncDirectory(root, store.uuid_of)
         self._places = 0
         """The databases that are opening, open or closing."""
         self._opened = 0
@@ -152,6 +166,11 @@ class Databases:
     def is_open(self, name: str) -> bool:
         """Return whether a database is in memory."""
         return name in self._open or name == SYSTEM
+
+    def tidy_sync_files(self) -> bool:
+        """Run ``SyncDirectory.tidy`` for all databases. It reads the store, so call it in a worker."""
+        files = self.sync_directory
+        return files is None or files.tidy(filter(_NAME.fullmatch, files.names()))
 
     def metrics(self) -> dict[str, int]:
         """Return the metrics of the whole server."""
@@ -254,6 +273,8 @@ class Databases:
         loop, database = asyncio.get_running_loop(), None
         if await asyncio.to_thread(self.store.exists, name) == create:
             return False
+        if create:
+            await asyncio.to_thread(self._drop_stored, name, exists=False)
         await self._make_room(self._open_max + (name == SYSTEM))  # an administrator may be using the last place
         self._places += 1
         try:
@@ -316,15 +337,22 @@ class Databases:
             self._places -= 1
 
     async def _dropping(self, name: str, found: _Open | None) -> bool:
-        if found is None:
-            if not await asyncio.to_thread(self.store.exists, name):
-                return False
-        else:
+        exists = found is not None or await asyncio.to_thread(self.store.exists, name)
+        if found is not None:
             found.endpoint.is_dropped = True
             found.endpoint.core.database.storage.memory.join(MemoryTotal())
             await self._closing(found.endpoint)
-        await asyncio.to_thread(self.store.drop, name)
-        return True
+        try:
+            await asyncio.to_thread(self._drop_stored, name, exists)
+        finally:
+            self.on_drop()
+        return exists
+
+    def _drop_stored(self, name: str, exists: bool) -> None:
+        """Delete a closed database with its sync files. If it does not exist, version 0.2.0 may have left those."""
+        with self.sync_directory.dropping(name) if self.sync_directory else nullcontext():
+            if exists:
+                self.store.drop(name)
 
 
 def _delete(path: Path) -> None:

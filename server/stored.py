@@ -37,6 +37,7 @@ from .local_route import LocalRoute
 from .options import RequestOptions, max_age_ms
 from .request import Request
 from .scheduler import Task
+from .sync_directory import DROPPED
 from .writes import Write
 
 T = TypeVar("T")
@@ -126,6 +127,11 @@ class StoredDatabases:
 
     def exists(self, name: str) -> bool:
         return self.bucket.exists(name)
+
+    def uuid_of(self, name: str) -> str | None:
+        if (catalog := self.bucket.catalog(name)) is None:
+            return None
+        return catalog.database if catalog.stretches else DROPPED
 
     def open(self, name: str, create: bool) -> Database | None:
         claimed: list[Claimed] = []

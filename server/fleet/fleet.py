@@ -38,6 +38,8 @@ TRUSTED_SECONDS: Final = 60
 
 _TOKEN: Final = "token"
 """The note by which servers compare their administrator's token. Only who has the fleet's keys can test a guess."""
+_DROP: Final = "drop"
+"""The note that a server changes whenever it has dropped a database."""
 _log = logging.getLogger("memoradb.server")
 
 
@@ -50,12 +52,13 @@ class Fleet:
         self._databases, self._stored = front.databases, front.databases.store
         self._receiver = partial(OwnerConnection, front, connections)
         self._links, self._is_behind = Links(members, self._receiver), asyncio.Event()
-        front.route, front.route_to = (
-            _SystemRoute(self._links, front, self._stored, self._is_behind.set),
-            self._route_to,
-        )
+        front.route, front.route_to = _SystemRoute(self._links, front, self._stored, self._wake), self._route_to
         self._databases.owns = lambda name: members.owner(name).name == members.me.name
         self._warned: set[str] = set()
+        self._drops: dict[str, object] = {}
+        """The note ``_DROP`` of each server. One that goes changes this too, since it may not have told of a drop."""
+        self._has_dropped = asyncio.Event()
+        self._databases.on_drop = lambda: members.publish(_DROP, os.urandom(4).hex())
         members.on_change(self._changed)
         members.offer_bolt(front.config.bolt_address(members.me.name))
         members.publish(
@@ -66,10 +69,18 @@ class Fleet:
         check_name(database)
         return FleetRoute(self._links, self._front, database, opens)
 
+    def _wake(self) -> None:
+        self._is_behind.set()
+        self._has_dropped.set()
+
     def _changed(self) -> None:
         self._databases.hand_over_disowned()
         if any(int(member.notes.get(SYSTEM, 0)) > self._stored.catalogue_position for member in self._members.all()):
             self._is_behind.set()
+        drops: dict[str, object] = {member.name: member.notes.get(_DROP) for member in self._members.all()}
+        if drops != self._drops:
+            self._drops = drops
+            self._has_dropped.set()
         own = self._members.me.notes.get(_TOKEN)
         for member in self._members.all():
             if member.notes.get(_TOKEN, own) != own and member.name not in self._warned:
@@ -108,6 +119,15 @@ class Fleet:
                         await self._is_behind.wait()
         finally:
             self._stored.on_catalogue.remove(tell)
+
+    async def follow_drops(self) -> None:
+        """Delete this server's sync files of the databases that any server drops, until this one stops."""
+        while not self._front.is_stopped:
+            self._has_dropped.clear()
+            is_done = await asyncio.to_thread(self._databases.tidy_sync_files)
+            with suppress(TimeoutError):
+                async with asyncio.timeout(None if is_done else REFRESH_SECONDS):
+                    await self._has_dropped.wait()
 
 
 class _SystemRoute(FleetRoute):

@@ -3,17 +3,21 @@
 from __future__ import annotations
 
 import os
+from collections.abc import Callable
 from contextlib import suppress
-from typing import Final
-from urllib.parse import quote
+from typing import Final, TypeVar
 
 from memoradb.backup.folder import Folder
 from memoradb.core.caller import Action
 from memoradb.core.errors import ConfigurationError, DiskFull
 
+from ..databases import not_found
 from ..request import Request
+from ..sync_directory import folder_of
 from ..transport.traffic import Payload
 from .base import Handler
+
+T = TypeVar("T")
 
 NAME: Final = "([A-Za-z0-9][A-Za-z0-9._-]{0,199})"
 """One part of a path. It cannot leave its folder, or name a temporary file."""
@@ -27,23 +31,29 @@ class _SyncHandler(Handler):
         else:
             super().admit()
 
-    @property
-    def root(self) -> str:
-        """Each database has its own groups, so that its users cannot reach those of another."""
-        name = quote(self.session.database_name or "default", safe="").replace(".", "%2E")
-        return f"{self.endpoint.config.sync_directory}/{name}"
-
-    def target(self, group: str) -> Folder:
+    async def in_group(self, group: str, work: Callable[[Folder], T], writes: bool = False) -> T:
+        """Run a function on a group. Each database has its own, so that its users cannot reach those of another."""
         self.session.authorize(Action.READ_FILES, Request())
-        return Folder(f"{self.root}/{group}")
+        if writes:
+            self.session.authorize(Action.WRITE, Request())
+        name, databases = self.session.database_name or "default", self.endpoint.databases
+
+        def run() -> T:
+            if databases is None or databases.sync_directory is None:
+                return work(Folder(f"{folder_of(str(self.endpoint.config.sync_directory), name)}/{group}"))
+            with databases.sync_directory.using(name, writes) as folder:
+                if folder is None:
+                    raise not_found(name)
+                return work(Folder(f"{folder}/{group}"))
+
+        return await self.off_loop(run)
 
 
 class SyncFolderHandler(_SyncHandler):
     """List the size and version of each file in a folder of a sync group."""
 
     async def get(self, group: str, folder: str) -> None:
-        target = self.target(group)
-        found = await self.off_loop(lambda: target.stat(folder))
+        found = await self.in_group(group, lambda target: target.stat(folder))
         await self.send_json({name: [stat.size, str(stat.version)] for name, stat in found.items()})
 
 
@@ -53,8 +63,7 @@ class SyncFileHandler(_SyncHandler):
     media_type = "application/octet-stream"
 
     async def get(self, group: str, folder: str, name: str) -> None:
-        target = self.target(group)
-        if (content := await self.off_loop(lambda: target.read(f"{folder}/{name}"))) is None:
+        if (content := await self.in_group(group, lambda target: target.read(f"{folder}/{name}"))) is None:
             self.set_status(204)
         else:
             await self.send(Payload((content,)), self.media_type)
@@ -64,15 +73,15 @@ class SyncChangeHandler(_SyncHandler):
     """Store the body as a file of a sync group, or delete one. ``create`` leaves an existing file as it is."""
 
     async def post(self, group: str, folder: str, name: str, action: str) -> None:
-        target, path, upload = self.target(group), f"{folder}/{name}", self.upload()
-        self.session.authorize(Action.WRITE, Request())
+        path, upload = f"{folder}/{name}", self.upload()
 
-        def change() -> bool:
+        def change(target: Folder) -> bool:
             if action == "delete":
                 if is_there := path in target.list(folder):
                     target.delete([path])
                 return is_there
-            if _size_bytes(self.root) + upload.size > (bytes_max := self.endpoint.config.sync_bytes_max):
+            used_bytes = _size_bytes(os.path.dirname(target.location))
+            if used_bytes + upload.size > (bytes_max := self.endpoint.config.sync_bytes_max):
                 hint = "Its operator can raise --sync-bytes-max."
                 raise DiskFull(f"The server keeps at most {bytes_max:,} bytes for sync.", hint=hint)
             if action == "create":
@@ -80,7 +89,7 @@ class SyncChangeHandler(_SyncHandler):
             target.write(path, upload.take(), durable=True)
             return True
 
-        self.answer({"changed": await self.off_loop(change)})
+        self.answer({"changed": await self.in_group(group, change, writes=True)})
 
 
 def _size_bytes(root: str) -> int:

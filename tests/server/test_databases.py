@@ -28,7 +28,7 @@ every = pytest.mark.parametrize("url", ways_in.URLS)
 
 
 @contextmanager
-def several(folder, *names, open_max=10, mcp=False, token=None, tls=None, **storage):
+def several(folder, *names, open_max=10, mcp=False, token=None, tls=None, sync_directory=None, **storage):
     opener = partial(hold, durability="relaxed", **storage)
     config = ServerConfig(
         http_port=free_port(),
@@ -36,6 +36,7 @@ def several(folder, *names, open_max=10, mcp=False, token=None, tls=None, **stor
         mcp_port=mcp and free_port(),
         bolt_port=free_port(),
         token=token,
+        sync_directory=sync_directory and str(sync_directory),
         **(tls or {}),
     )
     with (

@@ -70,6 +70,8 @@ class Bucket:
         self._paused: dict[str, int] = {}
         """The time until which each fenced database is not claimed."""
         self._readers: dict[str, Repository] = {}
+        self._watched: dict[str, Repository] = {}
+        """The repositories of ``catalog``. Those of ``notes`` must not be refreshed by others."""
         shutil.rmtree(self._copies, ignore_errors=True)
 
     def area(self, folder: str) -> Target:
@@ -96,6 +98,18 @@ class Bucket:
             return False
         repository.refresh()
         return bool(repository.catalog.stretches)
+
+    def catalog(self, name: str) -> Catalog | None:
+        """Return a database's catalog, which is empty after a drop, or None if there has never been one.
+
+        If it is as at the last call, this is one request.
+        """
+        if (repository := self._watched.pop(name, None) or self._repository(name, is_owner=False)) is None:
+            return None
+        repository.refresh()
+        if repository.catalog.stretches:
+            self._watched[name] = repository
+        return repository.catalog
 
     def notes(self, name: str) -> tuple[int, Mapping[str, Value]] | None:
         """Read the position and the notes of a small database, or return None if they are as at the last call."""

@@ -24,7 +24,7 @@ class Servers(ExitStack):
         self.served, self.members, self.stores, self._loops, self._running = {}, {}, {}, {}, {}
         self._numbers = count()
 
-    def start(self, *names, mcp=False, bolt=True):
+    def start(self, *names, mcp=False, bolt=True, syncs=False):
         for name in names:
             stack = self._running[name] = self.enter_context(ExitStack())
             store = self.stores[name] = Store(self._objects)
@@ -41,7 +41,9 @@ class Servers(ExitStack):
 
                 start, server.start = server.start, join_and_start
 
-            server = stack.enter_context(running(stored.front, ServerConfig(**ports, **self._config), prepare))
+            files = {"sync_directory": str(self._folder / "sync" / name)} if syncs else {}
+            config = ServerConfig(**ports, **files, **self._config)
+            server = stack.enter_context(running(stored.front, config, prepare))
             stack.callback(lambda name=name: self.leave(name))
             self.served[name] = Served(stored.front, server)
         eventually(lambda: all(len(one.all()) == len(self.members) for one in self.members.values()))
