@@ -2,8 +2,8 @@
 
 - ``names``: loads all declarations, and says what to write for a name that is not built.
 - ``lists``, ``maps``, ``text``, ``dates``, ``convert`` and ``aggregates``: functions of values.
-- ``date_patterns``: Java's patterns for dates and times.
-- ``elements``, ``paths``, ``meta`` and ``schema`` read the graph; ``create`` and ``refactor`` change it.
+- ``date_patterns``: Java's patterns for dates and times. ``filters``: the filters of labels and relationships.
+- ``elements``, ``paths``, ``trees``, ``meta`` and ``schema`` read the graph; ``create`` and ``refactor`` change it.
 - ``statements``: procedures that run statements, also in batches.
 
 All of them use the statement's view, so that they have exactly the caller's rights.

@@ -19,14 +19,14 @@ from memoradb.core.values import Node, NodeRef, Path, PathRef, Relationship, Rel
 from memoradb.core.vectors import Vector
 
 from ..exec.runtime.context import Context
-from ..exec.runtime.materialise import node_value, relationship_value, value_of
+from ..exec.runtime.materialise import value_of
 from ..exec.scans.import_directory import open_source
 from ..functions.graph import end_of, properties_of
 from ..kernels.compile import property_value
 from ..parameters import normalise
 from ..syntax.print_expressions import print_name
 from .create import set_properties
-from .declare import Map, checked, choice, function, option, procedure
+from .declare import Map, checked, choice, function, procedure
 from .elements import has_properties, path_elements
 from .lists import distinct
 from .text import joined
@@ -254,49 +254,6 @@ def _to_cypher(context: Context, value: Value) -> str:
                 return "'" + re.sub(r"(['\\])", r"\\\1", to_string(x)) + "'"
 
     return text(value_of(value, context.view))
-
-
-def _chosen(properties: Map, keys: list[str] | None) -> Map:
-    """Keep the listed keys or, if they start with a minus sign, all others."""
-    if keys and keys[0].startswith("-"):
-        return {key: value for key, value in properties.items() if f"-{key}" not in keys}
-    return {key: value for key, value in properties.items() if not keys or key in keys or "*" in keys}
-
-
-@procedure("convert.toTree|paths.toJsonTree(paths LIST<PATH>, lowerCaseRels BOOLEAN, config MAP?) value MAP")
-def _to_tree(context: Context, paths: list[PathRef], lower: bool = True, config: Map | None = None) -> list[Map]:
-    """Merge paths into one nested map for each first node; `nodes` and `rels` choose properties by label and type."""
-    of_nodes, of_relationships = option(config, "nodes", "MAP"), option(config, "rels", "MAP")
-    roots: dict[int, Map] = {}
-    branches: dict[tuple[int, int], Map] = {}
-
-    def entries(slot: int) -> Map:
-        node = node_value(slot, context.view)
-        keys = next(filter(None, (option(of_nodes, label, "LIST<STRING>") for label in node.labels)), None)
-        identity = {"_type": ":".join(node.labels), "_id": node.id, "_elementId": node.element_id}
-        return _chosen(node.properties, keys) | identity
-
-    for path in paced(paths):
-        if len(path.nodes) > (most := limits.VALUE_DEPTH_MAX) // 2:
-            raise LimitError(
-                f"The tree would be nested deeper than {most} levels.", limit="VALUE_DEPTH_MAX", value=most
-            )
-        level = roots.get(path.nodes[0]) or roots.setdefault(path.nodes[0], entries(path.nodes[0]))
-        for slot, end in zip(path.relationships, path.nodes[1:], strict=True):
-            if (place := (id(level), slot)) not in branches:
-                link = relationship_value(slot, context.view)
-                name, keys = (
-                    link.type.lower() if lower else link.type,
-                    option(of_relationships, link.type, "LIST<STRING>"),
-                )
-                own = _chosen(link.properties, keys) | {"_id": link.id, "_elementId": link.element_id}
-                branches[place] = entries(end) | {f"{name}.{key}": value for key, value in own.items()}
-                below = level.get(name)
-                if type(below) is not list or not below or type(below[0]) is not dict:  # it hides a property
-                    below = level[name] = []
-                below.append(branches[place])
-            level = branches[place]
-    return list(roots.values()) or [{}]
 
 
 def _loaded(context: Context, url: str, path: str | None) -> Iterator[Value]:

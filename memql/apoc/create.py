@@ -18,7 +18,7 @@ from ..functions.graph import check_live, element_of
 from ..functions.labels import label_names
 from ..syntax.print_expressions import print_name
 from .declare import Map, function, option, procedure
-from .elements import around, real, resolved, slots
+from .elements import are_connected, real, resolved, slots
 from .maps import from_lists
 from .statements import run, statistics
 
@@ -32,10 +32,14 @@ def set_properties(context: Context, target: Value, properties: Map | None) -> N
         context.writer.set_property(element, slots([slot]), key, lift([value]))
 
 
+def _labels(given: list[Value] | None) -> list[str]:
+    return label_names([label for label in given or () if label is not None])
+
+
 def new_node(context: Context, labels: Value, properties: Map | None) -> NodeRef:
     """Create a node."""
     columns = {key: lift([value]) for key, value in (properties or {}).items()}
-    return NodeRef(int(context.writer.create_nodes(1, label_names(labels or []), columns)[0]))
+    return NodeRef(int(context.writer.create_nodes(1, _labels(labels), columns)[0]))
 
 
 def new_relationship(context: Context, start: Value, type: str, properties: Map | None, end: Value) -> RelationshipRef:
@@ -53,11 +57,11 @@ def _set(context: Context, given: Value, element: Element, properties: Map) -> I
 
 def _relabelled(context: Context, given: Value, added: Value, removed: Value) -> Iterator[NodeRef]:
     """Add and remove labels. If ``removed`` is None, all others are removed."""
-    added = label_names(added or [])
+    added = _labels(added)
     for node in resolved(context, given):
         check_live(context, _NODE, node.slot)
         others = [label for label in context.view.node_labels(node.slot) if label not in added]
-        context.writer.remove_labels(slots([node.slot]), others if removed is None else label_names(removed))
+        context.writer.remove_labels(slots([node.slot]), others if removed is None else _labels(removed))
         context.writer.add_labels(slots([node.slot]), added)
         yield node
 
@@ -129,10 +133,10 @@ procedure(
 
 @procedure("nodes.link(nodes LIST<NODE>, type STRING, config MAP?)", mode="WRITE")
 def _link(context: Context, nodes: list[NodeRef], type: str, config: Map | None = None) -> None:
-    """Join nodes in a chain; `avoidDuplicates` leaves out links that exist."""
+    """Join nodes in a chain; `avoidDuplicates` leaves out links that exist in either direction."""
     is_new = not option(config, "avoidDuplicates", "BOOLEAN")
     for start, end in pairwise(resolved(context, nodes)):
-        if is_new or end.slot not in around(context, start.slot, [([type], Direction.OUT)]).values():
+        if is_new or not are_connected(context, start, end, [([type], Direction.BOTH)]):
             new_relationship(context, start, type, None, end)
 
 

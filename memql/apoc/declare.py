@@ -10,6 +10,7 @@ from collections.abc import Callable, Iterable, Mapping
 from typing import Any, Final, TypeVar
 
 from memoradb.core.caller import Action
+from memoradb.core.coercion import to_integer
 from memoradb.core.errors import ArgumentError, TypeMismatch
 from memoradb.core.pieces import paced
 from memoradb.core.semantics import type_name
@@ -58,9 +59,29 @@ def checked(value: Value, declared: str, name: str) -> Value:
 
 
 def option(config: Mapping[str, Value] | None, key: str, declared: str, default: Value = None) -> Value:
-    """Return a checked entry of a configuration. As in APOC, entries that nobody asks for are ignored."""
+    """Return a checked entry of a configuration. As in APOC, entries that nobody asks for are ignored.
+
+    A switch or an integer may also be given as a string or as another number.
+
+    >>> option({"a": "No"}, "a", "BOOLEAN"), option({"a": 2.0}, "a", "INTEGER"), option({"a": "-1"}, "a", "INTEGER")
+    (False, 2, -1)
+    """
     value = config.get(key) if config else None
-    return default if value is None else checked(value, declared, key)
+    if value is None:
+        return default
+    if declared == "BOOLEAN" and type(value) in (int, float, str):
+        return value.lower() not in ("", "0", "false", "no") if type(value) is str else value != 0
+    if declared == "INTEGER" and type(value) in (float, str) and (number := to_integer(value)) is not None:
+        return number
+    return checked(value, declared, key)
+
+
+def first_option(config: Mapping[str, Value] | None, keys: Iterable[str], declared: str) -> Value:
+    """Return an option that has several names: the first of them that is neither null nor an empty list."""
+    for key in keys:
+        if (value := option(config, key, declared, [])) != []:
+            return value
+    return []
 
 
 def choice(value: str, choices: Mapping[str, T], what: str) -> T:

@@ -19,9 +19,7 @@ from ..exec.runtime.materialise import value_of
 from ..functions.graph import check_live, properties_of
 from ..functions.registry import lookup
 from .declare import Map, checked, function, procedure
-
-Step = tuple[list[str] | None, Direction]
-"""The type of relationship to follow, or None for all, and the direction."""
+from .filters import Step, steps
 
 
 def slots(items: Iterable[int]) -> IntArray:
@@ -29,26 +27,16 @@ def slots(items: Iterable[int]) -> IntArray:
     return np.fromiter(items, np.int64)
 
 
-def steps(text: str | None, default: Direction = Direction.BOTH) -> list[Step]:
-    """Parse a relationship filter.
-
-    >>> [(types, direction.name) for types, direction in steps("KNOWS>|<:LIKES|X")]
-    [(['KNOWS'], 'OUT'), (['LIKES'], 'IN'), (['X'], 'BOTH')]
-    """
-    found = []
-    for part in (text or "").split("|"):
-        name = part.strip("<>: ").strip("`")
-        found.append(
-            ([name] if name else None, Direction.IN if "<" in part else Direction.OUT if ">" in part else default)
-        )
-    return found
-
-
 def around(context: Context, node: int, ways: Iterable[Step]) -> dict[int, int]:
     """Map the slots of a node's relationships to those of their other ends."""
     check_live(context, Element.NODE, node)
     found = (context.view.expand(slots([node]), *step) for step in ways)
     return dict(chain.from_iterable(zip(x.relationship.tolist(), x.node.tolist(), strict=True) for x in found))
+
+
+def are_connected(context: Context, start: NodeRef, end: NodeRef, ways: Iterable[Step]) -> bool:
+    """Return whether two nodes are the same, or one of the steps leads from the first to the second."""
+    return start == end or real(end).slot in around(context, real(start).slot, ways).values()
 
 
 def resolved(context: Context, given: Value, element: Element = Element.NODE) -> list[Any]:
@@ -110,8 +98,14 @@ def _types(context: Context, node: NodeRef, text: str | None = "") -> list[str]:
 
 
 def _exist(context: Context, node: NodeRef, text: str = "") -> Map:
-    parts = text.split("|") if text else _types(context, node)
-    return {part: _degree(context, node, steps(part)) > 0 for part in parts}
+    if not text:
+        return dict.fromkeys(_types(context, node), True)
+    found: Map = {}
+    for types, direction in steps(text):
+        name = types[0] if types else ""
+        key = {Direction.IN: f"<{name}", Direction.OUT: f"{name}>"}.get(direction, name)
+        found[key] = _degree(context, node, [(types, direction)]) > 0
+    return found
 
 
 def _has_label(context: Context, element: Value, label: str) -> bool:
@@ -165,11 +159,16 @@ function(
     "A map of `node` and `exists` for each node.",
     lambda context, nodes, text="": [{"node": n, "exists": _exist(context, n, text)} for n in resolved(context, nodes)],
 )
-function(
-    "nodes.connected(NODE, NODE, STRING?) BOOLEAN",
-    "Whether a relationship that fits a filter joins two nodes.",
-    lambda context, a, b, text="": real(b).slot in around(context, real(a).slot, steps(text)).values(),
-)
+
+
+@function("nodes.connected(NODE?, NODE?, STRING?) BOOLEAN")
+def _connected(context: Context, start: NodeRef | None, end: NodeRef | None, text: str | None = "") -> bool:
+    """Whether two nodes are the same, or a relationship that fits a filter joins them."""
+    if start is None or end is None:
+        return False
+    return are_connected(context, start, end, steps(text))
+
+
 function(
     "nodes.isDense(NODE) BOOLEAN",
     "Whether a node has 50 relationships or more.",
@@ -194,10 +193,11 @@ def _virtual_id(context: Context) -> int:
     return -1 - int(context.random.random() * 2**52)
 
 
-@function("create.vNode(LIST<STRING>, MAP?) ANY")
-def virtual_node(context: Context, labels: list[str], properties: Map | None = None) -> Node:
+@function("create.vNode(LIST<STRING?>?, MAP?) ANY")
+def virtual_node(context: Context, labels: Value, properties: Map | None = None) -> Node:
     """A node that is returned but not stored."""
-    return Node(identity := _virtual_id(context), tuple(labels), _plain(context, properties), str(identity))
+    names = tuple(dict.fromkeys(label for label in labels or () if label is not None))
+    return Node(identity := _virtual_id(context), names, _plain(context, properties), str(identity))
 
 
 @function("create.vRelationship(NODE, STRING, MAP?, NODE) ANY")
@@ -222,12 +222,12 @@ function(
     ),
 )
 procedure(
-    "create.vNode(labels LIST<STRING>, props MAP?) node ANY",
+    "create.vNode(labels LIST<STRING?>?, props MAP?) node ANY",
     "Make a virtual node.",
     lambda context, labels, properties: [virtual_node(context, labels, properties)],
 )
 procedure(
-    "create.vNodes(labels LIST<STRING>, props LIST<MAP>) node ANY",
+    "create.vNodes(labels LIST<STRING?>?, props LIST<MAP>) node ANY",
     "Make a virtual node for each map.",
     lambda context, labels, maps: (virtual_node(context, labels, properties) for properties in maps),
 )

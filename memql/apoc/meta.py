@@ -17,8 +17,9 @@ from memoradb.storage.view import Direction, Element, GraphView, IndexKind
 from ..exec.runtime.context import Context
 from ..kernels.grouping import rows_by_code
 from ..procedures.schema import java_class
-from .declare import Map, function, option, procedure
-from .elements import slots, steps, virtual_node, virtual_relationship
+from .declare import Map, first_option, function, option, procedure
+from .elements import slots, virtual_node, virtual_relationship
+from .filters import steps
 
 _NODE, _RELATIONSHIP = Element.NODE, Element.RELATIONSHIP
 _TYPES: Final = {
@@ -61,7 +62,7 @@ function("meta.cypher.types(MAP?) MAP", "The type of each property.", lambda m: 
 @function("meta.nodes.count(LIST<STRING>?, MAP?) INTEGER")
 def _count(context: Context, labels: list[str] | None = None, config: Map | None = None) -> int:
     """The number of nodes of some labels, or of those with one of the relationships in `includeRels`."""
-    view, types = context.view, _listed(config, "includeRels", "rels")
+    view, types = context.view, _listed(config, "rels", "includeRels")
     each = [slots(view.nodes_with_label(label)) for label in labels or view.labels()]
     if not types or not each:
         return sum(map(len, each))
@@ -70,12 +71,16 @@ def _count(context: Context, labels: list[str] | None = None, config: Map | None
 
 
 def _listed(config: Map | None, *names: str) -> list[str]:
-    return [one for name in names for one in option(config, name, "LIST<STRING>", ())]
+    return first_option(config, names, "LIST<STRING>")
 
 
 def _chosen(names: Value, config: Map | None, what: str) -> list[str]:
     """Apply the options that include or exclude ``Labels`` or ``Rels``."""
-    wanted, unwanted = _listed(config, f"include{what}", what.lower()), _listed(config, f"exclude{what}", "excludes")
+    wanted = _listed(config, what.lower(), f"include{what}")  # here APOC prefers the older names
+    if what == "Labels":
+        unwanted = _listed(config, "excludes", "excludeLabels")
+    else:
+        unwanted = _listed(config, "excludes") + _listed(config, "excludeRels")
     return [name for name in names if (not wanted or name in wanted) and name not in unwanted]
 
 
@@ -241,7 +246,7 @@ def _observed(view: GraphView, element: Element, labels: Value, some: IntArray, 
 def _sampled_nodes(view: GraphView, config: Map | None) -> IntArray:
     samples = [_sample(view, label, config) for label in _chosen(view.labels(), config, "Labels")]
     nodes = np.unique(np.concatenate([slots(()), *samples]))
-    for label in _listed(config, "excludeLabels"):
+    for label in _listed(config, "excludes", "excludeLabels"):
         nodes = nodes[~view.has_label(nodes, label)]
     return nodes
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import math
 from collections import deque
 from collections.abc import Callable, Iterable, Iterator
-from itertools import islice, takewhile
+from itertools import islice
 from typing import Final
 
 import numpy as np
@@ -17,12 +17,20 @@ from memoradb.storage.view import Element
 from ..exec.runtime.context import Context
 from ..functions.graph import check_live, end_of
 from ..procedures.paths import k_cheapest_paths
-from .declare import Map, choice, function, option, procedure
-from .elements import around, between, path_elements, real, resolved, slots, steps
+from .declare import Map, choice, first_option, function, option, procedure
+from .elements import around, between, path_elements, real, resolved, slots
+from .filters import label_filter, split, steps
 
 _UNIQUENESS: Final = {
     f"{what}_{scope}": (what, scope) for what in ("node", "relationship") for scope in ("global", "level", "path")
 } | {"none": ("", ""), "node_recent": ("node", "global"), "relationship_recent": ("relationship", "global")}
+_NODE_OPTIONS: Final = (
+    ("endNodes",),
+    ("terminatorNodes",),
+    ("allowlistNodes", "whitelistNodes"),
+    ("denylistNodes", "blacklistNodes"),
+)
+"""The names of each option that lists nodes, the newer first."""
 _TRAIL_BYTES: Final = 160
 """The memory of a waiting path: a tuple, and its place in the queue and among the visited."""
 
@@ -41,26 +49,17 @@ def _path(trail: _Trail) -> PathRef:
     return PathRef(nodes, relationships[1:])
 
 
-def _label_filter(text: str) -> dict[str, list[set[str]]]:
-    """Parse ``+A|-B|>C:D|/E`` into the sets of labels for each sign. A node fits a set if it has all of them."""
-    found: dict[str, list[set[str]]] = {sign: [] for sign in "+->/"}
-    for part in filter(None, map(str.strip, text.split("|"))):
-        sign, names = (part[0], part[1:]) if part[0] in found else ("+", part)
-        found[sign].append({name.strip("`") for name in names.split(":") if name not in ("", "*")})
-    return found
-
-
 class _Traversal:
     """The walk that a configuration describes."""
 
     def __init__(self, context: Context, config: Map | None) -> None:
         self._context = context
-        labels, types = (option(config, f"{x}Filter", "STRING", "").split(",") for x in ("label", "relationship"))
+        labels, types = (split(option(config, f"{x}Filter", "STRING", ""), ",") for x in ("label", "relationship"))
         self._is_shifted = not option(config, "beginSequenceAtStart", "BOOLEAN", True)
         if sequence := option(config, "sequence", "STRING", "").strip():
-            parts = sequence.split(",")
+            parts = split(sequence, ",")
             labels, types = parts[self._is_shifted :: 2], parts[not self._is_shifted :: 2]
-        self._labels, self._steps = [*map(_label_filter, labels or [""])], [*map(steps, types or [""])]
+        self._labels, self._steps = [*map(label_filter, labels or [""])], [*map(steps, types or [""])]
         self._has_ends = any(one[">"] or one["/"] for one in self._labels)
         self._filters_start = option(config, "filterStartNode", "BOOLEAN", False)
         self._least, most = (option(config, name, "INTEGER", -1) for name in ("minLevel", "maxLevel"))
@@ -68,8 +67,7 @@ class _Traversal:
         self._is_wide = option(config, "bfs", "BOOLEAN", True)
         self._unique = choice(option(config, "uniqueness", "STRING", "relationship_path"), _UNIQUENESS, "uniqueness")
         self._ends, self._stops, self._allowed, self._denied = (
-            {node.slot for name in names.split() for node in resolved(context, option(config, f"{name}Nodes", "ANY"))}
-            for names in ("end", "terminator", "allowlist whitelist", "denylist blacklist")
+            {node.slot for node in resolved(context, first_option(config, names, "ANY"))} for names in _NODE_OPTIONS
         )
 
     def _judged(self, node: int, depth: int) -> tuple[bool, bool]:
@@ -219,8 +217,8 @@ function("path.elements(PATH) LIST")(path_elements)
 
 @function("path.create(NODE, LIST<RELATIONSHIP?>?) PATH")
 def _create(context: Context, start: NodeRef, links: Iterable[RelationshipRef] | None = ()) -> PathRef:
-    """The path from a node along relationships, up to the first null."""
-    nodes, links = [real(start)], [*takewhile(bool, links or ())]
+    """The path from a node along relationships, leaving out nulls."""
+    nodes, links = [real(start)], [link for link in links or () if link is not None]
     for link in links:
         ends = [end_of(context, real(link), side) for side in (0, 1)]
         if nodes[-1] not in ends:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from typing import Final
 
 from memoradb.core.errors import ArgumentError
@@ -52,15 +52,21 @@ def _replaced(context: Context, link: RelationshipRef, **changes: Value) -> tupl
     return identity, new_relationship(context, **parts | changes), None
 
 
+def _way_to_merge(key: str, rules: Map) -> str:
+    """Choose the rule that names a key, or else the first pattern that fits it. `.*` comes last."""
+    fitting = (way for pattern, way in rules.items() if pattern != ".*" and matches(key, pattern))
+    way = rules.get(key) or next(fitting, None) or rules.get(".*") or "overwrite"
+    return choice(checked(way, "STRING", key), _WAYS, "way to merge properties")
+
+
 def _absorb(context: Context, kept: Value, other: Value, config: Map | None, default: str = "overwrite") -> None:
-    """Delete an element, and give its properties to another by the rules under ``properties``."""
+    """Delete an element, and give its properties to another by the rules under ``properties`` or ``default``."""
     rules = option(config, "properties", "ANY", default)
     rules = {".*": rules} if type(rules) is str else checked(rules, "MAP", "properties")
     own, theirs = properties_of(context, kept), properties_of(context, other)
     _delete(context, other)
     for key, value in theirs.items():
-        fitting = (way for pattern, way in rules.items() if matches(key, pattern))
-        way = choice(checked(rules.get(key) or next(fitting, default), "STRING", key), _WAYS, "way to merge properties")
+        way = _way_to_merge(key, rules)
         if key in own and way == "combine":
             value = distinct(flatten([own[key], value]))
             value = value if len({*map(type, value)}) < 2 else [*map(java_text, value)]
@@ -82,9 +88,10 @@ def _merge_nodes(context: Context, nodes: list[NodeRef] | None, config: Map | No
         if not context.view.node_is_live(other.slot):  # an earlier row has merged it
             continue
         for link in paced(_links(context, other)):
-            ends = [kept if (end := end_of(context, link, side)) == other else end for side in (0, 1)]
-            if makes_loops or ends[0] != ends[1]:
-                _replaced(context, link, start=ends[0], end=ends[1])
+            start, end = end_of(context, link, 0), end_of(context, link, 1)
+            # A relationship between the merged nodes becomes a loop in any case. Only `mergeRels` removes it.
+            if makes_loops or start != end:
+                _replaced(context, link, start=kept if start == other else start, end=kept if end == other else end)
         labels = context.view.node_labels(other.slot)
         _absorb(context, kept, other, config)
         context.writer.add_labels(slots([kept.slot]), labels)
@@ -110,18 +117,28 @@ def _merge_relationships(context: Context, links: Value, config: Map | None = No
     return links[:1]
 
 
-for _signature, _text, _body in (
-    ("from(rel RELATIONSHIP, newNode NODE", "Give a relationship another start", lambda _, node: {"start": node}),
-    ("to(rel RELATIONSHIP, endNode NODE", "Give a relationship another end", lambda _, node: {"end": node}),
-    ("setType(rel RELATIONSHIP, newType STRING", "Give a relationship another type", lambda _, name: {"type": name}),
-    ("invert(rel RELATIONSHIP", "Reverse a relationship", lambda was: {"start": was["end"], "end": was["start"]}),
-):
-    procedure(
-        f"refactor.{_signature}) {_NEW_RELATIONSHIP}",
-        f"{_text}; it gets a new id.",
-        (lambda new: lambda context, link, *x: [_replaced(context, link, **new(_parts(context, link), *x))])(_body),
-        mode="WRITE",
-    )
+def _declare_change(signature: str, description: str, changes: Callable[..., Map]) -> None:
+    """Declare a procedure that replaces a relationship. ``changes`` gets its parts and the other arguments."""
+
+    @procedure(f"refactor.{signature} {_NEW_RELATIONSHIP}", f"{description}; it gets a new id.", mode="WRITE")
+    def _(context: Context, link: RelationshipRef | None, *arguments: Value) -> list[Value]:
+        if link is None or None in arguments:
+            return []
+        return [_replaced(context, link, **changes(_parts(context, link), *arguments))]
+
+
+_declare_change(
+    "from(rel RELATIONSHIP?, newNode NODE?)", "Give a relationship another start", lambda _, node: {"start": node}
+)
+_declare_change(
+    "to(rel RELATIONSHIP?, endNode NODE?)", "Give a relationship another end", lambda _, node: {"end": node}
+)
+_declare_change(
+    "setType(rel RELATIONSHIP?, newType STRING)", "Give a relationship another type", lambda _, name: {"type": name}
+)
+_declare_change(
+    "invert(rel RELATIONSHIP?)", "Reverse a relationship", lambda was: {"start": was["end"], "end": was["start"]}
+)
 
 
 def _without(properties: Map, skipped: Iterable[str]) -> Map:
@@ -133,13 +150,13 @@ def _clone(context: Context, node: NodeRef, skipped: Iterable[str]) -> NodeRef:
 
 
 @procedure(
-    f"refactor.cloneNodes(nodes LIST<NODE>?, withRelationships BOOLEAN, skipProperties LIST<STRING>) {_NEW_NODE}",
+    f"refactor.cloneNodes(nodes LIST<NODE>?, withRelationships BOOLEAN, skipProperties LIST<STRING>?) {_NEW_NODE}",
     mode="WRITE",
 )
-def _clone_nodes(context: Context, nodes: Value, linked: bool = False, skipped: Iterable[str] = ()) -> Iterator[Value]:
+def _clone_nodes(context: Context, nodes: Value, linked: bool = False, skipped: Value = None) -> Iterator[Value]:
     """Copy nodes, optionally with their relationships."""
     for node in resolved(context, nodes):
-        copy = _clone(context, node, skipped)
+        copy = _clone(context, node, skipped or ())
         for link in paced(_links(context, node) if linked else []):
             parts = _parts(context, link)
             parts.update({side: copy for side in ("start", "end") if parts[side] == node})
@@ -147,11 +164,23 @@ def _clone_nodes(context: Context, nodes: Value, linked: bool = False, skipped: 
         yield built_in(context, "id", node), copy, None
 
 
-@procedure(f"refactor.cloneSubgraph(nodes LIST<NODE>, rels LIST<RELATIONSHIP>?, config MAP?) {_NEW_NODE}", mode="WRITE")
+def _stand_ins(config: Map | None) -> dict[NodeRef, NodeRef]:
+    pairs = [pair for pair in option(config, "standinNodes", "LIST<LIST<NODE>?>", ()) if pair is not None]
+    if any(len(pair) != 2 for pair in pairs):
+        raise ArgumentError("Each item of `standinNodes` is a pair: a node, and the node that replaces its copy.")
+    return dict(pairs)
+
+
+@procedure(
+    f"refactor.cloneSubgraph(nodes LIST<NODE?>?, rels LIST<RELATIONSHIP?>?, config MAP?) {_NEW_NODE}", mode="WRITE"
+)
 def _clone_subgraph(context: Context, nodes: Value, links: Value = None, config: Map | None = None) -> Iterator[Value]:
     """Copy nodes and the relationships among them; `standinNodes` pairs nodes with those that replace their copies."""
-    nodes, skipped = distinct(resolved(context, nodes)), option(config, "skipProperties", "LIST<STRING>", ())
-    links, copies = links or between(context, nodes), dict(option(config, "standinNodes", "LIST<LIST<NODE>>", ()))
+    if not nodes:
+        return
+    nodes = distinct(resolved(context, [node for node in nodes if node is not None]))
+    links = [link for link in links if link is not None] if links else between(context, nodes)
+    skipped, copies = option(config, "skipProperties", "LIST<STRING>", ()), _stand_ins(config)
     for node in nodes:
         if node not in copies:
             copies[node] = _clone(context, node, skipped)
@@ -162,9 +191,10 @@ def _clone_subgraph(context: Context, nodes: Value, links: Value = None, config:
             new_relationship(context, start, parts["type"], _without(parts["properties"], skipped), end)
 
 
-@procedure(f"refactor.cloneSubgraphFromPaths(paths LIST<PATH>, config MAP?) {_NEW_NODE}", mode="WRITE")
-def _clone_paths(context: Context, paths: list[PathRef], config: Map | None = None) -> Iterator[Value]:
+@procedure(f"refactor.cloneSubgraphFromPaths(paths LIST<PATH>?, config MAP?) {_NEW_NODE}", mode="WRITE")
+def _clone_paths(context: Context, paths: list[PathRef] | None, config: Map | None = None) -> Iterator[Value]:
     """Copy the nodes and relationships of paths."""
+    paths = paths or []
     links = distinct([RelationshipRef(slot) for path in paths for slot in path.relationships])
     return _clone_subgraph(context, [NodeRef(slot) for path in paths for slot in path.nodes], links, config)
 
@@ -196,31 +226,43 @@ def _collapse(context: Context, nodes: Value, type: str) -> Iterator[Value]:
         yield identity, new_relationship(context, before["start"], type, properties, after["end"]), None
 
 
+def _bridge(
+    context: Context, incoming: RelationshipRef, outgoing: RelationshipRef, way: str, config: Map | None
+) -> RelationshipRef:
+    """Create the relationship that replaces the two at a node, by the strategy ``way``."""
+    before, after = _parts(context, incoming), _parts(context, outgoing)
+    model = after if way == "outgoing" else before
+    type = f"{before['type']}_{after['type']}" if way == "merge" else model["type"]
+    bridge = new_relationship(context, before["start"], type, model["properties"], after["end"])
+    if way == "merge":
+        _absorb(context, bridge, outgoing, config, "combine")
+    return bridge
+
+
 @procedure(
     "refactor.deleteAndReconnect(path PATH, nodes LIST<NODE>, config MAP?) nodes LIST, relationships LIST", mode="WRITE"
 )
 def _reconnect(context: Context, path: PathRef, unwanted: Value, config: Map | None = None) -> Iterator[Value]:
-    """Delete nodes of a path, and join their neighbours."""
+    """Delete nodes of a path, and join their neighbours. If the path lacks one of them, do nothing."""
     way = option(config, "relationshipSelectionStrategy", "STRING", "incoming")
     way = choice(way, {name: name for name in ("incoming", "outgoing", "merge")}, "strategy")
     nodes, links = [*map(NodeRef, path.nodes)], [*map(RelationshipRef, path.relationships)]
-    for node in distinct(resolved(context, unwanted)):
-        at = nodes.index(node)
-        del nodes[at]
-        sides, joining = links[max(at - 1, 0) : at + 1], []
-        if len(sides) == 2:
-            before, after = (_parts(context, link) for link in sides)
-            ends = nodes[at - 1], nodes[at]
-            if before["end"] != node:  # the path runs against its relationships
-                sides, ends, before, after = sides[::-1], ends[::-1], after, before
-            model = after if way == "outgoing" else before
-            type = f"{before['type']}_{after['type']}" if way == "merge" else model["type"]
-            joining = [new_relationship(context, ends[0], type, model["properties"], ends[1])]
-            if way == "merge":
-                _absorb(context, joining[0], sides[1], config, "combine")
-        links[max(at - 1, 0) : at + 1] = joining
+    unwanted = distinct(resolved(context, unwanted))
+    if not set(unwanted) <= set(nodes):
+        return
+    remaining = dict.fromkeys(links)
+    for node in paced(unwanted):
+        incoming = [link for link in _links(context, node, Direction.IN) if link in remaining]
+        outgoing = [link for link in _links(context, node, Direction.OUT) if link in remaining]
+        loops = set(incoming) & set(outgoing)
+        before = next((link for link in incoming if link not in loops), None)
+        after = next((link for link in outgoing if link not in loops), None)
+        if before is not None and after is not None:
+            remaining[_bridge(context, before, after, way, config)] = None
+        for link in {*incoming, *outgoing}:
+            del remaining[link]
         _delete(context, node)
-    yield nodes, links
+    yield [node for node in paced(nodes) if context.view.node_is_live(node.slot)], list(remaining)
 
 
 @procedure(
@@ -228,8 +270,13 @@ def _reconnect(context: Context, path: PathRef, unwanted: Value, config: Map | N
 )
 def _normalize(context: Context, element: Value, key: str, true: list[Value], false: list[Value]) -> None:
     """Replace a property by true or false, or remove it if neither list has its value."""
-    if (value := property_value(element, key, context)) is not None:
-        set_properties(context, element, {key: in_list(value, true) or (False if in_list(value, false) else None)})
+    if type(element) not in (NodeRef, RelationshipRef) or (value := property_value(element, key, context)) is None:
+        return
+    is_true, is_false = in_list(value, true) is True, in_list(value, false) is True
+    if is_true != is_false:
+        set_properties(context, element, {key: is_true})
+    elif not is_true:
+        set_properties(context, element, {key: None})
 
 
 @procedure(
@@ -239,13 +286,17 @@ def _normalize(context: Context, element: Value, key: str, true: list[Value], fa
 )
 def _categorize(context: Context, key: str, type: str, outgoing: bool, label: str, target: str, *rest: Value) -> None:
     """Replace a property of all nodes by a relationship to one node for each of its values."""
-    key, type, label, target, *moved = map(print_name, (key, type, label, target, *rest[0]))
+    copied = [print_name(name) for name in rest[0] if name != target]
+    key, type, label, target = map(print_name, (key, type, label, target))
+    # A node keeps a copied property whose value differs from that of its category.
+    moves = [
+        f"SET c.{name} = coalesce(c.{name}, n.{name}) SET n.{name} = nullIf(n.{name}, c.{name}) " for name in copied
+    ]
     run(
         context,
         f"MATCH (n) WHERE n.{key} IS NOT NULL MERGE (c:{label} {{{target}: n.{key}}}) "
-        f"CREATE ({'n' if outgoing else 'c'})-[:{type}]->({'c' if outgoing else 'n'}) "
-        + "".join(f"SET c.{one} = coalesce(c.{one}, n.{one}) REMOVE n.{one} " for one in moved)
-        + f"REMOVE n.{key}",
+        f"MERGE ({'n' if outgoing else 'c'})-[:{type}]->({'c' if outgoing else 'n'}) "
+        f"{''.join(moves)}REMOVE n.{key}",
     )
 
 
