@@ -10,6 +10,7 @@ from pathlib import Path
 from unittest.mock import Mock, patch
 
 import pytest
+from click.testing import _NamedTextIOWrapper
 
 import memoradb
 from memoradb.assistants.hook import command as hook
@@ -130,6 +131,54 @@ def test_an_encrypted_store_refuses_a_plain_target_unless_told(store, folder):
         a.sync.init(folder)
     assert not folder.exists()
     a.sync.init(folder, plain=True)
+    a.close()
+    store("a", key="the store's key").sync.run()
+
+
+@pytest.fixture
+def encrypt(tmp_path, key, monkeypatch):
+    """Runs ``memoradb encrypt`` on the store "a"."""
+    monkeypatch.setenv("HOME", str(tmp_path))
+    return lambda answer=None: command("encrypt", "--data", tmp_path / "a", "--key-file", key, stdin=answer)
+
+
+def test_a_store_that_is_encrypted_later_sends_nothing_until_told(store, folder, encrypt):
+    a, b = store("a"), store()
+    a.sync.init(folder)
+    b.sync.join(folder)
+    a.close()
+    told = encrypt()
+    assert told.exit_code == 0 and str(folder) in told.stdout and "--plain" in told.stdout
+
+    a = store("a")
+    a.memory.store(SECRET)
+    assert "--plain" in a.sync.status()[0].error
+    for round in (a.sync.run, a.sync.repair, lambda: a.sync.join(folder)):
+        with pytest.raises(ConfigurationError, match="unencrypted"):
+            round()
+    assert b.sync.run().received == 0
+
+    a.sync.join(folder, plain=True)
+    a.close()
+    assert store("a").sync.run() == Round() and b.sync.run().received
+
+
+@pytest.mark.parametrize(("answer", "goes_on"), [("y", True), ("n", False)])
+def test_encrypt_asks_a_person_about_a_plain_target(store, folder, encrypt, monkeypatch, answer, goes_on):
+    with store("a") as a:
+        a.sync.init(folder)
+    monkeypatch.setattr(_NamedTextIOWrapper, "isatty", lambda _: True, raising=False)
+    assert "Go on sending plain text" in encrypt(f"{answer}\n").stdout
+    assert (store("a").sync.status()[0].error is None) == goes_on
+
+
+@pytest.mark.parametrize("has_key", [False, True])
+def test_encrypt_leaves_a_sync_alone_that_reveals_nothing(store, folder, key, encrypt, has_key):
+    store().sync.init(folder, key_file=key if has_key else None)
+    with store("a") as a:
+        a.sync.join(folder, key_file=key if has_key else None, receive_only=not has_key)
+    assert str(folder) not in encrypt().stdout
+    store("a").sync.run()
 
 
 def test_init_needs_an_unused_target_and_join_a_used_one(pair, store, folder, tmp_path):

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import sys
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Any
 
@@ -46,17 +47,39 @@ def encrypt(data: str | None, key_file: str | None, key_command: str | None, key
 
     Your home directory remembers where the key is, so hooks, assistants and commands need no option. For a store that
     is encrypted already, only that is noted. A missing keyring entry gets a random key. After an interruption, run the
-    command again.
+    command again. Sync with a target that has no key stops until you allow it.
     """
     from memoradb.storage.disk.vfs import RealVfs
     from memoradb.storage.opening import encrypting
 
     path = _closed_store(data)
-    if encrypting.encrypt(RealVfs(), path, _new_source(key_file, key_command, keyring)):
+    source = _new_source(key_file, key_command, keyring)
+    if encrypting.encrypt(RealVfs(), path, source):
         click.echo(printable(f"{path} is encrypted. Keep a copy of the key elsewhere: nothing can be read without it."))
         click.echo("Exports, backups that are not continued, and freed blocks of the disk may still hold plain text.")
     else:
         click.echo(printable(f"{path} is already encrypted with this key."))
+    _ask_about_sync(path, source)
+
+
+def _ask_about_sync(path: str, source: KeySource) -> None:
+    """Name each target without a key. Rounds refuse it until the person agrees."""
+    import memoradb
+    from memoradb.sharing.members import is_member
+
+    if is_member(path):  # it cannot sync, nor be opened here
+        return
+    with memoradb.open(path, key=source.read()) as database:
+        for status in database.sync.status():
+            if status.encrypted or status.receive_only:
+                continue
+            click.echo(printable(f"This store syncs with {status.target}, which holds its memories as plain text."))
+            if status.error is None:
+                continue
+            if sys.stdin.isatty() and click.confirm("Go on sending plain text there?"):
+                database.sync.join(status.target, plain=True)
+            else:
+                click.echo(printable(f"Sync has stopped. {status.error}"))
 
 
 @click.command()

@@ -44,7 +44,7 @@ class Status(Struct, frozen=True):
     machines: dict[str, datetime]
     """When each other machine wrote the last changes that have arrived, by its own clock."""
     error: str | None
-    """Why the latest round failed."""
+    """Why the latest round failed, or why none may run."""
 
 
 class Sync:
@@ -89,7 +89,7 @@ class Sync:
         """Join a group, and merge its memories with those here. The arguments are those of ``init``.
 
         The spaces are the group's; if given, they must be the same. With ``receive_only``, nothing is written to the
-        target. Joining a group again changes the target's place, ``key_file`` and ``receive_only``.
+        target. Joining a group again changes the target's place, ``key_file``, ``plain`` and ``receive_only``.
         """
         return self._enter("join", target, spaces, key_file, name=name, plain=plain, receive_only=receive_only)
 

@@ -57,9 +57,9 @@ def procedures(background: Background) -> Iterator[Procedure]:
         _check_alone(context)
         options = _options(given, kind)
         key_file = None if options.key_file is None else os.path.abspath(options.key_file)
-        settings = Settings(address(target), key_file, getattr(options, "receive_only", False))
+        settings = Settings(address(target), key_file, getattr(options, "receive_only", False), plain=options.plain)
         try:
-            done = syncer.enter(settings, options.spaces, options.name, options.plain, is_new=kind is _InitOptions)
+            done = syncer.enter(settings, options.spaces, options.name, is_new=kind is _InitOptions)
         finally:
             if syncer.groups():  # also if the first round has failed
                 background.start()

@@ -59,6 +59,8 @@ class Settings(Struct, frozen=True):
     receive_only: bool = False
     anchor: str = ""
     """Tells the directory from a copy of it, which must not number segments under the same id."""
+    plain: bool = False
+    """Whether an encrypted store may use the target without a key."""
 
 
 class _Progress(Struct):
@@ -95,9 +97,9 @@ class Syncer:
 
     # --- joining and leaving
 
-    def enter(self, settings: Settings, spaces: list[str] | None, name: str | None, plain: bool, is_new: bool) -> Round:
+    def enter(self, settings: Settings, spaces: list[str] | None, name: str | None, is_new: bool) -> Round:
         """Begin or join a group, and run a first round. Joining a group again changes the store's settings for it."""
-        self._check(settings, plain)
+        self._check(settings)
         spaces, key = sorted(set(spaces)) if spaces else None, KeySource(file=settings.key_file).read()
         target, settings = self._open(settings.target), msgspec.structs.replace(settings, anchor=self._anchor())
         with self._lock:
@@ -125,15 +127,27 @@ class Syncer:
             self._files[group.id] = files
             return self._rounds(group.id, settings)
 
-    def _check(self, settings: Settings, plain: bool) -> None:
+    def _check(self, settings: Settings) -> None:
         self._refuse_member()
-        if self._storage.cipher is not None and settings.key_file is None and not plain:
+        if self._would_reveal(settings):
             raise ConfigurationError(
                 f"This store is encrypted, and {settings.target} would hold its memories unencrypted.",
                 hint="Give --key-file, or --plain if that is what you want.",
             )
         if self._storage.path is not None and os.path.isabs(settings.target):
             refuse_inside(self._storage.path, settings.target)
+
+    def _would_reveal(self, settings: Settings) -> bool:
+        return self._storage.cipher is not None and settings.key_file is None and not settings.plain
+
+    def _refusal(self, settings: Settings) -> str | None:
+        """Say why no round may run, if the store was encrypted after it had joined a group without a key."""
+        if settings.receive_only or not self._would_reveal(settings):
+            return None
+        return (
+            f"This store is encrypted, and {settings.target} would get its memories unencrypted. Allow that with "
+            "`memoradb sync join TARGET --plain`, or `memoradb sync leave TARGET` and begin a group with --key-file."
+        )
 
     def _refuse_member(self) -> None:
         if self.is_member:
@@ -164,7 +178,7 @@ class Syncer:
                     name: datetime.fromtimestamp(time_us / 1e6, UTC)
                     for name, time_us in sorted(heard for id, heard in state.machines.items() if id != state.store)
                 },
-                self._progress_of(state.group).error,
+                self._refusal(settings) or self._progress_of(state.group).error,
             )
             for state, settings in self.groups()
         ]
@@ -196,6 +210,8 @@ class Syncer:
     def _rounds(self, group: str, settings: Settings, **options: bool) -> Round:
         """Run a round, and a second one if an erasure arrived, which only a later round can report as followed."""
         try:
+            if refusal := self._refusal(settings):
+                raise ConfigurationError(refusal)
             erasure = latest(self._storage.snapshot().notes)
             done = self._round(group, settings, **options)
             if latest(self._storage.snapshot().notes) > erasure:
