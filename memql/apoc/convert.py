@@ -14,6 +14,7 @@ from memoradb.core.caller import Action
 from memoradb.core.coercion import to_string
 from memoradb.core.errors import ArgumentError, LimitError
 from memoradb.core.pieces import paced, spend
+from memoradb.core.semantics import in_list
 from memoradb.core.spatial import Point
 from memoradb.core.values import Node, NodeRef, Path, PathRef, Relationship, RelationshipRef, Value
 from memoradb.core.vectors import Vector
@@ -26,10 +27,10 @@ from ..kernels.compile import property_value
 from ..parameters import normalise
 from ..syntax.print_expressions import print_name
 from .create import set_properties
-from .declare import Map, checked, choice, function, procedure
+from .declare import Map, checked, choice, function, option, procedure
 from .elements import has_properties, path_elements
 from .lists import distinct
-from .text import joined
+from .text import java_text, joined
 
 _BYTES_PER_CHARACTER: Final = 8
 """An estimate of the memory that parsed JSON takes, per character of its text."""
@@ -37,8 +38,12 @@ _SPACE: Final = re.compile(r"[\s\ufeff]*")
 _LENIENT: Final = re.compile(
     r"""(?s)"(?:[^"\\]|\\.)*+"?|'((?:[^'\\]|\\.)*+)'?|([\w$]++)(\s*+:)?|(//[^\n]*+|/\*.*?(?:\*/|\Z))"""
 )
-_PATH_OPTIONS: Final[Map] = dict.fromkeys(("always_return_list", "suppress_exceptions", "default_path_leaf_to_null"))
-_STEP: Final = re.compile(r"""(\.\.?)?(?:([^][.*()?]+)|\*|\[\*]|\[(-?\d+)]|\[(-?\d*:-?\d*)]|\[['"]([^'"]*)['"]])""")
+_PATH_OPTIONS: Final = {
+    name: name for name in ("always_return_list", "suppress_exceptions", "default_path_leaf_to_null")
+}
+_STEP: Final = re.compile(
+    r"""(\.\.?)?(?:([^][.*()?]+)|\*|\[\*]|\[(-?\d{1,18})]|\[(-?\d{,18}:-?\d{,18})]|\[['"]([^'"]*)['"]])"""
+)
 
 
 def _number(text: str) -> Value:
@@ -67,6 +72,9 @@ def documents(text: str) -> Iterator[Value]:
                 text = text[:at] + _LENIENT.sub(_strict, text[at:]).lstrip()
                 value, at = decoder.raw_decode(text, at)
             yield normalise(value, "JSON")
+        except json.JSONDecodeError as error:
+            rest = text[error.pos : error.pos + 30]
+            raise ArgumentError(f"The JSON is not valid at {rest!r}." if rest else "The JSON ends too early.") from None
         except (RecursionError, LimitError) as error:
             if isinstance(error, LimitError) and error.limit != "VALUE_DEPTH_MAX":
                 raise
@@ -86,8 +94,11 @@ def _descendants(value: Value) -> Iterator[Value]:
         yield from _descendants(child)
 
 
-def selected(value: Value, path: str | None, is_list: bool = False) -> Value:
-    """Apply a JSONPath. One with a wildcard, slice or descent gives a list."""
+def selected(value: Value, path: str | None, is_list: bool = False, with_nulls: bool = False) -> Value:
+    """Apply a JSONPath. One with a wildcard, slice or descent gives a list.
+
+    ``with_nulls`` gives a null for each map that lacks the path's last key.
+    """
     path = (path or "$").strip()
     path, found, at = path[1:] if path.startswith("$") else f".{path}".replace(".[", "[", 1), [value], 0
     while at < len(path):
@@ -100,7 +111,9 @@ def selected(value: Value, path: str | None, is_list: bool = False) -> Value:
         if dots == "..":
             found = [inner for one in found for inner in _descendants(one)]
         lists = (one for one in paced(found) if type(one) is list)
-        if key is not None:
+        if key is not None and with_nulls and at == len(path):
+            found = [entries.get(key) for entries in paced(found) if type(entries) is dict]
+        elif key is not None:
             found = [one[key] for one in paced(found) if type(one) is dict and key in one]
         elif index is not None:
             found = [one[int(index)] for one in lists if -len(one) <= int(index) < len(one)]
@@ -116,9 +129,9 @@ def _declare_readers(of_text: str, of_property: str | None, result: str) -> None
     @function(f"{of_text}(STRING, STRING?, LIST<STRING>?) {result}")
     def read(text: str, path: str | None = "", options: list[str] | None = None) -> Value:
         """JSON as a value, or the part that a JSONPath chooses, as a list with `ALWAYS_RETURN_LIST`."""
-        for name in options or ():
-            choice(name, _PATH_OPTIONS, "option of a JSON path")
-        found = selected(next(documents(text), None), path, "ALWAYS_RETURN_LIST" in (options or ()))
+        chosen = {choice(name, _PATH_OPTIONS, "option of a JSON path") for name in options or ()}
+        with_nulls = options is None or "default_path_leaf_to_null" in chosen
+        found = selected(next(documents(text), None), path, "always_return_list" in chosen, with_nulls)
         return checked(found, f"{result}?", f"apoc.{of_text}")
 
     def read_stored(context: Context, node: NodeRef, key: str, path: Value = "", options: Value = None) -> Value:
@@ -167,7 +180,7 @@ def _json_text(context: Context, value: Value, order: Callable[[str], Any] | Non
             case Vector():
                 return text(list(x.elements))
             case _:
-                return text(b64encode(x).decode() if type(x) is bytes else to_string(x))
+                return text(b64encode(x).decode() if type(x) is bytes else java_text(x))
 
     return text(value)
 
@@ -231,21 +244,41 @@ function(
 )
 
 
-@function("text.toCypher(ANY?) STRING")
-def _to_cypher(context: Context, value: Value) -> str:
-    """A value as it is written in a statement."""
+@function("text.toCypher(ANY?, MAP?) STRING")
+def _to_cypher(context: Context, value: Value, config: Map | None = None) -> str | None:
+    """A value as it is written in a statement. Options keep or skip keys and values, and name variables."""
+    kept_keys, skipped_keys = option(config, "keepKeys", "LIST"), option(config, "skipKeys", "LIST", [])
+    kept_values, skipped_values = option(config, "keepValues", "LIST"), option(config, "skipValues", "LIST", [])
+
+    def is_shown(x: Value) -> bool:
+        if x is None:
+            return not kept_values and None not in skipped_values
+        if kept_values and type(x) in (bool, int, float, str) and not in_list(x, kept_values):
+            return False
+        return not in_list(x, skipped_values)
+
+    def variable(name: str) -> str:
+        given = option(config, name, "STRING")
+        return print_name(given) if given else ""
+
+    def end(link: Relationship, side: int) -> str:
+        name = variable(("start", "end")[side])
+        return f"({name})" if name else text(value_of(end_of(context, link, side), context.view))
 
     def text(x: Value) -> str:
         match x:
             case list():
-                return f"[{joined([*map(text, paced(x))], ',')}]"
+                return f"[{joined([text(item) for item in paced(x) if is_shown(item)], ',')}]"
             case dict():
-                return "{" + joined([f"{print_name(key)}:{text(x[key])}" for key in sorted(x)], ",") + "}"
+                keys = [key for key in sorted(x) if (kept_keys is None or key in kept_keys) and key not in skipped_keys]
+                entries = [f"{print_name(key)}:{text(x[key])}" for key in keys if is_shown(x[key])]
+                return "{" + joined(entries, ",") + "}"
             case Node():
-                return f"({''.join(':' + print_name(label) for label in x.labels)} {text(x.properties)})"
+                labels = "".join(":" + print_name(label) for label in x.labels)
+                return f"({variable('node')}{labels} {text(x.properties)})"
             case Relationship():
-                start, end = (text(value_of(end_of(context, x, side), context.view)) for side in (0, 1))
-                return f"{start}-[:{print_name(x.type)} {text(x.properties)}]->{end}"
+                inside = f"{variable('relationship')}:{print_name(x.type)} {text(x.properties)}"
+                return f"{end(x, 0)}-[{inside}]->{end(x, 1)}"
             case Path():
                 return text(list(x.relationships or x.nodes))
             case None | bool() | int() | float():
@@ -253,7 +286,7 @@ def _to_cypher(context: Context, value: Value) -> str:
             case _:
                 return "'" + re.sub(r"(['\\])", r"\\\1", to_string(x)) + "'"
 
-    return text(value_of(value, context.view))
+    return text(value_of(value, context.view)) if is_shown(value) else None
 
 
 def _loaded(context: Context, url: str, path: str | None) -> Iterator[Value]:
@@ -264,7 +297,11 @@ def _loaded(context: Context, url: str, path: str | None) -> Iterator[Value]:
             context.check()
             memory.add(len(piece))
             data += piece
-    for document in documents(data.decode()):
+    try:
+        text = data.decode()
+    except UnicodeDecodeError as error:
+        raise ArgumentError(f"The JSON is not in UTF-8, at byte {error.start}.") from None
+    for document in documents(text):
         yield selected(document, path)
 
 

@@ -117,13 +117,23 @@ _declare_setters(_RELATIONSHIP, "Rel", "rel")
 
 
 def _short_uuid(text: str) -> str:
-    return b64encode(UUID(text).bytes).decode().rstrip("=")
+    try:
+        return b64encode(UUID(text).bytes).decode().rstrip("=")
+    except ValueError:
+        raise ArgumentError(f"{text[:100]!r} is no UUID in hexadecimal digits.") from None
+
+
+def _long_uuid(text: str) -> str:
+    try:
+        return str(UUID(bytes=b64decode(text + "==")))
+    except ValueError:
+        raise ArgumentError(f"{text[:100]!r} is no UUID in base64.") from None
 
 
 function("create.uuid() STRING", "A random UUID.", lambda context: uuid4(context.random))
 function("create.uuidBase64() STRING", "A random UUID in base64.", lambda context: _short_uuid(uuid4(context.random)))
 function("create.uuidHexToBase64(STRING) STRING", "A UUID in base64.", _short_uuid)
-function("create.uuidBase64ToHex(STRING) STRING", "A UUID from base64.", lambda x: str(UUID(bytes=b64decode(x + "=="))))
+function("create.uuidBase64ToHex(STRING) STRING", "A UUID from base64.", _long_uuid)
 procedure(
     "create.uuids(count INTEGER) row INTEGER, uuid STRING",
     "Make random UUIDs.",

@@ -2,19 +2,22 @@
 
 from __future__ import annotations
 
+from contextlib import suppress
 from typing import Final
 
 from memoradb.core.arithmetic import checked
-from memoradb.core.calendar import is_leap
+from memoradb.core.errors import ArgumentError
 from memoradb.core.temporal import Date, DateTime, Duration, LocalDateTime, LocalTime, Time, at_instant, format_offset
 from memoradb.core.temporal_parse import parse_datetime
 from memoradb.core.values import Value
 
-from .date_patterns import parse, read, write, zone_named
+from .date_patterns import local_time, parse, read, write, zone_named
 from .declare import Map, choice, function
+from .text import java_text
 
 _PATTERN: Final = "yyyy-MM-dd HH:mm:ss"
 _ISO: Final = "yyyy-MM-dd'T'HH:mm:ss.SSSXXX"
+_YEAR_MS: Final = 365 * 86_400_000
 _UNITS: Final = {
     word: (component, ns)
     for component, ns, words in (
@@ -55,7 +58,7 @@ function(
     "date.parse(STRING, STRING, STRING?, STRING?) INTEGER",
     "The time of a text, given a unit, a pattern and a zone.",
     lambda x, unit="ms", pattern=None, zone=None: (
-        _since_1970(parse(x, pattern or _PATTERN, zone or ""), unit) if x else None
+        _since_1970(parse(x, pattern or _PATTERN, zone or ""), unit) if x.strip() else None
     ),
 )
 function("date.toISO8601(INTEGER, STRING) STRING", "A time in ISO 8601.", lambda x, unit="ms": _format(x, unit, _ISO))
@@ -69,11 +72,6 @@ function(
     lambda time, unit, more, its_unit: checked(time + _amount(_ns(more, its_unit), unit)),
 )
 function(
-    "date.convertFormat(STRING, STRING, STRING) STRING",
-    "A text in another pattern.",
-    lambda x, old, new="yyyy-MM-dd": write(parse(x, old), new) if x else None,
-)
-function(
     "date.field(INTEGER, STRING, STRING) INTEGER",
     "One component of a time in milliseconds, in a zone.",
     lambda x, unit="d", zone="UTC": at_instant(x * 10**6, zone_named(zone)).component(choice(unit, _FIELDS, "field")),
@@ -85,25 +83,40 @@ function("date.systemTimezone() STRING", "The default zone, which is UTC.", lamb
 function(
     "temporal.toZonedTemporal(STRING, STRING, STRING) DATETIME",
     "The datetime of a text, given a pattern and a zone.",
-    lambda x, pattern=_PATTERN, zone="UTC": at_instant(_since_1970(parse(x, pattern, zone)) * 10**6, zone_named(zone)),
+    lambda x, pattern=_PATTERN, zone="UTC": at_instant(
+        _since_1970(parse(x, pattern or _PATTERN, zone)) * 10**6, zone_named(zone)
+    ),
 )
+
+
+@function("date.convertFormat(STRING, STRING, STRING) STRING")
+def _convert_format(text: str, old: str, new: str = "yyyy-MM-dd") -> str | None:
+    """A text in another pattern."""
+    if not text:
+        return None
+    parts = read(text, old)
+    if "timezone" not in parts:
+        with suppress(ArgumentError):  # only a pattern that needs a zone gets the default one
+            return write(local_time(parts), new)
+    return write(parse(text, old), new)
 
 
 @function("date.toYears(ANY, STRING) FLOAT")
 def _to_years(value: Value, pattern: str = _PATTERN) -> float:
-    """Milliseconds as years of 365 days, or a text as its year with a fraction."""
+    """Milliseconds as years of 365 days, or a text as 1970 plus such years."""
     if type(value) in (int, float):
-        return value / (365 * 86_400_000)
-    moment = parse(str(value), pattern)
-    return moment.component("year") + moment.component("ordinalDay") / (365 + is_leap(moment.component("year")))
+        return value / _YEAR_MS
+    return 1970 + _since_1970(parse(java_text(value), pattern or _PATTERN)) / _YEAR_MS
 
 
 @function("date.fields(STRING?, STRING) MAP")
 def _fields(text: str | None, pattern: str = _PATTERN) -> Map:
     """The components that a text gives."""
-    parts = read(text, pattern) if text else {}
+    parts = read(text, pattern or _PATTERN) if text else {}
     found = {f"{name}s": parts[name] for name in ("year", "month", "day", "hour", "minute", "second") if name in parts}
-    if "dayOfWeek" in parts:
+    if {"year", "month", "day"} <= parts.keys():
+        found["weekdays"] = local_time(parts).component("dayOfWeek")
+    elif "dayOfWeek" in parts:
         found["weekdays"] = parts["dayOfWeek"]
     zone: Value = parts.get("timezone") or "UTC"
     return found | {"zoneid": zone if isinstance(zone, str) else format_offset(zone)} if text else {}
@@ -111,7 +124,7 @@ def _fields(text: str | None, pattern: str = _PATTERN) -> Map:
 
 @function("temporal.format|temporal.formatDuration(ANY, STRING) STRING")
 def _format_temporal(value: Value, pattern: str = "yyyy-MM-dd") -> str:
-    """A temporal value or a duration as text, by a pattern or the name of a format."""
+    """A temporal value or a duration as text, by a pattern or the name of a format. Other values give their text."""
     if not isinstance(value, (Date, DateTime, Duration, LocalDateTime, LocalTime, Time)):
-        raise ValueError("the first is no temporal value")
+        return java_text(value)
     return write(value, pattern)

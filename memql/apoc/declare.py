@@ -28,7 +28,7 @@ T = TypeVar("T")
 Map = dict[str, Value]
 
 _BAD_VALUES: Final = (ValueError, LookupError, OverflowError)
-"""What Python's library raises for a value that it cannot use, such as bad base64 or an unknown encoding."""
+"""What Python's library raises for a value that it cannot use. Its messages are not for users."""
 
 
 def _parts(signature: str) -> tuple[list[str], list[str], list[str]]:
@@ -107,7 +107,7 @@ def function(
             try:
                 return body(context, *arguments) if wants_context else body(*arguments)
             except _BAD_VALUES as error:
-                raise ArgumentError(f"`{names[0]}` cannot use its arguments: {str(error)[:200]}.") from None
+                raise ArgumentError(f"`{names[0]}` cannot use its arguments.") from error
 
         def scalar(context: Context, *arguments: Value) -> Value:
             given = []
@@ -169,7 +169,7 @@ def procedure(
                 for row in (body(context, *arguments) if wants_context else body(*arguments)) or ():
                     yield dict(zip(fields, row, strict=True)) if len(fields) > 1 else {fields[0]: row}
             except _BAD_VALUES as error:
-                raise ArgumentError(f"`{names[0]}` cannot use its arguments: {str(error)[:200]}.") from None
+                raise ArgumentError(f"`{names[0]}` cannot use its arguments.") from error
 
         run.__doc__ = description or (body.__doc__ or "").partition("\n")[0]
         for name in names:

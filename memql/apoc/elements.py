@@ -11,7 +11,7 @@ import numpy as np
 from memoradb.core.columns import IntArray
 from memoradb.core.errors import EntityNotFound
 from memoradb.core.pieces import paced
-from memoradb.core.values import Node, NodeRef, Path, PathRef, Relationship, RelationshipRef, Value
+from memoradb.core.values import INTEGER_MAX, Node, NodeRef, Path, PathRef, Relationship, RelationshipRef, Value
 from memoradb.storage.view import Direction, Element
 
 from ..exec.runtime.context import Context
@@ -45,7 +45,8 @@ def resolved(context: Context, given: Value, element: Element = Element.NODE) ->
     for one in paced(given if type(given) is list else [] if given is None else [given]):
         if type(one) in (int, str):
             digits = str(one).rpartition(":")[2]
-            slot = view.slot_of_id(element, int(digits)) if digits.isdecimal() else -1
+            is_id = digits.isdecimal() and len(digits) < 20 and int(digits) <= INTEGER_MAX
+            slot = view.slot_of_id(element, int(digits)) if is_id else -1
             if slot < 0 or (type(one) is str and one != view.element_id(element, slot)):
                 raise EntityNotFound(f"There is no {element.value.lower()} with the id {one!r:.100}.")
             one = kind(slot)

@@ -23,6 +23,7 @@ from memoradb.core.errors import ArgumentError, ProcedureError
 from memoradb.core.limits import STRING_LENGTH_MAX
 from memoradb.core.patterns.pattern import compile_pattern
 from memoradb.core.pieces import paced, spend
+from memoradb.core.temporal import DateTime, LocalDateTime, LocalTime, Time
 from memoradb.core.values import Value
 
 from ..exec.runtime.context import Context
@@ -30,7 +31,7 @@ from .declare import checked, function, procedure
 
 _UMLAUTS: Final = str.maketrans({"ä": "ae", "ö": "oe", "ü": "ue", "ß": "ss"})
 _SOUNDS: Final = str.maketrans(string.ascii_uppercase, "01230120022455012623010202", "HW")
-_SPECIFIER: Final = re.compile(r"%(?:(\d+)\$)?([-+ 0,]*)(\d*)(?:\.(\d+))?(.?)", re.DOTALL)
+_SPECIFIER: Final = re.compile(r"%(?:([1-9]\d{,8})\$)?([-+ 0,]*)(\d{,18})(?:\.(\d{1,18}))?(.?)", re.DOTALL)
 
 
 def java_text(value: Value) -> str:
@@ -39,6 +40,8 @@ def java_text(value: Value) -> str:
         return joined(["[", joined([*map(java_text, paced(value))], ", "), "]"])
     if type(value) is dict:
         return joined(["{", joined([f"{key}={java_text(one)}" for key, one in value.items()], ", "), "}"])
+    if isinstance(value, (DateTime, LocalDateTime, LocalTime, Time)):
+        return str(value)  # unlike toString(), without seconds that are zero
     return "null" if value is None else to_string(value)
 
 
@@ -77,9 +80,30 @@ def _clean(text: str) -> str:
 
 
 def _base64(text: str, alphabet: bytes) -> str:
-    return base64.b64decode(text.rstrip("=") + "=" * (-len(text.rstrip("=")) % 4), alphabet, True).decode(
-        errors="replace"
-    )
+    digits = text.rstrip("=")
+    try:
+        return base64.b64decode(digits + "=" * (-len(digits) % 4), alphabet, True).decode(errors="replace")
+    except ValueError:
+        raise ArgumentError(f"{text[:100]!r} is not in base64.") from None
+
+
+def _url_decoded(text: str) -> str:
+    if re.search("%(?![0-9A-Fa-f]{2})", text):
+        raise ArgumentError("In a URL, two hexadecimal digits must follow each `%`.")
+    return unquote_plus(text)
+
+
+def _encoded(text: str, charset: str) -> bytes:
+    try:
+        return text.encode(charset, errors="replace")
+    except (LookupError, ValueError):
+        raise ArgumentError(f"`{charset[:100]}` is no character set.") from None
+
+
+def _padding(text: str) -> str:
+    if not text:
+        raise ArgumentError("A string cannot be padded with the empty string.")
+    return text[0]
 
 
 def _soundex(text: str) -> str:
@@ -102,7 +126,7 @@ for _name, _text, _body in (
     ("toUpperCase", "in capital words with underscores", lambda x: "_".join(_words(x)).upper()),
     ("clean", "in small letters and digits only, without accents", _clean),
     ("urlencode", "encoded for a URL", lambda x: quote_plus(x, "*").replace("~", "%7E")),
-    ("urldecode", "decoded from a URL", lambda x: unquote_plus(x)),
+    ("urldecode", "decoded from a URL", _url_decoded),
     ("base64Encode", "in base64", lambda x: base64.b64encode(x.encode()).decode()),
     ("base64UrlEncode", "in base64 for URLs", lambda x: base64.urlsafe_b64encode(x.encode()).decode()),
     ("base64Decode", "decoded from base64", lambda x: _base64(x, b"+/")),
@@ -126,13 +150,19 @@ def _hexadecimal(value: int) -> str:
 function("text.join(LIST, STRING) STRING", "Strings with a delimiter.", lambda xs, d: joined([*map(java_text, xs)], d))
 function("text.repeat(STRING, INTEGER) STRING", "A string repeated.", lambda x, n: x * n if _room(len(x) * n) else "")
 function(
-    "text.lpad(STRING, INTEGER, STRING) STRING", "Padded on the left.", lambda x, n, c=" ": x.rjust(_room(n), c[0])
+    "text.lpad(STRING, INTEGER, STRING) STRING",
+    "Padded on the left.",
+    lambda x, n, c=" ": x.rjust(_room(n), _padding(c)),
 )
 function(
-    "text.rpad(STRING, INTEGER, STRING) STRING", "Padded on the right.", lambda x, n, c=" ": x.ljust(_room(n), c[0])
+    "text.rpad(STRING, INTEGER, STRING) STRING",
+    "Padded on the right.",
+    lambda x, n, c=" ": x.ljust(_room(n), _padding(c)),
 )
-function("text.byteCount(STRING, STRING) INTEGER", "The encoded length.", lambda x, code="UTF-8": len(x.encode(code)))
-function("text.bytes(STRING, STRING) LIST", "The encoded bytes.", lambda x, code="UTF-8": list(x.encode(code)))
+function(
+    "text.byteCount(STRING, STRING) INTEGER", "The encoded length.", lambda x, code="UTF-8": len(_encoded(x, code))
+)
+function("text.bytes(STRING, STRING) LIST", "The encoded bytes.", lambda x, code="UTF-8": list(_encoded(x, code)))
 function("text.hexValue(INTEGER) STRING", "A number in hexadecimal digits.", _hexadecimal)
 function(
     "text.charAt(STRING, INTEGER) INTEGER", "The code at an index.", lambda x, i: ord(x[i]) if 0 <= i < len(x) else None
@@ -162,13 +192,13 @@ function(
     "The first index of a substring, optionally within a range, or -1.",
     lambda x, part, start=0, stop=-1: -1 if part is None else x.find(part, max(start, 0), None if stop < 0 else stop),
 )
-function(
-    "text.indexesOf(STRING, STRING?, INTEGER, INTEGER) LIST",
-    "All indexes of a substring, optionally within a range.",
-    lambda x, part, start=0, stop=-1: [
-        i for i in paced(range(len(x))[max(start, 0) : None if stop < 0 else stop]) if part and x.startswith(part, i)
-    ],
-)
+
+
+@function("text.indexesOf(STRING, STRING?, INTEGER, INTEGER) LIST")
+def _indexes(text: str, part: str | None, start: int = 0, stop: int = -1) -> list[int]:
+    """All indexes of a substring, optionally within a range."""
+    places = range(len(text))[max(start, 0) : None if stop < 0 else stop]
+    return [] if part is None else [place for place in paced(places) if text.startswith(part, place)]
 
 
 @function("text.random(INTEGER, STRING) STRING")
@@ -176,6 +206,8 @@ def _random(context: Context, length: int, valid: str = "A-Za-z0-9") -> str:
     """A random string of given characters, among which `A-Z`, `a-z` and `0-9` are ranges."""
     for letters in (string.ascii_uppercase, string.ascii_lowercase, string.digits):
         valid = valid.replace(f"{letters[0]}-{letters[-1]}", letters)
+    if length > 0 and not valid:
+        raise ArgumentError("A random string needs at least one character to choose from.")
     made = new_list(length, "apoc.text.random")
     made += (valid[int(context.random.random() * len(valid))] for _ in paced(range(length)))
     return "".join(made)
@@ -189,9 +221,12 @@ def _replace(text: str, pattern: str, replacement: str) -> str:
     """The string with each match of a regular expression replaced; `$1` and `${name}` stand for groups."""
     compiled, pieces, end = compile_pattern(pattern), [], 0
     parts = re.findall(r"(?s)\$(\d)|\$\{(\w+)\}|\\?(.)", replacement)
-    template = [letter or (int(number) if number else compiled.names[name]) for number, name, letter in parts]
+    template = [letter or (int(number) if number else compiled.names.get(name, -1)) for number, name, letter in parts]
+    groups = [part for part in template if type(part) is int]
     length = 0
     for found in compiled.search_all(text):
+        if not all(0 <= group <= len(found.groups()) for group in groups):
+            raise ArgumentError("The replacement names a group that the regular expression does not have.")
         new = joined([part if type(part) is str else found[part] or "" for part in template])
         length = _room(length + len(new))
         pieces += text[end : found.start()], new
@@ -271,7 +306,7 @@ function(
 def _hamming(a: str, b: str) -> int:
     """The number of places at which two strings of one length differ."""
     if len(a) != len(b):
-        raise ValueError("their lengths differ")
+        raise ArgumentError("The Hamming distance needs two strings of one length.")
     return sum(x != y for x, y in zip(paced(a), b, strict=True))
 
 
@@ -297,8 +332,10 @@ def _jaro_winkler(a: str, b: str) -> float:
 
 
 @function("text.sorensenDiceSimilarity(STRING, STRING, STRING) FLOAT")
-def _dice(a: str, b: str, _language: str = "en") -> float:
+def _dice(a: str, b: str, language: str = "en") -> float:
     """The share of pairs of neighbouring letters that two strings have in common, ignoring case."""
+    if language.lower().partition("-")[0] in ("tr", "az"):  # their capital of `i` keeps its dot
+        a, b = a.replace("i", "\u0130"), b.replace("i", "\u0130")
     one, other = (Counter(pair for word in paced(x.upper().split()) for pair in pairwise(word)) for x in (a, b))
     return 1.0 if a.upper().split() == b.upper().split() else 2 * (one & other).total() / ((one + other).total() or 1)
 
@@ -319,7 +356,7 @@ def _format(template: str, values: list[Value] | None, language: str = "en") -> 
     if values is None:
         return template
     if not language.startswith("en"):
-        raise ValueError("the only language is 'en'")
+        raise ArgumentError("The only language of a format string is 'en'.")
     places, length = count(), 0
 
     def filled(found: re.Match[str]) -> str:
@@ -328,12 +365,15 @@ def _format(template: str, values: list[Value] | None, language: str = "en") -> 
         if kind in ("%", "n"):
             return "%" if kind == "%" else "\n"
         if not kind or kind not in "sSbdfexXo" or (at := int(place) - 1 if place else next(places)) >= len(values):
-            raise ValueError(f"`{found[0]}` is unknown or has no value")
+            raise ArgumentError(f"In the format string, `{found[0][:100]}` is unknown or has no value.")
         value, size = values[at], _room(int(width or 0))
         if value is None or kind in "sSb":
-            text = java_text(value not in (None, False) if kind == "b" else value)[: int(digits) if digits else None]
+            text = java_text(value is not None and value is not False if kind == "b" else value)
+            text = text[: int(digits) if digits else None]
         else:
             checked(value, "NUMBER" if kind in "fe" else "INTEGER", found[0])
+            if "," in flags and kind in "xXo":
+                raise ArgumentError(f"In the format string, `{found[0][:100]}` cannot have a comma.")
             signs = "".join(flag for flag in "+ " if flag in flags)[:1] + (f"0{size}" if "0" in flags else "")
             precision = f".{_room(int(digits or 6))}" if kind in "fe" else ""
             with localcontext(rounding=ROUND_HALF_UP):

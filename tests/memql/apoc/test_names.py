@@ -4,7 +4,6 @@ import random
 import re
 import subprocess
 import sys
-from contextlib import suppress
 from pathlib import Path
 
 import pytest
@@ -125,6 +124,7 @@ ODD = {
         "'{}'",
         "'é'",
         "'EEE z'",
+        "'99999999999999999999'",
     ],
     "INTEGER": ["0", "1", "-1", "2", "-9223372036854775808", "9223372036854775807"],
     "FLOAT": ["0.5", "0.0 / 0.0", "1.0 / 0.0"],
@@ -158,9 +158,13 @@ def test_odd_arguments_give_an_answer_or_an_error_of_ours(people, seeds):
             )
             call = f"{name}({', '.join(f'[{value}][0]' for value in given)})"
             transaction = people.begin()
-            with suppress(MemoraDBError):
-                text = f"CALL {call} RETURN 1" if kind == "procedure" else f"RETURN {call}"
-                transaction.execute(start + text, ENDLESS, timeout_ms=200)
+            text = f"CALL {call} RETURN 1" if kind == "procedure" else f"RETURN {call}"
+            try:
+                found, message = transaction.execute(start + text, ENDLESS, timeout_ms=200).rows, ""
+            except MemoraDBError as error:
+                found, message = [], error.message
+            assert not re.search("cannot use its arguments|slot=", message), call
+            assert all(-(2**63) <= value < 2**63 for (value,) in found if type(value) is int), call
             transaction.rollback()
 
 
