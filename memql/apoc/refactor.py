@@ -12,7 +12,7 @@ from memoradb.core.values import NodeRef, PathRef, RelationshipRef, Value
 from memoradb.storage.view import Direction, Element
 
 from ..exec.runtime.context import Context
-from ..functions.graph import end_of, properties_of
+from ..functions.graph import check_live, end_of, properties_of
 from ..functions.labels import label_names
 from ..kernels.compile import property_value
 from ..syntax.print_expressions import print_name
@@ -250,6 +250,8 @@ def _reconnect(context: Context, path: PathRef, unwanted: Value, config: Map | N
     unwanted = distinct(resolved(context, unwanted))
     if not set(unwanted) <= set(nodes):
         return
+    for link in paced(links):  # if an earlier row has replaced it, its successor would be lost
+        check_live(context, _RELATIONSHIP, link.slot)
     remaining = dict.fromkeys(links)
     for node in paced(unwanted):
         incoming = [link for link in _links(context, node, Direction.IN) if link in remaining]

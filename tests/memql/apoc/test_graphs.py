@@ -2,7 +2,7 @@
 
 import pytest
 
-from memoradb.core.errors import ArgumentError, LimitError
+from memoradb.core.errors import ArgumentError, EntityNotFound, LimitError
 
 
 def rows(db, text, **parameters):
@@ -84,6 +84,15 @@ def test_neighbours_are_joined_where_a_path_runs_through_a_deleted_node(db, patt
         RETURN [n IN nodes | n.name], [r IN relationships | type(r)]"""
     assert rows(db, text) == returned
     assert links(db) == left
+
+
+def test_a_path_that_an_earlier_row_has_changed_is_refused(db):
+    with pytest.raises(EntityNotFound):
+        db.execute(
+            "CREATE first = ()-[:R]->(b)-[:R]->(c) CREATE (c)-[:R]->() WITH * MATCH second = (b)-->(c)-->() "
+            "UNWIND [[first, b], [second, c]] AS row "
+            "CALL apoc.refactor.deleteAndReconnect(row[0], [row[1]]) YIELD nodes FINISH"
+        )
 
 
 # --- filters
