@@ -114,11 +114,14 @@ _WEBHOOK: Final = r"""(?x)(?:
     | \bhook\.(?:\w{1,9}\.)?(?:make|integromat)\.com | \bhc-ping\.com | \bapi\.vercel\.com/v1/integrations/deploy
     | \bevents\.(?:eu\.)?pagerduty\.com/integration | \bmaker\.ifttt\.com/(?:use|trigger/[\w/-]{1,80}/with/key)
     )/([\w/@+=-]{6,})"""
-_AFTER_HOOK: Final = r"(?i)[/_-](?:web|incoming|incomingweb)?hooks?/(?:\d{1,20}/)?([\w+-]{12,}(?:/[\w+-]{12,})*=*)"
+_NO_WORD: Final = r"(?!(?-i:[A-Za-z][a-z_-]{2,40})(?![\w+-]))"
+_REST: Final = rf"(?:\d{{1,20}}/)?((?=[\w+/-]{{16}}){_NO_WORD}[\w+-]*(?:/{_NO_WORD}[\w+-]*)*=*)"
+"""The parts of a path up to the next word, since a key in Base64 has slashes. A number before them is an id."""
+_AFTER_HOOK: Final = r"(?i)[/_-](?:web|incoming|incomingweb)?hooks?/"
 _AFTER_WORD: Final = r"""(?xi)[/_-]
     (?:(?:api|access|auth)?(?:token|key)|secret|password|private|sig|signature|o?auth|reset|verify|confirm|activate
        |magic|login|signin|unsubscribe)s?
-    (?:[_-][a-z]{1,12})?[/=:](?:\d{1,20}/|\w{1,3}/)?([\w+-]{16,}(?:/[\w+-]{12,})*=*)"""
+    (?:[_-][a-z]{1,12})?/"""
 _PARAMETER: Final = r"(?i)(?:[?&#]|&amp;)"
 _ARGUMENT: Final = r"""((?:(?!&[\w.;%-]{1,40}=|\]\()[^\s"'`<>|\u2e80-\uffff]){3,}(?<![,;.)\]]))"""
 """Ends with the next parameter or with the address, since a password may have a bare ``&``."""
@@ -126,10 +129,10 @@ _SECRET_NAME: Final = rf"[\w.-]{{0,40}}(?:{_NAME.removeprefix('(?i)')}|signature
 _AMBIGUOUS_NAME: Final = r"(?:[\w.-]{1,40}[_-])?(?:key|code|auth|hmac|jwt)|appid|authkey|session_?id"
 _ADDRESS_RULES: Final = (
     _Rule(("hook", "hc-ping", "vercel", "pagerduty", "ifttt"), _WEBHOOK, bool),
-    _Rule(("hook",), _AFTER_HOOK, _is_opaque),
+    _Rule(("hook",), _AFTER_HOOK + _REST, _is_opaque),
     _Rule(("/bot",), r"/bot(\d{6,12}:[\w-]{30,})", bool),  # Telegram
     _Rule(("/private-",), r"/private-(\w{16,})", _is_opaque),  # a calendar's secret address
-    _Rule(("/",), _AFTER_WORD, _is_key),
+    _Rule(("/",), _AFTER_WORD + _REST, _is_key),
     _Rule(("/file/", "/api/", "/v"), r"/(?:file|api|v\d)/([\w+-]{32,}=*)", _is_key),
     _Rule(("@",), r"://([\w+=-]{20,})(?=@|:[^\s/@]{0,200}@)", _is_opaque),
     _Rule(("=",), f"{_PARAMETER}(?:{_SECRET_NAME})={_ARGUMENT}", _is_no_switch),

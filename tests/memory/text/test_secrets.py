@@ -14,6 +14,7 @@ from memoradb.memory.text.secrets import MARK, for_key, without_secrets
         ("密钥是%s", "AKIA" + "A1" * 8),
         ("OPENAI_API_KEY=%s", "sk-" + "a1" * 20),
         ("DB_PASSWORD=%s", "swordfish"),
+        ("AWS_SECRET_ACCESS_KEY=%s", "aB3xK9" * 3 + "/c4/D5!e6"),
         ("my password is %s", "swordfish"),
         ("The password for the router is %s, keep it", "hunter2"),
         ('{"api_key": %s}', '"two words"'),
@@ -155,10 +156,12 @@ def test_an_address_in_words_is_no_password():
         ("https://eth-mainnet.g.alchemy.com/v2/%s", RANDOM),
         ("https://example.com/reset-password/%s", RANDOM),
         ("https://example.com/api-key/%s/usage", RANDOM),
+        ("https://example.com/token/%s", "aB3/xK9+aB3xK9/a/B3xK9aB3xK9aB3x="),
         ("/run/secrets/%s", RANDOM),
         (LINK + ",%s", RANDOM),
         (LINK + "密钥是%s", RANDOM),
         ("/usr/bin:%s", RANDOM),
+        ("https://example.com/a/key=%s", RANDOM),
     ],
 )
 def test_a_secret_in_an_address_is_masked_and_the_rest_is_kept(address, secret):
