@@ -21,8 +21,11 @@ CANCELLED: Final = "notifications/cancelled"
 REPEATED: Final = "memoradb-relay"
 """Request id of a replayed handshake, whose response is not forwarded to the client."""
 
+ABANDONED: Final = -32000
+"""The error code with which the SDK answers the requests that it has cancelled, when its server ends in good order."""
+
 SERVERS_MAX: Final = 10
-"""Server exits during one request after which the relay fails the request as their likely cause."""
+"""Sudden exits of servers during one request after which the relay fails the request as their likely cause."""
 
 TOOL_SETS: Final = ("standard", "core", "team", "all", "server-memory")
 
@@ -75,14 +78,16 @@ def key(id: Any) -> str:
 class _Request:
     """An unanswered request."""
 
-    __slots__ = ("limit_ms", "line", "sent_us", "servers")
+    __slots__ = ("is_repeated", "limit_ms", "line", "sent_us", "servers")
 
     def __init__(self, line: bytes, sent_us: int, limit_ms: int | None) -> None:
         self.line = line
         self.sent_us = sent_us
         self.limit_ms = limit_ms
+        self.is_repeated = False
+        """Whether a server that has exited may have run it."""
         self.servers = 0
-        """Number of servers that exited while this request was pending."""
+        """Number of servers that exited suddenly while this request was pending."""
 
 
 class Relay:
@@ -95,6 +100,8 @@ class Relay:
         self._greeting: bytes | None = None
         """The client's handshake request until it is answered, then the version to replay."""
         self._greeted: bytes | None = None
+        self._is_server_ending = False
+        """Whether the present server has begun to end in good order."""
 
     @property
     def waits(self) -> bool:
@@ -126,6 +133,9 @@ class Relay:
         message = _read(line)
         if "id" not in message or "method" in message:
             return True
+        if isinstance(error := message.get("error"), dict) and error.get("code") == ABANDONED:
+            self._is_server_ending = True
+            return False  # the request stays pending, for the next server
         if message["id"] == REPEATED:
             return False
         asked = self._unanswered.pop(key(message["id"]), None)
@@ -137,10 +147,13 @@ class Relay:
         """Record a server's exit. Return error responses for the requests that have reached ``SERVERS_MAX``."""
         refused: list[bytes] = []
         for id, request in list(self._unanswered.items()):
-            request.servers += 1
+            request.is_repeated = True
+            if not self._is_server_ending:
+                request.servers += 1
             if request.servers >= SERVERS_MAX and request.line is not self._greeting:
                 del self._unanswered[id]
                 refused.append(_refusal(request.line, f"{SERVERS_MAX} processes have ended while they worked on this."))
+        self._is_server_ending = False
         return refused
 
     def refuse(self, message: str) -> list[bytes]:
@@ -149,11 +162,11 @@ class Relay:
         if any(request.line is self._greeting for request in requests):
             self._greeting = None
         earlier = f"{message} An earlier process was asked the same, and may have done it."
-        return [_refusal(request.line, earlier if request.servers else message) for request in requests]
+        return [_refusal(request.line, earlier if request.is_repeated else message) for request in requests]
 
     def to_new_server(self) -> list[bytes]:
         """Return the lines to send to a new server: settings, handshake and pending requests."""
-        repeated = {id: request.sent_us for id, request in self._unanswered.items() if request.servers}
+        repeated = {id: request.sent_us for id, request in self._unanswered.items() if request.is_repeated}
         greeting = [line for line in (self._greeting, self._greeted) if line is not None]
         requests = [request.line for request in self._unanswered.values() if request.line is not self._greeting]
         return [self._client._replace(repeated=repeated).line, *greeting, *requests]

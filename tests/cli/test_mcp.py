@@ -11,11 +11,13 @@ from contextlib import ExitStack, closing
 from pathlib import Path
 from threading import Thread
 from typing import Any
+from unittest.mock import Mock
 
 import pytest
 
 import memoradb
-from memoradb.cli import mcp_standby
+from memoradb.cli import mcp, mcp_standby
+from memoradb.server.mcp.relay import Client
 from memoradb.sharing.call import call
 from memoradb.sharing.holder import holder_of
 
@@ -46,6 +48,7 @@ class Assistant:
         assert self.process.stdout is not None
         while id not in self._heard:
             answer = json.loads(self.process.stdout.readline())
+            assert "result" in answer, answer
             self._heard[answer["id"]] = answer["result"]
         return self._heard.pop(id)
 
@@ -57,6 +60,11 @@ class Assistant:
         answer = self.hear(self.say("tools/call", name=tool, arguments=arguments))
         assert not answer["isError"], answer
         return answer["structuredContent"]
+
+    def end_input(self) -> None:
+        assert self.process.stdin is not None
+        self.process.stdin.close()
+        self.process.stdin = None
 
     def close(self) -> None:
         self.process.kill()
@@ -187,3 +195,30 @@ def test_a_server_that_is_bound_to_spaces_reads_and_writes_only_there(tmp_path):
             assert assistant.call("query", query="MATCH (m:Memory) RETURN count(*)")["rows"] == [[2]]
         assert {one["content"] for one in found} == {"Tea for ada", "Tea for team"}
         assert database.memory.get(id).space == "ada"
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("module", ["memoradb.server.mcp.stream", "memoradb.sharing.open"])
+def test_a_holder_that_cannot_load_its_code_ends_and_frees_the_store(tmp_path: Path, module: str) -> None:
+    program = f"import runpy, sys; sys.modules[{module!r}] = None; runpy.run_module('memoradb', run_name='__main__')"
+    with closing(Assistant(tmp_path, program=("-c", program))) as assistant:
+        assert assistant.process.wait() == 1
+    assert holder_of(str(tmp_path)) is None
+
+
+def test_after_the_end_of_input_each_server_has_its_own_time_to_answer(tmp_path: Path, monkeypatch: Any) -> None:
+    monkeypatch.setattr(mcp, "_protocol_input", Mock())
+    monkeypatch.setattr(mcp, "_protocol_output", Mock())
+    monkeypatch.setattr(mcp, "_is_abandoned", lambda _: False)
+    monkeypatch.setattr(mcp, "time", clock := Mock(**{"monotonic.return_value": 0}))
+    conversation = mcp.Conversation(str(tmp_path), Client())
+    conversation._relay.from_client(b'{"id": 1, "method": "tools/call"}', 0)
+    servers = ["first", None, None, None, "second", "second", "second", "too late"]
+
+    def pass_time(seconds: float) -> None:
+        conversation._server = servers.pop(0)
+        clock.monotonic.return_value += 0.6 * mcp.ANSWERING_SECONDS
+
+    conversation._heard = Mock(wait=pass_time)
+    conversation._await_responses()
+    assert servers == ["too late"]

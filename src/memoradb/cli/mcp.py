@@ -13,7 +13,9 @@ import select
 import sys
 import threading
 import time
+from collections.abc import Callable
 from contextlib import suppress
+from functools import partial
 from socket import SHUT_RDWR, socket
 from typing import TYPE_CHECKING, BinaryIO, Final
 
@@ -27,14 +29,14 @@ from memoradb.sharing.greeting import TICK_SECONDS
 from memoradb.sharing.members import await_member
 
 from .ending import ended_from_outside
-from .mcp_holder import McpHolder, fail
+from .mcp_holder import McpHolder, vital
 from .mcp_standby import Standby
 
 if TYPE_CHECKING:
     from memoradb.server.client.assistant import Remote
 
 ANSWERING_SECONDS: Final = 30.0
-"""How long to wait for pending responses after the end of input."""
+"""How long to wait for a server's pending responses after the end of input."""
 
 
 def run(directory: str, client: Client) -> None:
@@ -89,6 +91,8 @@ class Conversation:
         """The local server, if this process is the holder."""
         self._heard = threading.Event()
         """Set whenever a response is forwarded."""
+        self._is_answering = False
+        """Whether the relay may have ticked off a request whose response is not written yet."""
         self._asked = threading.Event()
         """Set whenever the client sends a message."""
         self._silence: MemoraDBError | None = None
@@ -111,8 +115,16 @@ class Conversation:
                     self._relay.from_client(line, time.time_ns() // 1000)
                     self._asked.set()
                     self._send([line])
-        end = time.monotonic() + ANSWERING_SECONDS
-        while self._relay.waits and time.monotonic() < end and not _is_abandoned(self._output):
+        self._await_responses()
+
+    def _await_responses(self) -> None:
+        """Give each server ``ANSWERING_SECONDS``. The time that a takeover needs does not count."""
+        server, end = None, 0.0
+        while (self._relay.waits or self._is_answering) and not _is_abandoned(self._output):
+            if server is None or server is not self._server:
+                server, end = self._server, time.monotonic() + ANSWERING_SECONDS
+            elif time.monotonic() >= end:
+                return
             self._heard.clear()
             self._heard.wait(0.1)
 
@@ -150,11 +162,13 @@ class Conversation:
                 if self._silence is not None:
                     self._refuse(self._silence)
                     self._silence = None
-                self._answer(self._relay.server_ended())
+                self._answer(self._relay.server_ended)
             server.close()
             time.sleep(self._standby.delay)
             await_member(self._directory)
-            if (found := self._next_server()) is None:
+            with vital():
+                found = self._next_server()
+            if found is None:
                 return
             server = found
             if self._holder is not None:
@@ -168,8 +182,6 @@ class Conversation:
             except DatabaseLocked as error:
                 with self._sending:
                     self._refuse(error)
-            except MemoraDBError as error:
-                fail(error)
             while not self._relay.waits:
                 time.sleep(TICK_SECONDS)
         return None
@@ -190,21 +202,24 @@ class Conversation:
                             server.shutdown(SHUT_RDWR)
 
     def _refuse(self, error: MemoraDBError) -> None:
-        self._answer(self._relay.refuse(f"{error.message} {error.hint or ''}".strip()))
+        self._answer(partial(self._relay.refuse, f"{error.message} {error.hint or ''}".strip()))
 
     def _hear(self, server: socket) -> None:
         """Forward one server's messages until it disconnects."""
         with suppress(OSError), server.makefile("rb") as lines:
             for line in lines:
-                if line.endswith(b"\n") and self._relay.from_server(line):
-                    self._answer([line])
+                if line.endswith(b"\n"):
+                    self._answer(lambda line=line: [line] if self._relay.from_server(line) else [])
                 if self._standby.ident is None:
                     self._standby.start()
 
-    def _answer(self, lines: list[bytes]) -> None:
+    def _answer(self, take_responses: Callable[[], list[bytes]]) -> None:
+        """Take responses from the relay and write them. The process does not end between the two."""
+        self._is_answering = True
         with suppress(OSError):  # the client stopped reading, and will close our input too
-            self._output.write(b"".join(lines))
+            self._output.write(b"".join(take_responses()))
             self._output.flush()
+        self._is_answering = False
         self._heard.set()
 
 

@@ -7,10 +7,11 @@ import json
 import os
 import sys
 import threading
+from collections.abc import Generator
 from concurrent.futures import Future
-from contextlib import closing
+from contextlib import closing, contextmanager
 from socket import SHUT_RDWR, socketpair
-from typing import TYPE_CHECKING, Final, NoReturn
+from typing import TYPE_CHECKING, Final
 
 from memoradb.core.errors import MemoraDBError
 from memoradb.server.mcp.relay import Client
@@ -51,9 +52,10 @@ class McpHolder:
         self._thread.start()
 
     def _serve(self) -> None:
-        from memoradb.core.clock import SystemClock
-        from memoradb.core.garbage import short_collections
-        from memoradb.server.mcp.stream import converse  # loads the SDK, which takes a second
+        with vital():
+            from memoradb.core.clock import SystemClock
+            from memoradb.core.garbage import short_collections
+            from memoradb.server.mcp.stream import converse  # loads the SDK, which takes a second
 
         threading.Thread(target=self._open_soon, name="memoradb-open", daemon=True).start()
         self._server_side.setblocking(False)
@@ -72,10 +74,8 @@ class McpHolder:
         self._is_needed.wait(OPENING_SECONDS)
         with self._closing:
             if not self._is_closed and not self._endpoint.done():
-                try:
+                with vital():
                     self._endpoint.set_result(self._open())
-                except MemoraDBError as error:
-                    fail(error)
 
     def _open(self) -> Endpoint:
         from memoradb.server.endpoint import Endpoint
@@ -116,7 +116,15 @@ def rehearse() -> None:
             answers.readline()
 
 
-def fail(error: MemoraDBError) -> NoReturn:
-    """Print a background thread's error to standard error, which MCP clients log, and exit the process."""
-    print(error, file=sys.stderr, flush=True)
-    os._exit(1)
+@contextmanager
+def vital() -> Generator[None]:
+    """Exit the process if the block fails, and say why on standard error, which MCP clients log.
+
+    If only its thread ended, the client would wait for ever, and so would all who need the store's lock.
+    """
+    try:
+        yield
+    except Exception as error:
+        is_expected = isinstance(error, MemoraDBError)
+        print(error if is_expected else f"Restart this MCP server: {error!r}", file=sys.stderr, flush=True)
+        os._exit(1)

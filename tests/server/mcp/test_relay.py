@@ -4,6 +4,7 @@ import json
 
 from hypothesis import given
 from hypothesis import strategies as st
+from mcp_types import CONNECTION_CLOSED
 
 from memoradb.server.mcp.relay import REPEATED, SERVERS_MAX, Client, Relay
 
@@ -134,6 +135,17 @@ def test_a_request_that_ends_one_server_after_the_other_is_refused_in_the_end():
     (refused,) = map(json.loads, relay.server_ended())
     assert (refused["id"], refused["error"]["code"]) == ("deadly", -32603)
     assert not relay.waits
+
+
+def test_a_request_that_servers_abandon_in_good_order_goes_to_the_next_however_often():
+    relay = Relay(CLIENT)
+    relay.from_client(line(1, "tools/call"), 7)
+    for _ in range(2 * SERVERS_MAX):
+        assert not relay.from_server(line(1, error={"code": CONNECTION_CLOSED, "message": "Connection closed"}))
+        assert not relay.server_ended()
+        client, again = relay.to_new_server()
+        assert (Client.of(client).repeated, again) == ({"1": 7}, line(1, "tools/call"))
+    assert relay.from_server(line(1, error={"code": -32602, "message": "Invalid"})) and not relay.waits
 
 
 def test_what_is_no_message_passes():
