@@ -4,8 +4,11 @@ from __future__ import annotations
 
 import os
 import shutil
+import subprocess
 import sys
 import threading
+from collections.abc import Iterator
+from contextlib import contextmanager
 from pathlib import Path
 
 import pytest
@@ -13,7 +16,8 @@ import pytest
 import memoradb
 from memoradb.core import version
 from memoradb.core.errors import DatabaseLocked, MemoraDBError
-from memoradb.sharing import leaving, upgrade
+from memoradb.sharing import door, host, leaving, upgrade
+from memoradb.sharing.attach import attach
 from memoradb.sharing.claim import Claim
 from memoradb.sharing.open import hold
 from tests.end_to_end.checkout import run
@@ -65,3 +69,48 @@ def test_an_internal_failure_names_the_process_to_restart(tmp_path: Path, monkey
         monkeypatch.setattr(type(holder.query_engine), "execute", lambda: None)  # has the signature of another release
         with pytest.raises(MemoraDBError, match=f"upgraded after process {os.getpid()} .* restart"):
             joined.execute("RETURN 1")
+
+
+@contextmanager
+def holding(store: Path, then: str, package: Path | None = None) -> Iterator[int]:
+    """Hold a store in another process, which must print a line when it is ready. Yield its id."""
+    program = f"import memoradb, sys, threading; database = memoradb.open(sys.argv[1]); {then}"
+    variables = environment() | ({"PYTHONPATH": str(package.parent)} if package else {})
+    command = [sys.executable, "-P", "-c", program, str(store)]
+    with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, env=variables) as process:
+        assert process.stdout is not None and process.stdout.readline()
+        yield process.pid
+
+
+@pytest.mark.slow
+def test_a_holder_whose_package_was_removed_says_so(tmp_path: Path) -> None:
+    package = shutil.copytree(Path(memoradb.__file__).parent, tmp_path / "site" / "memoradb")
+    with holding(tmp_path / "store", "print(flush=True); sys.stdin.read()", package) as pid:
+        shutil.rmtree(package)
+        with pytest.raises(DatabaseLocked, match=f"Restart process {pid}"):
+            memoradb.open(tmp_path / "store")
+
+
+@pytest.mark.parametrize("protocol", host.PROTOCOLS)
+def test_a_holder_that_cannot_load_a_protocol_says_so(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, protocol: str
+) -> None:
+    def fail(protocol: str) -> None:
+        raise ImportError("No module named 'mcp'")
+
+    monkeypatch.setattr(host, "_server_of", fail)
+    expected = f"(?s)No module named 'mcp'.*Restart process {os.getpid()}"
+    with memoradb.open(tmp_path), pytest.raises(DatabaseLocked, match=expected):
+        attach(str(tmp_path), protocol, lambda: None)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("loads", ["pass", "import memoradb.sharing.host"])
+def test_a_holder_that_outlives_its_main_thread_says_so(tmp_path: Path, loads: str) -> None:
+    then = (
+        f"{loads}; import {door.__name__} as door; door.EXITING_SECONDS = 0; "
+        "live = lambda: (threading.main_thread().join(), print(flush=True), sys.stdin.read()); "
+        "threading.Thread(target=live).start()"
+    )
+    with holding(tmp_path, then) as pid, pytest.raises(DatabaseLocked, match=f"Restart process {pid}"):
+        memoradb.open(tmp_path)

@@ -62,9 +62,10 @@ def attach(directory: str, protocol: str, open_here: Callable[[], T], limit_ms: 
                     dismiss(directory)  # it may have been started before an upgrade
                 return call(holder, protocol, limit_ms)
             except Unreachable as error:
-                if error.is_running and holder.is_background and looks == 1:
+                will_leave = error.is_running and holder.is_background  # by itself, if it cannot even be asked to
+                if will_leave and looks == 1:
                     dismiss(directory)
-                elif error.is_final or looks > LOOKS_MAX:
+                elif (error.is_final and not will_leave) or looks > LOOKS_MAX:
                     _refuse(directory, holder, error)
         time.sleep(PAUSE_SECONDS * (0.5 + random.random()))
 

@@ -10,7 +10,7 @@ from __future__ import annotations
 import _socket  # importing ``socket`` instead would dominate the cost of a door
 import os
 import threading
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from contextlib import suppress
 from typing import TYPE_CHECKING, Final
 
@@ -18,9 +18,12 @@ from memoradb.core.forks import keep_from_children
 
 from .greeting import NONCE_BYTES, Stranger, converse, reply, welcome
 from .holder import note
-from .upgrade import is_upgraded
+from .members import is_member
+from .upgrade import is_upgraded, refusal
 
 if TYPE_CHECKING:
+    from socket import socket
+
     from memoradb.database import Database
 
     from .host import Host
@@ -33,6 +36,9 @@ GREETING_SECONDS: Final = 20.0
 
 KEEPING_SECONDS: Final = 0.5
 """Interval at which the holder looks whether joiners can still find it through the lock file."""
+
+EXITING_SECONDS: Final = 5.0
+"""How long a joiner is kept waiting by a process that seems to exit, before it is told that the holder cannot serve."""
 
 STRANGERS_MAX: Final = 64
 """Maximum concurrent unauthenticated connections. Further ones wait in the backlog."""
@@ -130,7 +136,11 @@ class Door:
                 _socket.close(descriptor)
                 self._listener.close()
                 return
-            threading.Thread(target=self._greet, args=(descriptor,), name="memoradb-visitor", daemon=True).start()
+            try:
+                threading.Thread(target=self._greet, args=(descriptor,), name="memoradb-visitor", daemon=True).start()
+            except RuntimeError:  # no further thread can start; the joiner tries again
+                _socket.close(descriptor)
+                self._strangers.release()
 
     def _greet(self, descriptor: int) -> None:
         import socket
@@ -138,23 +148,41 @@ class Door:
         connection = socket.socket(fileno=descriptor)
         connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         keep_from_children(connection)
+        is_taken = False
         try:
             try:
                 greeting = welcome(self._secret, os.urandom(NONCE_BYTES), self._is_outdated)
                 wanted = converse(connection, greeting, GREETING_SECONDS)
             finally:
                 self._strangers.release()
-            host = self._open_host()
-            if host is not None:
-                host.greet(connection, wanted, lambda fields: converse(connection, reply(fields), GREETING_SECONDS))
-                return
+            is_taken = self._admit(connection, wanted)
         except (OSError, Stranger):
             pass
-        connection.close()
+        finally:
+            if not is_taken:  # or the joiner would wait as for a database that is opening
+                connection.close()
+
+    def _admit(self, connection: socket, wanted: Mapping[str, str]) -> bool:
+        """Hand a joiner to the host, or tell it why this process cannot serve. Return whether the host took it."""
+
+        def tell(fields: Mapping[str, str]) -> None:
+            converse(connection, reply(fields), GREETING_SECONDS)
+
+        try:
+            if (host := self._open_host()) is not None:
+                host.greet(connection, wanted, tell)
+            return host is not None
+        except (ConnectionError, TimeoutError):  # the joiner is gone
+            return False
+        except Exception as error:
+            # Python refuses work with this error once it has begun to exit. The joiner then finds the next holder.
+            with self._state:
+                self._state.wait_for(lambda: self._is_closed, EXITING_SECONDS if type(error) is RuntimeError else 0)
+            if self._database is not None:
+                tell(refusal(f"It cannot answer ({type(error).__name__}: {error})"))
+            return False
 
     def _is_outdated(self) -> bool:
-        from .members import is_member
-
         # The commands that restart a cluster's members one by one come through this door after the upgrade.
         return is_upgraded() and (self._database is None or not is_member(self._database.storage.path or ""))
 

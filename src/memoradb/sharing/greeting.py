@@ -20,7 +20,7 @@ from collections.abc import Callable, Generator, Mapping
 from typing import TYPE_CHECKING, Final, TypeAlias, TypeVar
 
 from .holder import from_text, to_text
-from .upgrade import REFUSAL, is_upgraded
+from .upgrade import is_upgraded, refusal
 
 if TYPE_CHECKING:
     from socket import socket
@@ -95,7 +95,7 @@ def welcome(secret: str, nonce: bytes, is_outdated: Callable[[], bool] = is_upgr
         raise Stranger
     wanted = yield from _receive()
     if wanted.get("protocol") != "leave" and is_outdated():
-        yield from reply(REFUSAL)
+        yield from reply(refusal())
         raise ConnectionRefusedError
     return wanted
 

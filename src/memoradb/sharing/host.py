@@ -7,6 +7,7 @@ import logging
 import threading
 from collections import Counter
 from collections.abc import Awaitable, Callable, Mapping
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import nullcontext
 from functools import partial
 from importlib import import_module
@@ -84,12 +85,21 @@ class Host:
             self._loop.run_forever()
 
     def greet(self, connection: socket, wanted: Mapping[str, str], reply: Callable[[Mapping[str, str]], None]) -> None:
-        """Finish a joiner's handshake in the calling thread, and serve its protocol. Takes ownership of the socket."""
+        """Finish a joiner's handshake in the calling thread, and serve its protocol. Takes ownership of the socket.
+
+        Raises:
+            Exception: this process cannot serve. There was no reply, and the socket stays the caller's.
+        """
+        if not threading.main_thread().is_alive():
+            with ThreadPoolExecutor(1) as pool:
+                pool.submit(bool)  # raises if Python has shut its pools down, where statements would wait for ever
         fields, protocol = {"joined": str(len(self._joined))}, wanted.get("protocol", "")
         if protocol not in (*PROTOCOLS, *QUESTIONS):
             fields["error"] = f"It does not speak `{protocol}`."
         elif protocol == "leave" and not self._endpoint.core.is_busy:  # leaving would interrupt a joiner
             fields["leaving"] = "yes"
+        elif protocol in PROTOCOLS:
+            _server_of(protocol)  # before the reply, so that the joiner is told of a failure, and has sent nothing yet
         # Preparing for a takeover takes over a second of processor time. If twenty joiners did it at once, none would
         # be ready until all were. So each gets its reply in turn, and hangs up when it is ready.
         with self._turn if protocol == "prepare" else nullcontext():

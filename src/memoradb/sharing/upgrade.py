@@ -11,11 +11,10 @@ from typing import Final
 
 from memoradb.core import version
 
-REFUSAL: Final = {
-    "error": "Its files were replaced after it started, so it must be restarted.",
-    "hint": "Restart that program; nothing is lost.",
-}
-"""The holder's reply to a joiner after an upgrade."""
+
+def refusal(reason: str = "Its files were replaced or removed after it started") -> dict[str, str]:
+    """Return the reply of a holder that cannot serve joiners any more."""
+    return {"error": f"{reason}, so it must be restarted.", "hint": f"Restart process {os.getpid()}; nothing is lost."}
 
 
 def _installation() -> tuple[int, int] | None:
