@@ -12,6 +12,8 @@ REMOTE = ("--url", "--token-file", "--ca-file")
 """The options with which the holder asks a server instead of its own store."""
 PRINT, WRITE = b"p", b"w"
 """The first byte of the holder's reply: print the text, or write it to Goose's file."""
+UNABLE = "unable"
+"""The option by which the hook says that it could not deliver a reply of this kind, ``PRINT`` or ``WRITE``."""
 SAID, NOTHING_SAID = b"+", b"-"
 """The second byte: whether the event has something to capture. The text follows."""
 PROBE = "MemoraDBDoctor"

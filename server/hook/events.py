@@ -12,7 +12,7 @@ from memoradb.core.model_marks import is_marked
 from memoradb.core.spaces import Spaces, bound_to
 from memoradb.exchange.transcripts import json_object, text_at, value_at
 
-from . import OPTIONS, REMOTE, SPACES
+from . import OPTIONS, PRINT, REMOTE, SPACES, UNABLE, WRITE
 
 _CLIENTS: Final = {
     "cursor_version": "cursor",  # first, because Cursor also runs the hooks of Claude Code
@@ -87,6 +87,13 @@ class Event(NamedTuple):
     """The hook's MEMORADB_TOKEN, if it uses a server."""
     spaces: Spaces | None = None
     """The spaces that the hook is bound to."""
+    unable: tuple[bytes, ...] = ()
+    """The kinds of reply that the hook could not deliver."""
+
+    @property
+    def delivery(self) -> bytes:
+        """How the hook hands a reply to the client."""
+        return WRITE if self.client == "goose" else PRINT
 
     @property
     def is_start(self) -> bool:
@@ -102,10 +109,10 @@ class Event(NamedTuple):
 
     @property
     def reaches_model(self) -> bool:
-        """Whether the client passes a reply to this event on."""
-        return (
-            (self.is_prompt or self.is_start) and not is_marked(self.folder, self.prompt) and bool(self.reply("text"))
-        )
+        """Whether the client gets a reply to this event, and passes it on."""
+        if self.delivery in self.unable or is_marked(self.folder, self.prompt):
+            return False
+        return (self.is_prompt or self.is_start) and bool(self.reply("text"))
 
     @property
     def is_prompt(self) -> bool:
@@ -174,6 +181,7 @@ def parse(raw: bytes) -> Event:
         spaces=bound_to(*(options.get(name, ()) for name in SPACES)),
         remote=tuple(options.get(name, [""])[-1] for name in REMOTE) if REMOTE[0] in options else (),
         token=options.get("token", [""])[0],
+        unable=tuple(map(os.fsencode, options.get(UNABLE, ()))),
     )
 
 

@@ -19,7 +19,7 @@ from ..endpoint import Endpoint
 from ..mcp.calls import REMINDER_MS, reminder
 from ..options import restricted
 from ..session import Session
-from . import NOTHING_SAID, PRINT, PROBE, SAID, WRITE
+from . import NOTHING_SAID, PRINT, PROBE, SAID
 from .events import Event, parse
 
 DELIVERY_MS: Final = 50
@@ -35,8 +35,7 @@ async def serve(endpoint: Endpoint, connection: socket, address: str) -> None:
         name, options = f"{event.client} hook".strip(), restricted(None, event.spaces)
         session = Session(endpoint, "hook", name=name, address=address, options=options)
         text = await _text(session, event, setting)
-        reply = WRITE if event.client == "goose" else PRINT
-        reply += (SAID if event.has_said else NOTHING_SAID) + event.reply(text).encode()
+        reply = event.delivery + (SAID if event.has_said else NOTHING_SAID) + event.reply(text).encode()
         if event.name == PROBE:
             reply = PRINT + NOTHING_SAID + PROBE.encode()
         writer.write(len(reply).to_bytes(4) + reply)

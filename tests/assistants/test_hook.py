@@ -2,6 +2,7 @@
 
 import asyncio
 import json
+import os
 import subprocess
 import sys
 import time
@@ -95,6 +96,30 @@ def test_goose_is_reminded_by_a_file_unless_the_user_wrote_it(hook, tmp_path, mo
     assert not hook(event | {"message": "thanks"}) and not file.read_text()
     file.write_text("mine")
     assert not hook(event | {"session_id": "2"}) and file.read_text() == "mine"
+
+
+@pytest.mark.parametrize("name", [None, "mine", "missing/goose", "."])
+def test_goose_is_no_recipient_unless_its_file_can_be_written(hook, database, tmp_path, monkeypatch, name):
+    event = {"event": "UserPromptSubmit", "session_id": "s", "message": ASKED}
+    (tmp_path / "mine").write_text("Be brief.")
+    if name:
+        monkeypatch.setenv("GOOSE_MOIM_MESSAGE_FILE", str(tmp_path / name))
+    assert not hook(event) and not any(asked.memories for asked in database.memory.questions())
+    monkeypatch.setenv("GOOSE_MOIM_MESSAGE_FILE", str(tmp_path / "goose"))
+    assert not hook(event) and FACT in (tmp_path / "goose").read_text()
+    assert [asked.client for asked in database.memory.questions() if asked.memories] == ["goose hook"]
+
+
+@pytest.mark.skipif(sys.platform == "win32", reason="it cannot tell that a pipe has no reader")
+def test_a_client_that_has_stopped_reading_is_no_recipient(hook, database, store):
+    reading, writing = os.pipe()
+    os.close(reading)
+    program = "from memoradb.assistants.hook import command; command.ANSWER_SECONDS = 60; "
+    program += f"command.run({store!r}, False, [])"
+    subprocess.run([sys.executable, "-c", program], input=json.dumps(CLAUDE).encode(), stdout=writing)
+    os.close(writing)
+    assert not database.memory.questions()
+    assert FACT in hook(CLAUDE)
 
 
 def test_other_input_gets_silence(hook):

@@ -6,7 +6,7 @@ import sys
 import time
 
 from memoradb.core.model_marks import VARIABLE
-from memoradb.server.hook import OPTIONS, PRINT, REMOTE, SAID, SPACES, WRITE
+from memoradb.server.hook import OPTIONS, PRINT, REMOTE, SAID, SPACES, UNABLE, WRITE
 from memoradb.sharing.knock import knock
 from memoradb.sharing.store import directory, own_store
 
@@ -48,6 +48,11 @@ def run(data: str | None, capture: bool, options: list[tuple[str, str]]) -> None
                     return
                 options = [("deadline", "spaces"), *options]  # an earlier holder would ignore them, but fails on this
             options = [*options, ("deadline", str(deadline)), ("cwd", _working_folder())]
+            # The holder records the client as a recipient, so it must not offer what cannot be delivered.
+            if not _has_reader():
+                options.append((UNABLE, PRINT.decode()))
+            if _reminder_file() is None:
+                options.append((UNABLE, WRITE.decode()))
             if "--url" in dict(options):
                 data, options = _for_server(options)
             event = b"".join(OPTIONS + os.fsencode("=".join(option)) for option in options) + OPTIONS * 2 + event
@@ -94,8 +99,9 @@ def _answer(store: str, event: bytes, capture: bool, deadline: float) -> None:
     if answer[:1] == PRINT:
         sys.stdout.buffer.write(answer[2:])
         sys.stdout.buffer.flush()
-    elif path := os.environ.get("GOOSE_MOIM_MESSAGE_FILE"):
-        _replace_reminder(os.path.expanduser(path), answer[2:])
+    elif path := _reminder_file():
+        with open(path, "wb", opener=lambda name, flags: os.open(name, flags, 0o600)) as file:
+            file.write(answer[2:])
 
 
 def _read_event() -> bytes:
@@ -110,17 +116,33 @@ def _read_event() -> bytes:
     return b""
 
 
-def _replace_reminder(path: str, text: bytes) -> None:
-    """Replace the contents of a file, unless they are the user's own."""
-    with open(path, "a+b", opener=lambda name, flags: os.open(name, flags, 0o600)) as file:
-        file.seek(0)
-        ours = b"MemoraDB remembers"
-        first, *rest = file.read().splitlines() or [b""]
-        if not (first or rest) or (
-            first.startswith(ours) and all(x.endswith(b"]") or x.startswith(ours) for x in rest)
-        ):
-            file.truncate(0)
-            file.write(text)
+def _has_reader() -> bool:
+    """Return whether standard output is open at both ends. On Windows, only this end can be checked."""
+    if sys.stdout is None or sys.platform == "win32":
+        return sys.stdout is not None
+    import select
+
+    poll = select.poll()
+    poll.register(1, 0)
+    return not any(events & (select.POLLERR | select.POLLHUP) for _, events in poll.poll(0))
+
+
+def _reminder_file() -> str | None:
+    """Return the path of Goose's file, unless there is none that can be written or its contents are the user's own."""
+    if not (path := os.path.expanduser(os.environ.get("GOOSE_MOIM_MESSAGE_FILE", ""))):
+        return None
+    try:
+        with open(path, "r+b") as file:
+            lines = file.read().splitlines()
+    except FileNotFoundError:
+        return path if os.access(os.path.dirname(os.path.realpath(path)), os.W_OK) else None
+    except OSError:
+        return None
+    ours = b"MemoraDB remembers"
+    if lines in ([], [b""]):
+        return path
+    is_ours = lines[0].startswith(ours) and all(line.endswith(b"]") or line.startswith(ours) for line in lines)
+    return path if is_ours else None
 
 
 def start_background(store: str, event: bytes) -> None:
