@@ -121,7 +121,9 @@ def to_string(value: Value) -> Value:
         return str(value)
     if kind is float:
         return format_float(value)
-    if isinstance(value, (Date, LocalTime, Time, LocalDateTime, DateTime, Duration, Point)):
+    if isinstance(value, (Date, LocalTime, Time, LocalDateTime, DateTime)):
+        return value.text()
+    if isinstance(value, (Duration, Point)):
         return str(value)
     raise _refuse("toString", value)
 

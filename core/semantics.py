@@ -23,13 +23,13 @@ from msgspec.structs import astuple
 
 from . import strings
 from .allocation import LEDGER, SHORT_LIST, require, sliced_list
-from .errors import TypeMismatch
+from .errors import ArithmeticOverflow, TypeMismatch
 from .lazy_modules import LazyModule
 from .limits import PROPERTY_KEY_MAX
 from .pieces import CHARACTERS, ITEMS, paced, spend
 from .spatial import Point
 from .temporal import Date, DateTime, Duration, LocalDateTime, LocalTime, Time
-from .values import Node, NodeRef, Path, PathRef, Relationship, RelationshipRef, Value
+from .values import INTEGER_MAX, INTEGER_MIN, Node, NodeRef, Path, PathRef, Relationship, RelationshipRef, Value
 from .vectors import Vector
 
 if TYPE_CHECKING:
@@ -387,7 +387,10 @@ def property_of(subject: Value, key: str) -> Value:
     if type(subject) is dict:
         return subject.get(key)
     if isinstance(subject, (*_TEMPORALS, Duration, Point)):
-        return subject.component(key)
+        component = subject.component(key)
+        if type(component) is int and not INTEGER_MIN <= component <= INTEGER_MAX:
+            raise ArithmeticOverflow(f"`{key}` of {subject} does not fit 64 bits.")
+        return component
     if isinstance(subject, (Node, Relationship)):  # a virtual element
         return subject.get(key)
     raise TypeMismatch(f"{type_name(subject)} has no properties: cannot read `{key}`.")

@@ -108,10 +108,10 @@ def _format_date(days: int) -> str:
     return f"{head}-{month:02d}-{day:02d}"
 
 
-def _format_time(ns: int) -> str:
+def _format_time(ns: int, with_seconds: bool) -> str:
     text = f"{ns // (3600 * SECOND_NS):02d}:{ns // (60 * SECOND_NS) % 60:02d}"
     seconds, rest = ns // SECOND_NS % 60, ns % SECOND_NS
-    if seconds or rest:
+    if seconds or rest or with_seconds:
         text += f":{seconds:02d}"
     if rest:
         text += f".{rest:09d}".rstrip("0")
@@ -148,6 +148,13 @@ class _Moment(PythonLike, frozen=True, gc=False):
     def plus(self, duration: Duration) -> Any:
         raise NotImplementedError
 
+    def text(self, with_seconds: bool = True) -> str:
+        """Format as ISO 8601, as ``toString`` does. RFC 3339 needs the seconds even if they are zero."""
+        raise NotImplementedError
+
+    def __str__(self) -> str:
+        return self.text(with_seconds=False)
+
     def _adopted(self, other: Any) -> Self | None:
         own: Any = from_python(other) if isinstance(other, (python_datetime.date, python_datetime.time)) else other
         return own if type(own) is type(self) else None
@@ -168,7 +175,7 @@ class _Moment(PythonLike, frozen=True, gc=False):
     def isoformat(self) -> str:
         """Format as ISO 8601 like Python does, but keep nanoseconds and large years."""
         exact = self._exact()
-        return str(self).partition("[")[0] if exact is None else exact.isoformat()
+        return self.text().partition("[")[0] if exact is None else exact.isoformat()
 
     def strftime(self, format: str) -> str:
         """Format like ``datetime.strftime``."""
@@ -185,7 +192,7 @@ class Date(_Moment, frozen=True, gc=False):
 
     days: int
 
-    def __str__(self) -> str:
+    def text(self, with_seconds: bool = True) -> str:
         return _format_date(self.days)
 
     def sort_key(self) -> tuple[int, ...]:
@@ -216,8 +223,8 @@ class LocalTime(_Moment, frozen=True, gc=False):
 
     ns: int
 
-    def __str__(self) -> str:
-        return _format_time(self.ns)
+    def text(self, with_seconds: bool = True) -> str:
+        return _format_time(self.ns, with_seconds)
 
     def sort_key(self) -> tuple[int, ...]:
         """Return a key that sorts by time of day."""
@@ -248,8 +255,8 @@ class Time(_Moment, frozen=True, gc=False):
     ns: int
     offset: int
 
-    def __str__(self) -> str:
-        return _format_time(self.ns) + format_offset(self.offset)
+    def text(self, with_seconds: bool = True) -> str:
+        return _format_time(self.ns, with_seconds) + format_offset(self.offset)
 
     def sort_key(self) -> tuple[int, ...]:
         """Return a key that sorts by UTC time, then by local time."""
@@ -281,8 +288,8 @@ class LocalDateTime(_Moment, frozen=True, gc=False):
     days: int
     ns: int
 
-    def __str__(self) -> str:
-        return f"{_format_date(self.days)}T{_format_time(self.ns)}"
+    def text(self, with_seconds: bool = True) -> str:
+        return f"{_format_date(self.days)}T{_format_time(self.ns, with_seconds)}"
 
     def sort_key(self) -> tuple[int, ...]:
         """Return a key that sorts chronologically."""
@@ -317,8 +324,8 @@ class DateTime(_Moment, frozen=True, gc=False):
     offset: int
     zone: str | None = None
 
-    def __str__(self) -> str:
-        text = f"{_format_date(self.days)}T{_format_time(self.ns)}{format_offset(self.offset)}"
+    def text(self, with_seconds: bool = True) -> str:
+        text = f"{_format_date(self.days)}T{_format_time(self.ns, with_seconds)}{format_offset(self.offset)}"
         return f"{text}[{self.zone}]" if self.zone else text
 
     def sort_key(self) -> tuple[int | str, ...]:

@@ -6,6 +6,7 @@ import numpy as np
 
 from .calendar import SECOND_NS
 from .columns import Column, ConstantColumn, IntArray, Kind, ListColumn, TypedColumn
+from .semantics import property_of
 from .temporal import Time
 from .temporal_columns import TemporalColumn, TemporalKind
 
@@ -95,7 +96,7 @@ def component_column(column: TemporalColumn, key: str) -> Column:
         return TypedColumn(Kind.INTEGER, column.arrays[0].astype(np.int64), column.mask)
     if column.kind == TemporalKind.DATETIME and key == "epochMillis":
         if len(column) and int(np.abs(column.arrays[0]).max()) > _MILLIS_SECONDS_MAX:
-            return ListColumn([None if v is None else v.component(key) for v in column.values()])
+            return ListColumn([property_of(value, key) for value in column.values()])
         return TypedColumn(Kind.INTEGER, column.arrays[0] * 1000 + column.arrays[1] // 1_000_000, column.mask)
     return ConstantColumn(None, len(column))
 

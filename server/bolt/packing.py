@@ -16,10 +16,11 @@ from msgspec import structs
 
 from memoradb.core.calendar import DAY_SECONDS, SECOND_NS
 from memoradb.core.duration import Duration
+from memoradb.core.errors import ArithmeticOverflow
 from memoradb.core.pieces import paced
 from memoradb.core.spatial import Point
 from memoradb.core.temporal import Date, DateTime, LocalDateTime, LocalTime, Time
-from memoradb.core.values import Node, Path, Relationship
+from memoradb.core.values import INTEGER_MAX, INTEGER_MIN, Node, Path, Relationship
 from memoradb.core.vectors import Vector
 from memoradb.memql.result import StatementResult
 
@@ -53,6 +54,8 @@ _TINY: Final = {value: value.to_bytes(1, signed=True) for value in range(-16, 12
 
 def _width(low: int, high: int) -> int:
     """Return the binary logarithm of the bytes that integers of a range need."""
+    if low < INTEGER_MIN or high > INTEGER_MAX:
+        raise ArithmeticOverflow("The result has an integer that does not fit 64 bits.")
     return (max(high, ~low).bit_length() >> 3).bit_length()
 
 

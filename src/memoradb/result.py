@@ -17,7 +17,7 @@ from memoradb.core.extras import import_extra
 from memoradb.core.garbage import DEFERRED_MIN, collection_deferred
 from memoradb.core.packed_vectors import pack
 from memoradb.core.printable import printable
-from memoradb.core.temporal import Date, DateTime, Duration, LocalDateTime, LocalTime, format_offset
+from memoradb.core.temporal import Date, DateTime, Duration, LocalDateTime, LocalTime, Time, format_offset
 from memoradb.core.values import INTEGER_MAX, INTEGER_MIN, Node, Path, Relationship, Value
 from memoradb.core.vectors import Vector
 from memoradb.memql.result import StatementResult, Summary
@@ -306,6 +306,8 @@ def plain_scalar(value: Value) -> Any:
     """Keep null, booleans, numbers and strings; convert bytes to hex and any other scalar to a string."""
     if value is None or isinstance(value, (bool, int, float, str)):
         return value
+    if isinstance(value, (DateTime, LocalDateTime, LocalTime, Time)):
+        return value.text()
     return value.hex() if isinstance(value, bytes) else str(value)
 
 

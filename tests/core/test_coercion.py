@@ -9,8 +9,9 @@ from hypothesis import strategies as st
 from memoradb.core.coercion import format_float, to_boolean, to_float, to_integer, to_string
 from memoradb.core.errors import TypeMismatch
 from memoradb.core.spatial import Point
-from memoradb.core.temporal import Date, Duration
+from memoradb.core.temporal import Date, DateTime, Duration, LocalDateTime, LocalTime, Time
 from memoradb.core.values import INTEGER_MAX, INTEGER_MIN, NodeRef
+from memoradb.result import plain_scalar
 
 
 @given(st.integers(INTEGER_MIN, INTEGER_MAX))
@@ -148,3 +149,17 @@ def test_what_cannot_be_converted_is_a_type_error(convert, value):
 
 def test_leading_zeros_do_not_count_as_digits():
     assert to_integer("-" + "0" * 5_000 + "1") == -1
+
+
+@pytest.mark.parametrize(
+    ("value", "text"),
+    [
+        (LocalTime(0), "00:00:00"),
+        (Time(0, 3600), "00:00:00+01:00"),
+        (LocalDateTime(0, 36 * 10**12), "1970-01-01T10:00:00"),
+        (DateTime(0, 0, 0), "1970-01-01T00:00:00Z"),
+        (DateTime(0, 5 * 10**8, 0), "1970-01-01T00:00:00.5Z"),
+    ],
+)
+def test_a_time_has_its_seconds_as_rfc_3339_demands(value, text):
+    assert to_string(value) == plain_scalar(value) == text

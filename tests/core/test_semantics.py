@@ -8,7 +8,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from memoradb.core import semantics
-from memoradb.core.errors import ArgumentError, TypeMismatch
+from memoradb.core.errors import ArgumentError, ArithmeticOverflow, TypeMismatch
 from memoradb.core.semantics import (
     and_,
     check_storable,
@@ -27,7 +27,7 @@ from memoradb.core.semantics import (
     type_name,
     xor_,
 )
-from memoradb.core.temporal import Date, Duration
+from memoradb.core.temporal import Date, DateTime, Duration
 from memoradb.core.values import NodeRef, PathRef, RelationshipRef
 from tests.core.core_values import alike, numbers, points, storable, temporals, values
 
@@ -382,3 +382,16 @@ def test_a_property_is_a_scalar_or_a_list_of_one_type(value):
         with pytest.raises(TypeMismatch) as caught:
             check_storable(value)
         assert caught.value.detail == "InvalidPropertyType"
+
+
+@pytest.mark.parametrize(
+    ("value", "key"),
+    [
+        (Duration(0, 0, 3_000_000 * 3600, 0), "nanoseconds"),
+        (Duration(0, 0, -(2**62), 0), "milliseconds"),
+        (DateTime(365 * 999_999_000, 0, 0), "epochMillis"),
+    ],
+)
+def test_a_component_beyond_64_bits_is_an_overflow(value, key):
+    with pytest.raises(ArithmeticOverflow, match=key):
+        semantics.property_of(value, key)

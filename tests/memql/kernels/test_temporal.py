@@ -7,6 +7,7 @@ from hypothesis import strategies as st
 
 from memoradb.core.batch import Batch
 from memoradb.core.columns import Column, ConstantColumn, ListColumn, TypedColumn, concat, lift
+from memoradb.core.errors import ArithmeticOverflow
 from memoradb.core.semantics import equivalence_key, order_key
 from memoradb.core.temporal import Date, LocalTime, at_instant
 from memoradb.core.temporal_columns import TemporalColumn
@@ -142,9 +143,14 @@ def test_null_tests_read_the_mask(expr, items):
 @given(lists_of_one_kind)
 def test_components_are_those_of_single_values(key, items):
     evaluate = compile_expression(Property(Variable("d"), key))
-    found = evaluate(Batch({"d": lift(items)}, len(items)), a_context(SimpleGraph([]), kernels="always"))
-    expected = evaluate(Batch({"d": ListColumn(items)}, len(items)), a_context(SimpleGraph([]), kernels="never"))
-    assert found.values() == expected.values()
+
+    def outcome(column, kernels):
+        try:
+            return evaluate(Batch({"d": column}, len(items)), a_context(SimpleGraph([]), kernels=kernels)).values()
+        except ArithmeticOverflow:
+            return "overflow"
+
+    assert outcome(lift(items), "always") == outcome(ListColumn(items), "never")
 
 
 def test_a_year_of_a_hundred_thousand_dates_makes_no_date_object(monkeypatch):

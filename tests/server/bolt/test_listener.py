@@ -10,6 +10,7 @@ from contextlib import closing, suppress
 import pytest
 from wsproto import ConnectionType, WSConnection, events
 
+from memoradb.core.errors import ArithmeticOverflow
 from memoradb.server.bolt import framing, listener
 from memoradb.server.bolt.conversation import Conversation
 from memoradb.server.bolt.framing import MAGIC, chunked
@@ -281,3 +282,10 @@ def test_a_client_that_does_not_read_holds_up_only_itself_and_then_loses_its_res
     with suppress(ConnectionError):
         client.file.read(10_000_000)
     eventually(lambda: drivers(served) == 1)
+
+
+@pytest.mark.parametrize("count", [1, 100])
+@pytest.mark.parametrize("value", [2**63, -(2**63) - 1])
+def test_the_packer_refuses_an_integer_that_it_cannot_encode(value, count):
+    with pytest.raises(ArithmeticOverflow):
+        Packer().records([[value] * count])
