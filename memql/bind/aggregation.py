@@ -24,6 +24,8 @@ class Aggregation(Struct):
     keys: Mapping[e.Expression, BoundVariable]
     found: dict[str, Aggregate] = field(default_factory=dict)
     """Keyed by the ``repr`` of the call, which distinguishes 1, 1.0 and true."""
+    is_complete: bool = False
+    """The items are bound. An aggregate in ORDER BY then refers to one of them, even if it is volatile."""
     effects: dict[str, Expr] = field(default_factory=dict)
     """The aggregates that change something, by their column. They run even if nothing reads them."""
 

@@ -16,7 +16,7 @@ from memoradb.core.errors import AmbiguousAggregation, SemanticError
 from memoradb.core.values import INTEGER_MAX, INTEGER_MIN
 
 from ..plan import expr as b
-from ..plan.properties import is_small
+from ..plan.properties import is_small, is_volatile
 from ..syntax import ast_expr as e
 from ..syntax.ast_pattern import LabelExpression
 from ..types import Type, literal_type, require
@@ -296,11 +296,11 @@ class ExpressionBinder:
         return b.conjunction(tuple(reversed(pairs))), Type.BOOLEAN | Type.NULL
 
     def _shared(self, value: b.Expr) -> tuple[b.Expr, tuple[str, b.Expr] | None]:
-        """Prepare ``value`` for repeated use: return it if small, else a variable and its definition for ``let``.
+        """Prepare ``value`` for repeated use: return it, or else a variable and its definition for ``let``.
 
-        Copies of copies would make the plan exponentially large.
+        Copies of copies would make the plan exponentially large, and copies of ``rand()`` would differ.
         """
-        if is_small(value):
+        if is_small(value) and not is_volatile(value):
             return value, None
         name = self.names.fresh("shared")
         return b.Variable(name), (name, value)

@@ -12,6 +12,7 @@ from memoradb.core.errors import SemanticError
 from ..functions.registry import instead
 from ..plan import expr as b
 from ..plan.nodes import Aggregate
+from ..plan.properties import is_volatile
 from ..syntax import ast_expr as e
 from ..syntax.ast_pattern import PathPattern
 from ..syntax.suggest import did_you_mean_function
@@ -129,6 +130,8 @@ class FunctionBinder:
         self, name: str, arguments: tuple[b.Expr, ...], expr: e.FunctionCall, aggregation: Aggregation
     ) -> b.Variable:
         call = repr((name, arguments, expr.distinct))
+        if call in aggregation.found and not aggregation.is_complete and any(map(is_volatile, arguments)):
+            call += str(len(aggregation.found))  # each draws its own values
         if call not in aggregation.found:
             column = self._expressions.names.fresh(name)
             aggregation.found[call] = Aggregate(column, name, arguments, expr.distinct, expr.span)

@@ -15,7 +15,14 @@ from ..plan import expr as b
 from ..plan import nodes
 from ..plan.nodes import LogicalNode, SearchedPath
 from ..plan.pattern import Length, PatternGraph, PatternNode, PatternRelationship
-from ..plan.properties import argument_variables, expressions_of, graph_variables, output_columns
+from ..plan.properties import (
+    argument_variables,
+    asserts,
+    before_assertion,
+    expressions_of,
+    graph_variables,
+    output_columns,
+)
 from ..syntax import ast_expr as e
 from ..syntax import ast_pattern as p
 from ..syntax.ast_expr import QuantifierKind, SubqueryKind
@@ -75,7 +82,12 @@ class GraphBuilder(Struct):
     """The search that each shortest path of the graph needs if it has conditions."""
 
     def planned(self, where: b.Expr | None, match: Callable[[GraphBuilder, b.Expr | None], LogicalNode]) -> LogicalNode:
-        """Plan the MATCH with ``match``, except for the shortest paths that have conditions, which follow it."""
+        """Plan the MATCH with ``match``. Assertions and the shortest paths that have conditions follow it."""
+        inline = [term for term in self.predicates if asserts(term)]
+        before, after = before_assertion((*inline, *b.conjuncts(where)))
+        if after and not self.shortest:  # a condition after the assertion would decide which path is the shortest
+            rest = replace(self, predicates=[term for term in self.predicates if not asserts(term)])
+            return nodes.Selection(match(rest, b.conjunction(before) if before else None), b.conjunction(after))
         terms = (*self.predicates, *b.conjuncts(where))
         searches = [search for search in self.shortest if search.is_needed(terms)]
         if not searches:

@@ -14,7 +14,7 @@ from memoradb.core.pieces import checked
 from ..plan import expr as b
 from ..plan import nodes
 from ..plan.nodes import LogicalNode
-from ..plan.properties import output_columns
+from ..plan.properties import asserts, output_columns
 from ..syntax import ast as a
 from ..syntax import ast_expr as e
 from ..types import Type
@@ -154,7 +154,7 @@ class ProjectionBuilder:
             column = self._names.user(name)
             made.append((column, bound))
             after.add(name, BoundVariable(column, kind))
-        return nodes.Projection(plan, tuple(made), True) if made else plan
+        return _extended(plan, made)
 
     def _aggregate(
         self,
@@ -192,18 +192,32 @@ class ProjectionBuilder:
             column = self._names.user(name)
             made.append((column, bound))
             after.add(name, BoundVariable(column, kind))
+        collected.is_complete = True
         if sorting := [s.expression for s in projection.order_by if contains_aggregate(s.expression)]:
             collected.keys = {**{e.Variable(n): v for n, v in after.items()}, **collected.keys}
             self._check_sorting(sorting, collected, _Shadow(after, scope))
-        plan = nodes.Aggregation(plan, tuple(keys.items()), tuple(collected.found.values()))
-        for column, call in collected.effects.items():  # the test is always true, but makes the planner keep the call
-            read = b.Or((b.IsNull(b.Variable(column)), b.IsNull(b.Variable(column), True)))
-            plan = nodes.Selection(nodes.Projection(plan, ((column, call),), True), read)
+        plan = self._grouped(plan, keys, list(collected.found.values()))
+        for column, call in collected.effects.items():
+            plan = _kept(nodes.Projection(plan, ((column, call),), True), column)
         if made:
             plan = with_imports(plan, (x for _, x in made), scope)
             _check_grouped(made, output_columns(plan), projection, scope)
-            plan = nodes.Projection(plan, tuple(made), True)
+            plan = _extended(plan, made)
         return plan, after, list(simple), collected
+
+    def _grouped(self, plan: LogicalNode, keys: dict[str, b.Expr], aggregates: list[nodes.Aggregate]) -> LogicalNode:
+        """Add an Aggregation. Assertions are evaluated below it, since unused groups and aggregates are left out."""
+        assertions: list[tuple[str, b.Expr]] = []
+
+        def lowered(value: b.Expr) -> b.Expr:
+            if not asserts(value):
+                return value
+            assertions.append((self._names.fresh("asserted"), value))
+            return b.Variable(assertions[-1][0])
+
+        groups = tuple((column, lowered(key)) for column, key in keys.items())
+        computed = tuple(replace(call, arguments=tuple(map(lowered, call.arguments))) for call in aggregates)
+        return nodes.Aggregation(_extended(plan, assertions), groups, computed)
 
     def _check_sorting(self, sorting: list[e.Expression], collected: Collected, scope: Scope) -> None:
         """Check that aggregating sort keys use only the projection's own aggregates and columns."""
@@ -293,6 +307,21 @@ class ProjectionBuilder:
         elif not kind & Type.INTEGER:
             raise SemanticError(f"{clause} takes a whole number.", span=expression.span, detail="InvalidArgumentType")
         return bound
+
+
+def _extended(plan: LogicalNode, items: list[tuple[str, b.Expr]]) -> LogicalNode:
+    """Add computed columns to ``plan``. Those with an assertion are computed even if nothing reads them."""
+    if items:
+        plan = nodes.Projection(plan, tuple(items), True)
+    for column, value in items:
+        if asserts(value):
+            plan = _kept(plan, column)
+    return plan
+
+
+def _kept(plan: LogicalNode, column: str) -> LogicalNode:
+    """Add a test that is always true, but makes the planner compute ``column`` for every row."""
+    return nodes.Selection(plan, b.Or((b.IsNull(b.Variable(column)), b.IsNull(b.Variable(column), True))))
 
 
 def _named(item: a.ProjectionItem) -> a.ProjectionItem:

@@ -99,7 +99,10 @@ class SubqueryBuilder:
 
 
 def _returning(query: a.Query, ignores_repeats: bool) -> a.Query:
-    """Add ``RETURN 1`` where the body of a subquery expression omits RETURN, unless UNION would merge those rows."""
+    """Add ``RETURN 1`` where the body of a subquery expression omits RETURN, unless UNION would merge those rows.
+
+    A body that ends with FINISH has no rows.
+    """
     if isinstance(query, a.Union):
         if not (query.all or ignores_repeats) or isinstance(query.right.clauses[-1], a.Return):
             return query
@@ -110,6 +113,8 @@ def _returning(query: a.Query, ignores_repeats: bool) -> a.Query:
     if isinstance(query.clauses[-1], (a.Return, a.Call, a.CallSubquery)):
         return query
     everything = a.Return(a.Projection((a.ProjectionItem(e.Literal(1), e.Variable("1"), "1"),)))
+    if isinstance(query.clauses[-1], a.Finish):
+        return replace(query, clauses=(*query.clauses[:-1], a.Filter(e.Literal(False)), everything))
     return replace(query, clauses=(*query.clauses, everything))
 
 

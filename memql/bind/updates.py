@@ -18,6 +18,7 @@ from ..plan import expr as b
 from ..plan import nodes
 from ..plan.nodes import LogicalNode
 from ..plan.pattern import PatternGraph, PatternNode, PatternRelationship
+from ..plan.properties import is_volatile
 from ..syntax import ast as a
 from ..syntax import ast_expr as e
 from ..syntax import ast_pattern as p
@@ -83,8 +84,18 @@ class WriteBuilder:
         return pending.on(plan)
 
     def _merge(self, clause: a.Merge, plan: LogicalNode, scope: Scope) -> LogicalNode:
+        outer = scope.columns()
         made = _NewElements(self._builder, scope, "MERGE")
         made.path(clause.pattern)
+        if made.drawn:
+            start = nodes.Projection(nodes.Argument(outer), tuple(made.drawn), True)
+            merged = self._merged(clause, made, start, scope)
+            merged = nodes.Apply(plan, merged, nodes.ApplyKind.CROSS, merged.variables)
+        else:
+            merged = self._merged(clause, made, plan, scope)
+        return nodes.Projection(merged, tuple(made.paths), True) if made.paths else merged
+
+    def _merged(self, clause: a.Merge, made: _NewElements, plan: LogicalNode, scope: Scope) -> nodes.Merge:
         # MERGE matches before it creates, so build a pattern graph from the same elements.
         graph_nodes: dict[str, PatternNode] = {}
         predicates: list[b.Expr] = []
@@ -120,7 +131,7 @@ class WriteBuilder:
         arguments = tuple(sorted(reads - {x.variable for x in (*made.nodes, *made.relationships)}))
         match = nodes.Match(nodes.Argument(arguments), graph)
         variables = tuple(n.variable for n in made.nodes) + tuple(r.variable for r in made.relationships)
-        merged: LogicalNode = nodes.Merge(
+        return nodes.Merge(
             plan,
             match,
             tuple(made.nodes),
@@ -132,7 +143,6 @@ class WriteBuilder:
             tuple(non_null),
             made.undirected,
         )
-        return nodes.Projection(merged, tuple(made.paths), True) if made.paths else merged
 
     # --- SET, REMOVE, DELETE, FOREACH
 
@@ -287,6 +297,17 @@ class _NewElements:
         self._new: set[str] = set()
         self.directions: dict[str, Direction] = {}
         self.undirected = False
+        self.drawn: list[tuple[str, b.Expr]] = []
+        """The columns for a MERGE's volatile values, such as ``rand()``. It must create what it has searched for."""
+
+    def _once(self, value: b.Expr) -> b.Expr:
+        """Return an expression that gives the same value each time that the clause evaluates it for a row."""
+        if self._clause != "MERGE" or not is_volatile(value):
+            return value
+        if isinstance(value, b.MapOf):
+            return b.MapOf(tuple((key, self._once(item)) for key, item in value.entries))
+        self.drawn.append((self._builder.names.fresh("drawn"), value))
+        return b.Variable(self.drawn[-1][0])
 
     def path(self, pattern: p.PathPattern) -> None:
         check_cancelled()
@@ -335,7 +356,7 @@ class _NewElements:
                 hint=f"Name its keys: {{key: ${properties.name}.key}}.",
                 detail="InvalidParameterUse",
             )
-        return self._bind(properties)[0]
+        return self._once(self._bind(properties)[0])
 
     def _node(self, pattern: p.NodePattern, alone: bool) -> str:
         name = pattern.variable
@@ -359,7 +380,7 @@ class _NewElements:
         if name is not None:
             self._scope.add(name.name, BoundVariable(column, Type.NODE))
         self._new.add(column)
-        self.nodes.append(nodes.NewNode(column, labels, properties, dynamic))
+        self.nodes.append(nodes.NewNode(column, labels, properties, dynamic and self._once(dynamic)))
         self.steps.append(self.nodes[-1])
         return column
 
@@ -392,7 +413,7 @@ class _NewElements:
             self.undirected = True
         source, target = (right, left) if pattern.arrow is p.Arrow.LEFT else (left, right)
         plain, dynamic = written_labels(types, self._bind)
-        dynamic = dynamic and b.Call("single type", (dynamic,), types.span)
+        dynamic = dynamic and self._once(b.Call("single type", (dynamic,), types.span))
         properties = self._properties(pattern.properties)
         column = self._builder.names.fresh("r") if name is None else self._builder.names.user(name.name)
         if name is not None:

@@ -351,6 +351,28 @@ def plan_is_volatile(node: LogicalNode) -> bool:
     return any(map(plan_is_volatile, children(node)))
 
 
+ASSERTIONS: Final = frozenset(("apoc.util.validatepredicate",))
+"""The functions that exist only for their error."""
+
+
+def asserts(expr: e.Expr) -> bool:
+    """Return whether ``expr`` has an assertion, which must see every row that reaches its place in the statement."""
+    if type(expr) is e.Subquery:
+        return _plan_asserts(expr.plan)  # pyright: ignore[reportArgumentType]
+    return (type(expr) is e.Call and expr.function in ASSERTIONS) or any(map(asserts, e.children(expr)))
+
+
+@remembered
+def _plan_asserts(node: LogicalNode) -> bool:
+    return any(map(asserts, expressions_of(node))) or any(map(_plan_asserts, children(node)))
+
+
+def before_assertion(terms: Sequence[e.Expr]) -> tuple[tuple[e.Expr, ...], tuple[e.Expr, ...]]:
+    """Split conditions before the first that asserts. The planner may reorder only the first part."""
+    first = next((number for number, term in enumerate(checked(terms)) if asserts(term)), len(terms))
+    return tuple(terms[:first]), tuple(terms[first:])
+
+
 @remembered
 def effects(node: LogicalNode) -> Effects:
     """Return the read and write sets of a whole plan."""

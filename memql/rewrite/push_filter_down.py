@@ -13,7 +13,8 @@ sees the same rows and so raises the same errors. The projected columns it reads
 which must be variables, properties or constants unless the conjunct is a join condition. The other items are then
 computed on fewer rows, which lazy evaluation allows unless an item is volatile. Aggregations, DISTINCT, UNWIND, UNION
 and CALL subqueries have their own rules.
-Filters never move below LIMIT, SKIP, an update or a procedure call.
+Filters never move below LIMIT, SKIP, an update or a procedure call. An assertion and the conjuncts after it stay
+outside the pattern, where their order holds.
 """
 
 from __future__ import annotations
@@ -22,7 +23,7 @@ from msgspec.structs import replace
 
 from ..plan.expr import Call, Expr, conjunction, conjuncts, free_variables, subqueries_in
 from ..plan.nodes import LogicalNode, Match, Projection, Selection
-from ..plan.properties import is_small, is_volatile
+from ..plan.properties import before_assertion, is_small, is_volatile
 from .rule import RuleCatalog, rule
 from .substitution import below, parted
 
@@ -32,8 +33,11 @@ def push_filter_down(node: LogicalNode, catalog: RuleCatalog) -> LogicalNode:
     """Push filters into patterns and below projections."""
     match node:
         case Selection(Match() as match, predicate):
-            graph = match.graph
-            return replace(match, graph=replace(graph, predicates=graph.predicates + conjuncts(predicate)))
+            down, stay = before_assertion(conjuncts(predicate))
+            if stay and not down:
+                return node
+            moved = replace(match, graph=replace(match.graph, predicates=match.graph.predicates + down))
+            return Selection(moved, conjunction(stay)) if stay else moved
         case Selection(Selection(input, inner), outer):
             return Selection(input, conjunction(conjuncts(inner) + conjuncts(outer)))
         case Selection(Projection(input, items, _) as projection, predicate):

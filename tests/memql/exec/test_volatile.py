@@ -49,3 +49,36 @@ def test_groups_and_sums_draw_for_each_row(db):
 
 def test_what_is_stable_within_a_statement_is_drawn_once(db):
     assert len(set(map(str, values(db, "MATCH (a:A)-[:T]->() RETURN datetime()")))) == 1
+
+
+@pytest.mark.parametrize(
+    "value",
+    [
+        "CASE toInteger(rand() * 2) WHEN 0 THEN 'a' WHEN 1 THEN 'b' END",
+        "CASE toInteger(rand() * 3) WHEN 0, 1 THEN 'a' WHEN > 1 THEN 'b' END",
+        "CASE COUNT { MATCH (:A) WHERE rand() < 0.5 } WHEN 0 THEN 'a' WHEN 1 THEN 'b' END",
+        "CASE WHEN NOT 0.6 < rand() < 0.4 THEN 'a' END",
+    ],
+)
+def test_a_value_that_is_tested_twice_is_drawn_once(db, value):
+    assert values(db, f"MATCH (:B) RETURN count({value})") == [200]
+
+
+@pytest.mark.parametrize(
+    "merge",
+    [
+        "MERGE (e:C {k: toInteger(rand() * 3)})",
+        "MERGE (e:$(['C', 'D', 'E'][toInteger(rand() * 3)]))",
+        "MERGE (a)-[e:U {k: toInteger(rand() * 3)}]->(a)",
+        "MERGE path = (a)-[e:$(['U', 'V', 'W'][toInteger(rand() * 3)])]->(a) ON CREATE SET e.first = b.i",
+    ],
+)
+def test_a_merge_creates_what_it_has_searched_for(db, merge):
+    assert db.execute(f"MATCH (a:A)-->(b:B) {merge} RETURN count(DISTINCT e), count(*)").rows == [(3, 200)]
+
+
+def test_equal_aggregates_draw_apart_and_order_by_names_the_first(db):
+    drawn = "collect(toInteger(rand() * 9))"
+    assert values(db, f"MATCH (:B) RETURN {drawn} = {drawn}") == [False]
+    totals = values(db, "MATCH (b:B) RETURN sum(toInteger(rand() * 99)), b.i % 9 ORDER BY sum(toInteger(rand() * 99))")
+    assert totals == sorted(totals)
