@@ -19,6 +19,8 @@ from .registry import function, lookup
 @function("label names", (Type.ANY,), Type.LIST, variadic=True, null_propagates=False)
 def label_names(*values: Value) -> Value:  # noqa: D103 (a docstring would list it)
     # The distinct names in some strings and lists of strings.
+    if len(values) == 1 and type(values[0]) is str and values[0]:  # the usual case, once for each row
+        return [values[0]]
     names: dict[str, None] = {}
     for value in values:
         for name in checked(value) if type(value) is list else (value,):

@@ -12,6 +12,7 @@ Start with ``planner.plan``, then read ``physical``, which has one method per lo
 - ``search_start`` chooses the end from which a path selector searches.
 - ``value_joins`` joins UNWIND and CALL by value, and finds the hash tables that survive a statement's writes.
 - ``join_errors`` keeps a join from hiding the errors of earlier predicates.
+- ``row_names`` builds a row's own labels and types into its pattern.
 - ``split_or`` matches a pattern once per indexed arm of an OR.
 - ``catalog`` provides statistics, indexes, facts and costs; ``statistics_trace`` records lookups for EXPLAIN.
 - ``plan_cache`` stores plans, ``feedback`` triggers replanning, and ``calibration`` measures costs.

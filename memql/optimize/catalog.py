@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
 from typing import Final
 
 from memoradb.core.values import Value
@@ -95,6 +95,20 @@ class PlanningCatalog:
         other = self.trial()
         other.scope, other.facts, other.used, other.pinned = scope, self.facts, self.used, self.pinned
         return other
+
+    def for_later(self) -> Callable[[GraphView, Mapping[str, Value]], PlanningCatalog]:
+        """Return a maker of catalogs for planning at run time. They have these indexes and switches, and no facts.
+
+        It does not refer to this catalog's view, which a cached plan would otherwise keep alive.
+        """
+        disabled, costs, indexes = self.disabled, self.costs, self.indexes()
+
+        def catalog_for(view: GraphView, parameters: Mapping[str, Value]) -> PlanningCatalog:
+            catalog = PlanningCatalog(view, False, disabled, parameters, costs=costs)
+            catalog._online = indexes
+            return catalog
+
+        return catalog_for
 
     def adopt(self, trial: PlanningCatalog) -> None:
         """Take over the facts and choices of a candidate plan that was selected."""

@@ -150,7 +150,8 @@ def other_matches(
         if any(found.estimate is not None and found.estimate.rows <= HUB_DEGREE_MIN for found in _seeks(seek)):
             catalog.use("merge_by_key")
             return seek, None
-    if not batched or any(r.dynamic for r in node.relationships) or not any(free_variables(value) for _, value in keys):
+    is_dynamic = any(element.dynamic for element in (*node.nodes, *node.relationships))
+    if not batched or is_dynamic or not any(free_variables(value) for _, value in keys):
         return None, None
     catalog.use("merge_by_key")
     return None, plan(nodes.Match(nodes.Argument(tuple(sorted(graph.arguments))), replace(graph, predicates=())))

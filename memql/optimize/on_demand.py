@@ -8,12 +8,21 @@ if TYPE_CHECKING:
     from ..exec.paths import intersect, path_search, reach, shortest_path, var_expand
     from ..exec.rows import distinct, hash_join, procedure, sort, union, unwind, value_join
     from ..exec.scans import load_csv
-    from ..exec.subqueries import apply, in_transactions
+    from ..exec.subqueries import apply, by_names, in_transactions
     from ..exec.trees import factorised as factorised_tree
     from ..exec.trees import fold as folded_tree
     from ..exec.trees import message_passing
     from ..exec.writes import merge, schema
-    from . import merging, outer_join, physical_search, physical_subquery, search_start, update_bodies, value_joins
+    from . import (
+        merging,
+        outer_join,
+        physical_search,
+        physical_subquery,
+        row_names,
+        search_start,
+        update_bodies,
+        value_joins,
+    )
 else:
     intersect = LazyModule("memoradb.memql.exec.paths.intersect")
     path_search = LazyModule("memoradb.memql.exec.paths.path_search")
@@ -29,6 +38,7 @@ else:
     value_join = LazyModule("memoradb.memql.exec.rows.value_join")
     load_csv = LazyModule("memoradb.memql.exec.scans.load_csv")
     apply = LazyModule("memoradb.memql.exec.subqueries.apply")
+    by_names = LazyModule("memoradb.memql.exec.subqueries.by_names")
     in_transactions = LazyModule("memoradb.memql.exec.subqueries.in_transactions")
     factorised_tree = LazyModule("memoradb.memql.exec.trees.factorised")
     folded_tree = LazyModule("memoradb.memql.exec.trees.fold")
@@ -39,6 +49,7 @@ else:
     outer_join = LazyModule("memoradb.memql.optimize.outer_join")
     physical_search = LazyModule("memoradb.memql.optimize.physical_search")
     physical_subquery = LazyModule("memoradb.memql.optimize.physical_subquery")
+    row_names = LazyModule("memoradb.memql.optimize.row_names")
     search_start = LazyModule("memoradb.memql.optimize.search_start")
     update_bodies = LazyModule("memoradb.memql.optimize.update_bodies")
     value_joins = LazyModule("memoradb.memql.optimize.value_joins")

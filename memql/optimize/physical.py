@@ -27,12 +27,15 @@ from ..exec.runtime.operator import Estimate, Operator
 from ..exec.scans.node_scan import ArgumentScan
 from ..exec.writes import update as write
 from ..plan import nodes
-from ..plan.expr import Expr, Literal, Subquery, Variable, free_variables, is_expression, map_children
+from ..plan.expr import Call, Expr, Literal, Subquery, Variable, free_variables, is_expression, map_children
 from ..plan.nodes import ApplyKind, LogicalNode
+from ..plan.pattern import PatternGraph
 from ..plan.properties import (
+    ANY,
     argument_variables,
     effects,
     expressions_of,
+    graph_variables,
     is_volatile,
     output_columns,
     plan_is_volatile,
@@ -45,6 +48,7 @@ from .eager import read_conflict, reads_what_it_writes, update_conflict
 from .factorising import bound_by_top, factorised
 from .on_demand import (
     apply,
+    by_names,
     distinct,
     in_transactions,
     load_csv,
@@ -55,6 +59,7 @@ from .on_demand import (
     physical_search,
     physical_subquery,
     procedure,
+    row_names,
     schema,
     search_start,
     sort,
@@ -66,7 +71,10 @@ from .on_demand import (
 from .physical_match import plan_match
 
 if TYPE_CHECKING:
+    from ..exec.runtime.context import Context
+    from ..exec.subqueries.by_names import Names
     from ..exec.subqueries.independence import Independence
+    from .row_names import NameTest
 
 GROUPS_GUESS = 0.1
 """The assumed fraction of distinct rows if a grouping key has no statistics."""
@@ -139,14 +147,48 @@ class PhysicalPlanner:
         below = required | graph.arguments | _read(graph.predicates)
         below |= _read(r.hop_predicate for r in graph.relationships)
         source = self.plan(node.input, below & available, context)
+        if any(type(term) is Call and term.function == "has labels" for term in graph.predicates):
+            if (tests := row_names.name_tests(graph, available)) and self._catalog.enabled("plan_by_names"):
+                return self._match_by_names(node, tests, source, required, context)
+        matched = self._pattern(node, graph, source, required, context)
+        if context.optional is None or context.optional[0] is not node or not isinstance(node.input, nodes.Argument):
+            return matched
+        catalog = self._catalog.scoped(scope_of(node.input, context.outer))
+        expression = partial(self._expression, context=PlanContext(scope_of(node, context.outer)))
+        return outer_join.outer_join(graph, matched, context.optional[1], catalog, required, available, expression)
+
+    def _pattern(
+        self, node: nodes.Match, graph: PatternGraph, source: Operator, required: frozenset[str], context: PlanContext
+    ) -> Operator:
+        """Plan the pattern of ``node``, or an equivalent ``graph``, over the planned input ``source``."""
+        available = output_columns(node.input)
         catalog = self._catalog.scoped(scope_of(node.input, context.outer))
         expression = partial(self._expression, context=PlanContext(scope_of(node, context.outer)))
         fold, as_set, joins = not context.existential, self._is_set(node), not context.limited
         is_stable = partial(self._is_stable, node)
-        matched = plan_match(graph, source, catalog, required, available, expression, fold, as_set, joins, is_stable)
-        if context.optional is None or context.optional[0] is not node or not isinstance(node.input, nodes.Argument):
-            return matched
-        return outer_join.outer_join(graph, matched, context.optional[1], catalog, required, available, expression)
+        return plan_match(graph, source, catalog, required, available, expression, fold, as_set, joins, is_stable)
+
+    def _match_by_names(
+        self, node: nodes.Match, tests: list[NameTest], source: Operator, required: frozenset[str], context: PlanContext
+    ) -> Operator:
+        """Leave the planning of a pattern to the run, which knows each row's labels and types."""
+        self._catalog.use("plan_by_names")
+        available = output_columns(node.input)
+        arguments = tuple(sorted((node.graph.arguments | _read(expressions_of(node))) & available))
+        made = (required - available) & graph_variables(node.graph)
+        start = ArgumentScan(arguments, estimate=Estimate(1.0))
+        root, catalog_for = self._root, self._catalog.for_later()
+
+        def planned(names: Names, running: Context) -> Operator:
+            # Planning on the overlay keeps statistics out of the transaction's read set.
+            planner = PhysicalPlanner(catalog_for(running.overlay or running.view, running.parameters), root)
+            return planner._pattern(node, row_names.with_names(node.graph, tests, names), start, made, context)
+
+        general = self._pattern(node, node.graph, start, made, context)
+        names, variables = tuple(test.names for test in tests), tuple(sorted(made))
+        inner = by_names.ByNames(general, names, arguments, variables, planned, estimate=general.estimate)
+        estimate = Estimate(_rows(source) * _rows(general), _cost(source) + _rows(source) * _cost(general))
+        return apply.Apply(source, inner, ApplyKind.CROSS, variables, arguments, estimate=estimate)
 
     def _is_stable(self, node: nodes.Match) -> bool:
         if self._read_only:
@@ -198,7 +240,12 @@ class PhysicalPlanner:
     def _procedure_call(self, node: nodes.ProcedureCall, required: frozenset[str], context: PlanContext) -> Operator:
         below = (required - {variable for _, variable in node.yields}) | _read(node.arguments)
         source = self.plan(node.input, below, context)
-        return procedure.ProcedureCall(source, node.procedure, self._expressions(node.arguments, context), node.yields)
+        arguments = self._expressions(node.arguments, context)
+        conflict = read_conflict(node.arguments, frozenset(() if node.writes is False else (ANY,)))
+        subjects = tuple(sorted(conflict.subjects))
+        return procedure.ProcedureCall(
+            source, node.procedure, arguments, node.yields, bool(node.writes), conflict.always, subjects
+        )
 
     # --- relational operators
 

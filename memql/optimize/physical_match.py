@@ -41,6 +41,7 @@ from .on_demand import (
     hash_join,
     intersect,
     merge,
+    procedure,
     reach,
     shortest_path,
     union,
@@ -162,6 +163,8 @@ def _writes(operator: Operator) -> bool:
         at = waiting.pop()
         # No leaf writes, so the first MATCH of a statement does not import these operators.
         if at.children and isinstance(at, (Create, Update, Delete, merge.Merge, apply.Foreach)):
+            return True
+        if at.children and isinstance(at, procedure.ProcedureCall) and at.writes:
             return True
         waiting.extend(at.children)
     return False

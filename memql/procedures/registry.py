@@ -197,7 +197,7 @@ class Procedure(Struct, frozen=True):
             return found if type(found) is Table else _gathered(found, context)
         from ..exec.runtime.materialise import value_of
 
-        plain = [value_of(v, context.view) for v in arguments]
+        plain = [value_of(v, (context.own or context).view) for v in arguments]
         try:
             rows = self.function(*plain)
             if rows is None or self.is_void:

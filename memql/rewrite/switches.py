@@ -25,6 +25,7 @@ ALTERNATIVES: Final[dict[str, str]] = {
     "factorised_aggregation": "Compute aggregates over a tree pattern by message passing.",
     "first_nodes": "Pass only the best-ranked nodes to a Top that sorts by a per-node aggregate.",
     "merge_by_key": "Find the matches of a MERGE by an index or a hash join instead of filtering them for each row.",
+    "plan_by_names": "Group rows by their dynamic labels and types, and plan the pattern for each group.",
     "batch_updates": "Run the body of a FOREACH or an updating CALL for many rows at once.",
     "run_once": "Run an uncorrelated subquery once instead of once per row.",
     "outer_join": "Evaluate an OPTIONAL MATCH once for all rows and combine them with an outer join.",

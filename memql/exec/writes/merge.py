@@ -123,10 +123,6 @@ class Merge(Operator):
         for batch in context.batches(self.candidates, frame):
             columns = [hashable(evaluate(batch, context).values()) for evaluate in stored]
             held = zipped(columns + self._ends(frame.argument.take(batch.rows())), batch.length)
-            if self._names:  # a node is a candidate once for each of its labels
-                labels = context.view.labels_of(end_slots(batch.columns, self.variables[0]))
-                held = [(key, label) for key, own in zip(held, labels, strict=True) for label in own]
-                batch = batch.take(np.repeat(np.arange(batch.length), list(map(len, labels))))
             groups = np.fromiter(map(numbers.get, held, repeat(-1)), np.int64, batch.length)
             if len(hits := np.flatnonzero(groups >= 0)):
                 found.append(Batch(batch.columns, batch.length, groups, batch.weight).take(hits))

@@ -399,6 +399,15 @@ def merge_by_key(p: Pieces) -> str:
     return f"UNWIND {rows} AS row {merge} RETURN row.x AS x, n.y AS y"
 
 
+def plan_by_names(p: Pieces) -> str:
+    labels = p.one(("'A', 'B', 'A', 'C'", "'A', ['A', 'B'], [], 'New'", "['B', 'C'], 'B'", "'A', null"))
+    types = p.one(("'R'", "['R', 'S'][i % 2]", "['R', 'S']", "[]"))
+    node = f"(a{p.label()}:{p.one(('$', '$', '$any'))}(l){p.one(('', ' {x: i}'))})"
+    hop = p.one(("", f"-[r:{p.one(('$', '$any'))}({types})]->(b)", "-[:R]-(b:$(l))", "-[*1..2]->(b)"))
+    clause = p.one(("MATCH {} RETURN i, l, a", "OPTIONAL MATCH {} RETURN i, l, a", "RETURN i, l, COUNT {{ {} }} AS c"))
+    return f"UNWIND [0, 1, 2] AS i UNWIND [{labels}] AS l {clause.format(node + hop)}"
+
+
 def batch_updates(p: Pieces) -> str:
     rows, merge = _upsert(p)
     return p.one((f"FOREACH (row IN {rows} | {merge})", f"UNWIND {rows} AS row CALL {{ WITH row {merge} }}"))
@@ -691,6 +700,7 @@ BIASED: Final[dict[str, Biased]] = {
         order_terms,
         fold_patterns,
         merge_by_key,
+        plan_by_names,
         batch_updates,
         type_scan,
         smaller_end,
