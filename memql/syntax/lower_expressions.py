@@ -95,9 +95,9 @@ def unescape(token: Token) -> str:
             if number > 0x10FFFF or 0xD800 <= number <= 0xDFFF:
                 raise _bad_escape(token, found)
             return chr(number)
-        if code not in _ESCAPES:
+        if code == "u":
             raise _bad_escape(token, found)
-        return _ESCAPES[code]
+        return _ESCAPES.get(code, found.group())  # as in Neo4j, a pattern such as '\d' keeps its backslash
 
     raw = token.value[1:-1]
     return re.sub(_ESCAPE, character, raw) if "\\" in raw else raw
@@ -105,7 +105,6 @@ def unescape(token: Token) -> str:
 
 def _bad_escape(token: Token, found: re.Match[str]) -> MemQLSyntaxError:
     start = token.start_pos + 1 + found.start()
-    unicode = found.group(1)[0] in "uU"
     if len(found.group(1)) == 5 and found.group(1)[1] in "dD":
         return MemQLSyntaxError(
             f"`{found.group()}` is half of a surrogate pair, no character.",
@@ -117,7 +116,7 @@ def _bad_escape(token: Token, found: re.Match[str]) -> MemQLSyntaxError:
         f"`{found.group()}` is not an escape sequence.",
         span=Span(start, start + len(found.group())),
         hint="A backslash itself is written \\\\; characters by code are \\u0041 or \\U0001F600.",
-        detail="InvalidUnicodeLiteral" if unicode else None,
+        detail="InvalidUnicodeLiteral",
     )
 
 

@@ -24,6 +24,7 @@ _BEFORE_OPERAND: Final = _INFIX | frozenset(
 )
 _ONLY_AFTER_OPERAND: Final = _INFIX | {"DOT", "RPAR", "RSQB", "RBRACE", "SEMI", None}
 _NEVER_AFTER_VARIABLE: Final = frozenset("INT FLOAT STRING TRUE FALSE NULL LPAR NOT CASE BY".split())
+_TESTS: Final = frozenset("TYPED NORMALIZED NFC NFD NFKC NFKD".split())
 _KEYWORDS_AFTER: Final = {
     "WITH": ("DISTINCT",),
     "RETURN": ("DISTINCT",),
@@ -55,6 +56,8 @@ def _is_variable(row: Retagger, i: int, seen: set[str]) -> bool:
     if [row.word(at) for at in range(i - 3, i)] == ["USING", "JOIN", "ON"]:
         return True
     if after in _NEVER_AFTER_VARIABLE or (after == "IDENT" and row.word(i + 1) not in CONTEXTUAL):
+        return False
+    if kind == "IS" and row.word(i + 1) in _TESTS:  # WHEN IS TYPED INTEGER
         return False
     if after in ("DOT", "EQ") and (kind != "END" or before in ("MATCH", "CREATE", "MERGE", "LBRACE")):
         return True
