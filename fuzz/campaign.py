@@ -1,6 +1,7 @@
 """Query fuzzing campaigns: ``quick`` uses Hypothesis, ``stress`` a seeded generator, ``regression`` saved scripts.
 
-``tables`` is like ``stress``, with cases that are made for DuckDB or Spark to judge.
+``tables`` is like ``stress``, with cases that are made for DuckDB or Spark to judge. ``imports`` compares a batch of
+rows with the same rows one by one.
 
 A seed determines the cases and, apart from timings, the report. Each finding is shrunk and saved as a script.
 """
@@ -23,11 +24,13 @@ from .examine import MODES, Tally, examine
 from .oracles.agreement import Finding, Verdict
 from .oracles.engine import Bench
 from .oracles.on_tables import RAN
+from .oracles.one_by_one import one_by_one
 from .oracles.round_trip import encoded
 from .script import Script, read_script, script_of
 from .shrink import ATTEMPTS, shrink
 from .strategies.drawing import RandomDraw
 from .strategies.graphs import GraphSpec, generate_graph
+from .strategies.imports import generate_base, generate_import
 from .strategies.queries import Query, generate_query
 from .strategies.values import VALUES, generate_value
 
@@ -252,6 +255,26 @@ def tables(settings: Settings) -> Report:
                         graph, query, draw.decisions, modes, finding, lowerable, settings.engine
                     )
                     report.add(small.statement(), query, finding, settings.save_dir)
+    return report
+
+
+# --- imports -----------------------------------------------------------------
+
+
+def imports(settings: Settings) -> Report:
+    """Run statements that write for each of many rows, at once and one by one."""
+    report, started = Report("imports", settings.seed), time.monotonic()
+    for number in range(settings.iterations):
+        is_late = settings.timeout_seconds is not None and report.seconds > settings.timeout_seconds
+        if is_late or len(report.findings) >= FINDINGS_MAX:
+            break
+        draw = RandomDraw(f"import {settings.seed + number}")
+        graph, schema = generate_base(draw)
+        query = generate_import(draw)
+        report.tally.queries += 1
+        if (finding := one_by_one(graph, schema, query)) is not None:
+            report.add(graph, query, finding, settings.save_dir)
+        report.seconds = time.monotonic() - started
     return report
 
 

@@ -17,18 +17,19 @@ from memoradb.memql.syntax.walk import walk
 CLAUSES: Final = (
     *("MATCH", "OPTIONAL MATCH", "WHERE", "UNWIND", "WITH", "RETURN", "DISTINCT", "*", "ORDER BY", "SKIP", "LIMIT"),
     *("UNION", "UNION ALL", "CALL procedure", "CALL { }", "CREATE", "MERGE", "ON CREATE", "ON MATCH", "SET", "REMOVE"),
-    *("DELETE", "DETACH DELETE", "FOREACH", "LOAD CSV", "IN TRANSACTIONS"),
+    *("DELETE", "DETACH DELETE", "FOREACH", "LOAD CSV", "IN TRANSACTIONS", "LET", "FILTER", "FINISH"),
 )
 OPERATORS: Final = (
     *("OR", "XOR", "AND", "NOT", "=", "<>", "<", "<=", ">", ">=", "+", "-", "*", "/", "%", "^", "||", "IN", "=~"),
     *("STARTS WITH", "ENDS WITH", "CONTAINS", "IS NULL", "IS NOT NULL", "unary -", "unary +", "a < b < c"),
+    *("IS TYPED", "IS NORMALIZED"),
 )
 FORMS: Final = (
     *("parameter", "property", "index", "slice", "list", "map", "map projection", "label test", "CASE x", "CASE"),
     *("list comprehension", "pattern comprehension", "all()", "any()", "none()", "single()", "reduce()"),
     *("pattern predicate", "EXISTS { }", "COUNT { }", "COLLECT { }", "->", "<-", "--", "variable length"),
     *("named path", "shortestPath()", "allShortestPaths()", "property map", "inline WHERE", "&", "|", "!", "%"),
-    *("dynamic label", "quantified path"),
+    *("dynamic label", "quantified path", "WHEN > x"),
 )
 _NO_FUNCTIONS: Final = frozenset(("index", "slice", "in", "not", "xor", "contains", "starts with", "ends with"))
 
@@ -119,6 +120,12 @@ _PLAIN_FORMS: Final[dict[type, tuple[str, str]]] = {
     a.Set: ("clause", "SET"),
     a.Remove: ("clause", "REMOVE"),
     a.Foreach: ("clause", "FOREACH"),
+    a.Let: ("clause", "LET"),
+    a.Filter: ("clause", "FILTER"),
+    a.Finish: ("clause", "FINISH"),
+    e.IsTyped: ("operator", "IS TYPED"),
+    e.IsNormalized: ("operator", "IS NORMALIZED"),
+    e.CaseTests: ("form", "WHEN > x"),
 }
 
 

@@ -3,8 +3,10 @@
 Some differences are legal: the rows that an unordered LIMIT keeps, the order inside ``collect``, or whether 1 or 1.0
 represents a group. On a mismatch, the reference is therefore rerun with all unspecified orders shuffled. The engine's
 result is accepted if a rerun reproduces it, or if the reruns vary and one matches it up to order. The engine may also
-fail on a value that is never used; the reference's eager mode reproduces that. If the reference always gives the same,
-different result, one of the two has a bug.
+fail on a value that is never used; the reference's eager mode reproduces that. Conversely, it need not
+evaluate a condition for a row that other conditions rule out, so its result may be what the reference gives both if
+the failing condition counts as true and if it counts as false. If the reference always gives the same, different
+result, one of the two has a bug.
 """
 
 from __future__ import annotations
@@ -33,6 +35,7 @@ class Verdict(Enum):
     AGREED = "agreed"
     SOME_ORDER = "agreed in some order"
     EAGER = "agreed where all is computed"
+    RULED_OUT = "agreed without the error of a row that is ruled out"
     UNDECIDED = "undecided"
     EXHAUSTED = "too much to try"
     WRONG = "disagreed"
@@ -55,15 +58,26 @@ class Finding:
 class Comparison:
     """Caches the reference's results for one query on one graph, and checks engine results against them."""
 
-    def __init__(self, bench: Bench, prepared: Prepared, stand_in: StandIn = ()) -> None:
+    def __init__(self, bench: Bench, prepared: Prepared, stand_in: StandIn = (), in_doubt: bool | None = None) -> None:
         self._bench = bench
-        self._reference = partial(bench.reference, prepared, stand_in=stand_in)
+        self._reference = partial(bench.reference, prepared, stand_in=stand_in, in_doubt=in_doubt)
+        self._doubting = partial(Comparison, bench, prepared, stand_in) if in_doubt is None else None
         self._shuffled: list[Outcome] = []
         self._computed: Outcome | None = None
         self.expected = self._reference()
 
     def judge(self, found: Outcome) -> Verdict:
         """Decide whether ``found`` is a legal result of the query."""
+        verdict = self._in_some_order(found)
+        if verdict is not Verdict.WRONG or self.expected.error is None or self._doubting is None:
+            return verdict
+        try:
+            verdicts = [self._doubting(value).judge(found) for value in (True, False)]
+        except Exhausted:
+            return Verdict.EXHAUSTED
+        return Verdict.WRONG if Verdict.WRONG in verdicts else Verdict.RULED_OUT
+
+    def _in_some_order(self, found: Outcome) -> Verdict:
         if same(self.expected, found) or {self.expected.error, found.error} == _DELETED:
             return Verdict.AGREED
         if found.error is not None and same(self._eager(), found):

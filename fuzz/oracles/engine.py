@@ -162,6 +162,10 @@ class Bench:
             self.database.execute(statement)
         return 0 if before is None else before.transaction
 
+    def fingerprint(self) -> Any:
+        """Return the fingerprint of the database's present graph."""
+        return self.known.graph(*map(self._rows, _WHOLE))
+
     def _rows(self, text: str) -> list[Any]:
         return [row[0] for row in self.database.execute(text).rows]
 
@@ -177,7 +181,7 @@ class Bench:
             with closing(Bench(self.graph)) as own:
                 outcome = own.engine(Query(query.text, query.parameters), options)
                 if outcome.error is None:
-                    outcome.graph = own.known.graph(*map(own._rows, _WHOLE))
+                    outcome.graph = own.fingerprint()
                 return outcome
         storage = self.database.storage.begin(exclusive=True)
         try:
@@ -224,7 +228,12 @@ class Bench:
     # --- the reference
 
     def reference(
-        self, prepared: Prepared, shuffle: random.Random | None = None, eager: bool = False, stand_in: StandIn = ()
+        self,
+        prepared: Prepared,
+        shuffle: random.Random | None = None,
+        eager: bool = False,
+        stand_in: StandIn = (),
+        in_doubt: bool | None = None,
     ) -> Outcome:
         """Run a query on the reference interpreter. Writes go to a copy of the graph.
 
@@ -244,6 +253,7 @@ class Bench:
                 shuffle=shuffle,
                 eager=eager,
                 stand_in=stand_in,
+                in_doubt=in_doubt,
             )
         except MemoraDBError as error:
             return error_outcome(error)

@@ -38,6 +38,8 @@ ORDERED: Final = (
 )
 ANY: Final = (*SCALARS, *LISTS, *TEMPORALS, "duration", "point", "map", "list of bool")
 
+_TYPE_TESTS: Final = (":: INTEGER", "NOT :: STRING", "TYPED FLOAT NOT NULL", ":: LIST<INT>", "NFD NORMALIZED")
+
 _KEYWORD_NAMES = {4: "end", 6: "order", 8: "limit", 9: "set", 11: "contains"}
 """The reserved words that name the variables with these numbers."""
 
@@ -229,7 +231,7 @@ class Expressions:
                 subject = draw.choice(SCALARS)
                 tested = self.expression(subject, env, depth - 1)
                 branches = " ".join(
-                    f"WHEN {self.expression(subject, env, 0)} THEN {inner()}" for _ in range(draw.integer(1, 2))
+                    f"WHEN {self._case_tests(subject, env)} THEN {inner()}" for _ in range(draw.integer(1, 2))
                 )
                 other = f" ELSE {inner()}" if draw.chance(60) else ""
                 return f"CASE {tested} {branches}{other} END"
@@ -241,6 +243,14 @@ class Expressions:
                 return f"nullIf({inner()}, {inner()})"
             case _:
                 return f"{draw.choice(('head', 'last'))}([{inner()}, {inner()}])"
+
+    def _case_tests(self, kind: Kind, env: Env) -> str:
+        """Generate what follows WHEN in a simple CASE: a value, or several tests of the subject."""
+        value = self.expression(kind, env, 0)
+        if not self.draw.chance(25):
+            return value
+        other = self.draw.choice(("IS NULL", "IS TYPED INTEGER", self.expression(kind, env, 0)))
+        return f"{self.draw.choice(('', '> ', '<> ', '<= '))}{value}, {other}"
 
     def _call(self, kind: Kind, env: Env, depth: int) -> str:
         calls = FUNCTIONS.get(kind)
@@ -338,7 +348,8 @@ class Expressions:
                 a, b, c = (self.expression("num", env, depth - 1) for _ in range(3))
                 return f"({a} <= {b} {draw.choice(('<', '=', '>='))} {c})"
             case 5:
-                return f"({self.mixed(env)}) IS {draw.choice(('NOT NULL', 'NULL'))}"
+                test = draw.choice(_TYPE_TESTS if draw.chance(30) else ("NOT NULL", "NULL"))
+                return f"({self.mixed(env)}) IS {test}"
             case 6:
                 of = draw.choice(SCALARS)
                 return f"({self.expression(of, env, depth - 1)} IN {self.expression(f'list of {of}', env, depth - 1)})"
@@ -411,6 +422,10 @@ class Expressions:
         source = self.expression(f"list of {of}", env, depth - 1)
         item = self.name("v")
         inner = {**env, item: of}
+        if draw.chance(10):
+            count = self.name("acc")
+            test = self.predicate({**inner, count: "int"}, depth - 1, False)
+            return f"allReduce({count} = 0, {item} IN {source} | {count} + 1, {test})"
         word = draw.choice(("any", "all", "none", "single"))
         return f"{word}({item} IN {source} WHERE {self.predicate(inner, depth - 1, False)})"
 

@@ -148,7 +148,7 @@ class _Queries:
             clauses.append(self._with(state))
             clauses.append(self._optional(state))
         if clauses[-1].startswith(("MATCH", "OPTIONAL", "WITH", "UNWIND")) or draw.chance(88):
-            clauses.append(self.projections.returning(state.env))
+            clauses.append("FINISH" if draw.chance(5) else self.projections.returning(state.env))
         return Query("\n".join(clauses), writes=True)
 
     def searched(self) -> Query:
@@ -211,6 +211,7 @@ class _Queries:
                     (4, self._optional),
                     (3, self._unwind),
                     (2, self._subquery),
+                    (1, self._gql_clause),
                     (calls, self._call),
                 )
             make: Callable[[State], str] = draw.weighted(makers)
@@ -266,6 +267,24 @@ class _Queries:
         text, state.env, factor = self.projections.passing(state.env)
         state.rows = max(state.rows * factor, 1.0)
         return text
+
+    def _gql_clause(self, state: State) -> str:
+        """Generate LET, FILTER, NEXT, or an ORDER BY that is a clause of its own."""
+        draw = self.draw
+        sortable = [name for name, kind in state.env.items() if kind in SCALARS]
+        match draw.integer(0, 3):
+            case 1:
+                return f"FILTER {draw.choice(('', 'WHERE '))}{self.expressions.where(state.env, 1)}"
+            case 2 if state.env:
+                return f"RETURN {', '.join(state.env)}\nNEXT"
+            case 3 if sortable:
+                limit = f" LIMIT {draw.integer(0, 3)}" if len(state.env) == 1 and self.projections.cutting else ""
+                return f"ORDER BY {draw.choice(sortable)}{draw.choice(('', ' DESC'))}{limit}"
+            case _:
+                kind, name = draw.choice(SCALARS), self.expressions.name("v")
+                value = self.expressions.expression(kind, state.env, 1)
+                state.env[name] = kind
+                return f"LET {name} = {value}"
 
     def _call(self, state: State) -> str:
         """Generate a call to a built-in procedure, or to one that the campaign registers."""

@@ -31,9 +31,9 @@ class ProjectionChecks:
 
     def passing(self, clause: a.With, scope: Scope) -> Scope:
         """Check a WITH clause and return the new scope."""
-        after = self._project(clause.projection, scope, clause.where)
+        after = self._project(clause.projection, scope, clause.where, is_passing=True)
         for item in clause.projection.items:
-            if item.alias is None and not isinstance(item.expression, e.Variable):
+            if item.alias is None and not isinstance(item.expression, (e.Variable, e.MapProjection)):
                 raise SemanticError("An expression in WITH needs a name.", span=item.span, detail="NoExpressionAlias")
             if item.alias is not None and item.alias.name in scope.imported and item.expression != item.alias:
                 raise VariableAlreadyBound(f"`{item.alias.name}` shadows an imported variable.", span=item.span)
@@ -43,11 +43,11 @@ class ProjectionChecks:
         """Check a RETURN clause and return its columns and the new scope."""
         if clause.projection.star and not clause.projection.items and not scope.starred():
             raise SemanticError("RETURN * needs a variable in scope.", span=clause.span, detail="NoVariablesInScope")
-        after = self._project(clause.projection, scope, None)
+        after = self._project(clause.projection, scope, None, is_passing=False)
         return self._checks.columns[id(clause.projection)], after
 
-    def _project(self, projection: a.Projection, scope: Scope, where: e.Expression | None) -> Scope:
-        items = item_names(projection, scope.starred())
+    def _project(self, projection: a.Projection, scope: Scope, where: e.Expression | None, is_passing: bool) -> Scope:
+        items = item_names(projection, scope.starred(), is_passing)
         names = [n for n, _ in items]
         for i, (name, expression) in enumerate(items):
             if name in names[:i]:
@@ -79,9 +79,7 @@ class ProjectionChecks:
         after.keep_imports(scope, scope.imported)
         for item in projection.order_by:
             self._sort_key(item.expression, after, both, known if grouped else None, collected)
-        for count, clause in ((projection.skip, "SKIP"), (projection.limit, "LIMIT")):
-            if count is not None:
-                self._count(count, clause)
+        self._counts(projection)
         if where is not None:
             if grouped:
                 self._checks.expressions.predicate(_named(where, known), _with_names(after, known))
@@ -112,7 +110,7 @@ class ProjectionChecks:
             )
         before = len(collected.found)
         names: Known = [(e.Variable(n), v) for n, v in after.items()]
-        visible = Aggregation({**dict(names), **collected.keys}, dict(collected.found))
+        visible = Aggregation({**dict(names), **collected.keys}, dict(collected.found), is_complete=True)
         try:
             self._checks.expressions.bind(expression, both, visible)
         except AmbiguousAggregation as error:
@@ -121,6 +119,17 @@ class ProjectionChecks:
             raise
         if len(visible.found) > before:
             raise UndefinedVariable("ORDER BY aggregates what the projection does not.", span=expression.span)
+
+    def paging(self, clause: a.OrderAndPage, scope: Scope) -> None:
+        """Check an ORDER BY, SKIP or LIMIT that is a clause of its own."""
+        for item in clause.order_by:
+            self._sort_key(item.expression, scope, scope, None, None)
+        self._counts(clause)
+
+    def _counts(self, page: a.Projection | a.OrderAndPage) -> None:
+        for count, clause in ((page.skip, "SKIP"), (page.limit, "LIMIT")):
+            if count is not None:
+                self._count(count, clause)
 
     def _count(self, expression: e.Expression, clause: str) -> None:
         """Check that a SKIP or LIMIT is constant and, as far as is known statically, a non-negative integer."""

@@ -85,7 +85,7 @@ class Checks:
             columns = self._single(part, scope) or ()
             if first is None:
                 first = columns
-            elif columns != first:
+            elif sorted(columns) != sorted(first):
                 raise SemanticError(
                     "All parts of a UNION must return the same columns.",
                     span=part.span,
@@ -109,6 +109,16 @@ class Checks:
                     self.declare_new(scope, clause.variable, Type.MAP if clause.headers else Type.LIST)
                 case a.With():
                     scope = self._projections.passing(clause, scope)
+                case a.Let():
+                    kinds = [self.expressions.bind(value, scope)[1] for _, value in clause.items]
+                    for (variable, _), kind in zip(clause.items, kinds, strict=True):
+                        self.declare_new(scope, variable, kind)
+                case a.Filter():
+                    self.expressions.predicate(clause.predicate, scope)
+                case a.OrderAndPage():
+                    self._projections.paging(clause, scope)
+                case a.Finish():
+                    pass
                 case a.Return():
                     columns, scope = self._projections.returning(clause, scope)
                 case a.Call():
@@ -123,12 +133,12 @@ class Checks:
 
     def _check_order(self, query: a.SingleQuery) -> None:
         for clause in query.clauses[:-1]:
-            if isinstance(clause, a.Return):
+            if isinstance(clause, (a.Return, a.Finish)):
                 raise SemanticError(
-                    "RETURN must be the last clause.", span=clause.span, detail="InvalidClauseComposition"
+                    "RETURN or FINISH must be the last clause.", span=clause.span, detail="InvalidClauseComposition"
                 )
         last = query.clauses[-1]
-        if not isinstance(last, (a.Return, a.Call, a.CallSubquery, *UPDATES)):
+        if not isinstance(last, (a.Return, a.Finish, a.Call, a.CallSubquery, *UPDATES)):
             raise SemanticError(
                 "A query ends with RETURN, or with a clause that writes.",
                 span=last.span,
@@ -171,14 +181,20 @@ class Checks:
                             span=clause.span,
                             detail="InvalidClauseComposition",
                         )
-            columns = self._inner_query(expr.query, inner)
+            columns = self._inner_query(expr.query, inner, expr.kind)
         if expr.kind is e.SubqueryKind.COLLECT and (columns is None or len(columns) != 1):
             raise SemanticError("COLLECT { } must return one column.", span=expr.span)
         return self.expressions.bind(e.Literal(None), scope)[0], _KINDS[expr.kind]
 
-    def _inner_query(self, query: a.Query, scope: Scope) -> tuple[str, ...] | None:
-        """Check the query of a subquery expression, which may omit RETURN."""
-        if isinstance(query, a.SingleQuery) and not isinstance(query.clauses[-1], (a.Return, a.Call, a.CallSubquery)):
+    def _inner_query(self, query: a.Query, scope: Scope, kind: e.SubqueryKind) -> tuple[str, ...] | None:
+        """Check the query of a subquery expression. It may omit RETURN, unless UNION would then merge its rows."""
+        if isinstance(query, a.Union):
+            if isinstance(query.right.clauses[-1], a.Return) or not (query.all or kind is e.SubqueryKind.EXISTS):
+                return self.query(query, scope)
+            for part, _ in _parts(query):
+                self._inner_query(part, scope, kind)
+            return ("1",)
+        if not isinstance(query.clauses[-1], (a.Return, a.Finish, a.Call, a.CallSubquery)):
             item = a.ProjectionItem(e.Literal(1), e.Variable("1"), "1")
             self.query(structs.replace(query, clauses=(*query.clauses, a.Return(a.Projection((item,))))), scope)
             return ("1",)

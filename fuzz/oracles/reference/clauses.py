@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field
+from itertools import chain
 from typing import Any
 
 from memoradb.core.errors import ArgumentError, UnsupportedFeature
@@ -19,7 +20,7 @@ from memoradb.memql.syntax import ast_expr as e
 from .calls import call_procedure
 from .loading import csv_rows
 from .matching import variables_of
-from .projection import project
+from .projection import let, paged, project
 from .run import Row, Run, read, settled
 from .updates import UPDATES, Updates
 
@@ -69,6 +70,14 @@ class Clauses:
                 case a.With():
                     projected = project(self._run, clause.projection, rows, imported, clause.where)
                     rows = ({**imported, **row} for row in projected.rows)
+                case a.Let():
+                    rows = let(self._run, clause, rows)
+                case a.Filter():
+                    rows = self._filter(clause, rows)
+                case a.OrderAndPage():
+                    rows = paged(self._run, clause, rows)
+                case a.Finish():
+                    pass
                 case a.Match():
                     rows = self._match(clause, rows)
                     if self._run.shuffle is not None:
@@ -87,6 +96,9 @@ class Clauses:
                     raise UnsupportedFeature(f"{type(clause).__name__} is not supported.", span=clause.span)
         return Table(None, rows)
 
+    def _filter(self, clause: a.Filter, rows: Iterable[Row]) -> Iterator[Row]:
+        return (row for row in rows if self._run.expressions.passes(clause.predicate, row))
+
     def _match(self, clause: a.Match, rows: Iterable[Row]) -> Iterator[Row]:
         new = variables_of(clause.patterns)
         for row in rows:
@@ -104,6 +116,14 @@ class Clauses:
                 continue
             for item in source if type(source) is list else [source]:
                 yield {**row, clause.variable.name: item}
+
+    def counted(self, query: a.Query, imported: Row) -> Iterable[Row]:
+        """Return the rows of the query inside EXISTS or COUNT. It may lack RETURN, and has no rows after FINISH."""
+        if isinstance(query, a.SingleQuery):
+            return () if isinstance(query.clauses[-1], a.Finish) else self.query(query, imported).rows
+        if isinstance(query.right.clauses[-1], a.Return):
+            return self.query(query, imported).rows
+        return chain(self.counted(query.left, imported), self.counted(query.right, imported))
 
     def _load(self, clause: a.LoadCsv, rows: Iterable[Row]) -> Iterator[Row]:
         for row in rows:
@@ -180,7 +200,7 @@ def _chained(*parts: Iterable[Row]) -> Iterator[Row]:
 def _distinct(rows: Iterable[Row]) -> Iterator[Row]:
     seen: set[Any] = set()
     for row in rows:
-        key = tuple(equivalence_key(read(row, name)) for name in row)
+        key = tuple(equivalence_key(read(row, name)) for name in sorted(row))
         if key not in seen:
             seen.add(key)
             yield row

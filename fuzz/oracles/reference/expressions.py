@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+import unicodedata
 from collections.abc import Callable
 from typing import Any
 
 from memoradb.core.errors import ArgumentError, MemoraDBError, TypeMismatch
 from memoradb.core.semantics import and_, equals, index, or_, property_of, slice_list, truth, type_name
+from memoradb.core.value_type import predicate_for
 from memoradb.core.values import NodeRef, RelationshipRef, Value
 from memoradb.memql.bind.aggregation import AGGREGATES
 from memoradb.memql.syntax import ast_expr as e
@@ -15,6 +17,9 @@ from memoradb.memql.syntax import ast_pattern as p
 from .aggregates import aggregate
 from .elements import FUNCTIONS, properties_of
 from .run import Row, Run, read
+
+_SUBJECT = " subject"
+"""The name under which a row holds the subject of a CASE, for tests such as ``WHEN > 5``."""
 
 
 def elements_of(value: Value, what: str) -> list[Value]:
@@ -49,7 +54,12 @@ def labels_hold(labels: p.LabelExpression, held: Any, run: Run, row: Row) -> boo
         case p.LabelOr(operands):
             return any(labels_hold(o, held, run, row) for o in operands)
         case p.DynamicLabel(_, any_of):
-            return (any if any_of else all)(name in held for name in dynamic_names(labels, run, row))
+            try:
+                return (any if any_of else all)(name in held for name in dynamic_names(labels, run, row))
+            except MemoraDBError:
+                if run.in_doubt is None:
+                    raise
+                return run.in_doubt
 
 
 class Expressions:
@@ -73,6 +83,9 @@ class Expressions:
             e.Binary: self._binary,
             e.Comparison: self._comparison,
             e.IsNull: lambda expr, row, group: (self.evaluate(expr.operand, row, group) is None) != expr.negated,
+            e.IsTyped: self._is_typed,
+            e.IsNormalized: self._is_normalized,
+            e.CaseSubject: lambda expr, row, group: row[_SUBJECT],
             e.HasLabels: self._has_labels,
             e.FunctionCall: self._function,
             e.Case: self._case,
@@ -98,6 +111,17 @@ class Expressions:
         if self._stops_at_null and isinstance(expr, e.Binary) and expr.operator == "AND":
             return self.holds(expr.left, row) and self.holds(expr.right, row)
         return expr is None or truth(self.evaluate(expr, row)) is True
+
+    def passes(self, expr: e.Expression | None, row: Row) -> bool:
+        """Return whether a row passes a clause's WHERE. A condition that fails counts as ``Run.in_doubt``, if set."""
+        if self._run.in_doubt is None:
+            return self.holds(expr, row)
+        if isinstance(expr, e.Binary) and expr.operator == "AND":
+            return self.passes(expr.left, row) and self.passes(expr.right, row)
+        try:
+            return self.holds(expr, row)
+        except MemoraDBError:
+            return self._run.in_doubt
 
     # --- access
 
@@ -194,11 +218,28 @@ class Expressions:
             left = right
         return verdict
 
+    def _is_typed(self, expr: e.IsTyped, row: Row, group: list[Row] | None) -> Value:
+        value = self.evaluate(expr.operand, row, group)
+        fits = not (value is None and expr.not_null) and predicate_for(expr.type)(value)
+        return fits != expr.negated
+
+    def _is_normalized(self, expr: e.IsNormalized, row: Row, group: list[Row] | None) -> Value:
+        text = self.evaluate(expr.operand, row, group)
+        if type(text) is not str:
+            return None
+        return unicodedata.is_normalized(expr.form, text) != expr.negated  # pyright: ignore[reportArgumentType]
+
     def _case(self, expr: e.Case, row: Row, group: list[Row] | None) -> Value:
         subject = None if expr.subject is None else self.evaluate(expr.subject, row, group)
         for condition, value in expr.branches:
-            tested = self.evaluate(condition, row, group)
-            if (truth(tested) if expr.subject is None else equals(subject, tested)) is True:
+            if isinstance(condition, e.CaseTests):
+                verdict = any(
+                    self.evaluate(test, {**row, _SUBJECT: subject}, group) is True for test in condition.tests
+                )
+            else:
+                tested = self.evaluate(condition, row, group)
+                verdict = truth(tested) if expr.subject is None else equals(subject, tested)
+            if verdict is True:
                 return self.evaluate(value, row, group)
         return None if expr.otherwise is None else self.evaluate(expr.otherwise, row, group)
 
@@ -287,10 +328,15 @@ class Expressions:
         source = self.evaluate(expr.source, row, group)
         if source is None:
             return None
+        verdict: Value = True
         for item in elements_of(source, "reduce()"):
             inner = {**row, expr.accumulator.name: accumulated, expr.variable.name: item}
             accumulated = self.evaluate(expr.step, inner)
-        return accumulated
+            if expr.predicate is not None:
+                verdict = and_(verdict, self.evaluate(expr.predicate, {**inner, expr.accumulator.name: accumulated}))
+                if verdict is False:
+                    break
+        return accumulated if expr.predicate is None else verdict
 
     # --- patterns and subqueries
 
@@ -312,12 +358,12 @@ class Expressions:
     def _subquery(self, expr: e.SubqueryExpression, row: Row, group: list[Row] | None) -> Value:
         if expr.query is None:
             found = self._run.matcher.match(expr.patterns, row, expr.where)
-        else:
+        elif expr.kind is e.SubqueryKind.COLLECT:
             table = self._run.clauses.query(expr.query, row)
-            if expr.kind is e.SubqueryKind.COLLECT:
-                assert table.columns is not None
-                return [read(r, table.columns[0]) for r in table.rows]
-            found = iter(table.rows)
+            assert table.columns is not None
+            return [read(r, table.columns[0]) for r in table.rows]
+        else:
+            found = iter(self._run.clauses.counted(expr.query, row))
         if expr.kind is e.SubqueryKind.EXISTS:
             return next(found, None) is not None
         return sum(1 for _ in found)

@@ -105,6 +105,7 @@ class Reference:
         shuffle: random.Random | None = None,
         eager: bool = False,
         stand_in: StandIn = (),
+        in_doubt: bool | None = None,
     ) -> Answer:
         """Execute one statement atomically.
 
@@ -115,13 +116,14 @@ class Reference:
             shuffle: randomises every order that the language leaves unspecified.
             eager: also evaluate projected values that are never used.
             stand_in: the value of an expression that fails, if it is not to raise an error.
+            in_doubt: likewise, the value of a whole condition in a WHERE.
 
         Raises:
             MemoraDBError: in the same cases as the engine.
             Exhausted: matching exceeded ``steps_max``.
         """
         try:
-            return self._execute(statement or parse(query), parameters or {}, shuffle, eager, stand_in)
+            return self._execute(statement or parse(query), parameters or {}, shuffle, eager, stand_in, in_doubt)
         except MemQLError as error:
             raise error.located(query) from None
 
@@ -132,6 +134,7 @@ class Reference:
         shuffle: random.Random | None,
         eager: bool,
         stand_in: StandIn,
+        in_doubt: bool | None,
     ) -> Answer:
         body = statement.body
         if not isinstance(body, (a.SingleQuery, a.Union)) or statement.mode is not a.StatementMode.EXECUTE:
@@ -145,7 +148,7 @@ class Reference:
         before = self.graph.copy() if updates_in(body) else None
         try:
             run = self._run(given, checks, shuffle)
-            run.eager, run.stand_in = eager, stand_in
+            run.eager, run.stand_in, run.in_doubt = eager, stand_in, in_doubt
             return self._rows(run, body, columns)
         except BaseException:
             if before is not None:

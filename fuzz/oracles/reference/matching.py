@@ -101,7 +101,7 @@ class Matcher:
         states = iter((_State(row, repeatable=mode is p.MatchMode.REPEATABLE_ELEMENTS),))
         for pattern in sorted(patterns, key=_selects):
             states = self._all(states, pattern)
-        states = (s for s in states if self._holds(s) and self._run.expressions.holds(where, s.row))
+        states = (s for s in states if self._holds(s) and self._run.expressions.passes(where, s.row))
         functions = [x.selector.kind for x in patterns if x.selector is not None and x.selector.kind in FUNCTIONS]
         for i, kind in enumerate(functions):
             states = self._shortest(states, i, kind is p.SelectorKind.ALL_SHORTEST_PATHS)
@@ -169,10 +169,10 @@ class Matcher:
     def _satisfies(self, element: p.PathElement, value: Value, row: Row) -> bool:
         """Test an element's property map and WHERE. A variable-length relationship is tested once per hop."""
         if isinstance(element, p.QuantifiedPath):
-            return self._run.expressions.holds(element.where, row)
+            return self._run.expressions.passes(element.where, row)
         if isinstance(element, p.RelationshipPattern) and element.variable is not None:
             row = {**row, element.variable.name: value}
-        return self._has_properties(element, value, row) and self._run.expressions.holds(element.where, row)
+        return self._has_properties(element, value, row) and self._run.expressions.passes(element.where, row)
 
     def _has_properties(self, element: p.NodePattern | p.RelationshipPattern, value: Value, row: Row) -> bool:
         if element.properties is None:

@@ -43,16 +43,22 @@ class _Made:
         return {**self.source, **self.row}
 
 
-def item_names(projection: a.Projection, names: Iterable[str]) -> list[tuple[str, e.Expression]]:
-    """Return (name, expression) for each column, expanding ``*`` to the sorted ``names``."""
+def item_names(projection: a.Projection, names: Iterable[str], is_passing: bool) -> list[tuple[str, e.Expression]]:
+    """Return (name, expression) for each column, expanding ``*`` to the sorted ``names``.
+
+    In a WITH, which ``is_passing`` rows on, ``n {.key}`` takes the name ``n``.
+    """
     items: list[tuple[str, e.Expression]] = []
     if projection.star:
-        items.extend((name, e.Variable(name)) for name in sorted(names))
+        replaced = {item.alias.name for item in projection.items if item.alias is not None}
+        items.extend((name, e.Variable(name)) for name in sorted(names) if name not in replaced)
     for item in projection.items:
         if item.alias is not None:
             name = item.alias.name
         elif isinstance(item.expression, e.Variable):
             name = item.expression.name
+        elif is_passing and isinstance(item.expression, e.MapProjection):
+            name = item.expression.subject.name
         else:
             name = item.text
         items.append((name, item.expression))
@@ -67,33 +73,55 @@ def project(
         rows = run.in_some_order(list(rows))
     shown = run.columns[id(projection)]
     starred = shown[: len(shown) - len(projection.items)] if projection.star else ()
-    items = item_names(projection, starred)
+    expressions = (*map(e.Variable, starred), *(item.expression for item in projection.items))
+    items = list(zip(shown, expressions, strict=True))
     if any(contains_aggregate(x) for _, x in items):
         made: Iterable[_Made] = _grouped(run, items, rows, imported)
     else:
         made = _plain(run, items, rows)
     if projection.distinct:
         made = _distinct(made)
-    stop = None if projection.limit is None else _count(run, projection.limit, "LIMIT")
-    keys = None
-    if stop == 0:
-        # LIMIT 0 pulls no input row, even through ORDER BY.
-        return Projected(tuple(n for n, _ in items), (), None)
-    if projection.order_by:
-        made, keys = _sorted(run, projection.order_by, list(made))
-    if stop is not None or projection.skip is not None:
-        skip = 0 if projection.skip is None else _count(run, projection.skip, "SKIP")
-        stop = None if stop is None else skip + stop
-        made = itertools.islice(made, skip, stop)
-        keys = None if keys is None else keys[skip:stop]
+    made, keys = _page(run, projection, made)
     if where is not None:
         made = _filtered(run, made, where)
     return Projected(tuple(n for n, _ in items), (m.row for m in made), keys)
 
 
+def let(run: Run, clause: a.Let, rows: Iterable[Row]) -> Iterator[Row]:
+    """Add the variables of a LET to each row."""
+    for row in rows:
+        yield row | {variable.name: _later(run, value, row) for variable, value in clause.items}
+
+
+def paged(run: Run, clause: a.OrderAndPage, rows: Iterable[Row]) -> Iterator[Row]:
+    """Apply an ORDER BY, SKIP or LIMIT that is a clause of its own."""
+    if run.shuffle is not None:
+        rows = run.in_some_order(list(rows))
+    made, _ = _page(run, clause, (_Made(row, row) for row in rows))
+    return (m.row for m in made)
+
+
+def _page(
+    run: Run, page: a.Projection | a.OrderAndPage, made: Iterable[_Made]
+) -> tuple[Iterable[_Made], list[Any] | None]:
+    """Sort, skip and limit. Also return the sort keys of the remaining rows, if they were sorted."""
+    stop = None if page.limit is None else _count(run, page.limit, "LIMIT")
+    keys = None
+    if stop == 0:
+        return (), None  # LIMIT 0 pulls no input row, even through ORDER BY
+    if page.order_by:
+        made, keys = _sorted(run, page.order_by, list(made))
+    if stop is not None or page.skip is not None:
+        skip = 0 if page.skip is None else _count(run, page.skip, "SKIP")
+        stop = None if stop is None else skip + stop
+        made = itertools.islice(made, skip, stop)
+        keys = None if keys is None else keys[skip:stop]
+    return made, keys
+
+
 def _filtered(run: Run, made: Iterable[_Made], where: e.Expression) -> Iterator[_Made]:
     for m in made:
-        if run.expressions.holds(where, m.both()):
+        if run.expressions.passes(where, m.both()):
             yield m
 
 

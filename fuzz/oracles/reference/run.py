@@ -102,6 +102,7 @@ class Run:
     steps_max: int | None = None
     eager: bool = False
     stand_in: StandIn = ()
+    in_doubt: bool | None = None
     steps: int = 0
     expressions: Expressions = field(init=False)
     matcher: Matcher = field(init=False)

@@ -50,6 +50,14 @@ def test_which_of_two_equivalent_values_stands_for_a_group_is_open(bench):
         assert verdict in (Verdict.AGREED, Verdict.SOME_ORDER)
 
 
+def test_an_error_may_be_missing_only_for_a_row_that_another_condition_rules_out(bench):
+    text = "MATCH (n) WHERE 6 / (n.x - 2) > 0 WITH n WHERE n.x {} RETURN n.x AS x"
+    assert judged(bench, text.format("<> 2"), [3]) is Verdict.RULED_OUT
+    assert judged(bench, text.format("<> 2"), []) is Verdict.WRONG
+    assert judged(bench, text.format("> 1"), [3]) is Verdict.WRONG
+    assert judged(bench, "MATCH (n) RETURN 6 / (n.x - 2) = 9 AS x", [False] * 4) is Verdict.WRONG
+
+
 def test_errors_are_compared_by_class():
     bench = Bench("")
     comparison = Comparison(bench, Prepared.of(Query("RETURN 1 / 0 AS x")))

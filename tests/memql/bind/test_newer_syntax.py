@@ -4,6 +4,7 @@ import pytest
 
 import memoradb
 from memoradb.core.errors import MemoraDBError
+from memoradb.fuzz.oracles.reference.interpreter import Reference
 from memoradb.memql.syntax.parser import parse
 from memoradb.memql.syntax.printer import print_statement
 
@@ -20,6 +21,7 @@ ANSWERS = [
     ("RETURN 1 AS x UNION RETURN 2 AS x NEXT RETURN collect(x)", [([1, 2],)]),
     ("MATCH (n) FINISH NEXT RETURN 1", [(1,)]),
     ("WITH 1 AS next, 2 AS finish WITH next, finish RETURN 2 * next, finish", [(2, 2)]),
+    ("WITH 1 AS end RETURN CASE end WHEN 2, IS TYPED INTEGER THEN 'a' END", [("a",)]),
     ("WITH 1 AS x WITH *, x + 1 AS x RETURN x", [(2,)]),
     ("MATCH (n:A) WITH n {.k} RETURN n", [({"k": 1},)]),
     ("MATCH (n) RETURN n {.k} ORDER BY n.o", [({"k": 2},), ({"k": 1},)]),
@@ -27,6 +29,8 @@ ANSWERS = [
     ("RETURN 1 AS a, 2 AS b UNION ALL RETURN 4 AS b, 3 AS a", [(1, 2), (3, 4)]),
     ("MATCH (a:B) RETURN EXISTS { MATCH (a)-->() UNION MATCH (a)<--() }", [(True,)]),
     ("MATCH (a:B) RETURN COUNT { MATCH (a)--() UNION ALL MATCH (a)<--() }", [(2,)]),
+    ("RETURN EXISTS { MATCH (n) FINISH }, COUNT { MATCH (n) FINISH }", [(False, 0)]),
+    ("MATCH (a:B) RETURN COUNT { MATCH (a)--() FINISH UNION ALL MATCH (a)<--() }", [(1,)]),
     ("MATCH (n) RETURN ALL count(ALL n.k)", [(2,)]),
     ("CREATE (n) NODETACH DELETE n RETURN 1", [(1,)]),
     ("CYPHER 25 replan=skip RETURN 1", [(1,)]),
@@ -54,8 +58,10 @@ VALUES = [
     ("['\\u212B' IS NORMALIZED, '\\u00E4' IS NOT NFD NORMALIZED, 1 IS NORMALIZED]", [False, True, None]),
     ("[trim(BOTH 'x' FROM 'xax'), trim(LEADING FROM ' a '), trim(TRAILING 'x' FROM 'xax')]", ["a", "a ", "xa"]),
     ("[from IN [' a '] | trim(from) + trim(FROM from)]", ["aa"]),
-    ("time('12:00') + '-' + duration('P1D')", "12:00Z-P1D"),
+    ("time('12:00') + '-' + duration('P1D')", "12:00:00Z-P1D"),
     ("datetime({year: 2020, timezone: 'America/Los Angeles'}).timezone", "America/Los_Angeles"),
+    (r"['a1' =~ '\w\d', 'a.b' =~ 'a\.b', 'axb' =~ 'a\.b']", [True, True, False]),
+    (r"['\d', 'C:\Users', '\\d\t']", ["\\d", "C:\\Users", "\\d\t"]),
     ("[file(), linenumber()]", [None, None]),
 ]
 
@@ -67,9 +73,19 @@ def db():
         yield opened
 
 
-@pytest.mark.parametrize(("text", "rows"), [*ANSWERS, *((f"RETURN {text} AS v", [(value,)]) for text, value in VALUES)])
+FORMS = [*ANSWERS, *((f"RETURN {text} AS v", [(value,)]) for text, value in VALUES)]
+
+
+@pytest.mark.parametrize(("text", "rows"), FORMS)
 def test_a_form_gives_neo4js_answer_also_when_printed_again(db, text, rows):
     assert db.execute(text).rows == db.execute(print_statement(parse(text))).rows == rows
+
+
+@pytest.mark.parametrize(("text", "rows"), FORMS)
+def test_the_reference_interpreter_gives_the_same(text, rows):
+    reference = Reference()
+    reference.execute(GRAPH)
+    assert reference.execute(text).rows == rows
 
 
 @pytest.mark.parametrize(
