@@ -22,6 +22,7 @@ from tests.memql.plan_cases import PlanCases
         "path_selectors",
         "reachability",
         "row_by_row",
+        "by_names",
         "subqueries",
         "type_scan",
     ],
