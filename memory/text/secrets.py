@@ -13,8 +13,6 @@ from typing import Annotated, Any, Final, NamedTuple
 from memoradb.core.cancellation import check_cancelled
 from memoradb.core.pieces import checked
 
-from .addresses import is_in_location
-
 MARK: Final = "[secret]"
 Keep = Annotated[bool, "Store what looks like a key or password as it is. Models cannot."]
 Masked = Annotated[int | None, "Number of secrets that were replaced by [secret], if any."]
@@ -72,6 +70,8 @@ def _is_public(match: re.Match[str]) -> bool:
     """Test whether what a rule has found only says where something is, or is random only by its UUIDs."""
     value, before = match[1], match.string[max(0, match.start(1) - 1) : match.start(1)]
     if match.re.pattern == _RANDOM:
+        from .addresses import is_in_location  # lazily, since opening a database loads this module
+
         last = match.start(1) + len(value.rstrip("=")) - 1  # the string may begin in a host, so its end decides
         return not _is_key(value) or is_in_location(match.string, last)
     if before == "/":

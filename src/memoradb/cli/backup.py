@@ -71,8 +71,7 @@ def backup() -> None:
 @json_option
 def create(target: Backup, data: str | None, keep: str | None, as_json: bool) -> None:
     """Send what TARGET lacks or has lost. An interrupted backup continues."""
-    from memoradb.sharing.holder import holder_of
-    from memoradb.sharing.members import is_member
+    from memoradb.sharing.holder import holder_of, is_member
     from memoradb.sharing.store import directory
 
     path = directory(data, make=False)

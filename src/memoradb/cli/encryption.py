@@ -65,7 +65,7 @@ def encrypt(data: str | None, key_file: str | None, key_command: str | None, key
 def _ask_about_sync(path: str, source: KeySource) -> None:
     """Name each target without a key. Rounds refuse it until the person agrees."""
     import memoradb
-    from memoradb.sharing.members import is_member
+    from memoradb.sharing.holder import is_member
 
     if is_member(path):  # it cannot sync, nor be opened here
         return

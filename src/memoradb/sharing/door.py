@@ -17,8 +17,7 @@ from typing import TYPE_CHECKING, Final
 from memoradb.core.forks import keep_from_children
 
 from .greeting import NONCE_BYTES, Stranger, converse, reply, welcome
-from .holder import note
-from .members import is_member
+from .holder import is_member, note
 from .upgrade import is_upgraded, refusal
 
 if TYPE_CHECKING:

@@ -6,6 +6,7 @@ import os
 import sys
 import time
 from collections.abc import Mapping
+from contextlib import suppress
 from typing import Final, NamedTuple
 
 from memoradb.core import signals
@@ -67,6 +68,13 @@ def holder_of(directory: str) -> Holder | None:
     with signals.held():  # the test takes the lock for a moment, and Ctrl-C must not leave it taken
         text = read_holder(os.path.join(directory, "lock"))
     return None if text is None else parse(text)
+
+
+def is_member(directory: str) -> bool:
+    """Return whether a directory has a seat in a cluster. Unlike ``read_seat``, this imports and verifies nothing."""
+    with suppress(OSError), open(os.path.join(directory, "memoradb.json"), "rb") as identity:
+        return b'"seat"' in identity.read()
+    return False
 
 
 def parse(text: str) -> Holder:

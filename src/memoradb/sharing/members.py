@@ -2,22 +2,14 @@
 
 from __future__ import annotations
 
-import os
 import time
 from contextlib import suppress
 from typing import Final
 
-from .holder import holder_of
+from .holder import holder_of, is_member
 
 RESTART_SECONDS: Final = 30.0
 """How long a joiner waits for a member that has stopped to come back."""
-
-
-def is_member(directory: str) -> bool:
-    """Return whether a directory has a seat in a cluster. Unlike ``read_seat``, this imports and verifies nothing."""
-    with suppress(OSError), open(os.path.join(directory, "memoradb.json"), "rb") as identity:
-        return b'"seat"' in identity.read()
-    return False
 
 
 def await_member(directory: str) -> None:

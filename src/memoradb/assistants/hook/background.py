@@ -14,9 +14,8 @@ from memoradb.core.origin import PROGRAM
 from memoradb.core.tuning import allow_tuning
 from memoradb.server.hook.events import parse
 from memoradb.sharing.claim import Claim
-from memoradb.sharing.holder import holder_of
+from memoradb.sharing.holder import holder_of, is_member
 from memoradb.sharing.leaving import asked_to_leave
-from memoradb.sharing.members import is_member
 from memoradb.sharing.upgrade import is_upgraded
 
 IDLE_SECONDS: Final = 1_800
