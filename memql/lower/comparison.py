@@ -8,8 +8,11 @@ from typing import Final
 from msgspec import UNSET
 from sqlglot import exp
 
+from memoradb.core.calendar import DAY_SECONDS
+
 from . import sql as s
-from .schema import ENCODED
+from . import times
+from .schema import ENCODED, MONTH_SECONDS, PARTS
 from .sql import Sql, refusal
 from .terms import (
     ELEMENTS,
@@ -23,6 +26,7 @@ from .terms import (
     distributed,
     each,
     only,
+    shared,
     unpacked,
     when,
 )
@@ -71,6 +75,44 @@ def _numbers(operator: str, a: Term, b: Term) -> Term:
     return boolean(test)
 
 
+def _part_key(time: Term, name: str) -> Sql:
+    """Return the key by which one of a time's ``PARTS`` is compared."""
+    if name == "zone":
+        return s.coalesce(*(zone.sql for zone in time.parts[name].alternatives()), s.node(""))
+    return times.part(time, name).sql
+
+
+def _varying_parts(*operands: Term) -> list[str]:
+    """Return the names of the parts that some of the times may have, the most significant first."""
+    return [name for name in PARTS[operands[0].kind] if any(time.parts[name].kind != "NULL" for time in operands)]
+
+
+@shared
+def _equal_times(a: Term, b: Term) -> Term:
+    same = s.op(a.sql, "=", b.sql)
+    parts = [s.op(_part_key(a, name), "=", _part_key(b, name)) for name in _varying_parts(a, b)]
+    return boolean(s.all_of((same, s.any_of((s.is_null(same), s.all_of(parts))))) if parts else same)
+
+
+@shared
+def _compared_times(a: Term, b: Term, *, operator: str) -> Term:
+    keys = [(a.sql, b.sql), *((_part_key(a, name), _part_key(b, name)) for name in _varying_parts(a, b))]
+    x, y = keys.pop()
+    test, strictly = s.op(x, operator, y), operator[0]
+    for x, y in reversed(keys):  # the first condition alone lets the engines skip parts of files
+        test = s.all_of((s.op(x, f"{strictly}=", y), s.any_of((s.op(x, strictly, y), test))))
+    return boolean(test)
+
+
+def _time_keys(time: Term) -> list[Sql]:
+    """Return the keys of ``sort_key`` in ``core.temporal`` and ``core.duration``."""
+    names = _varying_parts(time)
+    if time.kind != "DURATION":
+        return [time.sql, *(_part_key(time, name) for name in names)]
+    length = times.part(time, "months") * MONTH_SECONDS + times.part(time, "days") * DAY_SECONDS + times.number(time)
+    return [length.sql, *(_part_key(time, name) for name in ("nanos", "months", "days") if name in names)]
+
+
 def _equal(a: Term, b: Term) -> Term:
     kinds, both = {a.kind, b.kind}, s.all_of((a.present(), b.present()))
     if kinds <= set(NUMBERS):
@@ -81,6 +123,8 @@ def _equal(a: Term, b: Term) -> Term:
         raise refusal(f"Comparing {described(a, b)}")
     if a.kind != b.kind or (a.kind == "MAP" and a.parts.keys() != b.parts.keys()):
         return when(both, boolean(False))
+    if a.kind in PARTS:
+        return _equal_times(a, b)
     if a.kind in ("MAP", "PATH"):
         return when(both, boolean(s.all_of(truth(equal(part, b.parts[key])) for key, part in a.parts.items())))
     if a.kind == "LIST":
@@ -103,6 +147,8 @@ def _compared(operator: str, a: Term, b: Term) -> Term:
     kinds = {a.kind, b.kind}
     if kinds <= set(NUMBERS):
         return _numbers(operator, a, b)
+    if a.kind == b.kind and a.kind in PARTS:
+        return NULL if a.kind == "DURATION" else _compared_times(a, b, operator=operator)
     if a.kind == b.kind and a.kind in ORDERED:
         return boolean(s.op(a.sql, operator, b.sql))
     if kinds == {"LIST"} or (ENCODED in kinds and kinds.isdisjoint(_NEVER_ENCODED)):
@@ -115,10 +161,16 @@ def compared(operator: str, a: Term, b: Term) -> Term:
     return distributed(partial(_compared, operator), a, b)
 
 
+def is_plain_column(term: Term) -> bool:
+    """Return whether a term is one SQL value, which SQL sorts as MemQL does."""
+    return term.kind in ORDERED and len(list(term.leaves())) == 1
+
+
 def member(a: Term, items: Term) -> Term:
     """Return ``a IN items``."""
     items = only(items, "LIST")
-    if items.value is not UNSET and a.kind == items.items.kind and a.kind in ORDERED and a.kind != "FLOAT":
+    is_plain = a.kind == items.items.kind != "FLOAT" and is_plain_column(a) and is_plain_column(items.items)
+    if items.value is not UNSET and is_plain:
         listed = items if isinstance(items.sql, exp.Array) else constant(items.value)
         return boolean(exp.Paren(this=exp.In(this=a.sql, expressions=list(listed.sql.expressions))))
     differs = each(items, lambda item: boolean(s.negated(truth(equal(a, item)))))
@@ -157,6 +209,8 @@ def sort_keys(term: Term) -> list[Sql]:
             keys.append(s.transformed(one.sql, item_key))
         elif one.kind not in ORDERED:
             raise refusal(f"Sorting by {described(one)}")
+        elif one.kind in PARTS:
+            keys += _time_keys(one)
         elif one.kind not in NUMBERS or not is_mixed_number(term):
             keys.append(one.sql)
     return keys + _number_keys(term) if is_mixed_number(term) else keys

@@ -15,6 +15,7 @@ from memoradb.core.values import Value
 from ..functions.registry import lookup
 from ..plan import expr as e
 from ..syntax.ast_expr import QuantifierKind
+from . import durations, time_functions  # noqa: F401  # they register their functions
 from . import sql as s
 from .comparison import all_true, compared, equal, member, size, truth
 from .functions import applied

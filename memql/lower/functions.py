@@ -21,6 +21,7 @@ from ..functions.registry import lookup
 from . import sql as s
 from . import texts
 from .comparison import INTEGERS_END, as_float, size
+from .schema import PARTS
 from .sql import NotLowered, Sql, refusal
 from .terms import (
     ELEMENTS,
@@ -49,7 +50,7 @@ _VECTORS: Final = ("LIST", "VECTOR")
 _POSITION_MAX: Final = 2**30
 """A position beyond the end of every string and list, which still fits the engines' 32 bits."""
 
-_SAMPLES: Final[dict[str, Value]] = {
+SAMPLES: Final[dict[str, Value]] = {
     **{"BOOLEAN": True, "INTEGER": 1, "FLOAT": 1.0, "STRING": "a", "BYTES": b"a", "LIST": [1], "MAP": {}},
     **{"DATE": Date(0), "LOCAL DATETIME": LocalDateTime(0, 0), "ZONED DATETIME": DateTime(0, 0, 0)},
     **{"DURATION": Duration(), "VECTOR": rounded_vector([1.0])},
@@ -83,10 +84,10 @@ def applied(name: str, *operands: Term) -> Term:
 def _missing(name: str, operands: tuple[Term, ...]) -> NotLowered:
     """Return the refusal of a call that has no SQL, which tells whether MemoraDB itself rejects these kinds."""
     what = f"`{name}` of {described(*operands)}" if operands else f"`{name}`"
-    definition = lookup(name)
-    if definition is None or not all(operand.kind in _SAMPLES for operand in operands):
+    definition = lookup(name) if any(key[0] == name for key in _OVERLOADS) else None
+    if definition is None or not all(operand.kind in SAMPLES for operand in operands):
         return refusal(what)
-    samples = [_SAMPLES[operand.kind] for operand in operands]
+    samples = [SAMPLES[operand.kind] for operand in operands]
     context = [SimpleNamespace(now_ns=0)] if definition.needs_context else []
     try:
         definition.evaluate(*context, *samples)
@@ -97,7 +98,8 @@ def _missing(name: str, operands: tuple[Term, ...]) -> NotLowered:
     return refusal(what)
 
 
-def _known(term: Term, what: str) -> object:
+def known(term: Term, what: str) -> Value:
+    """Return the value of a term that must be a constant."""
     if term.value is UNSET:
         raise refusal(f"{what} that is not a constant")
     return term.value
@@ -156,7 +158,7 @@ def _floor(x: Sql, name: str = "floor") -> Sql:
 @lowers("round", NUMBERS)
 @lowers("round", NUMBERS, _I)
 def _round(a: Term, precision: Term | None = None) -> Term:
-    x, digits = as_float(a), 0 if precision is None else _known(precision, "A precision")
+    x, digits = as_float(a), 0 if precision is None else known(precision, "A precision")
     if digits == 0:
         up = s.all_of((s.op(s.op(x, "-", _floor(x)), ">=", 0.5), s.op(s.call("abs", x), "<", math.inf)))
         return _float(s.op(_floor(x), "+", s.case((up, 1.0), otherwise=0.0)))
@@ -216,8 +218,7 @@ lowers("tointeger,tointegerornull", _I + _B)(lambda a: Term("INTEGER", s.cast(a.
 lowers("tofloat,tofloatornull", _S)(texts.parsed_float)
 lowers("tofloat,tofloatornull", NUMBERS)(lambda a: Term("FLOAT", as_float(a), nan=a.kind == "FLOAT" and a.nan))
 lowers("toboolean,tobooleanornull", _I + _B)(lambda a: boolean(s.cast(a.sql, "BOOLEAN")))
-lowers("tostring,tostringornull", (*_S, *_I, *_B, "DATE"))(lambda a: _string(s.cast(a.sql, "TEXT")))
-lowers("date", ("DATE", "LOCAL DATETIME"))(lambda a: Term("DATE", s.cast(a.sql, "DATE")))
+lowers("tostring,tostringornull", _S + _I + _B)(lambda a: _string(s.cast(a.sql, "TEXT")))
 
 # --- strings
 
@@ -243,7 +244,7 @@ def _substring(a: Term, start: Term, *length: Term) -> Term:
 
 @lowers("split", _S, _S)
 def _split(a: Term, delimiter: Term) -> Term:
-    pattern = "".join(rf"\x{{{ord(character):x}}}" for character in str(_known(delimiter, "A delimiter")))
+    pattern = "".join(rf"\x{{{ord(character):x}}}" for character in str(known(delimiter, "A delimiter")))
     if not pattern:
         raise refusal("An empty delimiter")
     return Term("LIST", s.call("string_split_regex", a.sql, pattern), item=Term("STRING"))
@@ -295,7 +296,7 @@ def _concatenated(a: Term, b: Term) -> Term:
 @lowers("range", _I, _I)
 @lowers("range", _I, _I, _I)
 def _range(low: Term, high: Term, step: Term | None = None) -> Term:
-    by = 1 if step is None else _known(step, "A step")
+    by = 1 if step is None else known(step, "A step")
     if not isinstance(by, int) or by == 0:
         raise refusal("A step of 0")
     numbers = s.call("generate_series", low.sql, high.sql, s.cast(by, "BIGINT"))
@@ -304,7 +305,7 @@ def _range(low: Term, high: Term, step: Term | None = None) -> Term:
     return Term("LIST", made, item=Term("INTEGER", large=low.large or high.large))
 
 
-_ITEMS: Final = (*NUMBERS, *_S, *_B, *_MAPS, "DATE", "PATH")
+_ITEMS: Final = (*NUMBERS, *_S, *_B, *_MAPS, *PARTS, "PATH")
 lowers("+", _L, _ITEMS)(lambda a, b: _concatenated(a, when(b.present(), list_of([b]))))
 lowers("+", _ITEMS, _L)(lambda a, b: _concatenated(when(a.present(), list_of([a])), b))
 lowers("slice from", _L, _I)(lambda a, low: _slice(a, low, constant(_POSITION_MAX)))
@@ -317,19 +318,12 @@ lowers("size", _VECTORS)(lambda a: integer(size(a)))
 lowers("vector_dimension_count", ("VECTOR",))(lambda a: integer(size(a)))
 lowers("isempty", _L)(lambda a: boolean(s.op(size(a), "=", 0)))
 
-# --- elements, maps and dates
+# --- elements and maps
 
 
 @lowers("index,property", _MAPS, _S)
 def _property(a: Term, key: Term) -> Term:
-    return a.part(f".{_known(key, 'A key')}")
-
-
-@lowers("property", ("DATE", "LOCAL DATETIME"), _S)
-def _component(a: Term, key: Term) -> Term:
-    if key.value not in ("year", "quarter", "month", "day", *(("hour", "minute", "second") * (a.kind != "DATE"))):
-        raise refusal(f"This component of {a.kind}")
-    return integer(s.call(key.value, a.sql))
+    return a.part(f".{known(key, 'A key')}")
 
 
 @lowers("properties", _MAPS)
@@ -420,4 +414,4 @@ def search_score(similarity: str, dimensions: int, stored: Term, query: Term) ->
 lowers("vector.similarity.cosine", _VECTORS, _VECTORS)(partial(_measure, "cosine"))
 lowers("vector.similarity.euclidean", _VECTORS, _VECTORS)(partial(_measure, "euclidean"))
 lowers("vector_distance", _VECTORS, _VECTORS)(partial(_measure, "distance EUCLIDEAN"))
-lowers("vector_distance", _VECTORS, _VECTORS, _S)(lambda a, b, by: _measure(f"distance {_known(by, 'A metric')}", a, b))
+lowers("vector_distance", _VECTORS, _VECTORS, _S)(lambda a, b, by: _measure(f"distance {known(by, 'A metric')}", a, b))

@@ -14,8 +14,9 @@ from sqlglot import exp
 
 from memoradb.core.spans import Span
 
+from . import durations
 from . import sql as s
-from .comparison import as_float, equivalence_keys, is_mixed_number
+from .comparison import as_float, equivalence_keys, is_mixed_number, is_plain_column, sort_keys
 from .relations import Builder, Relation
 from .schema import ENCODED
 from .sql import Sql, refusal
@@ -32,6 +33,7 @@ from .terms import (
     only,
     packed,
     sql_type,
+    unpacked,
     when,
 )
 
@@ -119,7 +121,7 @@ def _aggregated(function: str, term: Term, distinct: bool, rank: Term | None) ->
             counted = term.sql if len(term.alternatives()) == 1 else s.case((term.present(), True))
         return integer(s.call("count", counted))
     if function in ("min", "max"):
-        return term.mapped(lambda leaf: s.call(function, leaf.sql)) if term.kind in ORDERED else _only_value(term)
+        return _extreme(function, term) if term.kind in ORDERED else _only_value(term)
     if function in ("collect", "gather"):
         # Spark's lists leave out nulls, so each item is in a struct.
         items = s.call("list", s.struct([rank.sql, packed(term)] if rank else [packed(term)]))
@@ -134,12 +136,25 @@ def _aggregated(function: str, term: Term, distinct: bool, rank: Term | None) ->
         return Term("FLOAT", s.coalesce(s.op(deviation, "+", nan), 0.0), summed=True)
     if function not in ("sum", "avg"):
         raise refusal(f"`{function}`")
+    if term.kind == "DURATION":
+        total = durations.summed(term, is_mean=function == "avg")
+        return total if function == "avg" else chosen([total, when(s.is_null(total.sql), integer(0))], s.coalesce)
     return _summed(function, distributed(lambda one: _number(function, one), term))
+
+
+def _extreme(function: str, term: Term) -> Term:
+    """Return ``min`` or ``max`` of a term of one kind."""
+    if is_plain_column(term):
+        return term.mapped(lambda leaf: s.call(function, leaf.sql))
+    keys = sort_keys(term)
+    best = s.call(function, s.case((term.present(), s.struct([*keys, packed(term)]))))
+    return unpacked(s.field(best, len(keys)), term)
 
 
 def _number(function: str, term: Term) -> Term:
     if term.kind not in NUMBERS:
-        raise (refusal if term.kind == ENCODED else s.mistyped)(f"`{function}` of {described(term)}")
+        may_be_summed = term.kind in (ENCODED, "DURATION")
+        raise (refusal if may_be_summed else s.mistyped)(f"`{function}` of {described(term)}")
     return term
 
 

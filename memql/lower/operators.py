@@ -31,7 +31,22 @@ from .grouping import Aggregate, grouped
 from .patterns import Matcher
 from .relations import Builder, Relation
 from .sql import Sql, refusal
-from .terms import NULL, Term, boolean, common, constant, distributed, integer, list_of, only, sql_type, unpacked, when
+from .terms import (
+    NULL,
+    Term,
+    boolean,
+    common,
+    constant,
+    distributed,
+    integer,
+    list_of,
+    long_sources,
+    only,
+    read_from,
+    sql_type,
+    unpacked,
+    when,
+)
 
 _ROWS_MAX: Final = 2**31 - 1
 """The largest sum of LIMIT and OFFSET that Spark takes."""
@@ -102,9 +117,24 @@ class Operators:
         before = rows.columns.keys()
         rows = self._with_subqueries(rows, [x for _, x in items])
         made = {name: self._expressions.term(x, rows.columns) for name, x in items}
-        rows = replace(rows, columns={name: rows.columns[name] for name in before if keep} | made)
+        rows = replace(rows, columns={name: rows.columns[name] for name in before if keep})
+        rows = self._with_terms(rows, made)
         is_computed = any(not isinstance(leaf.sql, exp.Column) for term in made.values() for leaf in term.leaves())
         return self._builder.closed(rows) if is_computed else rows
+
+    def _with_terms(self, rows: Relation, terms: dict[str, Term]) -> Relation:
+        """Add columns. A long struct is computed in a step of its own, and not again for each of its fields."""
+        sources = long_sources(terms.values())
+        leaves = {id(leaf.sql) for term in terms.values() if term.value is UNSET for leaf in term.leaves()}
+        if len(sources) in (0, len(leaves)):
+            return rows.with_columns(terms)
+        computed = {f" source {i}": Term("INTEGER", source) for i, source in enumerate(sources)}
+        constants = {name: term for name, term in terms.items() if term.value is not UNSET}
+        closed = self._builder.closed(rows.with_columns(computed | constants))
+        held = [closed.columns[name].sql for name in computed]
+        columns = {name: term for name, term in closed.columns.items() if name not in computed}
+        columns |= {name: read_from(term, sources, held) for name, term in terms.items() if name not in constants}
+        return replace(closed, columns=columns)
 
     def _selected(self, rows: Relation, tests: Iterable[e.Expr]) -> Relation:
         tests = [term for test in tests for term in e.conjuncts(test)]

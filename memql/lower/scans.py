@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from itertools import accumulate, takewhile
 from typing import Final
 
@@ -13,9 +13,23 @@ from sqlglot import exp
 
 from . import sql as s
 from .relations import Builder, Relation
-from .schema import Column, File, Id, NodeTable, RelationshipTable, Table
+from .schema import PARTS, Column, File, Id, NodeTable, RelationshipTable, Table
 from .sql import Sql, refusal
-from .terms import NULL, WHOLE, Origin, Term, absent, chosen, constant, converted, integer, list_of, sql_type
+from .terms import (
+    NULL,
+    WHOLE,
+    Origin,
+    Term,
+    absent,
+    chosen,
+    constant,
+    converted,
+    each,
+    integer,
+    list_of,
+    sql_type,
+    time_of,
+)
 
 _NAMES: Final = Term("LIST", item=Term("STRING"))
 _ROW_NUMBERS: Final = {"duckdb": ("file_row_number", "file_index"), "spark": ("_metadata",)}
@@ -69,13 +83,11 @@ class _Files(Struct):
         return Relation(source=exp.Table(this=self.builder.files[key], alias=alias))
 
     def read(self, name: str, like: Term) -> Term:
+        return _typed(self._stored(name), like)
+
+    def _stored(self, name: str) -> Sql:
         fixed = self.files[0].fixed
-        if name in fixed and fixed[name] is None:
-            return like.mapped(absent)
-        raw = s.node(fixed[name]) if name in fixed else exp.Column(this=s.quoted(name), table=self.alias)
-        made = s.call("epoch_us", raw) if like.kind == "ZONED DATETIME" else s.cast(raw, sql_type(like))
-        # Parquet's statistics leave NaN out. DuckDB is told so; Spark does not use them for a computed value.
-        return replace(like, sql=s.op(made, "*", 1.0) if like.kind == "FLOAT" and like.nan else made)
+        return s.node(fixed[name]) if name in fixed else exp.Column(this=s.quoted(name), table=self.alias)
 
     def id(self, key: Id) -> Sql:
         if key.salt is None:
@@ -111,7 +123,37 @@ class _Files(Struct):
         if column.type == "LIST<>":
             stored = self.read(column.name, _NAMES)
             return list_of([]).mapped(lambda empty: s.case((stored.present(), empty.sql)))
-        return self.read(column.name, like if like.kind == column.type else Term("LIST", item=like))
+        if like.kind not in PARTS:
+            return self.read(column.name, like if like.kind == column.type else Term("LIST", item=like))
+        if like.kind == column.type:
+            return _time(like.kind, column, self._stored)
+        positions = s.call(
+            "list_transform", self._stored(column.name), s.function(lambda _, i: s.call("position", i), 2)
+        )
+        return each(
+            Term("LIST", positions, item=Term("INTEGER")),
+            lambda i: _time(like.kind, column, lambda name: s.call("item", self._stored(name), i.sql)),
+        )
+
+
+def _typed(stored: Sql, like: Term) -> Term:
+    """Return a value of a file as a term."""
+    if isinstance(stored, exp.Null):
+        return like.mapped(absent)
+    made = s.call("epoch_us", stored) if like.kind == "ZONED DATETIME" else s.cast(stored, sql_type(like))
+    # Parquet's statistics leave NaN out. DuckDB is told so; Spark does not use them for a computed value.
+    return replace(like, sql=s.op(made, "*", 1.0) if like.kind == "FLOAT" and like.nan else made)
+
+
+def _time(kind: str, column: Column, stored: Callable[[str], Sql]) -> Term:
+    """Return a time, from the values that are ``stored`` under the names of its columns."""
+    parts: dict[str, Term] = {}
+    for part, name in column.parts.items():
+        if part == "zone":
+            parts[part] = _typed(stored(name), Term("STRING", zones=frozenset(column.zones)))
+        else:
+            parts[part] = Term("INTEGER", s.call("nullif", s.cast(stored(name), "BIGINT"), 0))
+    return time_of(kind, _typed(stored(column.name), Term(kind)).sql, **parts)
 
 
 def _base_name(file: File) -> str:

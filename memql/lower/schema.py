@@ -7,12 +7,14 @@ ends of every relationship exist, and a flag that is false is false for every ro
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from typing import Final, Self
 
 from msgspec import Struct
 from msgspec.structs import replace
 
+from memoradb.core.calendar import DAY_NS, DAY_SECONDS, SECOND_NS
+from memoradb.core.duration import MONTH_DAYS, Duration
 from memoradb.core.semantics import type_name
 from memoradb.core.temporal import Date, DateTime, LocalDateTime
 from memoradb.core.values import Value
@@ -20,14 +22,29 @@ from memoradb.core.values import Value
 ENCODED: Final = "ENCODED"
 """The type of a binary column that holds ``core.serde.encode(value)``, for values that no other column can hold."""
 
-LISTED: Final = ("BOOLEAN", "INTEGER", "FLOAT", "STRING")
+PARTS: Final = {
+    "DATE": (),
+    "LOCAL DATETIME": ("nanos",),
+    "ZONED DATETIME": ("nanos", "offset", "zone"),
+    "DURATION": ("months", "days", "nanos"),
+}
+"""For each type of time, what stands in columns beside its own; see ``split_time``."""
+
+PLAIN: Final = ("BOOLEAN", "INTEGER", "FLOAT", "STRING")
+
+LISTED: Final = (*PLAIN, *PARTS)
 """The types of which a column can hold lists."""
 
 EXACT_MAX: Final = 1 << 53
 """The magnitude up to which every integer is a float."""
 
-DAYS: Final = range(-141_427, 2_932_897)
-"""The days since 1970 that all readers of Parquet agree on: from 1582-10-15 to 9999-12-31."""
+DAYS: Final = range(-719_162, 2_932_897)
+"""The days since 1970 that a column of dates or timestamps holds: the years 1 to 9999, as in Python."""
+
+SECOND_US: Final = 1_000_000
+
+MONTH_SECONDS: Final = int(MONTH_DAYS * DAY_SECONDS)
+"""The mean length of a month, by which durations are sorted and divided."""
 
 
 class Column(Struct, frozen=True, omit_defaults=True):
@@ -43,6 +60,10 @@ class Column(Struct, frozen=True, omit_defaults=True):
     """Whether a float, or a float in a list, may be NaN."""
     large: bool = False
     """Whether an integer, or an integer in a list, may be beyond ``EXACT_MAX``."""
+    parts: dict[str, str] = {}
+    """The name of the column for each of the ``PARTS`` that some value has. Beside lists, it has lists."""
+    zones: tuple[str, ...] = ()
+    """The names in the column of zones."""
 
 
 class Id(Struct, frozen=True, omit_defaults=True):
@@ -141,7 +162,8 @@ def column_type(value: Value) -> str:
     """Return the type of the column that holds a property's value.
 
     DATE is Parquet's date; LOCAL DATETIME and ZONED DATETIME are its timestamps in microseconds, the second adjusted to
-    UTC. VECTOR is a list of float32. Lists have no nulls. An empty list may stand in any of the key's columns of lists.
+    UTC. DURATION is an integer. VECTOR is a list of float32. Lists have no nulls. An empty list may stand in any of the
+    key's columns of lists.
 
     >>> column_type(1), column_type(["a"]), column_type([]), column_type([1, 0.5])
     ('INTEGER', 'LIST<STRING>', 'LIST<>', 'ENCODED')
@@ -150,14 +172,50 @@ def column_type(value: Value) -> str:
         case list():
             kinds = set(map(column_type, value))
             return f"LIST<{''.join(kinds)}>" if len(kinds) <= 1 and kinds.issubset(LISTED) else ENCODED
-        case Date():
+        case Date() | LocalDateTime():
             fits = value.days in DAYS
-        case LocalDateTime():
-            fits = value.days in DAYS and value.ns % 1000 == 0
         case DateTime():
-            fits = value.days in DAYS and value.ns % 1000 == 0 and value.offset == 0 and not value.zone
+            fits = value.utc_ns() // DAY_NS in DAYS
         case str():
             fits = value.isascii() or not any("\ud800" <= character <= "\udfff" for character in value)
         case _:
             fits = type_name(value) in (*LISTED, "BYTES", "VECTOR")
     return type_name(value) if fits else ENCODED
+
+
+def split_time(time: Date | LocalDateTime | DateTime | Duration) -> tuple[int, dict[str, int | str | None]]:
+    """Return the number in a time's own column, and its ``PARTS``.
+
+    The number counts days or microseconds since 1970, or a duration's seconds. ``nanos`` are the nanoseconds beyond
+    it, ``offset`` is in seconds east of UTC, and ``zone`` is an IANA name or None.
+
+    >>> split_time(DateTime(0, 1_002, -1))
+    (1000001, {'nanos': 2, 'offset': -1, 'zone': None})
+    """
+    match time:
+        case Date():
+            return time.days, {}
+        case LocalDateTime():
+            return (time.days * DAY_NS + time.ns) // 1000, {"nanos": time.ns % 1000}
+        case DateTime():
+            return time.utc_ns() // 1000, {"nanos": time.ns % 1000, "offset": time.offset, "zone": time.zone or None}
+        case Duration():
+            return time.seconds, {"months": time.months, "days": time.days, "nanos": time.nanoseconds}
+
+
+def joined_time(type: str, number: int, parts: Mapping[str, Value]) -> Value:
+    """Undo ``split_time``. A part that is null counts as 0."""
+    nanos, offset = parts.get("nanos") or 0, parts.get("offset") or 0
+    if type == "DATE":
+        return Date(number)
+    if type == "DURATION":
+        return Duration(parts["months"] or 0, parts["days"] or 0, number, nanos)
+    days, ns = divmod(number * 1000 + nanos + offset * SECOND_NS, DAY_NS)
+    return LocalDateTime(days, ns) if type == "LOCAL DATETIME" else DateTime(days, ns, offset, parts["zone"])
+
+
+def part_suffix(type: str, part: str) -> str:
+    """Return what the name of a column adds to that of its property. The part of a value's own column is ``""``."""
+    if part:
+        return f"_{part}"
+    return "_seconds" if "DURATION" in type else ""

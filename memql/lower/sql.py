@@ -124,7 +124,7 @@ def cast(value: Sql, to: Sql) -> Sql:
 
 def try_cast(value: Sql, to: str) -> Sql:
     """Return a cast that gives null where it would fail."""
-    return exp.TryCast(this=value, to=plain_type(to))
+    return exp.TryCast(this=value, to=plain_type(to), safe=True)
 
 
 _OPERATORS: Final = {
@@ -221,13 +221,32 @@ def field_name(index: int) -> Sql:
 
 
 def struct(fields: Iterable[Sql]) -> Sql:
-    """Return a struct whose fields are named by their positions."""
+    """Return a struct whose fields are named by their positions. All the ``fields`` of a struct give that struct."""
+    fields = list(fields)
+    source = struct_of(fields[0]) if fields else None
+    if source is not None and all(
+        part.meta.get("place") == (id(source), i, len(fields)) for i, part in enumerate(fields)
+    ):
+        return source
     return exp.Struct(expressions=[exp.PropertyEQ(this=field_name(i), expression=f) for i, f in enumerate(fields)])
 
 
 def field(value: Sql, index: int) -> Sql:
     """Return a field of a struct."""
     return exp.Dot(this=value if isinstance(value, exp.Column) else exp.Paren(this=value), expression=field_name(index))
+
+
+def fields(value: Sql, count: int) -> list[Sql]:
+    """Return all fields of a struct."""
+    found = [field(value, index) for index in range(count)]
+    for index, part in enumerate(found):
+        part.meta["place"] = id(value), index, count
+    return found
+
+
+def same_field(like: Sql, value: Sql) -> Sql:
+    """Return the field of a struct that ``like`` is of another."""
+    return exp.Dot(this=exp.Paren(this=value), expression=like.expression)
 
 
 def struct_of(value: Sql) -> Sql:
@@ -270,6 +289,8 @@ def _sum_of_pairs(a: Sql, b: Sql, term: Callable[[Sql, Sql], Sql]) -> Sql:
     return call("aggregate", terms, cast(0, "DOUBLE"), exp.Lambda(this=op(x, "+", y), expressions=names))
 
 
+_EPOCH: Final = cast(exp.Literal.string("1970-01-01"), "DATE")
+
 _SPELLINGS: Final[dict[Dialect, dict[str, str | Callable[..., Sql]]]] = {
     "duckdb": {
         "text": lambda literal: _text(literal, "", lambda raw: call("decode", raw)),
@@ -280,6 +301,10 @@ _SPELLINGS: Final[dict[Dialect, dict[str, str | Callable[..., Sql]]]] = {
         "squared_distance": lambda a, b: call("power", call("list_distance", a, b), 2),
         "replace_all": lambda *arguments: call("regexp_replace", *arguments, exp.Literal.string("g")),
         "group": lambda number: op(exp.Literal.string("\\"), "||", number),
+        "epoch_days": lambda date: op(date, "-", _EPOCH),
+        "date_from_days": lambda days: op(_EPOCH, "+", days),
+        "add_months": lambda date, months: cast(op(date, "+", call("to_months", months)), "DATE"),
+        "local_us": "epoch_us",
     },
     "spark": {
         # How Spark reads quotes, backslashes and ${name} in a string depends on the session's settings.
@@ -292,6 +317,10 @@ _SPELLINGS: Final[dict[Dialect, dict[str, str | Callable[..., Sql]]]] = {
         "list_dot_product": lambda a, b: _sum_of_pairs(a, b, lambda x, y: op(x, "*", y)),
         "replace_all": "regexp_replace",
         "group": lambda number: op(call("chr", ord("$")), "||", number),
+        "make_timestamp": lambda micros: cast(call("timestamp_micros", micros), "TIMESTAMPNTZ"),
+        "local_us": lambda timestamp: call("unix_micros", cast(timestamp, "TIMESTAMPLTZ")),
+        "epoch_days": "unix_date",
+        "date_from_days": "date_from_unix_date",
         "error": "raise_error",
         "unnest": "explode",
         "array_length": "array_size",
@@ -299,6 +328,7 @@ _SPELLINGS: Final[dict[Dialect, dict[str, str | Callable[..., Sql]]]] = {
         "list_concat": "concat",
         "list_contains": "array_contains",
         "list_filter": "filter",
+        "list_max": "array_max",
         "list_min": "array_min",
         "list_reverse": "reverse",
         "list_sort": "sort_array",

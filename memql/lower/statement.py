@@ -33,15 +33,16 @@ from ..syntax.parser import parse
 from ..syntax.text import statement_text
 from ..syntax.walk import walk
 from . import sql as s
-from .comparison import as_float, is_mixed_number
+from . import times
+from .comparison import as_float, is_mixed_number, is_plain_column
 from .expressions import Expressions
 from .operators import Operators
 from .patterns import HOPS_MAX
 from .relations import Builder, Relation, keys_of
 from .scans import with_node
-from .schema import Schema
+from .schema import PARTS, Schema, part_suffix
 from .sql import Dialect, NotLowered, Sql, refusal
-from .terms import ELEMENTS, ORDERED, WHOLE, Origin, Term, decoded
+from .terms import ELEMENTS, WHOLE, Origin, Term, counted, decoded
 
 __all__ = ["Dialect", "Lowered", "NotLowered", "lower"]
 
@@ -187,28 +188,41 @@ def _select(builder: Builder, root: LogicalNode, sort_places: dict[str, Span], f
         select = rows.select(_plain_columns([name for name, _ in root.columns], terms))
     else:
         keys = keys_of(rows.order)
-        items = (exp.Alias(this=leaf.sql, alias=s.fresh("c")) for term in terms for leaf in term.leaves())
+        items = (exp.Alias(this=leaf.sql, alias=s.fresh("c")) for term in terms for leaf in counted(term).leaves())
         select = rows.select(items, order=s.ordered(keys) if keys else None)
     return exp.Select(with_=exp.With(expressions=builder.tables) if builder.tables else None, **select.args), terms
 
 
 def _plain_columns(names: list[str], terms: list[Term]) -> Iterator[Sql]:
-    if len({name.lower() for name in names}) < len(names):
-        raise refusal("A file with columns whose names differ only in case")
+    columns: list[tuple[str, Sql]] = []
     for name, term in zip(names, terms, strict=True):
-        if is_mixed_number(term) and term.parts["FLOAT"].summed and not term.parts["INTEGER"].large:
-            sql = s.coalesce(*map(as_float, term.alternatives()))  # the sum of no floats, 0, becomes 0.0
-        elif term.kind == "ZONED DATETIME":
-            sql = s.call("make_timestamptz", term.sql)
-        elif term.kind == "VECTOR":
-            sql = s.cast(term.sql, s.data_type("ARRAY", s.data_type("FLOAT")))
-        elif term.kind == "NULL":
-            sql = s.cast(None, "TEXT")
-        elif term.kind in ORDERED or (term.kind == "LIST" and term.items.kind in (*ORDERED[1:], "NULL")):
-            sql = term.sql
-        else:
-            raise refusal(f"Writing `{name}` to a file, whose columns have one plain type each,")
-        yield exp.Alias(this=sql, alias=s.quoted(name))
+        columns += _time_columns(name, term) if term.kind in PARTS else [(name, _plain_column(name, term))]
+    if len({name.lower() for name, _ in columns}) < len(columns):
+        raise refusal("A file with columns whose names differ only in case")
+    return (exp.Alias(this=sql, alias=s.quoted(name)) for name, sql in columns)
+
+
+def _plain_column(name: str, term: Term) -> Sql:
+    if is_mixed_number(term) and term.parts["FLOAT"].summed and not term.parts["INTEGER"].large:
+        return s.coalesce(*map(as_float, term.alternatives()))  # the sum of no floats, 0, becomes 0.0
+    if term.kind == "VECTOR":
+        return s.cast(term.sql, s.data_type("ARRAY", s.data_type("FLOAT")))
+    if term.kind == "NULL":
+        return s.cast(None, "TEXT")
+    item = term.items if term.kind == "LIST" else term
+    if item.kind == "NULL" or (is_plain_column(item) and item.kind not in ("ZONED DATETIME", "DURATION")):
+        return term.sql
+    raise refusal(f"Writing `{name}` to a file, whose columns have one plain type each,")
+
+
+def _time_columns(name: str, time: Term) -> Iterator[tuple[str, Sql]]:
+    """Yield the names and values of the columns that an export would give a time."""
+    own = s.call("make_timestamptz", time.sql) if time.kind == "ZONED DATETIME" else time.sql
+    yield name + part_suffix(time.kind, ""), own
+    for part, term in time.parts.items():
+        if term.kind != "NULL":
+            value = term.sql if part == "zone" else s.case((time.present(), times.part(time, part).sql))
+            yield name + part_suffix(time.kind, part), value
 
 
 class _Catalog(Struct):

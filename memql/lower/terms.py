@@ -6,19 +6,21 @@ A term is a tree whose *leaves* are SQL expressions; a value is null exactly if 
 kind                   its own leaf                its parts
 =====================  ==========================  ==================================================
 NULL                   none                        none
-scalars, VECTOR        the value                   none (ZONED DATETIME is in microseconds)
+scalars, VECTOR        the value                   none
+times                  as in a file (see below)    its ``PARTS``, each null in place of 0
 NODE, RELATIONSHIP     the id                      what the statement reads: ``.key``, ``labels``, ...
 MAP, PROPERTIES        true                        ``.key``; PROPERTIES lacks a null one without ``!key``
 PATH                   the length                  ``nodes`` and ``relationships``
 LIST                   an array of packed items    none; ``item`` is the items' term
 ANY                    none                        one for each possible kind; at most one is not null
 =====================  ==========================  ==================================================
+
+The own leaf of a ZONED DATETIME is in microseconds, so that no setting of an engine's time zone matters.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Sequence
-from datetime import date
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from functools import wraps
 from itertools import product
 from typing import Any, Final
@@ -28,31 +30,30 @@ from msgspec.structs import replace
 from sqlglot import exp
 
 from memoradb.core import serde
-from memoradb.core.calendar import DAY_NS
 from memoradb.core.errors import MemoraDBError
-from memoradb.core.temporal import Date, LocalDateTime, at_instant
 from memoradb.core.values import Node, Path, Relationship, Value
 from memoradb.core.vectors import rounded_vector
 
 from . import sql as s
-from .schema import ENCODED, EXACT_MAX, column_type
+from .schema import ENCODED, EXACT_MAX, PARTS, column_type, joined_time, split_time
 from .sql import NotLowered, Sql, refusal
 
 NUMBERS: Final = ("INTEGER", "FLOAT")
 ELEMENTS: Final = ("NODE", "RELATIONSHIP")
-ORDERED: Final = ("ZONED DATETIME", "LOCAL DATETIME", "DATE", "BYTES", "STRING", "BOOLEAN", *NUMBERS)
-"""The kinds that SQL sorts as MemQL does, in MemQL's order of kinds."""
+ORDERED: Final = ("ZONED DATETIME", "LOCAL DATETIME", "DATE", "DURATION", "BYTES", "STRING", "BOOLEAN", *NUMBERS)
+"""The kinds that can be sorted, apart from lists, in MemQL's order of kinds."""
 
 WHOLE: Final = "*"
 """The demand for all parts of an element."""
 
 _SQL_TYPES: Final = {
-    **dict.fromkeys(("INTEGER", "ZONED DATETIME", "PATH", *ELEMENTS), "BIGINT"),
+    **dict.fromkeys(("INTEGER", "ZONED DATETIME", "DURATION", "PATH", *ELEMENTS), "BIGINT"),
     **dict.fromkeys(("BOOLEAN", "MAP", "PROPERTIES", "NULL"), "BOOLEAN"),
     **dict.fromkeys(("BYTES", ENCODED), "VARBINARY"),
     **{"FLOAT": "DOUBLE", "STRING": "TEXT", "DATE": "DATE", "LOCAL DATETIME": "TIMESTAMPNTZ"},
 }
-_EPOCH: Final = date(1970, 1, 1).toordinal()
+_COUNTED: Final = {"DATE": "epoch_days", "LOCAL DATETIME": "local_us"}
+"""The times whose own leaf is no number, and the functions that give theirs."""
 
 
 class Origin(Struct, eq=False):
@@ -84,6 +85,8 @@ class Term(Struct, frozen=True, eq=False):
     """Labels that a node is known to have."""
     whole: bool = False
     """Whether an element has all the parts that a result shows."""
+    zones: frozenset[str] = frozenset()
+    """The names that the zone of a datetime may have."""
 
     @property
     def items(self) -> Term:
@@ -139,6 +142,11 @@ def integer(sql: Sql) -> Term:
     return Term("INTEGER", s.cast(sql, "BIGINT"), large=False)
 
 
+def time_of(kind: str, sql: Sql, **parts: Term) -> Term:
+    """Return the term of a time. The parts that are not given are 0 in all rows."""
+    return Term(kind, sql, {name: parts.get(name, NULL) for name in PARTS[kind]})
+
+
 def sql_type(term: Term) -> Sql:
     """Return the type of a term's own leaf."""
     if term.kind == "VECTOR":
@@ -164,7 +172,7 @@ def packed(term: Term) -> Sql:
 def unpacked(sql: Sql, like: Term) -> Term:
     """Undo ``packed``."""
     count = len(list(like.leaves()))
-    fields = (sql if count == 1 else s.field(sql, i) for i in range(count))
+    fields = iter([sql] if count == 1 else s.fields(sql, count))
     return like.mapped(lambda _: next(fields))
 
 
@@ -196,6 +204,7 @@ def _common(same: list[Term]) -> Term:
         origins=frozenset().union(*(term.origins for term in same)),
         labels=frozenset.intersection(*(term.labels for term in same)),
         whole=all(term.whole for term in same),
+        zones=frozenset().union(*(term.zones for term in same)),
     )
 
 
@@ -257,6 +266,24 @@ def distributed(compute: Callable[..., Term], *operands: Term) -> Term:
     return result
 
 
+def long_sources(terms: Iterable[Term]) -> list[Sql]:
+    """Return the distinct expressions that some terms are made of, or none if all are short enough to be repeated."""
+    leaves = (leaf for term in terms if term.value is UNSET for leaf in term.leaves())
+    sources = {id(source): source for source in (s.struct_of(leaf.sql) for leaf in leaves)}
+    return list(sources.values()) if any(map(s.is_long, sources.values())) else []
+
+
+def read_from(term: Term, sources: Sequence[Sql], held: Sequence[Sql]) -> Term:
+    """Return a term that reads each of its ``long_sources`` from where it is ``held``."""
+    places = dict(zip(map(id, sources), held, strict=True))
+
+    def read(leaf: Term) -> Sql:
+        source = s.struct_of(leaf.sql)
+        return places[id(source)] if source is leaf.sql else s.same_field(leaf.sql, places[id(source)])
+
+    return replace(term.mapped(read), matched=term.matched) if term.value is UNSET else term
+
+
 def shared(compute: Callable[..., Term]) -> Callable[..., Term]:
     """Decorate a function that reads its operands several times, so that its SQL computes long ones only once.
 
@@ -266,21 +293,14 @@ def shared(compute: Callable[..., Term]) -> Callable[..., Term]:
 
     @wraps(compute)
     def with_shared_operands(*operands: Term, **options: Any) -> Term:
-        leaves = (leaf for operand in operands if operand.value is UNSET for leaf in operand.leaves())
-        sources = {id(source): source for source in (s.struct_of(leaf.sql) for leaf in leaves)}
-        if not any(map(s.is_long, sources.values())):
+        sources = long_sources(operands)
+        if not sources:
             return compute(*operands, **options)
-        name, places = s.fresh("x"), list(sources)
-
-        def read(leaf: Term) -> Sql:
-            source = s.struct_of(leaf.sql)
-            held = s.field(s.column(name), places.index(id(source)))
-            return held if source is leaf.sql else exp.Dot(this=exp.Paren(this=held), expression=leaf.sql.expression)
-
-        within = [operand.mapped(read) if operand.value is UNSET else operand for operand in operands]
-        made = compute(*within, **options)
+        name = s.fresh("x")
+        held = s.fields(s.column(name), len(sources))
+        made = compute(*(read_from(operand, sources, held) for operand in operands), **options)
         body = exp.Lambda(this=packed(made), expressions=[name], colon=True)
-        return unpacked(s.call("item", s.call("list_transform", s.array([s.struct(sources.values())]), body), 0), made)
+        return unpacked(s.call("item", s.call("list_transform", s.array([s.struct(sources)]), body), 0), made)
 
     return with_shared_operands
 
@@ -300,7 +320,7 @@ def only(term: Term, kind: str) -> Term:
 
 def described(*terms: Term) -> str:
     """Name the kinds of terms for a message."""
-    encoded = "a value without a column type, such as a duration or a point,"
+    encoded = "an encoded value (such as a point, a list of mixed types, or a datetime that version 0.2 exported)"
     return " and ".join(encoded if term.kind == ENCODED else term.kind for term in terms)
 
 
@@ -339,16 +359,14 @@ def constant(value: Value) -> Term:
     if type(value) is dict:
         return replace(map_of({key: constant(entry) for key, entry in value.items()}), value=value)
     kind = column_type(value)
+    if kind in PARTS:
+        return replace(_constant_time(kind, value), value=value)
     made = Term(kind, nan=value != value, large=kind == "INTEGER" and abs(value) > EXACT_MAX, value=value)
     match kind:
         case "BOOLEAN" | "FLOAT" | "STRING":
             sql = s.node(value)
         case "INTEGER":
             sql = s.cast(value, "BIGINT")
-        case "DATE" | "LOCAL DATETIME":
-            sql = s.cast(str(value) + (":00" if kind != "DATE" and value.ns % 60e9 == 0 else ""), sql_type(made))
-        case "ZONED DATETIME":
-            sql = s.cast((value.days * DAY_NS + value.ns) // 1000, "BIGINT")
         case "VECTOR":
             sql = s.array(value.elements)
         case _:
@@ -356,14 +374,40 @@ def constant(value: Value) -> Term:
     return replace(made, sql=sql)
 
 
+def _constant_time(kind: str, value: Value) -> Term:
+    number, parts = split_time(value)
+    terms = {name: constant(part or None) for name, part in parts.items()}
+    if zone := parts.get("zone"):
+        terms["zone"] = replace(terms["zone"], zones=frozenset((zone,)))
+    if kind in _COUNTED:
+        return time_of(kind, s.cast(value.to_python().isoformat(), _SQL_TYPES[kind]), **terms)
+    return time_of(kind, s.cast(number, "BIGINT"), **terms)
+
+
+def counted(term: Term) -> Term:
+    """Return a term for a result, with dates and timestamps as numbers: those of Python end with the year 9999."""
+
+    def has_dates(term: Term) -> bool:
+        return any(leaf.kind in _COUNTED or has_dates(leaf.items) for leaf in term.leaves())
+
+    def changed(leaf: Term) -> Sql:
+        if leaf.kind in _COUNTED:
+            return s.call(_COUNTED[leaf.kind], leaf.sql)
+        return each(leaf, counted).sql if has_dates(leaf.items) else leaf.sql
+
+    return term.mapped(changed)
+
+
 def decoded(term: Term, cells: Iterator[Any], uuid: str) -> Value:
-    """Return the value of a term, taking one cell of a row for each leaf."""
+    """Return the value of a ``counted`` term, taking one cell of a row for each leaf."""
     cell = None if term.kind in ("NULL", "ANY") else next(cells)
     parts = {key: decoded(part, cells, uuid) for key, part in term.parts.items()}
     if cell is None:
         return next((part for part in parts.values() if part is not None), None)
     properties = {key[1:]: part for key, part in parts.items() if key[0] == "." and part is not None}
     match term.kind:
+        case kind if kind in PARTS:
+            return joined_time(kind, cell, parts)
         case "LIST":
             if len(list(term.items.leaves())) > 1:  # a struct is a dict, or a tuple
                 return [decoded(term.items, iter(x.values() if isinstance(x, dict) else x), uuid) for x in cell]
@@ -378,13 +422,6 @@ def decoded(term: Term, cells: Iterator[Any], uuid: str) -> Value:
             return Relationship(cell, parts["type"], parts["source"], parts["target"], properties, f"r:{uuid}:{cell}")
         case "PATH":
             return Path(tuple(parts["nodes"]), tuple(parts["relationships"]))
-        case "DATE":
-            return Date(cell.toordinal() - _EPOCH)
-        case "LOCAL DATETIME":
-            seconds = (cell.hour * 60 + cell.minute) * 60 + cell.second
-            return LocalDateTime(cell.toordinal() - _EPOCH, seconds * 10**9 + cell.microsecond * 1000)
-        case "ZONED DATETIME":
-            return at_instant(cell * 1000, 0)
         case "VECTOR":
             return rounded_vector(cell)
         case "BYTES":

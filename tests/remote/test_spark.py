@@ -15,7 +15,7 @@ from memoradb.remote.spark import Spark
 from tests.campaigns import SOAK_SCALE, SOAK_SEED
 from tests.external import OPENCYPHER_KIT
 from tests.kit.kit_queries import kit_scenarios
-from tests.memql.lower import judge, traps
+from tests.memql.lower import judge, times, traps
 from tests.ports import free_port
 from tests.remote.spark import cluster
 from tests.remote.test_tables import Common, database, directory, tables  # noqa: F401
@@ -77,6 +77,17 @@ class TestSpark(Common):
 @pytest.mark.parametrize("trap", traps.TRAPS, ids=range(1, len(traps.TRAPS) + 1))
 def test_a_trap_has_its_expected_outcome(trap, trapped, judged):
     traps.check(trap, *trapped, judged)
+
+
+@pytest.fixture(scope="module")
+def timed(tmp_path_factory):
+    with times.graph() as graph:
+        yield graph, judge.exported(graph, tmp_path_factory.mktemp("times"))
+
+
+@pytest.mark.parametrize("question", times.QUESTIONS, ids=range(1, len(times.QUESTIONS) + 1))
+def test_a_question_about_times_has_its_expected_outcome(question, timed, judged):
+    traps.check(question, *timed, judged)
 
 
 def test_names_and_values_of_any_spelling_stay_names_and_values(judged, tmp_path):

@@ -24,6 +24,8 @@ RETRIES: Final = 4
 _ADDRESS: Final = re.compile(r"(sc://[\w.\[\]:-]+)(/.*)?", re.ASCII)
 _SETTINGS: Final = {
     "spark.sql.parquet.outputTimestampType": "TIMESTAMP_MICROS",
+    "spark.sql.parquet.datetimeRebaseModeInRead": "CORRECTED",  # the Gregorian calendar, also before 1582
+    "spark.sql.parquet.datetimeRebaseModeInWrite": "CORRECTED",
     "spark.sql.constraintPropagation.enabled": "false",  # its time is exponential in the aliases of a filtered column
 }
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import tarfile
+from datetime import UTC, datetime
 from pathlib import Path
 from typing import Any
 from unittest.mock import patch
@@ -29,16 +30,25 @@ from memoradb.bulk.open_tables import export, iceberg
 from memoradb.bulk.open_tables.manifest import newest, read_manifest
 from memoradb.bulk.open_tables.places import place_at
 from memoradb.memql.lower.schema import Column, File, Id, VectorIndex
+from tests.bulk.open_tables.test_layout import field_ids
+from tests.memql.lower.judge import duck
 
 STORED = Path(__file__).parents[2] / "storage" / "stored"
 
 GRAPH = """
 CREATE (a:Person:person {name: 'Ana', Name: 1, `a b`: [1, 2], x: 0.0 / 0.0, born: date('1990-05-01'), _id: 'mine'}),
-       (b:Person {name: 'Bo', `a b`: [], x: 9007199254740993, born: date('0001-01-01'),
+       (b:Person {name: 'Bo', `a b`: [], x: 9007199254740993, born: date('-0044-03-15'),
          at: datetime('2020-01-02T03:04Z')}),
        (c {v: vector([1.0, 2.0], 2, FLOAT32), d: duration('P1D'), seen: localdatetime('2020-01-02T03:04'), no: []}),
        (a)-[:KNOWS {since: 2020}]->(b), (b)-[:KNOWS]->(c)
 """
+TIMES = """
+CREATE (:Person {at: datetime('2024-05-17T11:30:15.123456789[Europe/Berlin]'), größe: 1, 名前: 'a', 住所: 'b',
+                 seen: localdatetime('0001-01-01T00:00:00.000000001'), span: duration('P1M2DT3.5S'),
+                 visits: [datetime('2020-01-01T01:00+01:00')]}),
+       (:Person {at: datetime('2020-01-02T03:04Z'), visits: []})
+"""
+"""The graph of the stored ``tables-times``."""
 
 
 @pytest.fixture
@@ -77,7 +87,7 @@ def test_each_label_and_type_has_a_table_with_a_column_for_each_key_and_type(db,
     ]
     ana, bo = rows_of(tmp_path, "Person")
     assert (ana["_labels"], ana["_home"], ana["a_b"], bo["a_b"]) == (["Person", "person"], True, [1, 2], [])
-    assert (str(ana["born"]), str(decode(bo["born_2"]))) == ("1990-05-01", "0001-01-01")
+    assert (str(ana["born"]), str(decode(bo["born_2"]))) == ("1990-05-01", "-0044-03-15")
     assert bo["at"].isoformat() == "2020-01-02T03:04:00+00:00"
     assert not rows_of(tmp_path, "person")[0]["_home"]
     (other,) = rows_of(tmp_path, "")
@@ -86,6 +96,21 @@ def test_each_label_and_type_has_a_table_with_a_column_for_each_key_and_type(db,
         "MATCH (a)-[r]->(b) WITH * ORDER BY id(r) RETURN collect([id(r), id(a), id(b), r.since])"
     ).value()
     assert (schema.relationships[0].start_labels, schema.relationships[0].end_labels) == (("Person",), ())
+
+
+def test_a_time_is_a_timestamp_with_what_that_lacks_in_columns_beside_it(db, tmp_path):
+    db.execute(TIMES)
+    db.export_tables(tmp_path)
+    first, second = rows_of(tmp_path, "Person")
+    assert {name: value for name, value in first.items() if name[0] != "_"} == {
+        "at": datetime(2024, 5, 17, 9, 30, 15, 123456, UTC),
+        **{"at_nanos": 789, "at_offset": 7200, "at_zone": "Europe/Berlin"},
+        **{"seen": datetime.min, "seen_nanos": 1},
+        **{"span_months": 1, "span_days": 2, "span_seconds": 3, "span_nanos": 500_000_000},
+        **{"visits": [datetime(2020, 1, 1, tzinfo=UTC)], "visits_offset": [3600]},
+        **{"größe": 1, "名前": "a", "住所": "b"},
+    }
+    assert [second[name] for name in ("at_nanos", "at_offset", "at_zone", "visits")] == [0, 0, None, []]
 
 
 def test_a_further_export_writes_only_the_files_whose_rows_changed(tmp_path, small_files):
@@ -123,8 +148,9 @@ def test_duckdb_polars_and_pyiceberg_read_the_tables_after_each_export(db, tmp_p
     from pyiceberg.table import StaticTable
 
     db.execute(GRAPH)
+    db.execute(TIMES)
     for number in range(3):
-        db.execute("UNWIND range(1, 5) AS i CREATE (:Person {name: 'more', `a b`: [i]})")
+        db.execute(f"UNWIND range(1, 5) AS i CREATE (:Person {{name: 'more', `a b`: [i], a{number}: i}})")
         lake = tmp_path / f"lake-{number // 2}"
         if number == 2:
             (tmp_path / "lake-0").rename(lake)  # Iceberg's paths are absolute
@@ -299,8 +325,9 @@ def test_an_object_store_holds_only_the_newest_export(tmp_path):
 
 @pytest.fixture
 def stored(tmp_path) -> Path:
-    with tarfile.open(STORED / "tables.tar.gz") as archive:
-        archive.extractall(tmp_path, filter="data")
+    for name in ("tables", "tables-times"):
+        with tarfile.open(STORED / f"{name}.tar.gz") as archive:
+            archive.extractall(tmp_path, filter="data")
     return tmp_path
 
 
@@ -320,10 +347,32 @@ def test_tables_of_format_1_are_read(stored):
     assert (lives.id, lives.start, lives.end) == (None, Id("a"), Id("b", salt="City:"))
 
 
+@pytest.mark.parametrize("folder", ["format-1", "format-2"])
+def test_stored_times_are_read_and_can_be_exported_over(db, stored, folder):
+    db.execute(TIMES)
+    lake, query = stored / folder, "MATCH (p) RETURN properties(p) ORDER BY p.größe"
+    assert duck().execute(read_manifest(lake), query).rows == list(map(list, db.execute(query).rows))
+    before = field_ids(lake, "nodes-Person")
+    (manifest,) = lake.glob("_memoradb/*.json")
+    manifest.write_bytes(
+        manifest.read_bytes().replace(read_manifest(lake).uuid.encode(), str(db.storage.uuid).encode())
+    )
+    db.execute("MATCH (p) SET p.a = [1]")
+    db.export_tables(lake)
+    after = field_ids(lake, "nodes-Person")
+    kept = {old: new for old in before for new in after if before[old] == after[new]}
+    own = {name: name for name in ("_id", "_labels", "_labels.element", "_home")}
+    if folder == "format-1":  # the other columns held encoded times, or only empty lists
+        assert kept == own | {"at_2": "at", "gr__e": "größe", "__": "住所", "___2": "名前"}
+    else:
+        assert kept == {name: name for name in before}
+    assert duck().execute(read_manifest(lake), "MATCH (p) RETURN max(p.at).timezone").rows == [["Europe/Berlin"]]
+
+
 @pytest.mark.parametrize(
     ("text", "error", "message"),
     [
-        ('{"format": 2}', ConfigurationError, "format 2.*reads up to 1"),
+        ('{"format": 3}', ConfigurationError, "format 3.*reads up to 2"),
         ('{"format": 1, "nu', CorruptionError, "damaged"),
     ],
 )

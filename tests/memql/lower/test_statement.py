@@ -17,6 +17,7 @@ from tests.memql.lower.traps import SPELLINGS
 
 PERSON = (Column("name", "name", "STRING"), Column("age", "age", "INTEGER"), Column("e", "e", "VECTOR"))
 PERSON += (Column("score", "score", "FLOAT", nan=True),)
+AT = Column("at", "at", "ZONED DATETIME", parts={"nanos": "at_nanos", "offset": "at_offset"})
 SCHEMA = Schema(
     (
         NodeTable(name="Person", files=(File("p/1.parquet"), File("p/2.parquet")), columns=PERSON, home=None),
@@ -25,7 +26,11 @@ SCHEMA = Schema(
     (
         RelationshipTable(name="KNOWS", files=(File("k.parquet"),), start_labels=("Person",), end_labels=("Person",)),
         RelationshipTable(
-            name="IN", files=(File("a.parquet", 5), File("b.parquet", 7)), id=None, end=Id("city", salt="City")
+            name="IN",
+            files=(File("a.parquet", 5), File("b.parquet", 7)),
+            id=None,
+            end=Id("city", salt="City"),
+            columns=(AT,),
         ),
     ),
     (VectorIndex("people", "Person", "e", 2),),
@@ -110,6 +115,17 @@ def test_flat_columns_have_the_names_and_types_of_the_result():
     found = duckdb.connect().sql(lower(text, {}, SCHEMA, "duckdb", flat=True).sql)
     assert found.columns == ['a"b', "c1", "l", "n"]
     assert found.fetchall() == [(1.5, datetime.date(2020, 1, 31), [1, None], None)]
+
+
+def test_a_flat_time_has_the_columns_of_an_export():
+    text = "UNWIND [datetime('2020-01-01T00:00:00.000000001[Asia/Tokyo]')] AS at RETURN at, duration('P1D') AS span"
+    found = duckdb.connect().sql(lower(text, {}, SCHEMA, "duckdb", flat=True).sql).to_arrow_table()
+    assert found.to_pylist() == [
+        {
+            "at": datetime.datetime(2019, 12, 31, 15, tzinfo=datetime.UTC),
+            **{"at_nanos": 1, "at_offset": 32_400, "at_zone": "Asia/Tokyo", "span_seconds": 0, "span_days": 1},
+        }
+    ]
 
 
 @pytest.mark.parametrize("items", ["n", "1 AS a, 2 AS A", "1 AS `${a}`", "[1, 'a']"])

@@ -48,7 +48,7 @@ GRAPH = [
         (c:V:W {i: 9223372036854775807, f: 0.5, s: 'B', u: 'é', l: []}), (:W), (),
         (a)-[:R {w: 1}]->(b), (b)-[:R {w: 2}]->(a), (a)-[:R]->(a), (a)-[:S]->(c),
         (:T {at: localdatetime('2020-03-08T02:30:00.000001'), utc: datetime('2020-01-01T00:00Z'), span: duration('P1D'),
-             far: date('0001-01-01'), l: [1, 0.5]}), (:T {l: ['a']}), (:T {l: [true]}), ()-[:S]->()""",
+             far: date('-0044-03-15'), l: [1, 0.5]}), (:T {l: ['a']}), (:T {l: [true]}), ()-[:S]->()""",
     """CREATE (a:Doc {k: 1, e: [1.0, 0.1]}), (b:Doc {k: 2, e: vector([0.5, 0.5])}), (c:Doc {k: 3, e: [-1, 2]}),
         (:Doc {k: 4, e: [0.0, 0.0]}), (:Doc {k: 5, e: [1.0, 0.0, 0.0]}), (:Doc {k: 6, e: 'text'}),
         (a)-[:NEAR {e: [1.0, 2.0]}]->(b), (b)-[:NEAR {e: [0.0, 0.0]}]->(c)""",
@@ -65,9 +65,13 @@ class Trap:
     parameters: dict[str, Any] = field(default_factory=dict)
 
 
-_LINES = Path(__file__).with_name("traps.txt").read_text("utf-8").splitlines()
+def traps_in(name: str) -> list[Trap]:
+    lines = Path(__file__).with_name(name).read_text("utf-8").splitlines()
+    return [Trap(*line.split(maxsplit=1)) for line in lines]
+
+
 TRAPS = [
-    *(Trap(*line.split(maxsplit=1)) for line in _LINES),
+    *traps_in("traps.txt"),
     Trap("equal", "MATCH (x:V) WHERE x.i IN $ids RETURN x.s, $raw", {"ids": list(range(2000)), "raw": b"\0'\xff"}),
     Trap("ordered", "UNWIND $rows AS r MATCH (x:V {s: r.s}) RETURN r, x.i", {"rows": [{"s": "a", "n": 1}, {"s": "1"}]}),
 ]

@@ -1,19 +1,19 @@
-"""Turn the values of a property into Arrow arrays, one for each ``column_type``."""
+"""Turn the values of a property into Arrow arrays, one for each ``column_type`` and part."""
 
 from __future__ import annotations
 
+from collections import defaultdict
 from typing import Any, Final
 
 import numpy as np
 import pyarrow as pa
 
 from memoradb.core import columns
-from memoradb.core.calendar import DAY_NS
 from memoradb.core.serde import encode
 from memoradb.core.temporal_columns import TemporalColumn, TemporalKind
 from memoradb.core.values import Value
 from memoradb.core.vector_columns import VectorColumn
-from memoradb.memql.lower.schema import DAYS, ENCODED, EXACT_MAX, LISTED, column_type
+from memoradb.memql.lower.schema import DAYS, ENCODED, EXACT_MAX, LISTED, PARTS, column_type, split_time
 
 from ..table_export import vector_cells
 
@@ -28,6 +28,7 @@ ARROW_TYPES: Final[dict[str, Any]] = {
     "DATE": pa.date32(),
     "LOCAL DATETIME": pa.timestamp("us"),
     "ZONED DATETIME": pa.timestamp("us", "UTC"),
+    "DURATION": pa.int64(),
     "VECTOR": pa.list_(pa.float32()),
     EMPTY_LIST: pa.list_(pa.string()),
     ENCODED: pa.binary(),
@@ -35,8 +36,19 @@ ARROW_TYPES: Final[dict[str, Any]] = {
 ARROW_TYPES.update({f"LIST<{item}>": pa.list_(ARROW_TYPES[item]) for item in LISTED})
 
 
-def arrays_of(column: columns.Column) -> dict[str, Any]:
-    """Return an array for each type that occurs. Equal values give equal bytes, however the store holds them."""
+def arrow_type(kind: str, part: str = "") -> Any:
+    """Return the type of a column, or of the column beside it that holds one of its ``PARTS``."""
+    if not part:
+        return ARROW_TYPES[kind]
+    item = pa.string() if part == "zone" else pa.int64()
+    return pa.list_(item) if kind.startswith("LIST") else item
+
+
+def arrays_of(column: columns.Column) -> dict[tuple[str, str], Any]:
+    """Return an array for each type that occurs, with the part ``""``, and for each of its ``PARTS``.
+
+    Equal values give equal bytes, however the store holds them.
+    """
     if isinstance(column, columns.TypedColumn):
         return _numbers(column.kind.name, column.data, column.mask)
     if isinstance(column, TemporalColumn) and column.kind is TemporalKind.DATE:
@@ -46,46 +58,52 @@ def arrays_of(column: columns.Column) -> dict[str, Any]:
         if len(kinds := {column_type(block.value(0)) for block, _, _ in column.by_block()}) == 1:
             kind = kinds.pop()
             if kind in ("VECTOR", "LIST<FLOAT>"):
-                return {kind: pa.array(vector_cells(column, kind != "VECTOR"), ARROW_TYPES[kind])}
+                return {(kind, ""): pa.array(vector_cells(column, kind != "VECTOR"), ARROW_TYPES[kind])}
     values = column.values()
     if set(map(type, values)) <= {str, type(None)}:
         try:
-            return {"STRING": pa.array(values, pa.string())}
+            return {("STRING", ""): pa.array(values, pa.string())}
         except UnicodeEncodeError:
             pass  # half a surrogate pair, which is encoded below
-    cells: dict[str, list[Any]] = {}
+    cells: dict[tuple[str, str], list[Any]] = defaultdict(lambda: [None] * len(values))
     for row, value in enumerate(values):
         if value is not None:
-            if (kind := column_type(value)) not in cells:
-                cells[kind] = [None] * len(values)
-            cells[kind][row] = _cell(value, kind)
-    return {kind: pa.array(found, ARROW_TYPES[kind]) for kind, found in cells.items()}
+            kind = column_type(value)
+            for part, cell in _cells(value, kind).items():
+                cells[kind, part][row] = cell
+    return {slot: pa.array(found, arrow_type(*slot)) for slot, found in cells.items()}
 
 
-def _numbers(kind: str, data: Any, mask: Any) -> dict[str, Any]:
+def _numbers(kind: str, data: Any, mask: Any) -> dict[tuple[str, str], Any]:
     if mask is not None:
         data = np.where(mask, data.dtype.type(0), data)
-    return {kind: pa.array(data, ARROW_TYPES[kind], mask=mask)}
+    return {(kind, ""): pa.array(data, ARROW_TYPES[kind], mask=mask)}
 
 
-def _cell(value: Value, kind: str) -> Any:
-    match kind:
-        case "DATE":
-            return value.days
-        case "LOCAL DATETIME" | "ZONED DATETIME":
-            return (value.days * DAY_NS + value.ns) // 1000
-        case "VECTOR":
-            return list(value)
-        case _:
-            return encode(value) if kind == ENCODED else value
+def _cells(value: Value, kind: str) -> dict[str, Any]:
+    """Return what stands for a value in the column of each part."""
+    if kind in PARTS:
+        number, parts = split_time(value)
+        return {"": number, **parts}
+    if (item_kind := kind.removeprefix("LIST<").removesuffix(">")) in PARTS:
+        items = [_cells(item, item_kind) for item in value]
+        return {part: [item[part] for item in items] for part in items[0]}
+    if kind == "VECTOR":
+        return {"": list(value)}
+    return {"": encode(value) if kind == ENCODED else value}
+
+
+def items_of(array: Any) -> Any:
+    """Return the values of an array, or of its lists, that are not null."""
+    return (array.flatten() if pa.types.is_list(array.type) else array).drop_null()
 
 
 def flags_of(array: Any) -> tuple[bool, bool]:
     """Return ``Column.nan`` and ``Column.large`` for some values."""
-    items = array.flatten() if pa.types.is_list(array.type) else array
+    items = items_of(array)
     if not (pa.types.is_floating(items.type) or pa.types.is_integer(items.type)):
         return False, False
-    numbers = items.drop_null().to_numpy()
+    numbers = items.to_numpy()
     if pa.types.is_floating(items.type):
         return bool(np.isnan(numbers).any()), False
     return False, bool(((numbers > EXACT_MAX) | (numbers < -EXACT_MAX)).any())

@@ -26,10 +26,10 @@ from memoradb.memql.lower.schema import Column, File, NodeTable, RelationshipTab
 from memoradb.storage.store.snapshot import Snapshot
 from memoradb.storage.view import Element, IndexKind
 
-from ..file_groups import NODES, RELATIONSHIPS
-from ..graph_export import Exported, Report, file_name
+from ..graph_export import Exported, Report
 from . import iceberg
-from .arrays import ARROW_TYPES, EMPTY_LIST, arrays_of, flags_of
+from .arrays import ARROW_TYPES, EMPTY_LIST, arrays_of, arrow_type, flags_of, items_of
+from .layout import Layout, Layouts, Slot
 from .manifest import FORMAT, OWN_FILES, Manifest, name_of, newest_name, origin_of, overtaken, previous, publish
 from .places import place_at
 
@@ -63,26 +63,39 @@ class _Table:
     element: Element
     name: str
     parts: list[_Part] = field(default_factory=list)
-    flags: dict[tuple[str, str], tuple[bool, bool]] = field(default_factory=dict)
-    """``nan`` and ``large`` by key and type."""
+    flags: dict[Slot, tuple[bool, bool]] = field(default_factory=dict)
+    """``nan`` and ``large`` for each column that has a value. A part that is always 0 has no column."""
+    zones: dict[Slot, set[str]] = field(default_factory=dict)
     is_shared: bool = False
     """Whether a node has a further label."""
     end_labels: list[list[str]] = field(default_factory=list)
     """The labels of all start nodes, and those of all end nodes."""
 
-    def columns(self) -> tuple[Column, ...]:
-        """Name the columns after their keys, in characters that every engine accepts."""
-        listed = {key for key, kind in self.flags if kind.startswith("LIST") and kind != EMPTY_LIST}
-        slots = sorted((key, kind) for key, kind in self.flags if kind != EMPTY_LIST or key not in listed)
-        taken = {"_id", "_labels", "_home", "_src", "_dst"}
+    def note(self, slot: Slot, array: Any) -> None:
+        """Take some values of a column into account."""
+        if slot.part:
+            distinct = set(items_of(array).unique().to_pylist())
+            if distinct <= {0}:
+                return
+            if slot.part == "zone":
+                self.zones.setdefault(slot._replace(part=""), set()).update(distinct)
+        (nan, large), known = flags_of(array), self.flags.get(slot, (False, False))
+        self.flags[slot] = nan or known[0], large or known[1]
+
+    def slots(self) -> list[Slot]:
+        """Return the columns of properties. Empty lists have their own only where their key has no other lists."""
+        listed = {slot.key for slot in self.flags if slot.type.startswith("LIST") and slot.type != EMPTY_LIST}
+        return sorted(slot for slot in self.flags if slot.type != EMPTY_LIST or slot.key not in listed)
+
+    def columns(self, names: dict[Slot, str]) -> tuple[Column, ...]:
+        """Describe the columns for the manifest."""
         found: list[Column] = []
-        for key, kind in slots:
-            name = stem = re.sub(r"\W", "_", key, flags=re.ASCII)[:80]
-            number = 1
-            while name.lower() in taken:
-                name = f"{stem}_{(number := number + 1)}"
-            taken.add(name.lower())
-            found.append(Column(name, key, kind, *self.flags[key, kind]))
+        for slot, name in names.items():
+            if slot.part:  # it follows the column that it belongs to
+                found[-1].parts[slot.part] = name
+            else:
+                zones = tuple(sorted(self.zones.get(slot, ())))
+                found.append(Column(name, slot.key, slot.type, *self.flags[slot], parts={}, zones=zones))
         return tuple(found)
 
 
@@ -118,14 +131,13 @@ class _Export:
         }
         nodes: list[NodeTable] = []
         relationships: list[RelationshipTable] = []
-        folders: dict[str, tuple[Any, tuple[File, ...]]] = {}
-        taken: set[str] = set()
+        layouts, described = Layouts(last, number), list[tuple[Layout, tuple[File, ...]]]()
         for table in [*self._survey(Element.NODE), *self._survey(Element.RELATIONSHIP)]:
-            is_node, name, columns = table.element is Element.NODE, table.name, table.columns()
-            folder = file_name(NODES if is_node else RELATIONSHIPS, [name], "", taken)
-            fields = _fields(is_node, columns)
-            files = tuple(self._file(table, part, folder, columns, fields, number, intact) for part in table.parts)
-            folders[folder] = fields, files
+            is_node, name = table.element is Element.NODE, table.name
+            layout = layouts.assign(table.element, name, table.slots())
+            columns = table.columns(layout.names)
+            files = tuple(self._file(table, part, layout, number, intact) for part in table.parts)
+            described.append((layout, files))
             if is_node:
                 alone: dict[str, Any] = {} if table.is_shared else {"labels": None, "home": None}
                 nodes.append(NodeTable(name=name, files=files, columns=columns, **alone))
@@ -135,10 +147,10 @@ class _Export:
                     RelationshipTable(name=name, files=files, columns=columns, start_labels=starts, end_labels=ends)
                 )
         schema = Schema(tuple(nodes), tuple(relationships), _vector_indexes(view), uuid)
-        publish(place, Manifest(FORMAT, number, schema, self._sizes, view.position, spaces))
+        publish(place, layouts.recorded(Manifest(FORMAT, number, schema, self._sizes, view.position, spaces)))
         kept = {name_of(number), *self._sizes}
-        for folder, (fields, files) in folders.items() if with_iceberg else ():
-            kept.update(iceberg.describe(place, folder, fields, files, self._sizes, uuid, number, now_ms))
+        for layout, files in described if with_iceberg else ():
+            kept.update(iceberg.describe(place, layout, files, self._sizes, uuid, number, now_ms))
         self._sweep(kept, number)
         return Exported(view.node_count(), view.relationship_count(), tuple(self._written))
 
@@ -157,8 +169,7 @@ class _Export:
                 last.batches.append(batch)
                 last.rows, last.bytes = last.rows + len(slots), last.bytes + len(data)
                 for slot, array in properties.items():
-                    (nan, large), known = flags_of(array), table.flags.get(slot, (False, False))
-                    table.flags[slot] = nan or known[0], large or known[1]
+                    table.note(slot, array)
                 if element is Element.NODE:
                     table.is_shared |= len(own[1].flatten()) > len(slots)
                 else:
@@ -196,8 +207,8 @@ class _Export:
                 by_name.setdefault(name, []).append(code)
         return ((name, slots[np.isin(codes, some)]) for name, some in by_name.items())
 
-    def _read(self, table: _Table, slots: IntArray) -> tuple[list[Any], dict[tuple[str, str], Any]]:
-        """Return the columns that every such table has, and the properties by key and type."""
+    def _read(self, table: _Table, slots: IntArray) -> tuple[list[Any], dict[Slot, Any]]:
+        """Return the columns that every such table has, and those of the properties."""
         view, element = self._view, table.element
         own: list[Any] = [pa.array(view.ids(element, slots))]
         if element is Element.NODE:
@@ -207,27 +218,24 @@ class _Export:
         else:
             own += [pa.array(view.ids(Element.NODE, side)) for side in view.endpoints(slots)]
         found = view.all_properties(element, slots)
-        return own, {(key, kind): array for key in sorted(found) for kind, array in arrays_of(found[key]).items()}
+        properties: dict[Slot, Any] = {}
+        for key in sorted(found):
+            for (kind, part), array in arrays_of(found[key]).items():
+                properties[Slot(key, kind, part)] = array
+        return own, properties
 
     def _file(
-        self,
-        table: _Table,
-        part: _Part,
-        folder: str,
-        columns: tuple[Column, ...],
-        fields: Any,
-        number: int,
-        intact: dict[str, tuple[str, int]],
+        self, table: _Table, part: _Part, layout: Layout, number: int, intact: dict[str, tuple[str, int]]
     ) -> File:
         """Write a file, unless one with the same rows and columns is ``intact``."""
-        part.hash.update(ascii([(one.name, one.key, one.type) for one in columns]).encode())
-        stem = f"{folder}/data/{part.batches[0] * BATCH_IDS:012d}-{part.hash.hexdigest()[:24]}"
+        part.hash.update(ascii([layout.names, layout.field_ids]).encode())
+        stem = f"{layout.folder}/data/{part.batches[0] * BATCH_IDS:012d}-{part.hash.hexdigest()[:24]}"
         if stem in intact:
             path, size = intact[stem]
         else:
-            batches = [self._record_batch(table, batch, columns, fields) for batch in part.batches]
+            batches = [self._record_batch(table, batch, layout) for batch in part.batches]
             sink, path = pa.BufferOutputStream(), f"{stem}-{number}.parquet"
-            texts = [one.name for one in columns if one.type == "STRING"] + ["_labels.list.element"]
+            texts = [column.name for column in layout.fields if column.type == pa.string()] + ["_labels.list.element"]
             options: dict[str, Any] = {"use_dictionary": texts, "column_encoding": {"_id": "DELTA_BINARY_PACKED"}}
             parquet.write_table(pa.Table.from_batches(batches), sink, compression="zstd", **options)
             size = len(data := sink.getvalue())
@@ -237,18 +245,18 @@ class _Export:
         self._tell("writing", part.rows)
         return File(path, part.rows)
 
-    def _record_batch(self, table: _Table, batch: int, columns: tuple[Column, ...], fields: Any) -> Any:
+    def _record_batch(self, table: _Table, batch: int, layout: Layout) -> Any:
         slots = next(slots for name, slots in self._members(table.element, batch) if name == table.name)
         arrays, properties = self._read(table, slots)
-        for one in columns:
-            array = properties.pop((one.key, one.type), None)
+        for slot in layout.names:
+            array = properties.pop(slot, None)
             if array is None:
-                array = pa.nulls(len(slots), ARROW_TYPES[one.type])
-            if one.type.startswith("LIST") and (empty := properties.pop((one.key, EMPTY_LIST), None)) is not None:
+                array = pa.nulls(len(slots), arrow_type(slot.type, slot.part))
+            if slot.type.startswith("LIST") and (empty := properties.pop(Slot(slot.key, EMPTY_LIST), None)) is not None:
                 rows = np.where(empty.is_valid(), len(slots), np.arange(len(slots)))
                 array = pa.concat_arrays([array, pa.array([[]], array.type)]).take(rows)
             arrays.append(array)
-        return pa.record_batch(arrays, schema=fields)
+        return pa.record_batch(arrays, schema=layout.fields)
 
     def _sweep(self, kept: set[str], number: int) -> None:
         """Delete all that is superseded, or left by an interrupted export, so that nothing erased stays behind."""
@@ -262,19 +270,6 @@ class _Export:
         self._done += rows
         if self._report is not None:
             self._report(phase, min(1.0, self._done / self._total))
-
-
-def _fields(is_node: bool, columns: tuple[Column, ...]) -> Any:
-    """Return a table's Arrow schema, with the field ids by which Iceberg finds columns."""
-    own = {"_labels": "LIST<STRING>", "_home": "BOOLEAN"} if is_node else {"_src": "INTEGER", "_dst": "INTEGER"}
-    kinds = {"_id": "INTEGER", **own, **{one.name: one.type for one in columns}}
-
-    def numbered(name: str, kind: Any, number: int) -> Any:
-        if pa.types.is_list(kind):
-            kind = pa.list_(numbered("element", kind.value_type, len(kinds) + number))
-        return pa.field(name, kind, metadata={"PARQUET:field_id": str(number)})
-
-    return pa.schema([numbered(name, ARROW_TYPES[kinds[name]], number) for number, name in enumerate(kinds, 1)])
 
 
 def _vector_indexes(view: Snapshot) -> tuple[VectorIndex, ...]:

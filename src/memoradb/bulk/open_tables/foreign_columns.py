@@ -7,7 +7,7 @@ from typing import Any, Final
 import pyarrow as pa
 import pyarrow.compute
 
-from memoradb.memql.lower.schema import DAYS, EXACT_MAX, LISTED
+from memoradb.memql.lower.schema import DAYS, EXACT_MAX, PLAIN
 
 from ..assembly import INTEGER_IDS
 from ..header import Field, Role
@@ -16,6 +16,9 @@ from .arrays import ARROW_TYPES, flags_of
 compute: Any = pyarrow.compute  # its functions are generated at import time, unknown to type checkers
 
 _DAY_US: Final = 86_400_000_000
+
+_DAYS: Final = range(-141_427, DAYS.stop)
+"""The days from 1582-10-15 on. Some writers count earlier ones in the Julian calendar."""
 
 
 def stored_type(kind: Any) -> Any:
@@ -33,7 +36,7 @@ def type_of(kind: Any) -> str | None:
     """Return the ``Column.type`` for a ``stored_type``, or None if there is none."""
     if pa.types.is_list(kind):
         item = None if pa.types.is_decimal(kind.value_type) else type_of(kind.value_type)
-        return f"LIST<{item}>" if item in LISTED else None
+        return f"LIST<{item}>" if item in PLAIN else None
     if pa.types.is_timestamp(kind):
         return {None: "LOCAL DATETIME", "UTC": "ZONED DATETIME"}.get(kind.tz)
     if pa.types.is_decimal(kind):
@@ -71,7 +74,7 @@ def checked_flags(array: Any, type: str) -> tuple[bool, bool]:
         raise ValueError(faults.get(type, "a time that is not in whole microseconds")) from None
     if "DATE" in type:
         numbers, day = (values.cast("int32"), 1) if type == "DATE" else (values.cast("int64"), _DAY_US)
-        if any(one is not None and one // day not in DAYS for one in compute.min_max(numbers).as_py().values()):
+        if any(one is not None and one // day not in _DAYS for one in compute.min_max(numbers).as_py().values()):
             raise ValueError("a date before 1582-10-15 or after 9999, on which engines disagree")
     if type == "FLOAT" and pa.types.is_decimal(array.type):
         # Up to this size the engines divide two exact floats, which rounds as the import does.

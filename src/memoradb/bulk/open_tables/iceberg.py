@@ -15,13 +15,13 @@ from typing import Any
 from memoradb.backup.target import Target
 from memoradb.memql.lower.schema import File
 
+from .layout import Layout
 from .places import public_url
 
 
 def describe(
     place: Target,
-    folder: str,
-    fields: Any,
+    layout: Layout,
     files: Sequence[File],
     sizes: Mapping[str, int],
     database: str,
@@ -29,6 +29,7 @@ def describe(
     now_ms: int,
 ) -> list[str]:
     """Write a table's metadata as version ``number``, unless it is current. Return the names of its files."""
+    folder = layout.folder
     root = f"file://{place.location}" if os.path.isabs(place.location) else public_url(place.location)
     digest = hashlib.sha256(ascii([root, files]).encode()).hexdigest()[:24]
     hint, entries, snapshot = (
@@ -47,7 +48,8 @@ def describe(
     from pyiceberg.table.snapshots import Operation, Snapshot, Summary
     from pyiceberg.typedef import Record
 
-    schema, identity = pyarrow_to_schema(fields), int(digest[:15], 16)
+    schema = pyarrow_to_schema(layout.fields).model_copy(update={"schema_id": layout.schema_id})
+    identity = int(digest[:15], 16)
     output: Any = _Output(place, root, entries)
     with manifest.write_manifest(2, UNPARTITIONED_PARTITION_SPEC, schema, output, identity, "deflate") as writer:
         for file in files:
@@ -71,14 +73,15 @@ def describe(
         "timestamp-ms": now_ms,
         "manifest-list": output.location,
         "summary": Summary(Operation.OVERWRITE, **totals),
-        "schema-id": 0,
+        "schema-id": layout.schema_id,
     }
     table = {
         "table-uuid": uuid.uuid5(uuid.NAMESPACE_URL, f"{database}/{folder}"),
         "location": f"{root}/{folder}",
         "last-sequence-number": number,
         "last-updated-ms": now_ms,
-        "last-column-id": schema.highest_field_id,
+        "last-column-id": layout.last_field_id,
+        "current-schema-id": layout.schema_id,
         "schemas": [schema],
         "partition-specs": [UNPARTITIONED_PARTITION_SPEC],
         "last-partition-id": UNPARTITIONED_PARTITION_SPEC.last_assigned_field_id,

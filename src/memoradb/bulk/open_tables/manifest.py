@@ -17,7 +17,7 @@ from memoradb.memql.lower.schema import Schema
 
 from .places import place_at
 
-FORMAT: Final = 1
+FORMAT: Final = 2
 FOLDER: Final = "_memoradb"
 """Spark, Hive and our own import skip names with an underscore."""
 
@@ -44,6 +44,12 @@ class Manifest(_Header, frozen=True, omit_defaults=True):
     """The files, folders and patterns that were described."""
     versions: dict[str, str] = {}
     """The modification time or entity tag of each described file. An export never writes one name twice."""
+    field_ids: dict[str, dict[str, int]] = {}
+    """Iceberg's id of each column of an export, by its table's folder and its name, or ``NAME.element`` for items."""
+    last_field_id: int = 0
+    """The highest id that a column of any table has ever had."""
+    schema_ids: dict[str, int] = {}
+    """The number of the manifest with which each folder's table got its present columns."""
 
     @property
     def origin(self) -> str:
