@@ -50,7 +50,8 @@ def test_a_logseq_graph(db):
     assert agreed == "2025-03-21\nAgreed: Pay is due [[Mar 21st, 2025]]"
     assert about(db, pay) == {"work/Acme", "2025-03-21", "jobs"}
     assert (
-        db.execute("MATCH (m {content: $t}) RETURN toString(m.at)", {"t": agreed}).value() == "2025-03-21T00:00-07:00"
+        db.execute("MATCH (m {content: $t}) RETURN toString(m.at)", {"t": agreed}).value()
+        == "2025-03-21T00:00:00-07:00"
     )
 
 

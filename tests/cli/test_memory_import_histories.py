@@ -48,7 +48,7 @@ def lines(*records):
 )
 def test_whatsapp_is_read_in_every_locale_and_in_the_zone_of_the_store(db, start):
     bring(write("a.txt", f'{start}Bo named the group "a: b"\r\n{start}Zoë: Plan: row\r\n\r\nat 10:00 - or not\r\n'))
-    expected = ("Zoë", "Plan: row\n\nat 10:00 - or not", "2024-03-21T14:05+01:00")
+    expected = ("Zoë", "Plan: row\n\nat 10:00 - or not", "2024-03-21T14:05:00+01:00")
     assert said(db, "m.speaker, m.content, toString(m.at)") == [expected]
 
 
@@ -215,7 +215,7 @@ def test_plain_messages_are_one_session_that_can_grow(db, shape):
     bring(write("a.json", shape(messages[:4])))
     assert "2 added, 2 already" in bring(write("a.json", shape(messages)))
     assert said(db) == [("user", "Yes", 4), ("assistant", "Sure?", 2), ("user", "Yes", 4), ("Ada", "Bye", 4)]
-    assert len(set(said(db, "s.id"))) == 1 and said(db, "toString(m.at)")[-1] == "2024-03-21T14:05+01:00"
+    assert len(set(said(db, "s.id"))) == 1 and said(db, "toString(m.at)")[-1] == "2024-03-21T14:05:00+01:00"
 
 
 def test_a_message_that_is_repeated_on_one_day_comes_twice(db):
@@ -238,7 +238,7 @@ def test_conversations_that_start_alike_stay_apart(db):
 def test_records_have_the_fields_of_store(db, name, text):
     assert "fields left out" in bring(write(name, text))
     fields = "m.content, toString(m.at), m.importance, COUNT { (m)-[:ABOUT]->() }"
-    assert said(db, fields) == [("A; b", "2024-03-21T00:00+01:00", 5, 2)]
+    assert said(db, fields) == [("A; b", "2024-03-21T00:00:00+01:00", 5, 2)]
     assert "0 added" in bring(name)
 
 
@@ -251,7 +251,7 @@ def test_a_bad_row_costs_only_itself_and_a_key_replaces(db):
 
 
 def test_observations_may_be_objects(db):
-    observations = ["A", {"content": "B", "timestamp": "2020-01-01T12:00Z"}, {"text": "C"}, {"other": 1}]
+    observations = ["A", {"content": "B", "timestamp": "2020-01-01T12:00:00Z"}, {"text": "C"}, {"other": 1}]
     bring(write("memory.jsonl", lines({"name": "Bo", "entityType": "cat", "observations": observations})), status=3)
     assert list(current(db))[1:] == ["Bo: A", "Bo: B", "Bo: C"] and said(db, "m.at.year")[2] == 2020
 

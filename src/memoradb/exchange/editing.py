@@ -30,7 +30,7 @@ _READ: Final = """\
 UNWIND $ids AS id MATCH (m:Memory {id: id}) WHERE toStringOrNull(id) = id AND toStringOrNull(m.content) = m.content
 RETURN id, m.content, coalesce(m.status, 'active'), coalesce(m.version, 1), m {
   .speaker, .role, .space, .project, .source, .importance, .confidence, .trust, .pinned, .locked,
-  .subject, .predicate, .object, at: toString(m.at), valid_from: toString(m.valid_from), valid_to: toString(m.valid_to),
+  .subject, .predicate, .object, .at, .valid_from, .valid_to,
   type: [label IN labels(m) WHERE toLower(label) IN $types | toLower(label)][0],
   session: [(m)-[:IN_SESSION]->(s) | s.id][0],
   about: [(m)-[:ABOUT]->(e:Entity) | e.name], concepts: [(m)-[:ABOUT]->(c:Concept) | c.name]}"""
@@ -95,7 +95,8 @@ def _read(db: HasMemory, ids: Sequence[str]) -> Iterator[Held]:
         page, found = list(ids[start : start + PAGE_MEMORIES]), dict[str, Held]()
         for id, content, status, version, fields in db.execute(_READ, {"ids": page, "types": [*MemoryType.NAMES]}).rows:
             names = {name: sorted(filter(None, fields[name])) for name in ("about", "concepts")}
-            found[id] = Held(Entry(content, without_defaults(fields | names), id), status, version)
+            times = {name: str(fields[name]) for name in ("at", "valid_from", "valid_to") if fields[name] is not None}
+            found[id] = Held(Entry(content, without_defaults(fields | names | times), id), status, version)
         yield from (found[id] for id in page if id in found)
 
 
