@@ -307,8 +307,8 @@ def _datetime_from_map(parts: dict[str, Value], now: DateTime) -> DateTime:
         # Convert the base value to the new zone before overriding its components.
         assert time_base is not None
         if isinstance(time_base, DateTime) and "date" not in parts:
-            moved = at_instant(time_base.utc_ns(), zone)
-            parts = {**parts, "datetime": moved}
+            time_base = at_instant(time_base.utc_ns(), zone)  # its offset decides an hour that occurs twice
+            parts = {**parts, "datetime": time_base}
             parts.pop("time", None)
         else:
             day = _map_days(parts)

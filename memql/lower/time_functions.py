@@ -177,9 +177,7 @@ def _from_fields(*fields: Term) -> Term:
 def _in_zone(time: Term, zone: Term) -> Term:
     if time.kind != ZONED:
         return at_zone(time, zone)
-    # Like ``temporal_build``, resolve the new local time again, preferring the old offset.
-    moved = at_instant(number(time), part(time, "nanos"), zone)
-    return shared(at_zone)(moved, zone, part(time, "offset"))
+    return at_instant(number(time), part(time, "nanos"), zone)
 
 
 def _zone(name: Term) -> Term:

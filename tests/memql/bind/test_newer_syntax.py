@@ -62,6 +62,10 @@ VALUES = [
     ("datetime({year: 2020, timezone: 'America/Los Angeles'}).timezone", "America/Los_Angeles"),
     (r"['a1' =~ '\w\d', 'a.b' =~ 'a\.b', 'axb' =~ 'a\.b']", [True, True, False]),
     (r"['\d', 'C:\Users', '\\d\t']", ["\\d", "C:\\Users", "\\d\t"]),
+    (
+        "toString(datetime({datetime: datetime('2020-10-25T01:30Z'), timezone: 'Europe/Berlin'}))",
+        "2020-10-25T02:30:00+01:00[Europe/Berlin]",
+    ),
     ("[file(), linenumber()]", [None, None]),
 ]
 
