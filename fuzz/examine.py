@@ -45,7 +45,7 @@ class Tally:
     verdicts: Counter[Verdict] = field(default_factory=Counter)
     coverage: Coverage = field(default_factory=Coverage)
     on_tables: Counter[str] = field(default_factory=Counter)
-    """How many queries ran as SQL, were refused, or hit a guard."""
+    """How many queries ran as SQL, or were refused."""
     of_those_run: Counter[str] = field(default_factory=Counter)
 
 

@@ -11,9 +11,12 @@ import math
 from collections import Counter
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field
-from typing import Any
+from typing import Any, Final
 
 from memoradb.core.values import Node, Path, Relationship, Value
+
+ZERO_MAX: Final = 1e-14
+"""Smaller floats count as zero. A difference of equal sums, as in a deviation, leaves such a rest."""
 
 
 @dataclass
@@ -70,7 +73,7 @@ class Known:
             case float():
                 if value != value:
                     return ("float", "NaN")
-                rounded = float(f"{value:.11g}") + 0.0 if math.isfinite(value) else value
+                rounded = 0.0 if abs(value) < ZERO_MAX else _rounded(value)
                 return ("number" if loose else "float", rounded)
             case list():
                 items = [self.form(v, loose) for v in value]

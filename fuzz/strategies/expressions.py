@@ -11,7 +11,19 @@ from typing import TYPE_CHECKING, Final, TypeVar
 
 from .drawing import Draw
 from .values import EDGES, VALUES, Kind, literal_text, text_of
-from .vocabulary import COMPONENTS, FUNCTIONS, ID_KEY, KEYS, LABELS, MIXED_KEY, PARAMETERS, TYPES, UNLOWERED, WORDS
+from .vocabulary import (
+    COMPONENTS,
+    FUNCTIONS,
+    ID_KEY,
+    KEYS,
+    LABELS,
+    LOWERABLE_KEYS,
+    MIXED_KEY,
+    PARAMETERS,
+    TYPES,
+    UNLOWERED,
+    WORDS,
+)
 
 if TYPE_CHECKING:
     from .patterns import Patterns
@@ -176,7 +188,8 @@ class Expressions:
     def _property(self, kind: Kind | None, env: Env) -> str | None:
         """Generate a property access of ``kind`` (any if None), or return None if none is possible."""
         elements = [name for name, of in env.items() if of in ELEMENTS]
-        keys = [key for key, of in KEYS.items() if kind is None or of == kind]
+        kinds = LOWERABLE_KEYS if self.lowerable else KEYS
+        keys = [key for key, of in kinds.items() if kind is None or of == kind]
         if not elements or not keys:
             return None
         element, key = self.draw.choice(elements), self.draw.choice(keys)

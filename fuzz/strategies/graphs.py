@@ -8,7 +8,7 @@ from typing import Any, Final
 
 from .drawing import Draw
 from .values import Kind, generate_value, name_text, text_of
-from .vocabulary import ID_KEY, KEYS, LABELS, MIXED, MIXED_KEY, TYPES, VECTOR_KEY
+from .vocabulary import ID_KEY, KEYS, LABELS, LOWERABLE_KEYS, MIXED, MIXED_KEY, TYPES, VECTOR_KEY
 
 _FLOATS: Final = (1.0, 0.5, 2.0, -1.5, 4.0)
 
@@ -42,7 +42,8 @@ def _map(properties: dict[str, Any]) -> str:
 
 
 def _properties(draw: Draw, percent: int, mixed: Sequence[Kind], edges: Mapping[str, int]) -> dict[str, Any]:
-    found = {key: generate_value(draw, kind, edges.get(key, 0)) for key, kind in KEYS.items() if draw.chance(percent)}
+    keys = LOWERABLE_KEYS if edges else KEYS
+    found = {key: generate_value(draw, kind, edges.get(key, 0)) for key, kind in keys.items() if draw.chance(percent)}
     if draw.chance(percent):
         found[VECTOR_KEY] = [draw.choice(_FLOATS), draw.choice(_FLOATS)]
     if draw.chance(40):
@@ -57,10 +58,10 @@ def generate_graph(draw: Draw, smallest: int = 1, largest: int = 8, lowerable: b
     because the SQL for a column without NaN or large integers is different. Most have only the first labels and types,
     since the time of a query grows with the number of tables.
     """
-    mixed = [draw.choice(MIXED[:7])] if lowerable and draw.chance(85) else MIXED
+    mixed = [draw.choice(MIXED[:9])] if lowerable and draw.chance(85) else MIXED
     few = ((6, 1), (3, 2), (1, 3))
     labels, types = (names[: draw.weighted(few)] if lowerable else names for names in (LABELS, TYPES))
-    edges = {key: draw.choice((0, 0, 15, 50)) for key in (*KEYS, MIXED_KEY) if lowerable}
+    edges = {key: draw.choice((0, 0, 15, 50)) for key in (*LOWERABLE_KEYS, MIXED_KEY) if lowerable}
     # Take the larger of two draws, since most patterns do not match in very small graphs.
     count = max(draw.integer(smallest, largest), draw.integer(smallest, largest))
     nodes = tuple(

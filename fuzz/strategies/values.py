@@ -9,6 +9,7 @@ from memoradb.core import temporal_build
 from memoradb.core.coercion import format_float
 from memoradb.core.spatial import Point, point_from_map
 from memoradb.core.temporal import Date, DateTime, Duration, LocalDateTime, LocalTime, Time
+from memoradb.core.temporal_parse import parse_datetime
 
 from .drawing import Draw
 
@@ -59,6 +60,11 @@ VALUES: Final[tuple[Kind, ...]] = (
 _STRINGS: Final = ("a", "b", "ab", "", "B", "a b", "ä", "1", "true", "o'x")
 _FLOATS: Final = (0.5, -1.5, 2.0, 1e10, 0.1, math.nan, math.inf, -math.inf)
 
+
+def _zoned(text: str) -> DateTime:
+    return parse_datetime(text, 0)
+
+
 EDGES: Final[dict[Kind, tuple[Any, ...]]] = {
     "int": (0, 2**31, -(2**31), 2**53, 2**53 + 1, -(2**53) - 1, 2**62, 2**63 - 1, -(2**63)),
     "float": (0.0, -0.0, -0.0, math.nan, math.nan, math.inf, 2.5, -0.5, 1e-7, 5e-324, 2.0**53, 2.0**63, 1e21, 1.7e308),
@@ -67,6 +73,13 @@ EDGES: Final[dict[Kind, tuple[Any, ...]]] = {
         *("ß", "İ", "e\u0301", "\uff5a", "\U0001f600"),
         *("1.5", " 1", "1e3", "0x1F", "NaN", "TRUE", "null"),
     ),
+    "datetime": (
+        *map(_zoned, ("2024-05-17T09:00:00.000000001Z", "2024-05-17T09:00Z", "2024-05-17T11:00+02:00")),
+        *map(_zoned, ("2020-10-25T02:30+01:00[Europe/Berlin]", "2020-10-24T02:30[Europe/Berlin]")),
+        *map(_zoned, ("2020-03-28T02:30[Europe/Berlin]", "1969-12-31T23:59:59.9999-09:30", "0001-01-01T00:00Z")),
+    ),
+    "localdatetime": (LocalDateTime(-1, 86_399_999_999_999), LocalDateTime(18_321, 1), LocalDateTime(2_932_896, 0)),
+    "duration": (Duration(), Duration(0, 1), Duration(0, 0, 86_400), Duration(-1), Duration.of(0, 0, -1)),
 }
 """Values that SQL engines tend to compare, convert or quote in another way than MemQL."""
 
@@ -90,7 +103,7 @@ def literal_text(draw: Draw, kind: Kind) -> str:
 
 
 def generate_value(draw: Draw, kind: Kind, edges: int = 0) -> Any:
-    """Generate a Python value of ``kind``. ``edges`` is the percentage of numbers and strings from ``EDGES``."""
+    """Generate a Python value of ``kind``. ``edges`` is the percentage of values from ``EDGES``."""
     if edges and kind in EDGES and draw.chance(edges):
         return draw.choice(EDGES[kind])
     match kind:

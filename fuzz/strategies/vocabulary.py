@@ -21,6 +21,9 @@ KEYS: Final[dict[str, Kind]] = {
 }
 """The kind of each property key. Any property may be missing, and ``MIXED_KEY`` holds values of varying kinds."""
 
+LOWERABLE_KEYS: Final[dict[str, Kind]] = {**KEYS, "at": "datetime", "seen": "localdatetime", "span": "duration"}
+"""The keys in graphs and queries for tables, where times have SQL of their own."""
+
 MIXED_KEY: Final = "m"
 MIXED: Final[tuple[Kind, ...]] = (
     "int",
@@ -257,7 +260,7 @@ COMPONENTS: Final[dict[Kind, tuple[str, ...]]] = {
 """Integer components of temporal values."""
 
 UNLOWERED: Final = re.compile(
-    r"(?i)shortest|rand|percentile|=~|time|duration|point|date\.|\.\*,|(ascii|normalize|valueType|List|keys|_norm)\("
+    r"(?i)shortest|rand|percentile|=~|\b(local|real)?time\b|point|\.\*,|(ascii|normalize|valueType|List|keys|_norm)\("
     r"|\b(tan|cot|asin|acos|atan2|sinh|cosh|tanh|coth|degrees|radians|haversin|distance)\(|\$(any)?\("
 )
 """Finds the forms that ``memql.lower`` usually refuses. A mistake here only changes the mix of generated queries."""
