@@ -11,7 +11,7 @@ import pytest
 
 SOAK_SEED = int(os.environ.get("MEMORADB_CAMPAIGN_SEED", "0"))
 SOAK_SCALE = float(os.environ.get("MEMORADB_CAMPAIGN_SCALE", "1"))
-SOAK = (pytest.mark.soak, pytest.mark.timeout(0))
+SOAK = pytest.mark.soak
 
 
 def seeds(*, quick: int, long: int = 0, soak: int) -> pytest.MarkDecorator:

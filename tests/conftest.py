@@ -57,7 +57,10 @@ def pytest_configure(config: pytest.Config) -> None:
 
 
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
-    """In a parallel run, put ``LONG_FILES`` first, and then the files with the most tests."""
+    """Lift the soak's time limits. In a parallel run, put ``LONG_FILES`` first, then the files with the most tests."""
+    for item in items:
+        if item.get_closest_marker("soak"):
+            item.add_marker(pytest.mark.timeout(0), append=False)  # before the limit of the test's shorter tiers
     if hasattr(config, "workerinput"):
         rank = {config.rootpath / name: number for number, name in enumerate(LONG_FILES)}
         tests = Counter(item.path for item in items)
