@@ -48,7 +48,7 @@ class Shell:
 
     def run(self) -> None:
         """Execute statements and commands from standard input until EOF or ``:quit``."""
-        read = self._editor() if self._interactive and sys.stdout.isatty() else input
+        read = self._editor() if self._interactive and sys.stdout.isatty() else _read_line
         pending: str | None = ""
         while pending is not None:
             try:
@@ -181,6 +181,15 @@ def _is_complete(text: str) -> bool:
         if pending or not _command_in(line):
             _, pending = _continued(pending, line)
     return not pending
+
+
+def _read_line(prompt: str) -> str:
+    """Read like ``input``, which would drop the exception of a signal that arrives while it flushes the output."""
+    sys.stderr.flush()
+    print(prompt, end="", flush=True)
+    if not (line := sys.stdin.readline()):
+        raise EOFError
+    return line.removesuffix("\n")
 
 
 def run_shell(target: Target, name: str) -> bool:
