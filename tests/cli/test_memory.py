@@ -17,7 +17,7 @@ def test_what_one_command_stores_another_one_lists(tmp_path: Path) -> None:
     )  # fmt: skip
     assert json.loads(stored.stdout)["status"] == "created"
     (found,) = map(json.loads, memoradb("memory", "recent", "--data", tmp_path, "--format", "json").stdout.splitlines())
-    assert (found["content"], found["importance"], found["at"]) == ("Ada moved to Lisbon", 4, "2026-03-01T00:00Z")
+    assert (found["content"], found["importance"], found["at"]) == ("Ada moved to Lisbon", 4, "2026-03-01T00:00:00Z")
     assert sorted(found["about"]) == ["Ada", "Lisbon"]
     table = memoradb("memory", "recent", "--data", tmp_path).stdout
     assert "Ada moved to Lisbon" in table and "speaker" not in table

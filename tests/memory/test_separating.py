@@ -121,7 +121,7 @@ def test_an_export_is_restored_with_its_spaces_apart(which, request, separate, t
 def released(tmp_path):
     """A store that 14e83bd wrote with the first loop of ``fill``. Each space also has an entity of its own."""
     with tarfile.open(Path(__file__).parent / "stored" / "14e83bd-spaces.tar.gz") as archive:
-        archive.extractall(tmp_path / "released", filter="data")
+        archive.extractall(tmp_path / "released")
     with memoradb.open(tmp_path / "released") as db:
         yield db
 

@@ -29,7 +29,7 @@ WITH_MEMORIES = pytest.mark.parametrize("release", ["14e83bd", "4312983"])
 def unpack(name, folder):
     """Unpack an archive, and return the answers that were recorded with it."""
     with tarfile.open(STORED / f"{name}.tar.gz") as packed:
-        packed.extractall(folder, filter="data")
+        packed.extractall(folder)
     return list(map(json.loads, (STORED / f"{name}.jsonl").read_text("utf-8").splitlines()))
 
 

@@ -475,7 +475,7 @@ def test_an_object_store_is_a_target(store, key):
 def test_the_stored_sample_can_be_joined(store, tmp_path):
     stored = Path(__file__).parents[1] / "storage" / "stored"
     with tarfile.open(stored / "sync-encrypted.tar.gz") as packed:
-        packed.extractall(tmp_path, filter="data")
+        packed.extractall(tmp_path)
     (db := store()).sync.join(tmp_path / "target", key_file=tmp_path / "key")
     found = db.execute("MATCH (m:Memory) RETURN m.content AS content, m.status AS status ORDER BY content").to_dicts()
     assert found == list(map(json.loads, (stored / "sync-encrypted.jsonl").read_text("utf-8").splitlines()))

@@ -327,7 +327,7 @@ def test_an_object_store_holds_only_the_newest_export(tmp_path):
 def stored(tmp_path) -> Path:
     for name in ("tables", "tables-times"):
         with tarfile.open(STORED / f"{name}.tar.gz") as archive:
-            archive.extractall(tmp_path, filter="data")
+            archive.extractall(tmp_path)
     return tmp_path
 
 

@@ -123,7 +123,7 @@ def test_what_is_superseded_ends_and_says_by_what():
         new = db.memory.store("Ada lives in Rome", supersedes=old.id, at="2025-01-01")
         assert new.ended == [old.id]
         ended = db.execute("MATCH (n)-[:SUPERSEDES]->(m) RETURN n.id, m.status, m.ended_by, toString(m.valid_to)")
-        assert tuple(ended.single()) == (new.id, "ended", new.id, "2025-01-01T00:00Z")
+        assert tuple(ended.single()) == (new.id, "ended", new.id, "2025-01-01T00:00:00Z")
         back = db.memory.store("Ada lives in Paris")
         assert (back.status, back.similar[0].id, back.similar[0].why) == ("created", old.id, "the same text, ended")
 
@@ -205,9 +205,9 @@ def test_a_fact_ends_another_only_where_its_predicate_is_declared_functional():
         assert late.ended == [paris.id]
         text = "MATCH (m:Fact {subject: 'Ada'}) RETURN m.object, m.status, toString(m.valid_to) ORDER BY m.valid_from"
         assert [tuple(row) for row in db.execute(text)] == [
-            ("Paris", "ended", "2021-01-01T00:00Z"),
-            ("Bonn", "ended", "2022-01-01T00:00Z"),
-            ("Rome", "ended", "2024-01-01T00:00Z"),
+            ("Paris", "ended", "2021-01-01T00:00:00Z"),
+            ("Bonn", "ended", "2022-01-01T00:00:00Z"),
+            ("Rome", "ended", "2024-01-01T00:00:00Z"),
             ("Oslo", "active", None),
         ]
 

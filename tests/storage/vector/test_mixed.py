@@ -54,7 +54,7 @@ def test_its_graphs_are_built_and_stored(tmp_path, monkeypatch):
 
 def test_a_stored_one_opens(tmp_path):
     with tarfile.open(STORED / "mixed-vectors.tar.gz") as packed:
-        packed.extractall(tmp_path, filter="data")
+        packed.extractall(tmp_path)
     with memoradb.open(tmp_path / "db", create=False) as db:
         assert (nearest(db, [0, 1]), nearest(db, [1, 1, 1])) == ([1, 0], [2])
 
