@@ -389,7 +389,7 @@ def _handing_on(query: a.Query) -> tuple[a.Clause, ...]:
     """Return clauses that leave the rows of the query before a NEXT, or one empty row if it returns nothing."""
     if isinstance(query, a.SingleQuery) and isinstance(last := query.clauses[-1], a.Return):
         return *query.clauses[:-1], a.With(last.projection, span=last.span)
-    return (a.CallSubquery(query, import_star=True, span=query.span),)
+    return (a.CallSubquery(query, (), import_star=True, span=query.span),)
 
 
 def _schema_name(token: Token | None) -> str | e.Parameter | None:

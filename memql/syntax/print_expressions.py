@@ -137,7 +137,7 @@ def _text(expr: e.Expression) -> tuple[str, int]:
             bar = "" if projection is None else f" | {print_expression(projection)}"
             return f"[{_iteration(variable, source, predicate)}{bar}]", _POSTFIX
         case e.PatternComprehension(pattern, predicate, projection):
-            return f"[{print_path(pattern)}{_where(predicate)} | {print_expression(projection)}]", _POSTFIX
+            return f"[{print_path(pattern)}{_where_before_bar(predicate)} | {print_expression(projection)}]", _POSTFIX
         case e.Quantifier(kind, variable, source, predicate):
             return f"{kind.value}({_iteration(variable, source, predicate)})", _POSTFIX
         case e.Reduce(accumulator, initial, variable, source, step, predicate):
@@ -166,7 +166,17 @@ def _where(predicate: e.Expression | None) -> str:
 
 
 def _iteration(variable: e.Variable, source: e.Expression, predicate: e.Expression | None) -> str:
-    return f"{print_name(variable.name)} IN {print_expression(source)}{_where(predicate)}"
+    return f"{print_name(variable.name)} IN {_before_bar(source)}{_where_before_bar(predicate)}"
+
+
+def _where_before_bar(predicate: e.Expression | None) -> str:
+    return "" if predicate is None else f" WHERE {_before_bar(predicate)}"
+
+
+def _before_bar(expr: e.Expression) -> str:
+    """Format what a bar may follow. It would continue a type, as in ``x IS :: INTEGER | null``."""
+    text = print_expression(expr)
+    return f"({text})" if ":: " in text else text
 
 
 def _parameter(name: str) -> str:

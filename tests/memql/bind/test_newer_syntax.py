@@ -66,6 +66,7 @@ VALUES = [
         "toString(datetime({datetime: datetime('2020-10-25T01:30Z'), timezone: 'Europe/Berlin'}))",
         "2020-10-25T02:30:00+01:00[Europe/Berlin]",
     ),
+    ("[x IN [1] WHERE (x IS :: INTEGER) | null]", [None]),
     ("[file(), linenumber()]", [None, None]),
 ]
 
