@@ -104,10 +104,13 @@ def generate_base(draw: Draw) -> tuple[str, list[str]]:
 
 def generate_import(draw: Draw, size: int | None = None) -> Query:
     """Generate an import. Without a ``size``, it has as many rows as a threshold, or one more or less."""
+    is_large = size is not None
     size = size or draw.choice(THRESHOLDS) + draw.integer(-1, 1)
     keys = draw.choice((2, SHARED_ROWS_MIN - 1, SHARED_ROWS_MIN + 1)) if draw.chance(40) else size
     rows = [_row(draw, number % keys) for number in range(size)]
-    if draw.chance(30):
+    if is_large:  # several steps, of which one reads what the rows before have made, would take quadratic time
+        write = draw.choice(("{}", "CALL (row, u, v) {{ {} FINISH }}")).format(_write(draw))
+    elif draw.chance(30):
         inner = " ".join(_step(draw) for _ in range(draw.integer(1, 3)))
         write = f"CALL (row, u, v) {{ {draw.choice(_INNER_READS)}{inner} FINISH }}"
     else:

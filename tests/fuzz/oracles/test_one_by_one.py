@@ -12,6 +12,7 @@ from memoradb.memql.exec.writes.merge import SHARED_ROWS_MIN, Merge
 from tests import campaigns
 
 
+@pytest.mark.timeout(300)
 @campaigns.seeds(quick=15, long=150, soak=5_000)
 def test_a_batch_leaves_the_graph_as_its_rows_do(seeds):
     report = imports(Settings(iterations=len(seeds), seed=seeds.start))
@@ -19,6 +20,7 @@ def test_a_batch_leaves_the_graph_as_its_rows_do(seeds):
     assert report.tally.queries == len(seeds)
 
 
+@pytest.mark.timeout(300)
 @campaigns.seeds(quick=0, long=1, soak=12)
 def test_so_does_a_batch_that_the_engine_cuts(seeds):
     for seed in seeds:
