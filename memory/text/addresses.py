@@ -27,11 +27,13 @@ _BEFORE_SUFFIX: Final = rf"(?={_FILE_PATH}{{1,300}}\.[a-z][a-z\d]{{1,6}}\b)"
 _PATH_START: Final = rf"{_ROOT}|/?(?:[a-z._-]{{3,30}}/){{2}}|/?{_FOLDER}(?:{_FOLDER}{_FOLDER}|{_BEFORE_SUFFIX})"
 """A root, two folders in lower case, any three, or one folder and a file's suffix."""
 
-_ID_NAME: Final = r"(?i:id|v|list|[ce]id|resid|(?:doc|document|file|folder|page|playlist|channel|video|place)[_-]?id)"
+_ID_NAME: Final = r"(?i:id|v|list|[cem]id|resid|(?:doc|document|file|folder|page|playlist|channel|video|place)[_-]?id)"
 _IN_ADDRESS: Final = rf"(?<![\w+.-])(?:{_SCHEME}|{_HOST})(?::\d{{1,5}})?(/{_WEB_PATH})"
 _OF_FILE: Final = rf"(?<![\w+/\\.-])((?:{_PATH_START}){_FILE_PATH}*)"
 _IN_QUERY: Final = rf"(?:[?&]|&amp;){_ID_NAME}=([\w-]+=*)"
-_LOCATION: Final = f"{_IN_ADDRESS}|{_OF_FILE}|{_IN_QUERY}"
+ENCODED: Final = r"(?i:https?%3A%2F%2F)(?:[\w%.~+-]|\[secret\])*"
+"""An address within another, as in a redirection. ``secrets`` judges it in its decoded form."""
+_LOCATION: Final = f"({ENCODED})|{_IN_ADDRESS}|{_OF_FILE}|{_IN_QUERY}"
 
 REACH: Final = 500
 """Characters that are read on each side of a position. This keeps the time linear in a text without spaces."""

@@ -9,6 +9,7 @@ from __future__ import annotations
 import re
 from collections.abc import Callable, Collection
 from typing import Annotated, Any, Final, NamedTuple
+from urllib.parse import quote, unquote
 
 from memoradb.core.cancellation import check_cancelled
 from memoradb.core.pieces import checked
@@ -74,6 +75,8 @@ def _is_public(match: re.Match[str]) -> bool:
 
         last = match.start(1) + len(value.rstrip("=")) - 1  # the string may begin in a host, so its end decides
         return not _is_key(value) or is_in_location(match.string, last)
+    if before == ":" and _PORT_AND_QUERY.match(value):
+        return True
     if before == "/":
         return _SLUG.fullmatch(value) is not None
     # As in "Change your password: https://example.com/account".
@@ -111,7 +114,8 @@ _RULES: Final = (
 _WEBHOOK: Final = r"""(?x)(?:
     \bhooks\.(?:slack\.com/(?:services|workflows|triggers|actions|commands)|zapier\.com/hooks/\w+)
     | \bdiscord(?:app)?\.com/api/(?:v\d+/)?webhooks/\d+ | \.office(?:365)?\.com/webhook\w{0,2}
-    | \bhook\.(?:\w{1,9}\.)?(?:make|integromat)\.com | \bhc-ping\.com | \bapi\.vercel\.com/v1/integrations/deploy
+    | \bhook\.(?:\w{1,9}\.)?(?:make|integromat)\.com | \bhc-ping\.com | \binfura\.io/(?:ws/)?v3
+    | \bapi\.vercel\.com/v1/integrations/deploy
     | \bevents\.(?:eu\.)?pagerduty\.com/integration | \bmaker\.ifttt\.com/(?:use|trigger/[\w/-]{1,80}/with/key)
     )/([\w/@+=-]{6,})"""
 _NO_WORD: Final = r"(?!(?-i:[A-Za-z][a-z_-]{2,40})(?![\w+-]))"
@@ -127,12 +131,26 @@ _ARGUMENT: Final = r"""((?:(?!&[\w.;%-]{1,40}=|\]\()[^\s"'`<>|\u2e80-\uffff]){3,
 """Ends with the next parameter or with the address, since a password may have a bare ``&``."""
 _SECRET_NAME: Final = rf"[\w.-]{{0,40}}(?:{_NAME.removeprefix('(?i)')}|signature|credential)|pwd?|pass|passcode|sig"
 _AMBIGUOUS_NAME: Final = r"(?:[\w.-]{1,40}[_-])?(?:key|code|auth|hmac|jwt)|appid|authkey|session_?id"
+_AFTER_LOGIN: Final = r"(?i)[/_-](?:token|password|reset|verify|confirm|activate|magic|login|signin)/"
+"""After these words, even a UUID or a hexadecimal number lets its holder in."""
+_PORT_AND_QUERY: Final = re.compile(r"\d{2,5}[?#][\w.-]{1,40}=")
+_LOGIN_RULES: Final = (
+    # The user may be a mail address, and the password may have a slash.
+    _Rule(("://",), r"://[^\s:/?#\[]{0,200}:(?!\d{1,5}/)([^\s/]+|[^\s@,;]{1,200})@", _is_literal),
+    _Rule(("@tcp(", "@unix("), r"(?<![^\s\"'=`])[\w.-]{1,64}:(\S{1,200}?)@(?:tcp|unix)\(", _is_literal),
+    _Rule(("oracle", "sqlplus"), r"(?i)(?:jdbc:oracle:\w{1,9}:|sqlplus )\w{1,64}/([^\s@]{1,200})@", _is_literal),
+    _Rule(("curl",), rf"""\bcurl\b.{{0,300}}? (?:-u|--user)[ =]["']?[^\s:]{{1,200}}:{_VALUE}""", _is_no_word),
+    _Rule(("mysql", "mariadb"), rf"\b(?:mysql|mariadb).{{0,300}}? -p{_VALUE}", _is_no_word),
+)
+"""Passwords that stand beside the name of their user."""
 _ADDRESS_RULES: Final = (
-    _Rule(("hook", "hc-ping", "vercel", "pagerduty", "ifttt"), _WEBHOOK, bool),
+    *_LOGIN_RULES,
+    _Rule(("hook", "hc-ping", "infura", "vercel", "pagerduty", "ifttt"), _WEBHOOK, bool),
     _Rule(("hook",), _AFTER_HOOK + _REST, _is_opaque),
     _Rule(("/bot",), r"/bot(\d{6,12}:[\w-]{30,})", bool),  # Telegram
     _Rule(("/private-",), r"/private-(\w{16,})", _is_opaque),  # a calendar's secret address
     _Rule(("/",), _AFTER_WORD + _REST, _is_key),
+    _Rule(("/",), _AFTER_LOGIN + _REST, _is_opaque),
     _Rule(("/file/", "/api/", "/v"), r"/(?:file|api|v\d)/([\w+-]{32,}=*)", _is_key),
     _Rule(("@",), r"://([\w+=-]{20,})(?=@|:[^\s/@]{0,200}@)", _is_opaque),
     _Rule(("=",), f"{_PARAMETER}(?:{_SECRET_NAME})={_ARGUMENT}", _is_no_switch),
@@ -143,7 +161,7 @@ _RANDOM_RULE: Final = _Rule((), _RANDOM, _is_random)
 
 _SLUG: Final = re.compile(r"(?:sk|xai|pplx)(?:-(?:[a-z]{1,20}|[a-z\d]{1,4}))+")
 """The name of an article that begins like a token, such as "xai-raises-6-billion"."""
-_HINT: Final = re.compile("pass|_pwd|secret|token|key|@")
+_HINT: Final = re.compile("pass|_pwd|secret|token|key|@|curl|mysql|maria")
 _TOKEN_MIN: Final = 13
 """Every rule needs a ``_HINT`` or a word of this many characters. Testing that first is ten times faster."""
 _TEXTS: Final = frozenset(("content", "object", "episode", "task", "steps", "reason", "title"))
@@ -182,6 +200,16 @@ def stored_forms(masked: str) -> list[str]:
 def _masked_text(text: str, found: list[str], is_name: bool = False) -> str:
     """Mask a text, and append its secrets to ``found``."""
     rules = (*_ADDRESS_RULES, *_RULES) if is_name else (*_ADDRESS_RULES, *_RULES, _RANDOM_RULE)
+
+    def masked_address(match: re.Match[str]) -> str:
+        decoded = unquote(unquote(match[0]))  # a mail filter may have encoded a redirection once more
+        kept = _replaced(decoded, rules, found, keeps_public=True)
+        return match[0] if kept == decoded else quote(kept, safe="[]")
+
+    if "%2" in text:
+        from .addresses import ENCODED
+
+        text = re.sub(ENCODED, masked_address, text, flags=re.ASCII)
     return _replaced(text, rules, found, keeps_public=True)
 
 
@@ -243,7 +271,10 @@ def without_repeats(value: Any, secrets: Collection[str]) -> Any:
     """Mask secrets that only another input or message has revealed."""
     if isinstance(value, str):
         for secret in sorted(set(secrets), key=len, reverse=True):
-            value = value.replace(secret, MARK) if len(secret) > 5 and not secret.isalpha() else value
+            if len(secret) > 5 and secret.isdigit():  # a longer number is another one
+                value = re.sub(rf"(?<!\d){secret}(?!\d)", MARK, value)
+            elif len(secret) > 5 and not secret.isalpha():
+                value = value.replace(secret, MARK)
     elif isinstance(value, list):
         return [without_repeats(one, secrets) for one in value]
     return {key: without_repeats(one, secrets) for key, one in value.items()} if isinstance(value, dict) else value

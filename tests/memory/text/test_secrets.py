@@ -78,6 +78,10 @@ SHORT = DOCUMENT[:22]
 HEX = "9f3a" * 8
 LINK = f"https://docs.google.com/document/d/{DOCUMENT}/edit"
 LOCATIONS = [
+    f"https://safe.example/?url=https%3A%2F%2Fdocs.google.com%2Fdocument%2Fd%2F{DOCUMENT}%2Fedit",
+    f"https://www.google.com/maps/d/viewer?mid={DOCUMENT}",
+    "http://localhost:3000?email=ada@example.org",
+    "https://example.org:8443/@ada",
     LINK,
     f"https://docs.google.com/spreadsheets/d/{DOCUMENT}/edit?usp=sharing#gid=0",
     f"docs.google.com/forms/d/e/{DOCUMENT}/viewform",
@@ -158,6 +162,12 @@ def test_an_address_in_words_is_no_password():
         ("https://example.com/api-key/%s/usage", RANDOM),
         ("https://example.com/token/%s", "aB3/xK9+aB3xK9/a/B3xK9aB3xK9aB3x="),
         ("/run/secrets/%s", RANDOM),
+        ("https://example.com/reset-password/%s", HEX),
+        ("https://example.com/login/%s", UUID),
+        ("https://mainnet.infura.io/v3/%s", HEX),
+        ("smtp://ada@example.org:%s@smtp.example.org:587", "Winter2024"),
+        ("postgres://app:%s@db.example.org/x", "Ab/9xQzz7"),
+        ("https://x.example/go?to=https%3A%2F%2Fy.example%2F%3Fpassword%3D%s&a=1", "Winter2024"),
         (LINK + ",%s", RANDOM),
         (LINK + "密钥是%s", RANDOM),
         ("/usr/bin:%s", RANDOM),
@@ -168,6 +178,25 @@ def test_a_secret_in_an_address_is_masked_and_the_rest_is_kept(address, secret):
     for text in (around % address for around in SURROUNDINGS):
         assert without_secrets(text.replace("%s", secret)) == (text.replace("%s", MARK), 1)
         assert without_secrets(text.replace("%s", MARK))[1] == 0
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        "app:%s@tcp(db.example.org:3306)/shop",
+        "jdbc:oracle:thin:scott/%s@db.example.org:1521/X",
+        "curl -s -u ada:%s https://api.example.org",
+        "mysql -h db.example.org -u root -p%s shop",
+    ],
+)
+def test_a_password_beside_its_user_is_masked(text):
+    assert without_secrets(text % "Qw3rty9") == (text % MARK, 1)
+
+
+def test_a_masked_number_is_not_taken_out_of_longer_ones(db):
+    texts = ["mysql://root:12345678@db/x", "Call +49 30 123456789, or log in with 12345678"]
+    db.memory.add([{"role": "user", "content": text} for text in texts])
+    assert db.memory.recall("call")[0].content == f"Call +49 30 123456789, or log in with {MARK}"
 
 
 def test_a_key_in_base64_is_not_taken_for_a_path():
