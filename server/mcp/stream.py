@@ -9,6 +9,7 @@ from collections.abc import Awaitable, Callable
 from socket import socket
 from typing import TYPE_CHECKING, Any, cast
 
+import anyio
 from mcp.server.stdio import stdio_server
 
 from .app import make_server
@@ -52,5 +53,5 @@ async def _converse(endpoint: Callable[[], Awaitable[Endpoint]], lines: Lines, a
     try:
         async with stdio_server(cast("Any", lines), cast("Any", lines)) as (incoming, outgoing):
             await server.run(incoming, outgoing, server.create_initialization_options())
-    except* ConnectionError:
+    except* (ConnectionError, anyio.BrokenResourceError):
         pass  # the relay is gone

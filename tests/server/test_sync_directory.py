@@ -67,6 +67,8 @@ def test_a_drop_that_is_refused_keeps_the_files(tmp_path, serving, monkeypatch):
         monkeypatch.setattr(databases, "_delete", refuse)
         with pytest.raises(DatabaseLocked):
             run(served, "DROP DATABASE acme")
+        with pytest.raises(StorageError, match="DatabaseNotFound"):
+            group(served, "missing").read("segments/a")
     (tmp_path / "databases" / "acme").rename(tmp_path / "away")
     with serving():
         assert has_text(tmp_path)

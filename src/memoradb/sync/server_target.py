@@ -24,6 +24,7 @@ _ADDRESS: Final = re.compile(r"(https?)://([\w.:\[\]-]+)(/db/[\w.-]+)?/([A-Za-z0
 class _Problem(msgspec.Struct):
     detail: str
     hint: str | None = None
+    code: str | None = None
 
 
 class ServerTarget:
@@ -91,4 +92,4 @@ class ServerTarget:
         problem = self._decoded(answer, _Problem)
         kind = DiskFull if status == 507 else TargetUnavailable if status >= 500 else StorageError
         hint = "Set MEMORADB_SYNC_TOKEN to a token of that server." if status == 401 else problem.hint
-        raise kind(f"{self.location} refuses: {problem.detail}", hint=hint)
+        raise kind(f"{self.location} refuses: {problem.detail}", hint=hint, code=problem.code)
