@@ -22,6 +22,8 @@ THRESHOLDS: Final = tuple(sorted({2, KERNEL_ROWS_MIN, SHARED_ROWS_MIN, HUB_DEGRE
 LARGE_THRESHOLDS: Final = (SLICE_ROWS, WRITE_ROWS, BATCH_ROWS)
 """The numbers of rows at which the engine cuts a batch. One by one, so many take seconds."""
 
+_KEYS_MAX: Final = 300
+"""Each key may add a relationship between two anchors, and a MERGE there compares all of them."""
 _ANCHORS: Final = 3
 _LABELS: Final = ("A", "B", "C")
 _TYPES: Final = ("R", "S")
@@ -106,7 +108,7 @@ def generate_import(draw: Draw, size: int | None = None) -> Query:
     """Generate an import. Without a ``size``, it has as many rows as a threshold, or one more or less."""
     is_large = size is not None
     size = size or draw.choice(THRESHOLDS) + draw.integer(-1, 1)
-    keys = draw.choice((2, SHARED_ROWS_MIN - 1, SHARED_ROWS_MIN + 1)) if draw.chance(40) else size
+    keys = draw.choice((2, SHARED_ROWS_MIN - 1, SHARED_ROWS_MIN + 1)) if draw.chance(40) else min(size, _KEYS_MAX)
     rows = [_row(draw, number % keys) for number in range(size)]
     if is_large:  # several steps, of which one reads what the rows before have made, would take quadratic time
         write = draw.choice(("{}", "CALL (row, u, v) {{ {} FINISH }}")).format(_write(draw))
