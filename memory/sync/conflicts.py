@@ -29,7 +29,11 @@ WHERE b <> a AND coalesce(a.space, '') = coalesce(b.space, '') AND coalesce(a.pr
 RETURN id, id(b)
 UNION
 UNWIND $ids AS id MATCH (a:Memory)-[:CONTRADICTS]-(b:Memory) WHERE id(a) = id AND (a.copy_of = b.id OR b.copy_of = a.id)
-RETURN id, id(b)"""
+RETURN id, id(b)
+UNION
+UNWIND $ids AS id MATCH (a:Memory)-[:SUPERSEDES]-(b:Memory)
+WHERE id(a) = id AND a.content = b.content AND 'retracted' IN [a.status, b.status] RETURN id, id(b)"""
+"""Memories of one key, conflict copies, and duplicates that were merged, which may since have changed their project."""
 _SUCCESSORS: Final = """\
 UNWIND $ids AS id MATCH (a:Memory)-[:SUPERSEDES]->(old:Memory)<-[:SUPERSEDES]-(b:Memory)
 WHERE id(a) = id AND b <> a AND old.status <> 'archived' RETURN id, id(b), old.id, coalesce(old.space, '')"""

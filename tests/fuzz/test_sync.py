@@ -19,6 +19,11 @@ def test_stores_become_equal_and_lose_nothing(seeds):
         assert not faults, "\n".join([f"seed {seed}", *faults])
 
 
+@pytest.mark.slow
+def test_a_retraction_reaches_a_merged_duplicate_that_has_moved_to_a_project():
+    assert not run(1798400121)
+
+
 def without_retractions(labels, properties):
     return said(labels, properties | {"status": "active"} if properties.get("status") == "retracted" else properties)
 
