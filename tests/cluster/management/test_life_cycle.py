@@ -43,7 +43,7 @@ def last_words(member: LocalMember) -> str:
 
 @pytest.mark.slow
 def test_a_cluster_keeps_its_data_through_upgrade_failover_and_recovery(tmp_path, monkeypatch):
-    with tarfile.open(next(STORED.glob("*killed.tar.gz"))) as packed:
+    with tarfile.open(STORED / "67932ab-killed.tar.gz") as packed:
         packed.extractall(tmp_path / "old")
     (tmp_path / "1").mkdir()
     stored = check(str(next(tmp_path.rglob("log")).parent.rename(tmp_path / "1" / "data")))
