@@ -65,7 +65,7 @@ class Call:
     @cached_property
     def shares_nodes(self) -> bool:
         """Whether all spaces share their sessions and entities; see ``graph.separating``."""
-        from memoradb.storage.store.surroundings import shares_nodes  # loads NumPy
+        from .model.lineage import shares_nodes  # loads NumPy
 
         return shares_nodes(self.context.view)
 

@@ -762,6 +762,7 @@ class Engine:
             old.builder.cancel()
         with self._overtaking():
             store.succeed(old)
+            store.lineage = old.lineage
             if self.checkpointer is not None:
                 self.checkpointer.replace_store(store, checkpointed)
             if old.builder is not None:

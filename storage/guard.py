@@ -21,7 +21,7 @@ from memoradb.core.values import Value
 
 from .graph.bitmaps import bitmap_of, contained
 from .index.condition import Condition
-from .store.hidden import Hidden, add_counts, hidden_in, withheld_memories
+from .store.hidden import Hidden, Lineage, add_counts, hidden_in
 from .store.snapshot import Snapshot
 from .store.statistics import ViewStatistics
 from .view import Direction, Element, Fact, RangeBound, Scored, Statistics
@@ -33,12 +33,12 @@ GUARDS_MAX: Final = 256
 """The sets of spaces whose hidden elements a store remembers. A full cache is cleared."""
 
 
-def guarded(plain: Snapshot, spaces: Spaces) -> Snapshot:
+def guarded(plain: Snapshot, spaces: Spaces, lineage: Lineage | None) -> Guarded:
     """Run ``Snapshot.guarded``."""
     known, key = plain.store.measured.guards, (spaces.read, spaces.hides_withheld)
     position, state = known.get(key, (-1, None))
     if state is None or position != plain.position:
-        state = _state(plain, hidden_in(plain, spaces, state["hidden"] if state else None))
+        state = _state(plain, hidden_in(plain, spaces, lineage, state["hidden"] if state else None))
         if plain.position > position:
             if len(known) >= GUARDS_MAX:
                 known.clear()
@@ -47,11 +47,14 @@ def guarded(plain: Snapshot, spaces: Spaces) -> Snapshot:
 
 
 def guarded_past(past: Snapshot, present: Snapshot, spaces: Spaces) -> Snapshot:
-    """Guard an earlier state. A memory that is withheld now is hidden there too."""
+    """Guard an earlier state. What is withheld now is hidden there too."""
+    lineage = present.store.lineage()
     if not spaces.hides_withheld or past is present:
-        return guarded(past, spaces)
-    slots = past.slots_of_ids(Element.NODE, present.ids(Element.NODE, withheld_memories(present)))
-    return Guarded(past, spaces, _state(past, hidden_in(past, spaces, None, bitmap_of(slots.compress(slots >= 0)))))
+        return guarded(past, spaces, lineage)
+    withheld = guarded(present, Spaces(hides_withheld=True), lineage).hidden.nodes & present.nodes()
+    slots = past.slots_of_ids(Element.NODE, present.ids(Element.NODE, slots_of(withheld)))
+    hidden = hidden_in(past, spaces, lineage, None, bitmap_of(slots.compress(slots >= 0)))
+    return Guarded(past, spaces, _state(past, hidden))
 
 
 def _state(plain: Snapshot, hidden: Hidden) -> dict[str, Any]:
@@ -181,13 +184,13 @@ class Guarded(Snapshot):
         return self._plain.vector_search(name, query, k, candidates)
 
     def text_reader(self, name: str) -> TextReader:
-        return self._plain.text_reader(name).without(self._hidden_in(name), self.hidden.lineage, self.text_graph())
+        return self._plain.text_reader(name).without(self._hidden_in(name), self.hidden.family, self.text_graph())
 
     def text_fork(self, name: str) -> Any:
         return self._plain.text_fork(name)
 
     def guard_text(self, name: str, reader: TextReader) -> TextReader:
-        return reader.without(self._hidden_in(name), self.hidden.lineage) if name in self._indexes else reader
+        return reader.without(self._hidden_in(name), self.hidden.family) if name in self._indexes else reader
 
 
 class _Statistics(ViewStatistics):

@@ -33,6 +33,7 @@ if TYPE_CHECKING:
     from memoradb.memql.changes import CommittedChanges
     from memoradb.memql.procedures.registry import Procedure
     from memoradb.storage.erasure.purger import Purger
+    from memoradb.storage.store.hidden import Lineage
     from memoradb.sync.background import Background
 
 
@@ -73,6 +74,7 @@ class LocalBackend:
         self.query_engine.procedures.further["memory"] = lambda layer=self.memory_layer: layer().procedures()
         self.query_engine.procedures.further["access"] = _access_procedures
         self.query_engine.before_guard = partial(_separate_spaces, engine, self.memory_layer)
+        engine.store.lineage = _lineage
         self.resume_models()
         self.backup_offers: list[Offer] = []
         """The backups that this database's running servers offer to their clients."""
@@ -212,9 +214,15 @@ def _access_procedures() -> Iterable[Procedure]:
     return procedures()
 
 
+def _lineage() -> Lineage:
+    from memoradb.memory.model import lineage
+
+    return lineage
+
+
 def _separate_spaces(engine: Engine, layer: Callable[[], MemoryLayer]) -> None:
     """Give each space its own sessions and entities, if that is still to do and this process can write."""
-    from memoradb.storage.store.surroundings import shares_nodes
+    from memoradb.memory.model.lineage import shares_nodes
 
     if shares_nodes(engine.snapshot()) and engine.leads and engine.is_finalized():
         with suppress(StorageError, ConsensusError, TransactionError):  # the guard also holds without it

@@ -48,6 +48,7 @@ from .statistics import Measured
 
 if TYPE_CHECKING:
     from ..view import Statistics
+    from .hidden import Lineage
     from .index_builder import IndexBuilder
     from .snapshot import Snapshot
 
@@ -99,6 +100,8 @@ class GraphStore:
         self.uuid = uuid
         self.position = 0
         """Log position of the newest changeset that was applied."""
+        self.lineage: Callable[[], Lineage | None] = lambda: None
+        """Returns what the guard hides along with a node. A function, since most databases never load it."""
         self.nodes = ElementTable()
         self.relationships = RelationshipTable()
         self.labels: PinnedDict[str, BitMap] = PinnedDict()

@@ -6,7 +6,7 @@ The result for one snapshot is extended to the next, so a commit costs a reader 
 from __future__ import annotations
 
 from collections.abc import Sequence
-from typing import TYPE_CHECKING, Any, Final
+from typing import TYPE_CHECKING, Any, Final, Protocol
 
 import numpy as np
 from msgspec import Struct, field
@@ -20,13 +20,24 @@ from memoradb.core.spaces import ALL, DEFAULT_SPACE, GLOBAL_LABELS, SPACE, WITHH
 
 from ..graph.bitmaps import below, bitmap_of, contained
 from ..view import Element, GraphView
-from .surroundings import shares_nodes, surroundings, with_derived
 
 if TYPE_CHECKING:
     from .snapshot import Snapshot
 
 _DEFAULT: Final = SpaceSet.of(DEFAULT_SPACE)
 _NONE: Final = BitMap()
+
+
+class Lineage(Protocol):
+    """Knows which nodes come of others, and must be hidden with them. The layer that writes such nodes provides it."""
+
+    def with_withheld(self, view: GraphView, flagged: BitMap) -> BitMap:
+        """Return all that is hidden because some nodes have ``withheld: true``."""
+        ...
+
+    def with_foreign(self, view: GraphView, foreign: BitMap) -> BitMap:
+        """Return the nodes of the default space that are hidden because some nodes of other spaces are."""
+        ...
 
 
 class Hidden(Struct):
@@ -44,7 +55,7 @@ class Hidden(Struct):
     relationships: BitMap = field(default_factory=BitMap)
     counts: dict[int, int] = field(default_factory=dict)
     """The number of visible relationships by type code, live or not."""
-    lineage: object = field(default_factory=object)
+    family: object = field(default_factory=object)
     """Shared by all results that agree on the elements that they have in common."""
     users: dict[tuple[Element, str], tuple[int, Any]] = field(default_factory=dict)
     """For each property key, the slot at which the latest search for a visible user stopped, and the key's stamp."""
@@ -66,7 +77,9 @@ def global_nodes(view: GraphView) -> BitMap:
     return BitMap.union(_NONE, *map(view.nodes_with_label, GLOBAL_LABELS))
 
 
-def hidden_in(plain: Snapshot, spaces: Spaces, known: Hidden | None, also: BitMap = _NONE) -> Hidden:
+def hidden_in(
+    plain: Snapshot, spaces: Spaces, lineage: Lineage | None, known: Hidden | None, also: BitMap = _NONE
+) -> Hidden:
     """Return what is hidden, including the nodes in ``also``. ``known`` is the result for another snapshot."""
     stamp = plain.property_stamp((SPACE, WITHHELD) if spaces.hides_withheld else (SPACE,))
     if known is None or stamp is None or stamp != known.stamp or not _precedes(known, plain):
@@ -79,10 +92,11 @@ def hidden_in(plain: Snapshot, spaces: Spaces, known: Hidden | None, also: BitMa
             flagged |= bitmap_of(_withheld(plain, slots))
     settings = slots_of(global_nodes(plain) & foreign)
     settings = settings.compress(inside(plain.property(Element.NODE, settings, SPACE), _DEFAULT))
-    memories = plain.nodes_with_label("Memory")
-    nodes = (foreign - bitmap_of(settings)) | with_derived(plain, flagged & memories) | also
-    if foreign and DEFAULT_SPACE in spaces.read and shares_nodes(plain):
-        nodes |= surroundings(plain, foreign & memories)
+    nodes = (foreign - bitmap_of(settings)) | also
+    if flagged:
+        nodes |= flagged if lineage is None else lineage.with_withheld(plain, flagged)
+    if foreign and DEFAULT_SPACE in spaces.read and lineage is not None:
+        nodes |= lineage.with_foreign(plain, foreign)
     if below(nodes, known.nodes_top) != known.nodes:
         known = Hidden()
     relationships, counts = known.relationships.copy(), known.counts.copy()
@@ -92,7 +106,7 @@ def hidden_in(plain: Snapshot, spaces: Spaces, known: Hidden | None, also: BitMa
         relationships |= bitmap_of(slots.compress(is_hidden))
         add_counts(counts, plain.type_codes(slots.compress(~is_hidden)), 1)
     tops = plain.nodes_top, plain.relationships_top
-    return Hidden(stamp, *tops, foreign, flagged, nodes, relationships, counts, known.lineage, known.users.copy())
+    return Hidden(stamp, *tops, foreign, flagged, nodes, relationships, counts, known.family, known.users.copy())
 
 
 def add_counts(counts: dict[int, int], codes: IntArray, sign: int) -> None:
@@ -100,11 +114,6 @@ def add_counts(counts: dict[int, int], codes: IntArray, sign: int) -> None:
     for code, count in enumerate(np.bincount(codes).tolist()):
         if count:
             counts[code] = counts.get(code, 0) + sign * count
-
-
-def withheld_memories(plain: Snapshot) -> IntArray:
-    """Return the slots of the memories that no model may see, and of the nodes that go with them."""
-    return slots_of(with_derived(plain, bitmap_of(_withheld(plain, slots_of(plain.nodes_with_label("Memory"))))))
 
 
 def _withheld(plain: Snapshot, slots: IntArray) -> IntArray:

@@ -58,7 +58,7 @@ class Snapshot(Elements, TextSearches):
             return self
         from ..guard import guarded
 
-        return guarded(self.plain, spaces)
+        return guarded(self.plain, spaces, self.store.lineage())
 
     @property
     def statistics(self) -> Statistics:

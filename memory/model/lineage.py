@@ -1,6 +1,6 @@
-"""The nodes around memories, which the guard hides with them although their own properties do not say so.
+"""What comes of a memory, and so is hidden with it although its own properties do not say so.
 
-That concerns withheld memories, and those of other spaces in a state whose spaces still share sessions and entities.
+This module is the ``Lineage`` of ``storage.guard``.
 """
 
 from __future__ import annotations
@@ -9,17 +9,33 @@ import numpy as np
 from pyroaring import BitMap
 
 from memoradb.core.arrays import slots_of
+from memoradb.storage.graph.bitmaps import bitmap_of, contained
+from memoradb.storage.view import Direction, GraphView
 
-from ..graph.bitmaps import bitmap_of, contained
-from ..view import Direction, GraphView
+
+def with_withheld(view: GraphView, flagged: BitMap) -> BitMap:
+    """Return the flagged memories, the summaries and model runs that may quote them, and the surroundings of all."""
+    withheld = flagged & view.nodes_with_label("Memory")
+    if not withheld:
+        return withheld
+    summaries = _ends(view, withheld, "BASED_ON", Direction.IN) & view.nodes_with_label("Summary")
+    memories = withheld | summaries
+    return memories | _surroundings(view, memories) | view.nodes_with_label("Distillation")
+
+
+def with_foreign(view: GraphView, foreign: BitMap) -> BitMap:
+    """Return the nodes without a space that belong to memories of other spaces, as earlier releases stored them."""
+    if not shares_nodes(view):
+        return BitMap()
+    return _surroundings(view, foreign & view.nodes_with_label("Memory"))
 
 
 def shares_nodes(view: GraphView) -> bool:
-    """Return whether a state is one from before ``memory.graph.separating``."""
+    """Return whether a state is one from before ``graph.separating``."""
     return any(index.name == "memory_session" and len(index.keys) == 1 for index in view.indexes())
 
 
-def surroundings(view: GraphView, memories: BitMap) -> BitMap:
+def _surroundings(view: GraphView, memories: BitMap) -> BitMap:
     """Return the raw texts and traces of some memories, and the sessions and names that nothing else links to."""
     found = _ends(view, memories, "FROM", Direction.OUT) & view.nodes_with_label("Episode")
     steps = _ends(view, memories, "DECIDED", Direction.IN)
@@ -30,14 +46,6 @@ def surroundings(view: GraphView, memories: BitMap) -> BitMap:
     links = view.expand(slots := slots_of(named), None, Direction.IN)
     is_used = np.bincount(links.source_position.compress(~contained(links.node, memories)), minlength=len(slots)) > 0
     return found | bitmap_of(slots.compress(~is_used))
-
-
-def with_derived(view: GraphView, withheld: BitMap) -> BitMap:
-    """Return withheld memories, the summaries and model runs that may quote them, and the surroundings of all."""
-    if not withheld:
-        return withheld
-    memories = withheld | _ends(view, withheld, "BASED_ON", Direction.IN) & view.nodes_with_label("Summary")
-    return memories | surroundings(view, memories) | view.nodes_with_label("Distillation")
 
 
 def _ends(view: GraphView, nodes: BitMap, type: str, direction: Direction) -> BitMap:
