@@ -176,6 +176,7 @@ class Session:
     def _bind(self, endpoint: Endpoint) -> None:
         self._endpoint, self._core, self._route = endpoint, endpoint.core, endpoint.route
         self._engine = self._core.database.query_engine
+        self._place: _Place = _HERE
 
     async def enter(self) -> None:
         """Open the session's database if it has access. A failure is raised only by requests that need the database."""
@@ -193,7 +194,8 @@ class Session:
             except MemoraDBError as error:
                 self.absence = error.with_traceback(None)
         self._bind(endpoint)
-        self._route = route or self._route
+        if route is not None:
+            self._route, self._place = route, _ELSEWHERE
         if self.is_closed:
             self.leave()
 
@@ -207,12 +209,12 @@ class Session:
     @property
     def has_database(self) -> bool:
         """Whether there is a graph that it can ask for."""
-        return self._endpoint.name != SYSTEM or self._endpoint is not self.server or self.is_forwarding
+        return self._place.has_database(self)
 
     @property
-    def is_forwarding(self) -> bool:
-        """Whether its requests go to the database's owner in a fleet."""
-        return self._route is not self._endpoint.route
+    def has_engine(self) -> bool:
+        """Whether this process can read the database itself. In a fleet, only the owner can."""
+        return self._place.has_engine
 
     @property
     def server(self) -> Endpoint:
@@ -439,23 +441,8 @@ class Session:
         self._record(command.text, started, result.row_count)
         return result
 
-    async def _run(self, request: Request, present: Callable[[StatementResult], T], task: Task) -> T:
-        if self.is_forwarding:  # the owner counts and logs it
-            return await self._awaited(task, self._route.run(self._within(request.options), request, task, present))
-        started, rows = self._engine.clock.monotonic_ns(), None
-
-        def counted(result: StatementResult) -> T:
-            nonlocal rows
-            rows = result.row_count
-            return present(result)
-
-        try:
-            shown = await self._awaited(task, self._route.run(self._within(request.options), request, task, counted))
-        except BaseException as error:
-            self._record(request.text, started, error=error)
-            raise
-        self._record(request.text, started, rows, task.was_on_loop)
-        return shown
+    def _run(self, request: Request, present: Callable[[StatementResult], T], task: Task) -> Awaitable[T]:
+        return self._place.run(self, request, present, task)
 
     def _record(
         self,
@@ -482,13 +469,7 @@ class Session:
 
     async def record_question(self, operation: str, inputs: Mapping[str, Any], reply: str) -> None:
         """Record an assistant's read that is not a memory operation; those record themselves."""
-        if self.is_forwarding:
-            with suppress(MemoraDBError):  # the read has succeeded
-                await self.ask_owner(_record_question, operation, dict(inputs), reply)
-            return
-        asked = Asked(self._engine.clock.now_ns() // 1_000, self.caller.name, operation, inputs, reply=reply)
-        asked.spaces = (self.spaces or Spaces()).read
-        self._core.database.question_log.add(asked)
+        await self._place.record_question(self, operation, inputs, reply)
 
     async def perform(self, work: Callable[[Access], T], is_capped: bool = True) -> T:
         """Run a function that issues several statements in a worker. If ``is_capped``, one time limit covers all."""
@@ -533,40 +514,18 @@ class Session:
 
     async def outcome(self, request_id: str) -> Answered | None:
         """Wait until a request is no longer under way, and return its commit if it has one."""
-        if self.is_forwarding:
-            found = await self.ask_owner(_outcome, request_id)
-            return Answered(*found) if found else None
-        self._admit(continues=True)
-        if self.caller.is_restricted:
-            authorize(self.caller, Action.SEE_OTHERS)
-        while self._core.is_in_flight(request_id):
-            await asyncio.sleep(POLL_SECONDS)
-        task = self.task()
-        return await self._awaited(task, self._route.outcome(request_id, self.options, task))
+        return await self._place.outcome(self, request_id)
 
     async def changes(
         self, after: int, limit: int, wait_ms: int, present: Callable[[Page], T], options: RequestOptions | None = None
     ) -> T:
         """Wait up to ``wait_ms`` for a commit after a log position, and return ``present`` of the page there."""
-        if self.is_forwarding:
-            rights = self._rights
-            values = await self.ask_owner(_changes, after, limit, wait_ms, options=options)
-            self._admit(continues=True)
-            if self._rights != rights:  # they have changed during the wait
-                return await self.changes(after, limit, 0, present, options)
-            return await self.call(lambda: present(Page.from_values(values)))
-        self._admit()
-        storage, task = self._engine.storage, self.task()
-        await self._awaited(task, self._route.freshen(check_options(options or self.options), task, after))
-        await wait_for_changes(storage, after, wait_ms, lambda: self.is_closed or self._endpoint.is_draining)
-        self._admit(continues=True)
-        spaces = self._within(options or self.options).spaces
-        return await self.call(lambda: present(page(storage, after, limit, spaces)))
+        return await self._place.changes(self, after, limit, wait_ms, present, options)
 
     def snapshot(self) -> GraphView:
         """Return a read-only view of the latest committed state."""
         self._check_database()
-        assert not self.is_forwarding, "only the owner has the database"
+        assert self.has_engine, "only the owner has the database"
         return self._engine.storage.snapshot(self._within(self.options).spaces)
 
     def latest(self) -> tuple[int, int]:
@@ -642,6 +601,105 @@ class Access(HasMemory):
     def snapshot(self) -> GraphView:
         """Return a read-only view of the latest committed state."""
         return self.session.snapshot()
+
+
+class _Here:
+    """A session's side of a route whose database is open in this process, also on a member of a cluster."""
+
+    has_engine = True
+
+    def has_database(self, session: Session) -> bool:
+        return session._endpoint.name != SYSTEM or session._endpoint is not session.server
+
+    async def run(self, session: Session, request: Request, present: Callable[[StatementResult], T], task: Task) -> T:
+        started, rows = session._engine.clock.monotonic_ns(), None
+
+        def counted(result: StatementResult) -> T:
+            nonlocal rows
+            rows = result.row_count
+            return present(result)
+
+        try:
+            work = session._route.run(session._within(request.options), request, task, counted)
+            shown = await session._awaited(task, work)
+        except BaseException as error:
+            session._record(request.text, started, error=error)
+            raise
+        session._record(request.text, started, rows, task.was_on_loop)
+        return shown
+
+    async def record_question(self, session: Session, operation: str, inputs: Mapping[str, Any], reply: str) -> None:
+        asked = Asked(session._engine.clock.now_ns() // 1_000, session.caller.name, operation, inputs, reply=reply)
+        asked.spaces = (session.spaces or Spaces()).read
+        session.database.question_log.add(asked)
+
+    async def outcome(self, session: Session, request_id: str) -> Answered | None:
+        session._admit(continues=True)
+        if session.caller.is_restricted:
+            authorize(session.caller, Action.SEE_OTHERS)
+        while session._core.is_in_flight(request_id):
+            await asyncio.sleep(POLL_SECONDS)
+        task = session.task()
+        return await session._awaited(task, session._route.outcome(request_id, session.options, task))
+
+    async def changes(
+        self,
+        session: Session,
+        after: int,
+        limit: int,
+        wait_ms: int,
+        present: Callable[[Page], T],
+        options: RequestOptions | None,
+    ) -> T:
+        session._admit()
+        storage, task = session._engine.storage, session.task()
+        await session._awaited(task, session._route.freshen(check_options(options or session.options), task, after))
+        await wait_for_changes(storage, after, wait_ms, lambda: session.is_closed or session._endpoint.is_draining)
+        session._admit(continues=True)
+        spaces = session._within(options or session.options).spaces
+        return await session.call(lambda: present(page(storage, after, limit, spaces)))
+
+
+class _Elsewhere:
+    """A session's side of the route to a database's owner in a fleet. The session there counts and logs requests."""
+
+    has_engine = False
+
+    def has_database(self, session: Session) -> bool:
+        return True
+
+    async def run(self, session: Session, request: Request, present: Callable[[StatementResult], T], task: Task) -> T:
+        work = session._route.run(session._within(request.options), request, task, present)
+        return await session._awaited(task, work)
+
+    async def record_question(self, session: Session, operation: str, inputs: Mapping[str, Any], reply: str) -> None:
+        with suppress(MemoraDBError):  # the read has succeeded
+            await session.ask_owner(_record_question, operation, dict(inputs), reply)
+
+    async def outcome(self, session: Session, request_id: str) -> Answered | None:
+        found = await session.ask_owner(_outcome, request_id)
+        return Answered(*found) if found else None
+
+    async def changes(
+        self,
+        session: Session,
+        after: int,
+        limit: int,
+        wait_ms: int,
+        present: Callable[[Page], T],
+        options: RequestOptions | None,
+    ) -> T:
+        rights = session._rights
+        values = await session.ask_owner(_changes, after, limit, wait_ms, options=options)
+        session._admit(continues=True)
+        if session._rights != rights:  # they have changed during the wait
+            return await session.changes(after, limit, 0, present, options)
+        return await session.call(lambda: present(Page.from_values(values)))
+
+
+_Place = _Here | _Elsewhere
+_HERE: Final = _Here()
+_ELSEWHERE: Final = _Elsewhere()
 
 
 @at_owner

@@ -253,7 +253,7 @@ class Conversation:
         for bookmark in bookmarks:
             if (found := _BOOKMARK.fullmatch(bookmark)) is None:
                 raise ArgumentError(f"`{bookmark[:80]}` is no bookmark of MemoraDB.", code=_INVALID_BOOKMARK)
-            if found[1] == log and (session.is_forwarding or self._endpoint.databases is None):
+            if found[1] == log and (not session.has_engine or self._endpoint.databases is None):
                 position = max(position, int(found[2]))
         return RequestOptions(bookmark=position)
 

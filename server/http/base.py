@@ -149,7 +149,7 @@ class Handler(BodyHandler):
         except MemoraDBError as error:
             self.refuse(error, None)
         else:
-            if self.needs_engine and self.session.is_forwarding:
+            if self.needs_engine and not self.session.has_engine:
                 setattr(self, str(self.request.method).lower(), self._relay)
             self.admit()
 
