@@ -14,7 +14,9 @@ ROOT = Path(__file__).parents[1]
 
 
 def test_the_makefile_names_only_programs_that_exist():
-    named = re.findall(r"python -m bench((?: [a-z]+)+)", (ROOT / "Makefile").read_text("utf-8"))
+    makefile = (ROOT / "Makefile").read_text("utf-8")
+    named = re.findall(r"python -m bench((?: [a-z]+)+)", makefile)
+    named += re.findall(r"(?m)^(?:options|before|after)\.(\w+)", makefile)
     assert named and {tuple(words.split()) for words in named} <= set(programs())
 
 
