@@ -6,8 +6,11 @@ from collections.abc import Iterable
 from functools import cached_property, partial
 from typing import TYPE_CHECKING, Any, Final, Protocol, TypeVar
 
+from msgspec.structs import replace
+
 from memoradb.core.origin import PROGRAM, WINDOW_TOOL, Origin
 from memoradb.core.rng import Random
+from memoradb.core.spaces import WITHHELD, Spaces
 from memoradb.core.temporal import DateTime, at_instant
 from memoradb.core.values import Value
 
@@ -41,8 +44,30 @@ class Call:
         self._is_repeat = is_repeat
         self.context = context
         self.layer = layer.seen_by(context.caller.spaces)
+        self._unguarded: Call | None = None
         self.given: list[tuple[str, str | None]] | None = None
         """The id and text of each memory in the answer. Reads that set this are recorded in the ``question_log``."""
+
+    @property
+    def guarded(self) -> Call:
+        """This call on the view from which its caller may be given texts. See ``model.visibility``."""
+        return self._behind_guard or self
+
+    @cached_property
+    def _behind_guard(self) -> Call | None:
+        caller = self.context.caller
+        spaces = caller.spaces or Spaces()
+        if not caller.is_model or spaces.hides_withheld or WITHHELD not in self.context.view.property_keys():
+            return None
+        context = self.context.guarded(replace(spaces, hides_withheld=True))
+        call = Call(context, self.layer, is_repeat=self._is_repeat)
+        call._unguarded = Call(self.context, self.layer)  # not self: a cycle would keep the snapshot until a collection
+        return call
+
+    @property
+    def unguarded(self) -> Call:
+        """The call that ``guarded`` came from. What is read here may give a model ids and counts, but never texts."""
+        return self._unguarded or self
 
     def giving(self, memories: list[T]) -> list[T]:
         """Set ``given`` to these memories, and return them."""
@@ -53,7 +78,8 @@ class Call:
         """Return what a client's session was given. A recorded question is asked again as if nothing was."""
         if session is None or self._is_repeat:
             return Conversation()
-        found = self.layer.conversations.of(session, partial(self.layer.question_log.of_session, session))
+        conversations = self.unguarded.layer.conversations  # they go on when a first memory is hidden
+        found = conversations.of(session, partial(self.layer.question_log.of_session, session))
         if not session:  # a client that names none may be in any
             found.compact()
         return found

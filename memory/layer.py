@@ -187,7 +187,8 @@ class MemoryLayer:
             given = dict(zip(operation.arguments, arguments, strict=False))
             options = given.pop(OPTIONS, None)
             inputs = _joined(given, options)
-            call, secrets = Call(context, self), []
+            call = Call(context, self) if operation.writes else Call(context, self).guarded
+            secrets: list[int] = []
             reading = READING.set(call)
             try:
                 checked = operation.checked(inputs)

@@ -18,6 +18,7 @@ from .graph.projects import present_name
 from .graph.spaces import IN_SPACES, Further, Searched, searched
 from .inputs import Moment
 from .local_time import bound, has_passed, local
+from .model.visibility import IS_ADMITTED
 from .schema import CURRENT, Grade, MemoryType, Status
 
 
@@ -141,7 +142,7 @@ def conditions(call: Call, selection: Selection) -> tuple[str, dict[str, Any]]:
         parts.append(metadata.CONDITION)
         parameters["metadata"] = metadata.wanted(given["metadata"])
     if "statuses" in given:
-        parts.append("m.withheld IS NULL")
+        parts.append(IS_ADMITTED)
     parameters["statuses"] = [str(status) for status in given.get("statuses") or CURRENT]
     in_statuses = IN_STATUSES
     if stale := stale_summaries(call):

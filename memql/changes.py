@@ -177,11 +177,12 @@ def seen_changes(
     """Yield commits with their changes. A caller with ``spaces`` gets only the commits of which it sees something."""
     if spaces is None:
         return ((commit, changes_of(commit.changeset, past.uuid)) for commit in past.history.changes(after, upto))
-    from .visible_changes import VisibleChanges
+    from .visible_changes import VisibleChanges, without_withheld_reason
 
     upto = past.position if upto is None else upto  # before the filter looks at the present
     visible = VisibleChanges(past, spaces, after)
-    return ((commit, changes) for commit in past.history.changes(after, upto) if (changes := visible.of(commit)))
+    seen = ((commit, visible.of(commit)) for commit in past.history.changes(after, upto))
+    return ((without_withheld_reason(past, spaces, commit), changes) for commit, changes in seen if changes)
 
 
 def followed_changes(

@@ -4,9 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
 from functools import cached_property
-from typing import Final
+from typing import Any, Final, TypeVar, cast
 
 import numpy as np
+from msgspec.structs import replace
 
 from memoradb.core.spaces import ALL, GLOBAL_LABELS, SPACE, SURROUNDING_LABELS, WITHHELD, Spaces
 from memoradb.core.values import Value
@@ -14,6 +15,8 @@ from memoradb.storage.view import Element, GraphView
 
 from .changes import Change, changes_of, element_id
 from .past import Commit, Past, Present, Version
+
+_Record = TypeVar("_Record", Commit, Version)
 
 _FOR_MODELS: Final = Spaces(hides_withheld=True)
 _IS_SHARED: Final = ""
@@ -43,6 +46,23 @@ def _is_withheld_now(present: Present, spaces: Spaces, identity: int) -> bool:
     if not spaces.hides_withheld or (slot := present.slot_of_id(Element.NODE, identity)) < 0:
         return False
     return present.node_is_live(slot) and not present.guarded(_FOR_MODELS).node_is_live(slot)
+
+
+def without_withheld_reason(past: Past, spaces: Spaces, commit: Commit) -> Commit:
+    """Drop a commit's reason if it wrote a node that is withheld now, since the reason may tell what that says."""
+    origin = commit.changeset.origin
+    if not spaces.hides_withheld or origin is None or origin.reason is None:
+        return commit
+    present = past.snapshot()
+    nodes = (change.element for change in changes_of(commit.changeset, past.uuid) if change.kind == "node")
+    if not any(_is_withheld_now(present, spaces, _identity(node)) for node in nodes):
+        return commit
+    return _replaced(commit, changeset=replace(commit.changeset, origin=replace(origin, reason=None)))
+
+
+def _replaced(record: _Record, **changes: object) -> _Record:
+    """Copy a record of the history, which is a struct behind its protocol."""
+    return replace(cast("Any", record), **changes)
 
 
 def _identity(element: str) -> int:
@@ -139,5 +159,9 @@ def visible_versions(past: Past, spaces: Spaces, versions: Iterator[Version], id
 
     for version in versions:
         nodes = (identity,) if version.source is None or version.target is None else (version.source, version.target)
-        if all(sees(node, version.position - (version.kind == "deleted")) for node in nodes):
-            yield version
+        if not all(sees(node, version.position - (version.kind == "deleted")) for node in nodes):
+            continue
+        has_reason = spaces.hides_withheld and version.origin is not None and version.origin.reason is not None
+        if has_reason and (commit := past.history.commit_at(version.position)) is not None:
+            version = _replaced(version, origin=without_withheld_reason(past, spaces, commit).changeset.origin)
+        yield version

@@ -15,6 +15,7 @@ from memoradb.core.temporal import DateTime
 
 from ..call import Call, first_id_at
 from ..local_time import local, moment_of
+from ..model.visibility import IS_ADMITTED
 from ..schema import CURRENT, IS_MEMORY, TRUST, level_of
 from ..storing.items import store_items
 from ..text.normalising import is_same
@@ -36,7 +37,7 @@ _SEARCHES_MAX: Final = 24
 _KNOWN_CHARACTERS_MAX: Final = 400
 
 IS_GIVEN: Final = f"""\
-m.status IN {list(CURRENT)} AND m.withheld IS NULL AND {IS_MEMORY} AND NOT coalesce(m.valid_to <= datetime(), false)"""
+m.status IN {list(CURRENT)} AND {IS_ADMITTED} AND {IS_MEMORY} AND NOT coalesce(m.valid_to <= datetime(), false)"""
 """The memories that a model may see."""
 _IS_MESSAGE: Final = f"""\
 m:Observation AND coalesce(m.role, m.speaker) IS NOT NULL AND m.at >= datetime($since) AND {IS_GIVEN}
@@ -88,7 +89,7 @@ def waiting(call: Call, settings: Settings) -> list[Job]:
 
 def given(call: Call, ids: Iterable[str]) -> dict[str, Any]:
     """Return the properties of those memories that a model may see, by id."""
-    return {row[0]: row[1] for row in call.rows(_EACH, ids=list(ids))}
+    return {row[0]: row[1] for row in call.guarded.rows(_EACH, ids=list(ids))}
 
 
 def redacted(call: Call, space: str | None, memories: Iterable[Any]) -> list[Shown]:

@@ -17,18 +17,19 @@ from ..graph.facts import Topic, settle_again
 from ..graph.names import Names
 from ..graph.predicates import Predicate
 from ..graph.validity import Affected, settle_successions
-from ..graph.writes import Writes, check_hold, check_lock, no_memory
+from ..graph.writes import Writes, check_hold, check_lock
 from ..inputs import Item
 from ..local_time import has_passed, refers_to
+from ..model.visibility import ADMITTED, check_visible, is_admitted, no_memory
 from ..provenance.sources import inherit_links, revision_of
 from ..schema import CURRENT, MEDIUM, RESTS_ON, STALE_VECTORS, TRUST, MemoryType
 from ..storing.items import TIMES, Stored, check, keys_of, store_items
 from ..storing.rejection import KEYS, claims, retraction
-from ..storing.withholding import check_not_withheld, policy_of
+from ..storing.withholding import policy_of
 
 _MEMORY: Final = """\
 MATCH (m:Memory {id: $id})
-RETURN m {.*}, labels(m), [(m)-[:ABOUT]->(e:Entity) | e.name], [(m)-[:ABOUT]->(c:Concept) | c.name]"""
+RETURN id(m), m {.*}, labels(m), [(m)-[:ABOUT]->(e:Entity) | e.name], [(m)-[:ABOUT]->(c:Concept) | c.name]"""
 _SET: Final = "MATCH (m:Memory {id: $id}) SET m += $values"
 _UNLINK: Final = "MATCH (:Memory {{id: $id}})-[r:ABOUT]->(n:{}) WHERE NOT n.key IN $keys DELETE r"
 _HELD: Final = """\
@@ -96,11 +97,11 @@ class Known:
     def __init__(self, call: Call, id: str) -> None:
         rows = call.rows(_MEMORY, id=id)
         if not rows:
-            raise no_memory(id)
+            raise no_memory(call, id)
         self.id = id
         self.values: dict[str, Any]
-        self.values, labels, about, concepts = rows[0]
-        check_not_withheld(call, id, self.values.get("withheld"))
+        self.node, self.values, labels, about, concepts = rows[0]
+        check_visible(call, id, self.node)
         self.types = [label for label in labels if label.lower() in MemoryType.NAMES]
         self.names = {"about": about, "concepts": concepts}
         self.version: int = self.values.get("version", 1)
@@ -264,7 +265,7 @@ def admit(call: Call, known: Known) -> None:
     supersede(call, known.id, [*values.get("replaces", ()), *(id for (id,) in same_key)])
     if known.topic and "functional" in values:
         Predicate.read(call, known.topic[1]).declare(call, values["functional"])
-    call.rows(_SET, id=known.id, values=dict.fromkeys(("withheld", "hidden", "replaces", "functional")))
+    call.rows(_SET, id=known.id, values=ADMITTED | {"replaces": None, "functional": None})
 
 
 def replace(call: Call, known: Known, given: dict[str, Any], withhold: bool) -> Stored:
@@ -298,7 +299,7 @@ def forget_all(call: Call, ids: Iterable[str], mode: str) -> dict[str, tuple[str
     for id in dict.fromkeys(ids):
         found = call.rows(_HELD, id=id)
         if not found:
-            raise no_memory(id)
+            raise no_memory(call, id)
         ((memory,),) = found
         check_lock(id, memory["locked"])
         check_hold(id, memory["held"])
@@ -327,7 +328,7 @@ def revive_one(call: Call, known: Known) -> bool:
     if known.is_current and not has_expired:
         return False
     check_lock(known.id, known.values.get("locked"))
-    if known.values.get("withheld"):
+    if not is_admitted(known.values):
         admit(call, known)
     values: dict[str, Value] = {"status": "active", "version": known.version + 1, "checked_at": call.now}
     if has_expired:

@@ -13,7 +13,8 @@ import numpy as np
 
 from ..call import Call
 from ..graph.facts import settle_again
-from ..graph.writes import check_hold, check_lock, no_memory
+from ..graph.writes import check_hold, check_lock
+from ..model.visibility import HIDDEN, IS_ADMITTED, is_visible, no_memory
 from ..recall.space import Space
 from ..schema import CURRENT, FORGOTTEN
 from ..search.hits import find
@@ -28,12 +29,12 @@ SHARE_MIN: Final = 0.35
 _STATUSES: Final = (*CURRENT, "ended", *FORGOTTEN)
 _READ: Final = """\
 MATCH (m:Memory {id: $id})
-RETURN m {.id, .locked, .held, .withheld, .content, .subject, .predicate, .object, .space, .project}"""
-_WITH_DETAIL: Final = """\
-MATCH (m:Memory) WHERE m.content =~ $pattern AND m.withheld IS NULL AND coalesce(m.space, '') = coalesce($space, '')
+RETURN m {node: id(m), .id, .locked, .held, .content, .subject, .predicate, .object, .space, .project}"""
+_WITH_DETAIL: Final = f"""\
+MATCH (m:Memory) WHERE m.content =~ $pattern AND {IS_ADMITTED} AND coalesce(m.space, '') = coalesce($space, '')
 RETURN m.id, m.content, m.source, m.trust ORDER BY id(m) DESC LIMIT 1000"""
-_DISTILLED: Final = """\
-MATCH (:Memory {id: $id})-[r:BASED_ON]-(m:Memory) WHERE startNode(r).distilled IS NOT NULL AND m.withheld IS NULL
+_DISTILLED: Final = f"""\
+MATCH (:Memory {{id: $id}})-[r:BASED_ON]-(m:Memory) WHERE startNode(r).distilled IS NOT NULL AND {IS_ADMITTED}
 RETURN m.id, m.content, m.source, m.trust, m = startNode(r)"""
 _HIDE: Final = "MATCH (m:Memory {id: $id}) SET m += $values"
 _UNLINK_RETURNED: Final = """\
@@ -52,17 +53,17 @@ def hide_all(call: Call, ids: Iterable[str]) -> dict[str, list[Similar]]:
     memories: dict[str, Any] = {}
     for id in ids:
         if not (found := call.rows(_READ, id=id)):
-            raise no_memory(id)
+            raise no_memory(call, id)
         memory = memories[id] = found[0][0]
         check_lock(id, memory["locked"])
         check_hold(id, memory["held"])
     named, same = set(memories), dict[str, list[Similar]]()
     for id, memory in memories.items():  # search before writing, which is faster
-        same[id] = [] if memory["withheld"] and call.is_by_model else _saying_the_same(call, memory, named)
+        same[id] = _saying_the_same(call.guarded, memory, named) if is_visible(call, memory["node"]) else []
         named.update(other.id for other in same[id])
     call.rows(_UNLINK_RETURNED, ids=list(memories))
     for id, memory in memories.items():
-        call.rows(_HIDE, id=id, values=retraction(memory) | {"withheld": True, "hidden": True})
+        call.rows(_HIDE, id=id, values=retraction(memory) | HIDDEN)
     call.rows(_FIX_ENDS, ids=list(memories))
     facts = (memory for memory in memories.values() if memory["predicate"])
     settle_again(call, [(one["subject"], one["predicate"], one["space"], one["project"]) for one in facts])

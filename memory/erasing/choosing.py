@@ -11,7 +11,7 @@ from memoradb.core.pieces import checked
 from ..call import Call
 from ..graph.names import key_of
 from ..graph.separating import log_id
-from ..graph.writes import no_memory
+from ..model.visibility import is_admitted, no_memory
 from ..schema import RESTS_ON
 from ..selection import session_in
 from ..text.contact_details import details_in
@@ -58,7 +58,7 @@ class Choice:
         memories = [node for node in nodes if node.kind == "Memory"]
         if ids:
             if unknown := {*ids}.difference(*(node.texts("id") for node in memories)):
-                raise no_memory(min(unknown))
+                raise no_memory(call, min(unknown))
             wanted = {*ids}
             nodes = [node for node in memories if not wanted.isdisjoint(node.texts("id"))]
         else:  # other programs give their `Memory` no key
@@ -190,7 +190,8 @@ def _are_versions(one: Node, other: Node) -> bool:
 
 
 def _is_merged(old: Node, kept: Node) -> bool:
-    return old.last("status") == "archived" and old.last("ended_by") == kept.last("id") and not old.last("withheld")
+    is_absorbed = old.last("status") == "archived" and old.last("ended_by") == kept.last("id")
+    return is_absorbed and is_admitted({name: old.last(name) for name in old.values})  # or else it was turned down
 
 
 def _about(nodes: list[Node], name: str, past: Past) -> list[Node]:

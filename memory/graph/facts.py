@@ -21,6 +21,7 @@ from memoradb.core.values import Value
 
 from ..call import Call, time_of_id
 from ..local_time import bound
+from ..model.visibility import IS_ADMITTED
 from ..text.normalising import fold
 from .names import IS_OF_SUBJECT, SELF, SPEAKER, USER, Names, key_of, names_by_space
 from .predicates import Predicate, spellings
@@ -36,7 +37,7 @@ GRAPH_PREFIX: Final = "import:graph:"
 _ID_PRECISION_NS: Final = 1_000_000
 _TOPIC: Final = f"""\
 MATCH (m:Memory) WHERE {IS_OF_SUBJECT} AND m.predicate IN $predicates
-  AND m.status <> 'retracted' AND m.withheld IS NULL AND m.valid_from IS NOT NULL AND coalesce(m.space, '') = $space
+  AND m.status <> 'retracted' AND {IS_ADMITTED} AND m.valid_from IS NOT NULL AND coalesce(m.space, '') = $space
   AND coalesce(m.project, '') = $project AND ($declared OR NOT coalesce(m.key, '') STARTS WITH '{GRAPH_PREFIX}')"""
 _SHOWN: Final = """\
 RETURN m.id, m.object, m.valid_from, m.valid_to, m.ended_by, m.status,

@@ -10,7 +10,7 @@ from collections import defaultdict
 from functools import lru_cache
 from typing import Final, TypeAlias
 
-from memoradb.core.errors import ArgumentError, EntityNotFound
+from memoradb.core.errors import ArgumentError
 from memoradb.core.values import Value
 
 from ..call import Call
@@ -137,11 +137,6 @@ class Writes:
             if relation == "IN_SESSION":
                 found["last"] = self.last[other]
         return found
-
-
-def no_memory(id: str) -> EntityNotFound:
-    """Return the error for an unknown memory id."""
-    return EntityNotFound(f"There is no memory `{id}`.", hint="Ids are those that `store` and `recall` answer.")
 
 
 def check_lock(id: str, locked: Value) -> None:

@@ -27,10 +27,11 @@ from ..graph.facts import Topic, settle_again, topics_about, topics_of
 from ..graph.said import VALIDITY
 from ..graph.validity import settle_successions
 from ..graph.writes import check_hold, check_lock
+from ..model.visibility import check_visible, is_admitted, text_of
 from ..provenance.derivation import settle_trust
 from ..schema import BOOKKEEPING, CURRENT, FORGOTTEN, RESTS_ON, STALE_VECTORS, MemoryType, Relation
 from ..storing.rejection import retraction
-from ..storing.withholding import POLICY, check_not_withheld
+from ..storing.withholding import POLICY
 from .log_tail import LogTail
 
 NOTE: Final = "memory.undoes"
@@ -56,7 +57,7 @@ UNWIND $rows AS row MATCH (m:Memory) WHERE id(m) = row.node
 SET m += row.values, m.version = coalesce(m.version, 1) + 1"""
 _SET_OTHER: Final = "MATCH (n) WHERE id(n) = $node SET n += $values"
 _MEMORY: Final = "MATCH (m:Memory) WHERE id(m) = $id"
-_LOCKS: Final = "UNWIND $nodes AS node MATCH (m:Memory) WHERE id(m) = node RETURN m.id, m.locked, m.withheld"
+_LOCKS: Final = "UNWIND $nodes AS node MATCH (m:Memory) WHERE id(m) = node RETURN node, m.id, m.locked"
 _LINKED: Final = "MATCH (a)-[r:{}]->(b) WHERE id(a) = $start AND id(b) = $end"
 _UNLINK: Final = f"{_LINKED} WITH r ORDER BY id(r) DESC LIMIT 1 DELETE r RETURN true"
 _LINK: Final = "MATCH (a) WHERE id(a) = $start MATCH (b) WHERE id(b) = $end CREATE (a)-[r:{}]->(b) SET r = $values"
@@ -65,8 +66,7 @@ _RESTING: Final = f"""\
 UNWIND $nodes AS node MATCH (m:Memory) WHERE id(m) = node
 MATCH (m)<-[r:{"|".join(RESTS_ON)}]-(other:Memory) WHERE NOT other.status IN {list(FORGOTTEN)}
   AND coalesce(other.space, '') = coalesce(m.space, '')
-RETURN node, id(r), id(other),
-  other {{.id, content: CASE WHEN other.withheld THEN '(withheld)' ELSE other.content END}}"""
+RETURN node, id(r), id(other), other.id"""
 _REPEATED: Final = """\
 UNWIND $nodes AS node MATCH (m:Memory) WHERE id(m) = node
 MATCH (m)-[:FROM]->(e:Episode) WHERE e.raw IS NULL RETURN node, id(e)"""
@@ -173,9 +173,9 @@ class _Undoing:
                 return []
             raise ArgumentError(f"Transaction {self._number} changed no memory, or was taken back already.")
         if call.is_by_model:
-            for id, locked, withheld in call.rows(_LOCKS, nodes=touched):
+            for node, id, locked in call.rows(_LOCKS, nodes=touched):
                 check_lock(id, locked)
-                check_not_withheld(call, id, withheld)
+                check_visible(call, id, node)
             if any(POLICY in self._labels(node) for node in self._settings):
                 raise ArgumentError("Only the user can change the policy.")
         mine = {node: self._mine(node) for node in checked(self._nodes)}
@@ -194,7 +194,7 @@ class _Undoing:
     def _mine(self, node: int) -> _Version:
         """Return the transaction's change to a node, or raise ``ArgumentError`` if a later one is in the way."""
         mine, *others = self._versions(node)
-        if self._call.is_by_model and (mine.before.get("withheld") or mine.after.get("withheld")):
+        if self._call.is_by_model and not (is_admitted(mine.before) and is_admitted(mine.after)):
             raise ArgumentError(f"Only the user can undo transaction {self._number}, which concerns an approval.")
         undone: dict[int, int] = {}
         for later in reversed(others):
@@ -248,11 +248,12 @@ class _Undoing:
 
     def _check_nothing_rests_on(self, mine: Mapping[int, _Version]) -> None:
         nodes = [node for node, version in mine.items() if _adds_claim(version)]
-        for node, link, other, memory in self._linked(_RESTING, nodes, RESTS_ON, Direction.IN):
+        for node, link, other, id in self._linked(_RESTING, nodes, RESTS_ON, Direction.IN):
             made = self._first(Element.RELATIONSHIP, link)
             if other not in self._new and (made is None or made.position > self._position):
+                text = _quoted({"content": text_of(self._call, id) or "(withheld)"})
                 raise ArgumentError(
-                    f"Memory `{memory['id']}` rests on {_quoted(mine[node].after)}. It says {_quoted(memory)}.",
+                    f"Memory `{id}` rests on {_quoted(mine[node].after)}. It says {text}.",
                     hint="Forget that first.",
                 )
         nodes = [node for node in nodes if node in self._new]

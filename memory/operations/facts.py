@@ -27,7 +27,6 @@ _BELIEVED: Final = [*CURRENT, "ended"]
 _OF_SUBJECT: Final = f"MATCH (m:Memory) WHERE {IS_OF_SUBJECT}"
 _NODES: Final = f"{_OF_SUBJECT} RETURN id(m), [(m)<-[:SUPERSEDES]-(n) | id(n)]"
 """All nodes that the facts of a subject are read from."""
-_WITHHELD: Final = "UNWIND $ids AS id MATCH (m:Memory {id: id}) WHERE m.withheld RETURN id"
 _OF_ALL: Final = "MATCH (m:Memory) WHERE m.subject IS NOT NULL"
 _IS_OVER: Final = """\
 (m.valid_to IS NOT NULL AND (m.valid_to < $after OR m.status = 'ended'
@@ -106,9 +105,6 @@ def facts(
         if error.horizon or now.utc_ns() > call.context.now_ns:
             raise
         rows = []  # nothing was believed before the first transaction
-    if needs_past and call.is_by_model:  # an approval may have been taken back since
-        withheld = call.rows(_WITHHELD, ids=[id for id, *_ in rows])
-        rows = [row for row in rows if row[:1] not in withheld]
     found = [DatedFact(*row) for row in rows]
     for one in found:
         one.known_from = time_of_id(one.id)

@@ -14,6 +14,7 @@ from ..call import Call
 from ..fields import Choice, to_value
 from ..inputs import Moment
 from ..local_time import bound
+from ..model.visibility import IS_ADMITTED
 from ..operation import Limit, operation
 from ..schema import CURRENT, Source
 from ..selection import CONDITIONS, HAS_LAPSED, check_period
@@ -34,7 +35,6 @@ _NAMED: Final = {"Session": ("last", "id"), "Entity": ("key", "key"), "Concept":
 _COUNT: Final = "MATCH (n:{}) WHERE n.{} IS NOT NULL RETURN count({})"
 _NAME: Final = "DISTINCT CASE WHEN n:Memory THEN id(n) ELSE n.{} END"
 """A name counts once, in however many spaces it has a node."""
-_OPEN_SPACES: Final = "MATCH (m:Memory) WHERE m.withheld IS NULL RETURN DISTINCT m.space"
 _FIRST: Final = """\
 MATCH (m:Memory) WHERE m.at IS NOT NULL AND m.status IS NOT NULL
 WITH m.at AS at ORDER BY at {} LIMIT 1 RETURN max(at)"""
@@ -118,8 +118,6 @@ def statistics(
         for label, (own, key) in _NAMED.items()
     )
     oldest, newest = (call.rows(_FIRST.format(order))[0][0] for order in ("ASC", "DESC"))
-    if call.is_by_model and spaces - {space for _, status, space, *_ in rows if status in CURRENT}:
-        spaces &= {space for (space,) in call.rows(_OPEN_SPACES)}
     call.given = []
     found = Statistics(
         sum(statuses[status] for status in CURRENT),
@@ -144,7 +142,7 @@ def _groups(call: Call, by: str | None, zone: str, scope: dict[str, Any]) -> tup
     check_period(scope)
     parameters = {name: bound(one) if isinstance(one, DateTime) else to_value(one) for name, one in scope.items()}
     parameters["used"] = call.rows(_USED, ids=sorted(call.layer.question_log.given()))[0][0]
-    where = ["m.status IS NOT NULL", "m.withheld IS NULL", *map(_CONDITIONS.__getitem__, scope)]
+    where = ["m.status IS NOT NULL", IS_ADMITTED, *map(_CONDITIONS.__getitem__, scope)]
     key = _QUARTER_HOUR if by in _PERIODS else _GROUPS.get(by or "", "null")
     ((now,),) = call.rows("RETURN datetime({timezone: $zone})", zone=zone)
     lines = [

@@ -11,13 +11,12 @@ from memoradb.core.temporal import DateTime
 
 from ..call import Call
 from ..editing.splitting import Wording, wordings_of
-from ..graph.writes import no_memory
+from ..model.visibility import no_memory
 from ..operation import Limit, operation
 from ..schema import BOOKKEEPING, IS_MEMORY
 from ..search.similar import similar_to
 from ..selection import SHOWN, Remembered, shown
 from ..storing.rejection import KEYS
-from ..storing.withholding import check_not_withheld
 from .listing import EXCERPT, LISTED, Listed, listed, with_values
 
 _AROUND_MAX: Final = 20
@@ -58,11 +57,10 @@ def get(call: Call, id: _Id) -> Remembered:
     """Read one memory of any space or status by its id."""
     from ..provenance.staleness import stale_summaries  # loads NumPy
 
-    rows = call.rows(f"{_BY_ID} RETURN m.withheld, m:Summary", id=id)
+    rows = call.rows(f"{_BY_ID} RETURN m:Summary", id=id)
     if not rows:
-        raise no_memory(id)
-    withheld, is_summary = rows[0]
-    check_not_withheld(call, id, withheld)
+        raise no_memory(call, id)
+    (is_summary,) = rows[0]
     found = shown(call, f"{_BY_ID}\n{SHOWN}", {"id": id, "stale": stale_summaries(call) if is_summary else []})
     return call.giving(list(found))[0]
 
@@ -95,7 +93,7 @@ def inspect(call: Call, id: _Id) -> Inspected:
     """Read one memory of any space or status, with its conversation and neighbours."""
     rows = call.rows(_ONE, id=id)
     if not rows:
-        raise no_memory(id)
+        raise no_memory(call, id)
     text, session, title, about, details, *own = rows[0]
     memory = listed(own)
     conversation = [listed(row) for row in (*reversed(call.rows(_EARLIER, id=id)), own, *call.rows(_LATER, id=id))]
@@ -134,7 +132,7 @@ def history(call: Call, id: _Id, *, limit: Limit = 20) -> History:
     """List how a memory changed, by whom, when and why."""
     rows = call.rows(_HISTORY, id=id)
     if not rows:
-        raise no_memory(id)
+        raise no_memory(call, id)
     revisions: list[Revision] = []
     earlier_type = None
     for change, transaction, at, client, tool, reason, old, new, labels in rows:

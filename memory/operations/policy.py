@@ -10,6 +10,7 @@ from memoradb.core.errors import ArgumentError
 from ..call import Call
 from ..fields import to_value
 from ..graph.facts import settle_again
+from ..model.visibility import WAITING
 from ..operation import Range, Written, operation
 from ..schema import MemoryType, Source
 from ..storing.withholding import POLICY, Policy, policy_of
@@ -18,7 +19,7 @@ from .curate import Reason
 _SET: Final = f"MERGE (p:{POLICY} {{name: 'policy'}}) SET p += $values"
 _WITHHOLD: Final = """\
 MATCH (m:Memory {status: 'proposed'}) WHERE m.locked IS NULL
-SET m.status = 'pending', m.withheld = true, m.version = coalesce(m.version, 1) + 1
+SET m += $values, m.version = coalesce(m.version, 1) + 1
 RETURN m.subject, m.predicate, m.space, m.project"""
 
 
@@ -61,6 +62,6 @@ def set_policy(
     if not values:
         raise ArgumentError("`memory.setPolicy` needs a setting to change, or `reset`.")
     call.rows(_SET, values=values)
-    withheld = call.rows(_WITHHOLD) if values.get("proposed") else []
+    withheld = call.rows(_WITHHOLD, values=WAITING) if values.get("proposed") else []
     settle_again(call, [(subject, predicate, *scope) for subject, predicate, *scope in withheld if predicate])
     return PolicySet(len(withheld))

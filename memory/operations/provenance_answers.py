@@ -18,12 +18,11 @@ from memoradb.storage.view import Direction, Element
 from ..activity.question_log import excerpt
 from ..call import Call
 from ..graph.spaces import searched
-from ..graph.writes import no_memory
-from ..provenance.derivation import DEPENDANTS, grouped, read, slots_of
+from ..model.visibility import no_memory
+from ..provenance.derivation import DEPENDANTS, SOURCES, read, slots_of
 from ..provenance.sources import add_marks
 from ..provenance.staleness import Staleness, lapse_of
 from ..schema import FORGOTTEN, RESTS_ON, level_of
-from ..storing.withholding import check_not_withheld
 from .provenance import Changed, Episode, Explained, Linked, Stale, Step
 
 T = TypeVar("T")
@@ -31,17 +30,16 @@ T = TypeVar("T")
 CAUSES_MAX: Final = 5
 """Changed sources shown for each stale memory."""
 _NODE: Final = Element.NODE
-_FIND: Final = "MATCH (m:Memory {id: $id}) RETURN id(m), m.space, m.withheld"
+_FIND: Final = "MATCH (m:Memory {id: $id}) RETURN id(m), m.space"
 
 
 def slot_in(call: Call, id: str, space: str | None) -> int:
     """Return the slot of a memory, or raise ``EntityNotFound`` unless it is in the space."""
-    for node, own, withheld in call.rows(_FIND, id=id):
-        check_not_withheld(call, id, withheld)
+    for node, own in call.rows(_FIND, id=id):
         if (own or "") not in searched(call, space):
             raise EntityNotFound(f"There is no memory `{id}` in this space.", hint="Give the memory's `space`.")
         return call.context.view.slot_of_id(_NODE, node)
-    raise no_memory(id)
+    raise no_memory(call, id)
 
 
 def dependants(call: Call, slot: int, limit: int) -> list[Linked]:
@@ -54,7 +52,7 @@ def dependants(call: Call, slot: int, limit: int) -> list[Linked]:
 def explain(call: Call, start: int, limit: int) -> list[Explained]:
     """Return a memory and its nearest sources."""
     view, staleness = call.context.view, Staleness(call, np.array([start]))
-    nearest = _nearest(call, start, grouped(*staleness.links))
+    nearest = _nearest(call, start, lambda slot: list(view.neighbours(slot, RESTS_ON, SOURCES)))
     found = {slot: Explained(*fields) for slot, fields in islice(nearest, limit)}
     problems = {cause.slot: cause.problem for cause in staleness.causes(start)}
     slots, rows = np.array(list(found), np.int64), list(found.values())
@@ -82,7 +80,7 @@ def _nearest(call: Call, start: int, follow: Callable[[int], list[int]]) -> Iter
     queue: list[tuple[int, int, str | None]] = [(start, 0, None)]
     for slot, distance, via in queue:
         labels = view.node_labels(slot)
-        if "Memory" in labels and view.item(_NODE, slot, "space") == space and not _is_hidden(call, slot):
+        if "Memory" in labels and view.item(_NODE, slot, "space") == space:
             id, content, source, trust = _shown(call, slot)
             type = next((label.lower() for label in labels if label != "Memory"), "observation")
             status = str(view.item(_NODE, slot, "status") or "active")
@@ -129,7 +127,6 @@ def stale_memories(
             for cause in islice(staleness.causes(slot), CAUSES_MAX):
                 id, content, source, trust = _shown(call, cause.slot)
                 successor = _if(str, view.item(_NODE, cause.slot, "ended_by"))
-                content = "" if _is_hidden(call, cause.slot) else content
                 because.append(Changed(id, content, cause.problem, successor, source, trust))
             id, content, source, trust = _shown(call, slot)
             found.append(Stale(id, content, _if(DateTime, at), source, trust, because))
@@ -144,21 +141,18 @@ def mark_checked(call: Call, ids: list[str]) -> list[str]:
     known = {id: slot for slot, id in read(call, slots, "id")}
     for id in ids:
         if id not in known:
-            raise no_memory(id)
+            raise no_memory(call, id)
     staleness = Staleness(call, slots)
     for id, slot in known.items():
         add_marks(call, id, (cause.mark for cause in staleness.causes(slot)))
     return [id for id, slot in known.items() if slot in staleness.stale]
 
 
-def _is_hidden(call: Call, slot: int) -> bool:
-    return call.is_by_model and bool(call.context.view.item(_NODE, slot, "withheld"))
-
-
 def _shown(call: Call, slot: int) -> tuple[str, str, str | None, int]:
     """Return a memory's id, the start of its text, its source and its trust."""
-    item = call.context.view.item
-    id, content, source, trust = [item(_NODE, slot, key) for key in ("id", "content", "source", "trust")]
+    view = call.context.view
+    id, source, trust = [view.item(_NODE, slot, key) for key in ("id", "source", "trust")]
+    content = view.item(_NODE, slot, "content") if view.node_is_live(slot) else ""  # a cause may be behind the guard
     return str(id), excerpt(str(content)), _if(str, source), level_of(trust)
 
 

@@ -9,6 +9,7 @@ from memoradb.core.errors import ArgumentError
 from ..call import Call
 from ..graph.projects import Current, present_names
 from ..graph.spaces import Further, Searched, searched
+from ..model.visibility import IS_ADMITTED
 from ..operation import Limit, Range, Skip, operation
 from ..recall.stages import recall_stages
 from ..search.context import Context, context_of
@@ -57,7 +58,7 @@ def similar(
     current_project: Annotated[list[str] | str | None, "Leave out the memories of other projects than this."] = None,
 ) -> list[Similar]:
     """Find memories like a text or another memory, in wording or with a model in meaning, most similar first."""
-    known = call.rows("MATCH (m:Memory {id: $id}) WHERE m.withheld IS NULL RETURN m.content, m.space", id=to)
+    known = call.rows(f"MATCH (m:Memory {{id: $id}}) WHERE {IS_ADMITTED} RETURN m.content, m.space", id=to)
     text, own = known[0] if known else (to, space)
     within = searched(call, str(own or "") if known and space is None and spaces is None else space, spaces)
     projects = present_names(call, current_project, within) if current_project else None

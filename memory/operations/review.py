@@ -22,7 +22,7 @@ from ..call import Call, first_id_at
 from ..editing.changes import Known, admit, forget_one, supersede
 from ..fields import Choice
 from ..graph.facts import believed, contradict, settle_again
-from ..graph.writes import no_memory
+from ..model.visibility import is_admitted, no_memory
 from ..operation import Limit, Written, operation
 from ..reminding import CAPTURED
 from ..schema import CURRENT, IS_MEMORY
@@ -148,7 +148,7 @@ def review(
         rows += call.rows(_NEW_TALK, **parameters)
     cases = sorted(_cases(call, [(kind, listed(row)) for kind, *row in rows]), key=lambda case: _KINDS.index(case.kind))
     hidden = 0
-    if not (expired or call.is_by_model) and "hidden" in call.context.view.property_keys():
+    if not expired and "hidden" in call.context.view.property_keys():
         ((hidden,),) = call.rows(f"{_HIDDEN}\nRETURN count(*)")
         cases[:0] = (Case("hidden", [listed(row)]) for row in call.rows(_FIRST_HIDDEN, id=including, limit=limit))
     taken = {memory.id for case in cases for memory in case.memories}
@@ -316,7 +316,7 @@ def decide(
         for known in memories[len(kept) :]:
             forget_one(call, known.id, "archived" if verdict == "archive" else "retracted")
     for known in sorted(kept, key=lambda known: known.id):
-        if known.values.get("withheld"):
+        if not is_admitted(known.values):
             admit(call, known)
         if verdict == "keep" or not _rivals(call, known.id):  # else two winners would count as both true
             call.rows(_KEEP, id=known.id)
@@ -329,6 +329,6 @@ def keep_all(call: Call, newest: Annotated[str, "The `newest` of a review."], re
     """Keep all memories that were new at a review. Conflicts, and proposed, pending and due ones go on waiting."""
     found = call.rows(_KEEP_EARLIER, id=newest)
     if not found:
-        raise no_memory(newest)
+        raise no_memory(call, newest)
     call.rows(_KEEP_CHANGED, node=found[0][0])
     return Decided([newest])

@@ -9,6 +9,7 @@ from memoradb.core.errors import ArgumentError
 from ..call import Call
 from ..editing.changes import Known
 from ..inputs import Item
+from ..model.visibility import is_admitted
 from ..operation import operation
 from ..schema import MEDIUM, level_of
 from ..storing.items import Stored, store_items
@@ -42,7 +43,7 @@ def share(
 
 def _copy(known: Known, space: str) -> Item:
     values = known.values
-    if not known.is_current or values.get("withheld"):
+    if not known.is_current or not is_admitted(values):
         status = "hidden" if known.is_current else values["status"]
         raise ArgumentError(f"Memory `{known.id}` is {status}, and only current ones can be shared.")
     if (values.get("space") or "") == space:

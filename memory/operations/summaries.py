@@ -11,6 +11,7 @@ from ..editing.changes import forget_one
 from ..graph.spaces import written
 from ..inputs import Item
 from ..local_time import local
+from ..model.visibility import IS_ADMITTED
 from ..operation import Range, Written, operation
 from ..schema import CURRENT, IS_MEMORY, level_of
 from ..search.traversal import named_nodes
@@ -33,7 +34,7 @@ WITH m, min(coalesce(n.title, n.name, n.id)) AS title ORDER BY m.at DESC, m.id D
 RETURN m {{.id, .at, .speaker, .importance, .project, title, node: id(m)}}"""
 _EARLIER: Final = f"""\
 MATCH (m:Memory {{key: $key}}) WHERE coalesce(m.space, '') = coalesce($space, '')
-  AND (m.status IN {[*CURRENT, "pending"]} OR m.status = 'archived' AND m.withheld IS NULL)
+  AND (m.status IN {[*CURRENT, "pending"]} OR m.status = 'archived' AND {IS_ADMITTED})
 RETURN m.id, m.status, m.content,
   coalesce(m.extract, m.content) = $content AND m.status <> 'archived' AND coalesce(m.valid_to > datetime(), true)"""
 
@@ -68,7 +69,7 @@ def summarise(
     if bool(session) == bool(topic):
         raise ArgumentError("`memory.summarise` needs either a `session` or a `topic`.")
     space = written(call, space)
-    quoted = _quotations(call, session, topic, space, sentences)
+    quoted = _quotations(call.guarded, session, topic, space, sentences)
     (first, _), (last, _) = quoted[0], quoted[-1]
     lines = [f"Summary of {last['title']}, {' to '.join(dict.fromkeys((first['day'], last['day'])))}"]
     lines += [f"{one['day']} {one['speaker'] or ''}".strip() + f": {sentence}" for one, sentence in quoted]

@@ -74,7 +74,7 @@ class Staleness:
     """The causes of staleness of some memories and of all their sources. Links between spaces are ignored."""
 
     def __init__(self, call: Call, slots: IntArray, since: DateTime | None = None) -> None:
-        self._call = call
+        call = self._call = call.unguarded  # what rests on a hidden memory is stale for a model too
         self._causes: list[Cause] = []
         self.stale: dict[int, int] = {}
         """The slots of the stale memories, each with its positions in ``_causes`` as a bit set."""

@@ -67,12 +67,6 @@ def are_memories(space: Space, rows: IntArray) -> BoolArray:
     return np.array([type(id) is str and type(content) is str for id, content in pairs])
 
 
-def are_not_withheld(space: Space, rows: IntArray) -> BoolArray:
-    """Return a mask of the passages that need no approval."""
-    nulls = space.property(rows, "withheld").nulls()
-    return np.zeros(len(rows), np.bool_) if nulls is None else nulls
-
-
 def have_lapsed(space: Space, call: Call, rows: IntArray) -> BoolArray:
     """Return a mask of the passages whose status is current although they have expired, or are of a stale summary."""
     view, slots = space.view, space.version.slots.take(rows)

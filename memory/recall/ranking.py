@@ -52,12 +52,13 @@ from memoradb.storage.text.scoring import Scorer
 from memoradb.storage.text.tokens import tokens
 
 from ..graph.projects import present_name, present_names
+from ..model.visibility import are_admitted
 from ..schema import CURRENT
 from ..selection import spaces_of
 from .candidates import candidates
 from .citations import Citations
 from .fading import strengths
-from .filters import Filter, are_memories, are_not_withheld, filters_of, have_lapsed, passing
+from .filters import Filter, are_memories, filters_of, have_lapsed, passing
 from .identifiers import identifiers_in, rows_naming
 from .later import BEYOND, later_first
 from .links import CHOICE, Links
@@ -151,7 +152,7 @@ def recall(call: Call, question: str, k: int, selection: Mapping[str, Any], lap:
     if (project := selection.get("project")) is not None:
         filters.append(partial(space.in_projects, projects=[present_name(call, project, space.names)]))
     if not statuses.issubset(CURRENT):
-        filters.append(partial(are_not_withheld, space))
+        filters.append(lambda rows: are_admitted(space.view, space.version.slots.take(rows)))
     if searched != statuses:
         filters.append(lambda rows: space.have_status(rows, statuses) | have_lapsed(space, call, rows))
     projects = present_names(call, selection.get("current_project"), space.names)

@@ -6,6 +6,7 @@ from typing import Final
 
 from ..call import Call
 from ..graph.spaces import IN_SPACES
+from ..model.visibility import count_hidden
 from ..recall.space import Space
 from ..schema import CURRENT, IS_MEMORY
 from ..search.hits import HIT, Found, whole
@@ -41,7 +42,6 @@ ORDER BY coalesce(m.importance, 3) DESC, is_imported, m.distilled IS NOT NULL,
 LIMIT $limit
 RETURN {HIT}"""
 """Imported rules come after what was said, and in the order of their file. Their own assistant reads that anyway."""
-_HIDDEN: Final = f"MATCH (m:Memory) WHERE m.hidden = true AND {IN_SPACES} RETURN count(*)"
 _PINNED: Final = f"MATCH (m:Memory) WHERE m.pinned AND {_HERE}\n"
 _PREFERENCES: Final = f"MATCH (m:Memory:Preference) WHERE {_HERE}\n  AND {_STANDING}\n{_BEST}"
 _CONVENTIONS: Final = f"""\
@@ -57,9 +57,8 @@ def brief(call: Call, space: Space, situation: Situation, offer: Offer, budget_b
     def chosen(statement: str, limit: int) -> list[Found]:
         return whole(call, call.rows(statement, **given, limit=limit), "")
 
-    if budget_bytes > 4 * _REMARK_BYTES and "hidden" in call.context.view.property_keys():
-        if hidden := call.rows(_HIDDEN, spaces=situation.spaces)[0][0]:
-            offer.remark(f"that hidden memories ({hidden}) wait for the user to erase or restore them: {_REVIEW}")
+    if budget_bytes > 4 * _REMARK_BYTES and (hidden := count_hidden(call, situation.spaces)):
+        offer.remark(f"that hidden memories ({hidden}) wait for the user to erase or restore them: {_REVIEW}")
     notes = Notes(call, space, situation)
     reserved = int(budget_bytes * NOTES_SHARE) if next(notes.latest(), None) else 0
     until, about = budget_bytes - reserved, "these standing facts and preferences"

@@ -12,11 +12,12 @@ from memoradb.core.errors import ArgumentError, EntityNotFound
 from ..call import Call
 from ..graph.names import Names, key_of, spaces_naming
 from ..graph.spaces import IN_SPACES, around
+from ..model.visibility import IS_ADMITTED
 from ..selection import STATUS
 
 DEPTH_MAX: Final = 4
 
-_SEEN: Final = f"m.status <> 'retracted' AND m.withheld IS NULL AND {IN_SPACES}"
+_SEEN: Final = f"m.status <> 'retracted' AND {IS_ADMITTED} AND {IN_SPACES}"
 _MEMORY: Final = f"MATCH (m:Memory {{id: $id}}) WHERE {_SEEN} RETURN id(m)"
 _HERE: Final = "($spaces IS NULL OR coalesce(n.space, '') IN $spaces)"
 _ENTITY: Final = f"MATCH (n:Entity {{key: $key}}) WHERE {_HERE} RETURN id(n)"

@@ -29,9 +29,10 @@ from ..graph.names import names_by_space
 from ..graph.predicates import predicate_name
 from ..graph.separating import make_schema_of_spaces
 from ..graph.validity import settle_successions
-from ..graph.writes import Node, Writes, check_lock, no_memory
+from ..graph.writes import Node, Writes, check_lock
 from ..inputs import Item
 from ..local_time import has_passed, refers_to
+from ..model.visibility import IS_ADMITTED, WAITING, no_memory, text_of
 from ..operation import Written
 from ..provenance.sources import accept_sources, basis_of, record_origin
 from ..schema import CURRENT, MEDIUM, RESTS_ON, make_schema, possible_values
@@ -41,11 +42,11 @@ from ..text.secrets import Masked
 from .rejection import Rejections
 from .withholding import is_by_person, policy_of
 
-_KNOWN: Final = """\
-UNWIND $keys AS key MATCH (m:Memory {key: key})
-WHERE m.withheld IS NULL OR m.status <> 'archived'
+_KNOWN: Final = f"""\
+UNWIND $keys AS key MATCH (m:Memory {{key: key}})
+WHERE {IS_ADMITTED} OR m.status <> 'archived'
 RETURN key, m.space, m.project, m.id, m.status, m.content, m.ended_by, m.valid_to, m.locked"""
-_TEXT: Final = "MATCH (m:Memory {id: $id}) RETURN CASE WHEN m.withheld THEN '' ELSE m.content END, m.source, m.trust"
+_SOURCE: Final = "MATCH (m:Memory {id: $id}) RETURN m.source, m.trust"
 _SPACE: Final = "MATCH (m:Memory {id: $id}) RETURN m.space"
 _TOPICS: Final = """\
 UNWIND $ids AS id MATCH (m:Memory {id: id}) WHERE m.predicate IS NOT NULL
@@ -109,7 +110,7 @@ def store_items(
         all_stored[place].note = _KEEPS_METADATA if is_unchanged else note
     storing.settle()
     if with_similar:  # search before writing: it is faster, and excludes the new memories
-        _add_similar(call, items, all_stored)
+        _add_similar(call.guarded, items, all_stored)
     storing.write()
     return all_stored
 
@@ -260,12 +261,12 @@ class _Storing:
         """Describe a stored or planned memory that an item repeats or contradicts."""
         if new := self._new.get(id):
             return Similar(id, new["content"], 1.0, why, new["source"], new["trust"])
-        ((content, source, trust),) = self._call.rows(_TEXT, id=id)
-        return Similar(id, content, 1.0, why, source, trust)
+        ((source, trust),) = self._call.rows(_SOURCE, id=id)
+        return Similar(id, text_of(self._call, id), 1.0, why, source, trust)
 
     def _check_exists(self, id: str) -> None:
         if not self._writes.find(("Memory", id)):
-            raise no_memory(id)
+            raise no_memory(self._call, id)
 
     def _check_space(self, id: str, item: Item, verb: str) -> None:
         """Raise an error unless a memory exists in the item's space."""
@@ -342,7 +343,7 @@ class _Storing:
         if item.get("type") != "summary":  # its quotations are of other days
             properties["refers_to"] = refers_to(item["content"], properties["at"], self._call.zone)
         if stored.status == "pending":
-            properties |= {"status": "pending", "withheld": True, "functional": item.get("functional")}
+            properties |= WAITING | {"functional": item.get("functional")}
         kind = item.get("type") or ("observation" if subject is None else "fact")
         node = self._writes.create("Memory", properties, item.get("space"), f":{kind.capitalize()}")
         if subject is not None:

@@ -14,6 +14,7 @@ from memoradb.core.errors import ArgumentError
 
 from ..call import Call
 from ..inputs import Item
+from ..model.visibility import has_withheld
 from ..provenance.sources import basis_of
 
 if TYPE_CHECKING:
@@ -80,10 +81,4 @@ def policy_of(view: GraphView) -> Policy:
 def needs_guard(view: GraphView) -> bool:
     """Return whether a model that reads the raw graph must be kept from withheld memories."""
     policy = policy_of(view)
-    return not policy.allow_query and (policy.has_rules or "withheld" in view.property_keys())
-
-
-def check_not_withheld(call: Call, id: str, withheld: object) -> None:
-    """Raise ``ArgumentError`` if a model asks for a withheld memory."""
-    if withheld and call.is_by_model:
-        raise ArgumentError(f"Memory `{id}` is hidden, or has not been approved by the user.")
+    return not policy.allow_query and (policy.has_rules or has_withheld(view))

@@ -73,7 +73,7 @@ async def call(
 
 
 async def guard(session: Session) -> None:
-    """Keep a model from withheld memories in the raw graph. Operations need them, to refuse a hidden text again."""
+    """Keep a model from withheld memories in the raw graph. Operations put the guard up themselves."""
     if await session.ask_owner(_needs_guard) == [True]:
         session.hide_withheld()
 

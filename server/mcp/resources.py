@@ -40,7 +40,9 @@ async def _resource(session: Session, uri: str) -> list[str]:
 
 async def _text(session: Session, uri: str) -> str:
     address = urlsplit(uri)
-    if address.netloc != "memories":
+    if address.netloc == "memories":
+        session.hide_withheld()  # the policy can only open the raw graph
+    else:
         await guard(session)
     given = dict(parse_qsl(address.query))
     start = integer(given, "offset")
@@ -145,5 +147,5 @@ async def _memory(session: Session, id: str, start: int) -> str:
             page["next"] = f"memoradb://memories/{quote(id)}?offset={start + len(part)}"
         return json_text(page)
 
-    text = "MATCH (m:Memory {id: $id}) WHERE m.withheld IS NULL RETURN m"
+    text = "MATCH (m:Memory {id: $id}) RETURN m"
     return await session.run(Request(text, {"id": id}, read_only=True), present)

@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping
+from copy import copy
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING, Any, Final, Literal, TypeAlias, TypeVar
+from typing import TYPE_CHECKING, Any, Final, Literal, TypeAlias, TypeVar, cast
 
 from msgspec.structs import replace
 
@@ -19,6 +20,7 @@ from memoradb.core.errors import MemoraDBError, QueryMemoryExceeded, ReadOnlyDat
 from memoradb.core.footprint import batch_bytes
 from memoradb.core.origin import Origin
 from memoradb.core.rng import Random
+from memoradb.core.spaces import Spaces
 from memoradb.core.values import Value
 from memoradb.storage.view import GraphView, GraphWriter
 
@@ -30,7 +32,7 @@ from .spill import SYSTEM_FILES, Spill, TemporaryFiles
 
 if TYPE_CHECKING:
     from ...options import Options
-    from ...past import Past
+    from ...past import Past, Present
     from ...procedures.registry import Procedure, ProcedureRegistry
     from ...result import StatementResult
     from .calls import Engine, OwnTransaction
@@ -185,6 +187,20 @@ class Context:
         """
         assert self.engine is not None, "the statement was run by a query engine"
         return self.engine.execute(text, parameters, caller=self)
+
+    def guarded(self, spaces: Spaces) -> Context:
+        """Return a read-only context with what a caller with ``spaces`` sees, without this transaction's changes."""
+        assert self.options is not None and self.past is not None, "the statement was run by a query engine"
+        context = copy(self)
+        if self.is_past:
+            context.view = self.past.history.at(self.position, spaces)
+        else:
+            committed = self.view if self.overlay is None else self.overlay.base  # pyright: ignore[reportAttributeAccessIssue]
+            context.view = cast("Present", committed).guarded(spaces)
+        context.overlay = context.own = None
+        context.unchanging = True
+        context.options = replace(self.options, read_only=True, caller=replace(self.caller, spaces=spaces))
+        return context
 
     @property
     def caller(self) -> Caller:

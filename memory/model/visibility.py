@@ -1,0 +1,92 @@
+"""What models may see. A memory that waits for approval, or that a person has hidden, has ``withheld: true``.
+
+``storage.guard`` hides it from a model, with all that ``lineage`` names. A model's read runs wholly behind the guard.
+Its write cannot, since it must refuse a hidden text again and join a session of waiting memories. So a write takes
+the texts that it gives back from ``Call.guarded``, and the memories that it changes from ``changing``.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import TYPE_CHECKING, Any, Final
+
+from memoradb.core.errors import ArgumentError, EntityNotFound, MemoraDBError
+from memoradb.core.spaces import WITHHELD
+
+if TYPE_CHECKING:
+    from memoradb.core.columns import BoolArray, IntArray
+    from memoradb.storage.view import GraphView
+
+    from ..call import Call
+
+WAITING: Final = {"status": "pending", WITHHELD: True}
+"""The properties that make a memory wait for approval."""
+HIDDEN: Final = {WITHHELD: True, "hidden": True}
+"""The properties that hide a retracted memory. ``hidden`` tells it from one that was rejected in the review."""
+ADMITTED: Final = dict.fromkeys(HIDDEN)
+IS_ADMITTED: Final = f"m.{WITHHELD} IS NULL"
+"""The MemQL predicate on ``m`` for a memory that is not withheld. Only those are found by a search, or end a fact."""
+
+_EXISTS: Final = "MATCH (m:Memory {id: $id}) RETURN true"
+_TEXT: Final = f"MATCH (m:Memory {{id: $id}}) WHERE {IS_ADMITTED} RETURN m.content"
+_HIDDEN_COUNT: Final = "MATCH (m:Memory) WHERE m.hidden = true AND coalesce(m.space, '') IN $spaces RETURN count(*)"
+
+
+def is_admitted(memory: Mapping[str, Any]) -> bool:
+    """Apply ``IS_ADMITTED`` to a memory's properties."""
+    return not memory.get(WITHHELD)
+
+
+def are_admitted(view: GraphView, slots: IntArray) -> BoolArray:
+    """Apply ``IS_ADMITTED`` to nodes."""
+    import numpy as np  # imported lazily: code that only reads the declarations does not need it
+
+    from memoradb.storage.view import Element
+
+    nulls = view.property(Element.NODE, slots, WITHHELD).nulls()
+    return np.zeros(len(slots), np.bool_) if nulls is None else nulls
+
+
+def has_withheld(view: GraphView) -> bool:
+    """Return whether any memory may be withheld."""
+    return WITHHELD in view.property_keys()
+
+
+def no_memory(call: Call, id: str) -> MemoraDBError:
+    """Return the error for an id that a call does not find."""
+    if call.unguarded is not call and call.unguarded.rows(_EXISTS, id=id):
+        return ArgumentError(f"Memory `{id}` is hidden, or has not been approved by the user.")
+    return EntityNotFound(f"There is no memory `{id}`.", hint="Ids are those that `store` and `recall` answer.")
+
+
+def check_visible(call: Call, id: str, node: int) -> None:
+    """Raise ``ArgumentError`` if the guard keeps a memory, given by its id and its node's, from the caller."""
+    if not is_visible(call, node):
+        raise no_memory(call.guarded, id)
+
+
+def is_visible(call: Call, node: int) -> bool:
+    """Return whether the caller may see the node with an id. Those of its own transaction are."""
+    from memoradb.storage.view import Element  # loads NumPy
+
+    if call.guarded is call.unguarded:
+        return True
+    view: Any = call.guarded.context.view
+    slot = view.plain.slot_of_id(Element.NODE, node)
+    return slot < 0 or slot not in view.hidden.nodes
+
+
+def text_of(call: Call, id: str) -> str:
+    """Return a stored memory's text for a write's answer. It is empty if it is withheld, whoever the caller is."""
+    rows = call.guarded.rows(_TEXT, id=id)
+    return str(rows[0][0]) if rows else ""
+
+
+def count_hidden(call: Call, spaces: list[str]) -> int:
+    """Count the memories of some spaces that a person has hidden."""
+    whole = call.unguarded
+    if "hidden" not in whole.context.view.property_keys():
+        return 0
+    ((count,),) = whole.rows(_HIDDEN_COUNT, spaces=spaces)
+    assert isinstance(count, int)
+    return count
