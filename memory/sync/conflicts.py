@@ -7,16 +7,15 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
 from hashlib import blake2b
+from itertools import product
 from typing import Any, Final
-
-from memoradb.core.serde import decode
 
 from ..call import Call
 from ..graph.names import key_of
 from ..graph.said import LIVES
 from ..schema import CURRENT
 from ..storing.rejection import KEYS, retraction
-from .nodes import Node, Nodes, name_of, parts
+from .nodes import Node, Nodes, decoded, name_of, parts
 from .records import BORN, CLAIM, Cell, Name, Record, Vector, entries, winners
 
 DEFAULT_RANK: Final = -16
@@ -61,40 +60,49 @@ def rank_of(cell: Cell, value: Any) -> int:
 def copies(name: Name, record: Record, machines: Mapping[str, str]) -> Iterator[tuple[Name, dict[Cell, Any]]]:
     """Yield a new memory for each text that has lost a memory's id. Every store computes the same id for it."""
     *losers, winner = entries(record, CLAIM)
-    losers = [one for one in losers if one.value != winner.value and one.rank >= 0]
-    if not losers or (named := parts(name))[0] != "Memory":
+    # A negative rank marks what a store wrote for a copy, which is no person's edit.
+    losers = [loser for loser in losers if loser.value != winner.value and loser.rank >= 0]
+    if not losers:
         return
-    (_, id, space), kept = named, _claim(winner.value)
+    label, id, space = parts(name)
+    if label != "Memory":
+        return
+    kept = decoded(winner.value)
     texts = [_text(kept)]
     for loser in losers:
-        claim = _claim(loser.value)
+        claim = decoded(loser.value)
         if _text(claim) in texts:
             continue
         texts.append(_text(claim))
-        own = id[:10] + blake2b(ascii((id, loser.store, loser.number)).encode(), digest_size=3).hexdigest()
-        cells = {
-            cell: decode(entry.value)
-            for cell, entry in winners(record).items()
-            if (cell[0] == "ABOUT" if cell[1] else cell[0] not in _NOT_COPIED)
-        }
+        copy_id = id[:10] + blake2b(ascii((id, loser.store, loser.number)).encode(), digest_size=3).hexdigest()
         changes = _behind(kept, claim, claim["life"])
-        claim |= {"id": own, "copy_of": id, "life": changes.pop("status", claim["life"])} | changes
-        cells |= {BORN: None, CLAIM: claim, ("reviewed", b""): False, ("CONTRADICTS", name): [{}]}
-        cells["edited_on", b""] = [machines.get(one.store, one.store) for one in (loser, winner)]
-        yield name_of("Memory", own, space), cells
+        life = changes.pop("status", claim["life"])
+        cells = _inherited(record)
+        cells[BORN] = None
+        cells[CLAIM] = claim | {"id": copy_id, "copy_of": id, "life": life} | changes
+        cells["reviewed", b""] = False
+        cells["CONTRADICTS", name] = [{}]
+        cells["edited_on", b""] = [machines.get(store, store) for store in (loser.store, winner.store)]
+        yield name_of("Memory", copy_id, space), cells
+
+
+def _inherited(record: Record) -> dict[Cell, Any]:
+    """Return the cells that a conflict copy takes from its original."""
+    cells: dict[Cell, Any] = {}
+    for cell, entry in winners(record).items():
+        is_copied = entry.field == "ABOUT" if entry.end else entry.field not in _NOT_COPIED
+        if is_copied:
+            cells[cell] = decoded(entry.value)
+    return cells
 
 
 def respell(call: Call, ids: list[int]) -> set[int]:
     """Give facts their subject's one spelling, where two stores had created it as "anna" and "Anna"."""
-    found: list[Any] = call.rows(_SPELLED, ids=ids)
-    rows = [[id, {"subject": name}] for id, subject, name in found if key_of(str(subject)) == key_of(str(name))]
+    facts: list[Any] = call.rows(_SPELLED, ids=ids)
+    rows = [[id, {"subject": name}] for id, subject, name in facts if key_of(str(subject)) == key_of(str(name))]
     if rows:
         call.rows(_SET, rows=rows)
-    return {row[0] for row in rows}
-
-
-def _claim(value: bytes) -> Any:
-    return decode(value)
+    return {id for id, _ in rows}
 
 
 def _text(memory: Mapping[str, Any]) -> tuple[Any, Any]:
@@ -114,7 +122,11 @@ class Repairs:
 
     def __init__(self, call: Call, nodes: Nodes, arrived: Mapping[tuple[Name, Cell], Vector]) -> None:
         """``arrived`` has each new claim and ``SUPERSEDES``, with the vector of the segment that brought it."""
-        self._call, self._nodes, self._arrived = call, nodes, arrived
+        self._call = call
+        self._nodes = nodes
+        self._arrived = arrived
+        self._disputes: set[tuple[int, int]] = set()
+        """The pairs of node ids that the review should show, each with the greater id first."""
         self.changed: set[int] = set()
         self.conflicts = 0
 
@@ -122,52 +134,95 @@ class Repairs:
         """Archive duplicates, let retractions reach them, and link rivals for the review."""
         claims = sorted({ids[name] for name, cell in self._arrived if cell == CLAIM and name in ids})
         replacing = sorted({ids[name] for name, cell in self._arrived if cell != CLAIM and name in ids})
-        pairs: list[Any] = self._call.rows(_PAIRS, ids=claims) if claims else []
+        related: list[Any] = self._call.rows(_PAIRS, ids=claims) if claims else []
         forks: list[Any] = self._call.rows(_SUCCESSORS, ids=replacing) if replacing else []
-        found = {node.id: node for node in self._nodes.read({id for row in (*pairs, *forks) for id in row[:2]})}
-        known = [(found[a], found[b], *rest) for a, b, *rest in (*pairs, *forks) if a in found and b in found]
-        concurrent = (sorted(row, key=_id) for row in known if len(row) == 2 and self._are_concurrent(*row, CLAIM))
-        disputes = self._same_key(sorted(concurrent, key=lambda pair: [*map(_id, pair)]))
-        for a, b, *old in known:
-            if old and self._are_concurrent(a, b, ("SUPERSEDES", name_of("Memory", *old))):
-                heads: list[list[Any]] = [self._call.rows(_HEADS, id=node.id) for node in (a, b)]
-                disputes |= {(max(x, y), min(x, y)) for (x,) in heads[0] for (y,) in heads[1]}
-        linked: list[Any] = self._call.rows(_DISPUTE, rows=[*map(list, sorted(disputes))]) if disputes else []
-        self.changed.update(id for (id,) in linked)
-        self.conflicts += len(linked)
+        involved: set[int] = set()
+        for a, b, *_ in related + forks:
+            involved.update((a, b))
+        nodes = {node.id: node for node in self._nodes.read(involved)}
+
+        pairs = self._concurrent_pairs(related, nodes)
+        self._spread_retractions(pairs)
+        self._absorb_duplicates(pairs)
+        self._dispute_forks(forks, nodes)
+        if self._disputes:
+            linked: list[Any] = self._call.rows(_DISPUTE, rows=[list(pair) for pair in sorted(self._disputes)])
+            self.changed.update(id for (id,) in linked)
+            self.conflicts += len(linked)
+
+    def _concurrent_pairs(self, related: list[Any], nodes: Mapping[int, Node]) -> list[list[Node]]:
+        """Return the related memories whose claims are concurrent, in an order that all stores agree on."""
+        pairs: list[list[Node]] = []
+        for a, b in related:
+            if a in nodes and b in nodes and self._are_concurrent(nodes[a], nodes[b], CLAIM):
+                pairs.append(sorted((nodes[a], nodes[b]), key=_memory_id))
+        return sorted(pairs, key=lambda pair: [_memory_id(node) for node in pair])
 
     def _are_concurrent(self, a: Node, b: Node, cell: Cell) -> bool:
-        def has_seen(node: Node, other: Node) -> bool:
-            seen, values = self._arrived.get((node.name, cell)), entries(other.record, cell)
-            return seen is not None and any(one.is_in(seen) and one.value == values[-1].value for one in values)
+        """Return whether a cell of ``a`` has just arrived, and neither author knew that of the other node."""
+        return (a.name, cell) in self._arrived and not self._has_seen(a, b, cell) and not self._has_seen(b, a, cell)
 
-        return (a.name, cell) in self._arrived and not has_seen(a, b) and not has_seen(b, a)
+    def _has_seen(self, node: Node, other: Node, cell: Cell) -> bool:
+        """Return whether a node's cell came from a store that had seen the value that counts in the other's."""
+        seen = self._arrived.get((node.name, cell))
+        if seen is None:
+            return False
+        concurrent = entries(other.record, cell)
+        return any(entry.is_in(seen) and entry.value == concurrent[-1].value for entry in concurrent)
 
-    def _same_key(self, pairs: list[list[Node]]) -> set[tuple[int, int]]:
+    def _spread_retractions(self, pairs: list[list[Node]]) -> None:
+        """Let a retraction reach the conflict copies of a memory, and other memories with its text."""
         rows: list[Any] = []
-        for a, b in (ordered for pair in pairs for ordered in (pair, pair[::-1])):
-            ours, theirs, values = a.values, b.values, dict[str, Any]()
-            if theirs.get("copy_of") == ours["id"]:
-                values = _behind(ours, theirs, theirs.get("status", "active"))
-            elif ours.get("status") == "retracted" and _text(ours) == _text(theirs):
-                values = retraction(theirs) | _behind(ours, theirs, "retracted")
-            if any(theirs.get(key) != value for key, value in values.items() if key not in KEYS):
-                theirs |= values
-                rows.append([b.id, values])
-        absorbed, disputes = list[list[int]](), set[tuple[int, int]]()
         for a, b in pairs:
-            if a.values.get("status") in CURRENT and b.values.get("status") in CURRENT:
-                if _text(a.values) != _text(b.values):
-                    disputes.add((max(a.id, b.id), min(a.id, b.id)))
-                elif not (b.values.get("locked") or b.values.get("held")):
-                    b.values["status"] = "archived"
-                    absorbed.append([a.id, b.id])
-        for statement, some in ((_SET, rows), (_ABSORB, absorbed)):
-            if some:
-                self._call.rows(statement, rows=some)
-        self.changed.update([row[0] for row in rows], *absorbed)
-        return disputes
+            for source, target in ((a, b), (b, a)):
+                changes = _retraction_from(source.values, target.values)
+                if any(target.values.get(key) != value for key, value in changes.items() if key not in KEYS):
+                    target.values |= changes  # later pairs must see it
+                    rows.append([target.id, changes])
+                    self.changed.add(target.id)
+        if rows:
+            self._call.rows(_SET, rows=rows)
+
+    def _absorb_duplicates(self, pairs: list[list[Node]]) -> None:
+        """Of two current memories, archive the second if it says the same, and else dispute them."""
+        rows: list[Any] = []
+        for a, b in pairs:
+            if a.values.get("status") not in CURRENT or b.values.get("status") not in CURRENT:
+                continue
+            if _text(a.values) != _text(b.values):
+                self._dispute(a.id, b.id)
+            elif not (b.values.get("locked") or b.values.get("held")):
+                b.values["status"] = "archived"  # later pairs must see it
+                rows.append([a.id, b.id])
+                self.changed.update((a.id, b.id))
+        if rows:
+            self._call.rows(_ABSORB, rows=rows)
+
+    def _dispute_forks(self, forks: list[Any], nodes: Mapping[int, Node]) -> None:
+        """Where two stores have replaced the same memory, dispute the current successors on both sides."""
+        for a, b, old_id, old_space in forks:
+            cell = ("SUPERSEDES", name_of("Memory", old_id, old_space))
+            if a in nodes and b in nodes and self._are_concurrent(nodes[a], nodes[b], cell):
+                for head_of_a, head_of_b in product(self._heads(a), self._heads(b)):
+                    self._dispute(head_of_a, head_of_b)
+
+    def _heads(self, id: int) -> list[int]:
+        """Return a memory and its successors, as far as they are current."""
+        rows: list[Any] = self._call.rows(_HEADS, id=id)
+        return [head for (head,) in rows]
+
+    def _dispute(self, a: int, b: int) -> None:
+        self._disputes.add((max(a, b), min(a, b)))
 
 
-def _id(node: Node) -> str:
+def _retraction_from(source: Mapping[str, Any], target: Mapping[str, Any]) -> dict[str, Any]:
+    """Return the properties that ``target`` gets because ``source`` was retracted or hidden, if any."""
+    if target.get("copy_of") == source["id"]:
+        return _behind(source, target, target.get("status", "active"))
+    if source.get("status") == "retracted" and _text(source) == _text(target):
+        return retraction(target) | _behind(source, target, "retracted")
+    return {}
+
+
+def _memory_id(node: Node) -> str:
     return node.values["id"]

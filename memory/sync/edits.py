@@ -2,12 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
-
 import numpy as np
 
 from memoradb.core.columns import IntArray
 from memoradb.core.errors import HistoryUnavailable
+from memoradb.storage.changeset import Changeset
 from memoradb.storage.view import Element, GraphView
 
 from ..call import Call
@@ -22,14 +21,14 @@ def edited(call: Call, state: State) -> dict[int, int] | None:
     Return None if all nodes must be compared: the log is gone, or a node with a record is.
     """
     assert call.context.past is not None, "memories are in a database"
-    history, view = call.context.past.history, call.context.view
+    history = call.context.past.history
     if state.position is None:
         return None
     after = max(state.position, call.layer.unedited.get(state.member, 0))
     if not history.horizon <= after <= call.context.position:
         return None
     times: dict[int, int] = {}
-    unlinked: dict[int, list[IntArray]] = {}
+    unlinked: dict[int, list[IntArray]] = {}  # deleted relationships, by a position at which they exist
     recorded = after  # a position at which all relationships that have entries exist
     has_deleted = False
     try:
@@ -39,27 +38,37 @@ def edited(call: Call, state: State) -> dict[int, int] | None:
             if changes.size and PREFIX + state.group in dict(changes.notes):  # a round numbers its own writes
                 recorded = commit.position
                 continue
-            ours = (new for new in changes.new_nodes if not KINDS.keys().isdisjoint(new.labels))
-            ids = [np.arange(new.first_id, new.first_id + new.count) for new in ours]
-            ids += (links.sources for links in changes.new_relationships if links.type != "NEXT")
-            ids += (put.ids for put in changes.labels)
-            for put in changes.properties:
-                if put.key not in BOOKKEEPING:
-                    ids.append(put.ids if put.element is Element.NODE else _starts(view, [put.ids]))
-            if ids:
-                times.update(dict.fromkeys(np.concatenate(ids).tolist(), commit.time_us))
+            times.update(dict.fromkeys(_touched(call.context.view, changes), commit.time_us))
             if len(changes.delete_relationships):
                 unlinked.setdefault(recorded, []).append(changes.delete_relationships)
             has_deleted |= bool(len(changes.delete_nodes))
         if has_deleted and count_records(call, state) != state.count:
             return None
-        for position, some in unlinked.items():  # the log has only their ids
-            times = dict.fromkeys(_starts(history.at(position), some).tolist(), call.context.now_ns // 1000) | times
+        for position, relationships in unlinked.items():  # the log has only their ids
+            starts = _starts(history.at(position), np.concatenate(relationships))
+            times = dict.fromkeys(starts.tolist(), call.context.now_ns // 1000) | times
     except HistoryUnavailable:
         return None
     return times
 
 
-def _starts(view: GraphView, relationships: Iterable[IntArray]) -> IntArray:
-    slots = view.slots_of_ids(Element.RELATIONSHIP, np.concatenate(list(relationships)))
+def _touched(view: GraphView, changes: Changeset) -> list[int]:
+    """Return the nodes that a commit created or changed. A relationship belongs to the node at its start."""
+    ids: list[IntArray] = []
+    for nodes in changes.new_nodes:
+        if any(label in KINDS for label in nodes.labels):
+            ids.append(np.arange(nodes.first_id, nodes.first_id + nodes.count))
+    for links in changes.new_relationships:
+        if links.type != "NEXT":  # each store derives these
+            ids.append(links.sources)
+    for put in changes.labels:
+        ids.append(put.ids)
+    for put in changes.properties:
+        if put.key not in BOOKKEEPING:
+            ids.append(put.ids if put.element is Element.NODE else _starts(view, put.ids))
+    return np.concatenate(ids).tolist() if ids else []
+
+
+def _starts(view: GraphView, relationships: IntArray) -> IntArray:
+    slots = view.slots_of_ids(Element.RELATIONSHIP, relationships)
     return view.ids(Element.NODE, view.endpoints(slots[slots >= 0])[0])

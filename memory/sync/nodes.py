@@ -7,14 +7,15 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Iterable, Mapping
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 
 import msgspec
 import numpy as np
 
+from memoradb.core.columns import IntArray
 from memoradb.core.pieces import checked
 from memoradb.core.serde import decode, encode
-from memoradb.storage.view import Element
+from memoradb.storage.view import Element, GraphView
 
 from ..call import Call
 from ..graph.said import DERIVED, said, stored
@@ -42,15 +43,51 @@ _RELABEL: Final = "MATCH (n) WHERE id(n) = $id REMOVE n:$($old) SET n:$($new)"
 _UNLINK: Final = "UNWIND $ids AS id MATCH ()-[r]->() WHERE id(r) = id DELETE r"
 _LINK: Final = f"{_NODE} MATCH (end) WHERE id(end) = row[1] CREATE (n)-[r:$($type)]->(end) SET r = row[2]"
 
-_Stored = tuple[str, Name, list[tuple[str, int, int, int, str, int, bytes]]]
-_STORED: Final = msgspec.msgpack.Decoder(_Stored)
+_NO_NODE: Final = -1
+"""In place of an id: the end of a property's entry, or a node that is not created yet."""
 
 
-def _read_stored(value: Any) -> _Stored:
+class _StoredEntry(msgspec.Struct, array_like=True, forbid_unknown_fields=True, gc=False):
+    """An ``Entry`` whose end is a local id. The order of the fields is the stored format."""
+
+    field: str
+    end_id: int
+    rank: int
+    time_us: int
+    store: str
+    number: int
+    value: bytes
+
+
+class _StoredRecord(msgspec.Struct, array_like=True, forbid_unknown_fields=True):
+    """The property ``synced``. The order of the fields is the stored format."""
+
+    member: str
+    name: Name
+    entries: list[_StoredEntry]
+
+
+_NO_RECORD: Final = _StoredRecord("", b"", [])
+_DECODER: Final = msgspec.msgpack.Decoder(_StoredRecord)
+
+
+def _read_record(value: Any, member: str) -> _StoredRecord:
+    """Decode the property ``synced``, unless another group wrote it."""
+    if not isinstance(value, bytes):
+        return _NO_RECORD
     try:
-        return _STORED.decode(value) if isinstance(value, bytes) else ("", b"", [])
+        record = _DECODER.decode(value)
     except msgspec.DecodeError:  # plain MemQL can write anything there
-        return "", b"", []
+        return _NO_RECORD
+    return record if record.member == member else _NO_RECORD
+
+
+class NameParts(NamedTuple):
+    """What a ``Name`` encodes."""
+
+    label: str
+    value: str
+    space: str
 
 
 def name_of(label: str, value: str, space: str) -> Name:
@@ -58,14 +95,19 @@ def name_of(label: str, value: str, space: str) -> Name:
     return encode([label, value, space])
 
 
-def parts(name: Name) -> tuple[str, str, str]:
+def parts(name: Name) -> NameParts:
     """Return the label, identifying value and space in a name."""
-    label, value, space = map(str, _decoded(name))
-    return label, value, space
+    return NameParts(*map(str, decoded(name)))
 
 
-def _decoded(data: bytes) -> Any:
+def decoded(data: bytes) -> Any:
+    """Decode a name or an entry's value, whose type the caller knows."""
     return decode(data)
+
+
+def claim_of(record: Record) -> dict[str, Any]:
+    """Return the claim that counts in a record."""
+    return decoded(winners(record)[CLAIM].value)
 
 
 def cells_of(record: Record) -> dict[str, Any]:
@@ -83,6 +125,18 @@ def _value(rows: list[Any]) -> Any:
     return rows[0][0]
 
 
+class _Link(msgspec.Struct):
+    """A relationship as it was read."""
+
+    id: int
+    values: dict[str, Any]
+
+
+def _cell_value(links: Iterable[_Link]) -> list[dict[str, Any]]:
+    """Return the properties of parallel relationships, in an order that all stores agree on."""
+    return sorted((link.values for link in links), key=encode)
+
+
 class Node(msgspec.Struct):
     """A node as it was read."""
 
@@ -93,32 +147,44 @@ class Node(msgspec.Struct):
     """Empty if the node does not travel."""
     recorded: Name
     """The name in its record; empty if it has none of this group."""
-    stored: list[tuple[str, int, int, int, str, int, bytes]]
+    stored: list[_StoredEntry]
     record: Record = EMPTY
-    links: dict[Cell, list[tuple[int, Any]]] = {}
-    """The id and properties of each relationship to a node that travels."""
+    links: dict[Cell, list[_Link]] = {}
+    """Its relationships to nodes that travel."""
 
     def cells(self) -> dict[Cell, Any]:
         """Return what the node says now."""
-        found: dict[Cell, Any] = {(field, b""): value for field, value in said(self.labels, self.values).items()}
-        found |= {cell: sorted((values for _, values in some), key=encode) for cell, some in self.links.items()}
-        return found | {BORN: None}
+        cells: dict[Cell, Any] = {(field, b""): value for field, value in said(self.labels, self.values).items()}
+        for cell, links in self.links.items():
+            cells[cell] = _cell_value(links)
+        cells[BORN] = None
+        return cells
 
 
 class Nodes:
     """The nodes of one group that a round has read. It is not valid after other writes than its own."""
 
     def __init__(self, call: Call, state: State) -> None:
-        self._call, self._state = call, state
+        self._call = call
+        self._state = state
         self._heads: dict[int, Node] = {}
         """The nodes whose properties were read."""
         self._whole: set[int] = set()
+        """The nodes that ``read`` has completed."""
         self._sought: set[Name] = set()
         self._is_all = False
         self.named: dict[Name, Node] = {}
         """The nodes whose records and relationships were read too. Of several with one name, one stands for all."""
         self.stale: list[int] = []
         """The nodes with a record of this group that no longer describes them."""
+
+    def record(self, name: Name) -> Record:
+        """Return the stored record of a node that was read, or an empty one."""
+        return self.named[name].record if name in self.named else EMPTY
+
+    def ids(self, names: Iterable[Name]) -> list[int]:
+        """Return the ids of those of these nodes that were read."""
+        return [self.named[name].id for name in names if name in self.named]
 
     def read_all(self) -> None:
         """Read every node of the group."""
@@ -128,145 +194,221 @@ class Nodes:
 
     def find(self, names: Iterable[Name]) -> None:
         """Read the nodes with these names."""
+        if self._is_all:
+            return
         wanted: dict[str, list[str]] = defaultdict(list)
-        for name in () if self._is_all else {*names} - self._sought:
-            if not ((node := self.named.get(name)) and node.record):
+        for name in set(names) - self._sought:
+            if not self.record(name):
                 label, value, _ = parts(name)
                 wanted[label].append(value)
                 self._sought.add(name)
         for label, values in wanted.items():
-            self.read(_value(self._call.rows(_FIND.format(label, KINDS[label][0]), values=values)))
+            self.read(self._look_up(label, values))
+
+    def _look_up(self, label: str, values: list[str]) -> list[int]:
+        """Return the ids of the nodes with these identifying values, in any space."""
+        return _value(self._call.rows(_FIND.format(label, KINDS[label][0]), values=values))
 
     def read(self, ids: Iterable[int]) -> list[Node]:
         """Read nodes with their records and relationships, and return those that travel."""
         nodes = self._read_heads(ids)
-        new = {node.id: node for node in nodes if node.id not in self._whole}
-        self._whole.update(new)
-        self.stale += (node.id for node in new.values() if node.recorded and node.recorded != node.name)
-        links: list[Any] = self._call.rows(_LINKS, ids=[id for id in new if new[id].name]) if new else []
-        self._read_heads({link[2] for link in links} | {one[1] for node in new.values() for one in node.stored})
-        for start, type, end, id, values in links:
-            if name := self._heads[end].name:
-                new[start].links.setdefault((type, name), []).append((id, values))
-        for node in checked(new.values()):
-            if node.name and node.name == node.recorded:
-                ends = ((one, self._recorded(one[1])) for one in node.stored)
-                node.record = frozenset(Entry(one[0], end, *one[2:]) for one, end in ends if end or one[1] < 0)
+        new = [node for node in nodes if node.id not in self._whole]
+        self._whole.update(node.id for node in new)
+        if new:
+            self._read_links(new)
+        for node in checked(new):
+            if node.recorded and node.recorded != node.name:
+                self.stale.append(node.id)
+            elif node.recorded:
+                node.record = self._with_names(node.stored)
             if node.name and (node.name not in self.named or node.record):
                 self.named[node.name] = node
         return [node for node in nodes if node.name]
 
-    def _recorded(self, id: int) -> Name:
-        node = self._heads.get(id)
-        return node.name if node and node.name == node.recorded else b""
+    def _read_links(self, nodes: list[Node]) -> None:
+        """Read the relationships of nodes, and the properties of all ends that these or their records have."""
+        rows: list[Any] = self._call.rows(_LINKS, ids=[node.id for node in nodes if node.name])
+        ends = {end for _, _, end, _, _ in rows}
+        for node in nodes:
+            ends.update(entry.end_id for entry in node.stored)
+        self._read_heads(ends)
+        for start, type, end, id, values in rows:
+            if end_name := self._heads[end].name:
+                self._heads[start].links.setdefault((type, end_name), []).append(_Link(id, values))
+
+    def _with_names(self, stored_entries: list[_StoredEntry]) -> Record:
+        """Return a stored record as it travels. A relationship is left out if its end is gone or has a new name."""
+        entries: list[Entry] = []
+        for entry in stored_entries:
+            node = self._heads.get(entry.end_id)
+            end = node.name if node and node.name == node.recorded else b""
+            if end or entry.end_id < 0:
+                entries.append(
+                    Entry(entry.field, end, entry.rank, entry.time_us, entry.store, entry.number, entry.value)
+                )
+        return frozenset(entries)
 
     def _read_heads(self, ids: Iterable[int]) -> list[Node]:
-        view, wanted = self._call.context.view, sorted(id for id in ids if id >= 0)
-        slots = view.slots_of_ids(Element.NODE, np.array([id for id in wanted if id not in self._heads], np.int64))
+        """Read the labels and properties of nodes, and return those that exist."""
+        view = self._call.context.view
+        wanted = sorted(id for id in ids if id >= 0)
+        unread = np.array([id for id in wanted if id not in self._heads], np.int64)
+        slots = view.slots_of_ids(Element.NODE, unread)
         slots = slots[slots >= 0]
-        values: list[dict[str, Any]] = [{} for _ in slots]
-        for key, column in view.all_properties(Element.NODE, slots).items() if values else ():
-            if key not in BOOKKEEPING or key in ("synced", "version"):
-                for own, value in zip(values, column.values(), strict=True):
-                    if value is not None:
-                        own[key] = value
-        for slot, id, own in zip(slots.tolist(), view.ids(Element.NODE, slots).tolist(), checked(values), strict=True):
-            data, labels = own.pop("synced", None), view.node_labels(slot)
-            member, recorded, entries = _read_stored(data)
-            if member != self._state.member:
-                recorded, entries = b"", []
-            self._heads[id] = Node(id, labels, own, self._name(labels, own, bool(recorded)), recorded, entries)
+        existing = view.ids(Element.NODE, slots).tolist()
+        for slot, id, values in zip(slots.tolist(), existing, checked(_properties(view, slots)), strict=True):
+            labels = view.node_labels(slot)
+            record = _read_record(values.pop("synced", None), self._state.member)
+            name = self._name(labels, values, is_recorded=bool(record.name))
+            self._heads[id] = Node(id, labels, values, name, record.name, record.entries)
         return [self._heads[id] for id in wanted if id in self._heads]
 
     def _name(self, labels: tuple[str, ...], values: dict[str, Any], is_recorded: bool) -> Name:
+        """Return the name under which a node travels, or an empty one if it does not."""
         label = next((label for label in KINDS if label in labels), None)
         if label is None or not all(key in values for key in KINDS[label]):
             return b""
-        is_ours = is_recorded or {"Memory": "key", "Session": "last"}.get(label, KINDS[label][0]) in values
-        value, space = values[KINDS[label][0]], values.get("space", "")
-        is_named = is_ours and isinstance(value, str) and isinstance(space, str) and self._state.has(space)
-        return name_of(label, value, space) if is_named else b""
+        # Other programs use these two labels too, but without the property that the memory layer adds.
+        added = {"Memory": "key", "Session": "last"}.get(label)
+        if added and added not in values and not is_recorded:
+            return b""
+        value = values[KINDS[label][0]]
+        space = values.get("space", "")
+        if isinstance(value, str) and isinstance(space, str) and self._state.has(space):
+            return name_of(label, value, space)
+        return b""
 
     def write(self, records: Mapping[Name, Record], machines: Mapping[str, tuple[str, int]]) -> list[int]:
         """Make nodes say what their records say, and return those that changed. Ends must exist or be among them."""
-        call, changed = self._call, list[int]()
         self._adopt_sessions(records.keys() - self.named.keys())
-        new: dict[tuple[str, ...], list[Node]] = defaultdict(list)
-        rows: list[Any] = []
+        new: list[Node] = []
+        differences: dict[int, dict[str, Any]] = {}
         for name, record in checked(sorted(records.items())):
-            node, cells = self.named.get(name), cells_of(record)
+            cells = cells_of(record)
             labels, values = stored(cells)
+            node = self.named.get(name)
             if node is None:
-                if "copy_of" in values and (editors := values.get("edited_on")):
-                    values["received_from"] = editors[0] if editors[0] != self._state.machine else None
-                elif (author := winners(record).get(BORN)) and author.store != self._state.store:
-                    values["received_from"] = machines.get(author.store, (author.store,))[0]
-                self.named[name] = Node(-1, tuple(labels), values, name, b"", [])
-                new[tuple(labels)].append(self.named[name])
-            elif cells != (before := said(node.labels, node.values)):
-                rows.append([node.id, _difference(node, stored(before)[1], values)])
-                changed.append(node.id)
-                if {*labels} != {*node.labels}:
-                    call.rows(_RELABEL, id=node.id, old=list(node.labels), new=labels)
-        if new:
-            in_spaces = any(node.values.get("space") for some in new.values() for node in some)
-            (make_schema_of_spaces if in_spaces else make_schema)(call)
-        if rows:
-            call.rows(f"{_NODE} SET n += row[1]", rows=rows)
-        for labels, nodes in new.items():
-            created: list[Any] = call.rows(_CREATE, labels=list(labels), rows=[node.values for node in nodes])
-            for node, (id,) in zip(nodes, created, strict=True):
-                node.id = id
-                changed.append(id)
-        return [*changed, *self._link(records)]
+                values |= self._origin(record, values, machines)
+                self.named[name] = Node(_NO_NODE, tuple(labels), values, name, recorded=b"", stored=[])
+                new.append(self.named[name])
+            elif cells != said(node.labels, node.values):
+                differences[node.id] = _difference(node, values)
+                if set(labels) != set(node.labels):
+                    self._call.rows(_RELABEL, id=node.id, old=list(node.labels), new=labels)
+        if any(node.values.get("space") for node in new):
+            make_schema_of_spaces(self._call)
+        elif new:
+            make_schema(self._call)
+        if differences:
+            self._call.rows(f"{_NODE} SET n += row[1]", rows=[[id, values] for id, values in differences.items()])
+        created = self._create(new)
+        relinked = self._link(records)
+        return [*differences, *created, *relinked]
+
+    def _origin(
+        self, record: Record, values: Mapping[str, Any], machines: Mapping[str, tuple[str, int]]
+    ) -> dict[str, Any]:
+        """Return the property that names the machine from which a new node came, if that is another one."""
+        editors = values.get("edited_on")
+        if "copy_of" in values and editors:  # any store may have made the copy, so the author of its text counts
+            return {"received_from": editors[0] if editors[0] != self._state.machine else None}
+        birth = winners(record).get(BORN)
+        if birth is None or birth.store == self._state.store:
+            return {}
+        machine, _ = machines.get(birth.store, (birth.store, 0))
+        return {"received_from": machine}
 
     def _adopt_sessions(self, names: set[Name]) -> None:
         """Find sessions that have lost all their memories, and so look like those of another program."""
-        if ids := [value for label, value, _ in map(parts, names) if label == "Session"]:
-            for node in self._read_heads(_value(self._call.rows(_FIND.format("Session", "id"), values=ids))):
-                if (name := self._name(node.labels, node.values, is_recorded=True)) in names:
-                    node.name, self.named[name] = name, node
+        sessions = [value for label, value, _ in map(parts, names) if label == "Session"]
+        if not sessions:
+            return
+        for node in self._read_heads(self._look_up("Session", sessions)):
+            name = self._name(node.labels, node.values, is_recorded=True)
+            if name in names:
+                node.name = name
+                self.named[name] = node
+
+    def _create(self, nodes: list[Node]) -> list[int]:
+        """Create nodes, with one statement for each set of labels, and return their ids."""
+        batches: dict[tuple[str, ...], list[Node]] = defaultdict(list)
+        for node in nodes:
+            batches[node.labels].append(node)
+        ids: list[int] = []
+        for labels, batch in batches.items():
+            rows: list[Any] = self._call.rows(_CREATE, labels=list(labels), rows=[node.values for node in batch])
+            for node, (id,) in zip(batch, rows, strict=True):
+                node.id = id
+                ids.append(id)
+        return ids
 
     def _link(self, records: Mapping[Name, Record]) -> set[int]:
+        """Replace the relationships that differ from the records, and return the nodes that this affects."""
+        obsolete: list[int] = []
         new: dict[str, list[Any]] = defaultdict(list)
-        old, changed = list[int](), set[int]()
+        changed: set[int] = set()
         for name, record in records.items():
             node = self.named[name]
-            wanted = {cell: _decoded(entry.value) for cell, entry in winners(record).items() if cell[1]}
+            wanted = {cell: decoded(entry.value) for cell, entry in winners(record).items() if entry.end}
             for cell in sorted(wanted.keys() | node.links.keys()):
-                there = node.links.get(cell, [])
-                if sorted((values for _, values in there), key=encode) != wanted.get(cell, []):
-                    old += (id for id, _ in there)
-                    new[cell[0]] += ([node.id, self.named[cell[1]].id, values] for values in wanted.get(cell, ()))
-                    changed.add(node.id)
-                    if cell[0] in ("SUPERSEDES", "IN_SESSION") and cell[1] in self.named:
-                        changed.add(self.named[cell[1]].id)
-        if old:
-            self._call.rows(_UNLINK, ids=old)
+                present = node.links.get(cell, [])
+                if _cell_value(present) == wanted.get(cell, []):
+                    continue
+                type, end = cell
+                obsolete.extend(link.id for link in present)
+                new[type].extend([node.id, self.named[end].id, values] for values in wanted.get(cell, ()))
+                changed.add(node.id)
+                if type in ("SUPERSEDES", "IN_SESSION"):  # something is derived for the ends of these
+                    changed.update(self.ids([end]))
+        if obsolete:
+            self._call.rows(_UNLINK, ids=obsolete)
         for type, rows in new.items():
             self._call.rows(_LINK, type=type, rows=rows)
         return changed
 
+    def find_ends(self, records: Iterable[Record]) -> None:
+        """Read the nodes that the relationships in these records lead to."""
+        ends: list[Name] = []
+        for record in records:
+            ends.extend(entry.end for entry in record if entry.end)
+        self.find(ends)
+
     def save(self, records: Mapping[Name, Record]) -> None:
         """Store records with their nodes, and remove the stale ones."""
         rows: list[Any] = [[id, None] for id in self.stale if not self._heads[id].name]
-        self.find(entry.end for record in records.values() for entry in record if entry.end)
+        self.find_ends(records.values())
         for name, record in checked(records.items()):
-            entries = [(one.field, self.named[one.end].id if one.end else -1, *one[2:]) for one in sorted(record)]
-            rows.append([self.named[name].id, msgspec.msgpack.encode((self._state.member, name, entries))])
+            entries = [self._with_id(entry) for entry in sorted(record)]
+            encoded = msgspec.msgpack.encode(_StoredRecord(self._state.member, name, entries))
+            rows.append([self.named[name].id, encoded])
         if rows:
             self._call.rows(f"{_NODE} SET n.synced = row[1]", rows=rows)
 
+    def _with_id(self, entry: Entry) -> _StoredEntry:
+        end_id = self.named[entry.end].id if entry.end else _NO_NODE
+        return _StoredEntry(entry.field, end_id, entry.rank, entry.time_us, entry.store, entry.number, entry.value)
 
-def _difference(node: Node, before: Mapping[str, Any], after: Mapping[str, Any]) -> dict[str, Any]:
+
+def _properties(view: GraphView, slots: IntArray) -> list[dict[str, Any]]:
+    """Return each node's properties, with only the bookkeeping that a round needs."""
+    properties: list[dict[str, Any]] = [{} for _ in slots]
+    if not properties:
+        return properties
+    for key, column in view.all_properties(Element.NODE, slots).items():
+        if key not in BOOKKEEPING or key in ("synced", "version"):
+            for values, value in zip(properties, column.values(), strict=True):
+                if value is not None:
+                    values[key] = value
+    return properties
+
+
+def _difference(node: Node, after: Mapping[str, Any]) -> dict[str, Any]:
     """Return the properties to set. Derived ones start again, and local ones stay."""
+    _, before = stored(said(node.labels, node.values))
     keys = {*before, *after, *DERIVED}
     values = {key: after.get(key) for key in keys if after.get(key) != node.values.get(key)}
     if "Memory" in node.labels:
         values["version"] = node.values.get("version", 1) + 1
-    return values | (STALE_VECTORS if "content" in values else {})
-
-
-def claim_of(record: Record) -> dict[str, Any]:
-    """Return the claim that counts in a record."""
-    return _decoded(winners(record)[CLAIM].value)
+    if "content" in values:
+        values |= STALE_VECTORS
+    return values

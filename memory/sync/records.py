@@ -7,7 +7,6 @@ needs no tombstone. This is the observed-remove set of Bieniusa and others, "An 
 
 from __future__ import annotations
 
-from collections import defaultdict
 from collections.abc import Mapping
 from hashlib import blake2b
 from typing import Final, NamedTuple, TypeAlias
@@ -37,6 +36,11 @@ class Entry(NamedTuple):
     number: int
     value: bytes
 
+    @property
+    def cell(self) -> Cell:
+        """The cell that it is a value of."""
+        return self.field, self.end
+
     def is_in(self, seen: Vector) -> bool:
         """Return whether a store with this vector has seen the entry."""
         return seen.get(self.store, 0) >= self.number
@@ -48,19 +52,26 @@ EMPTY: Final[Record] = frozenset()
 
 def winners(record: Record) -> dict[Cell, Entry]:
     """Return the entry that counts in each cell."""
-    return {(entry.field, entry.end): entry for entry in sorted(record)}
+    return {entry.cell: entry for entry in sorted(record)}
 
 
 def entries(record: Record, cell: Cell) -> list[Entry]:
     """Return the concurrent entries of a cell. The last one counts."""
-    return sorted(entry for entry in record if entry[:2] == cell)
+    return sorted(entry for entry in record if entry.cell == cell)
 
 
 def edit(record: Record, now: Mapping[Cell, Entry], *, again: Cell | None = None) -> Record:
     """Return a record whose cells have the values of ``now``. Unchanged ones keep their entries, except ``again``."""
     old = winners(record)
-    same = {cell for cell, entry in now.items() if cell in old and old[cell].value == entry.value and cell != again}
-    return frozenset([*(one for one in record if one[:2] in same), *(now[cell] for cell in now.keys() - same)])
+    unchanged: set[Cell] = set()
+    written: list[Entry] = []
+    for cell, entry in now.items():
+        if cell != again and cell in old and old[cell].value == entry.value:
+            unchanged.add(cell)
+        else:
+            written.append(entry)
+    kept = [entry for entry in record if entry.cell in unchanged]
+    return frozenset(kept + written)
 
 
 def join(ours: Record, our_seen: Vector, theirs: Record, their_seen: Vector) -> Record:
@@ -72,37 +83,37 @@ def join(ours: Record, our_seen: Vector, theirs: Record, their_seen: Vector) -> 
     >>> join(frozenset([rival]), {"a": 1, "b": 1}, frozenset([new]), {"a": 2}) == {new, rival}
     True
     """
-    kept = (entry for entry in ours if entry in theirs or not entry.is_in(their_seen))
-    return frozenset([*kept, *(entry for entry in theirs if not entry.is_in(our_seen))])
+    kept = [entry for entry in ours if entry in theirs or not entry.is_in(their_seen)]
+    added = [entry for entry in theirs if not entry.is_in(our_seen)]
+    return frozenset(kept + added)
 
 
 def doubtful(ours: Record, our_seen: Vector, theirs: Record, their_seen: Vector) -> Record:
     """Return the entries that ``join`` drops although nothing newer replaces them. A repair writes them again."""
     joined = join(ours, our_seen, theirs, their_seen)
-    dropped: dict[Cell, list[Entry]] = defaultdict(list)
-    for entry in (ours | theirs) - joined:
-        dropped[entry.field, entry.end].append(entry)
-    replaced = {entry[:2] for entry in joined - (ours & theirs)}
-    return frozenset(entry for cell in dropped.keys() - replaced for entry in dropped[cell])
+    dropped = (ours | theirs) - joined
+    replaced = {entry.cell for entry in joined - (ours & theirs)}
+    return frozenset(entry for entry in dropped if entry.cell not in replaced)
 
 
 def has_lost_birth(record: Record, joined: Record) -> bool:
     """Return whether the other side of a join had deleted the node that ``record`` describes."""
-    return any(entry[:2] == BORN for entry in record - joined)
+    return any(entry.cell == BORN for entry in record - joined)
 
 
 def digest(name: Name, record: Record) -> int:
     """Return a hash of a record. That of a store is the exclusive or of these, so a change updates it."""
     if not record:
         return 0
-    return int.from_bytes(blake2b(msgspec.msgpack.encode((name, sorted(record))), digest_size=8).digest(), "big") >> 1
+    encoded = msgspec.msgpack.encode((name, sorted(record)))
+    return int.from_bytes(blake2b(encoded, digest_size=8).digest(), "big") >> 1
 
 
-def merged(one: Vector, other: Vector) -> dict[str, int]:
+def merged(first: Vector, second: Vector) -> dict[str, int]:
     """Return the vector of a store that has seen both."""
-    return {store: max(one.get(store, 0), other.get(store, 0)) for store in sorted({*one, *other})}
+    return {store: max(first.get(store, 0), second.get(store, 0)) for store in sorted({*first, *second})}
 
 
-def covers(one: Vector, other: Vector) -> bool:
-    """Return whether ``one`` has seen all that ``other`` has."""
-    return all(one.get(store, 0) >= number for store, number in other.items())
+def covers(seen: Vector, other: Vector) -> bool:
+    """Return whether ``seen`` includes all that ``other`` does."""
+    return all(seen.get(store, 0) >= number for store, number in other.items())

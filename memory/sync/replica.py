@@ -75,214 +75,303 @@ def exchange(
         allow_deleting: whether to go on if most memories would go, instead of raising ``MostWouldGo``.
     """
     before = state.read(call, group)
-    own = state.read(call, group)
-    own.store, own.settings = new_store or own.store, own.settings if settings is None else settings
-    given = list(segments)
-    if any(one.spaces != own.spaces for one in given):
+    current = state.read(call, group)
+    if new_store:
+        current.store = new_store
+    if settings is not None:
+        current.settings = settings
+    offered = list(segments)
+    if any(segment.spaces != current.spaces for segment in offered):
         raise ConfigurationError("The stores of this group sync different spaces.", hint="Leave it, and join again.")
-    rivals = [one for one in given if repairs and own.seen.get(one.store, 0) >= one.number]
-    ready = list(in_order(given, own.seen))
-    if excluded := {space for one in ready for space in one.excluded} - {*own.excluded}:
-        own.excluded, own.position = sorted({*own.excluded, *excluded}), None
-    if any(one.is_repair for one in ready):  # the fault may be in this store's digest, which a full pass computes anew
-        own.position = None
-    run = _Round(call, own)
-    run.number_edits(edited(call, own))  # first, since these edits have seen nothing new
-    for segment in (*ready, *rivals):
-        run.receive(segment)
-    run.finish(allow_deleting)
-    differs = any(one.seen == own.seen and one.digest != own.digest for one in ready)
-    segment = run.segment(wants_base, differs) if sends else None
-    if own != before or run.has_written:
-        own.position = call.context.position
-        state.write(call, own)
+    rivals = [segment for segment in offered if repairs and segment.is_in(current.seen)]
+    ready = list(in_order(offered, current.seen))
+    for segment in ready:
+        if not set(segment.excluded).issubset(current.excluded):
+            current.exclude(segment.excluded)
+        if segment.is_repair:  # the fault may be in this store's digest, which a full pass computes anew
+            current.position = None
+
+    round = _Round(call, current)
+    round.number_edits(edited(call, current))  # first, since these edits have seen nothing new
+    for segment in ready + rivals:
+        round.receive(segment)
+    round.finish(allow_deleting)
+
+    # Stores that have seen the same segments must have the same records.
+    differs = any(segment.seen == current.seen and segment.digest != current.digest for segment in ready)
+    outgoing = round.segment(wants_base, differs) if sends else None
+    if current != before or round.has_written:
+        current.position = call.context.position
+        state.write(call, current)
     else:
-        call.layer.unedited[own.member] = call.context.position
-    return Outcome(_memories(run.edited) * sends, _memories(run.received), run.conflicts, segment, own)
+        call.layer.unedited[current.member] = call.context.position
+    sent = _count_memories(round.edited) if sends else 0
+    return Outcome(sent, _count_memories(round.received), round.conflicts, outgoing, current)
 
 
-def _memories(names: Iterable[Name]) -> int:
-    return sum(parts(name)[0] == "Memory" for name in names)
+def _count_memories(names: Iterable[Name]) -> int:
+    return sum(parts(name).label == "Memory" for name in names)
+
+
+def _is_deleted(record: Record, joined: Record) -> bool:
+    """Return whether a join ends the node that ``record`` describes, even if it was created again since."""
+    return records.has_lost_birth(record, joined) or bool(record and not joined)
 
 
 class _Round:
     """Merges in memory first, since an erasure must read the graph before anything is written."""
 
-    def __init__(self, call: Call, own: State) -> None:
-        self._call, self._state = call, own
-        self._has_deleted = self._needs_base = False
+    def __init__(self, call: Call, current: State) -> None:
+        self._call = call
+        self._state = current
+        self._nodes = Nodes(call, current)
+        self._erased = Erased(call)
+        self._now_us = call.context.now_ns // 1000
+        self._number = current.seen.get(current.store, 0) + 1
+        """Of the segment that this round may send."""
+        self._has_deleted = False
+        """Whether a node with a record was deleted here since the last round."""
+        self._needs_base = False
         """Whether a node is gone that the others, or the target, may still have."""
-        self._nodes, self._erased = Nodes(call, own), Erased(call)
-        self._number, self._now_us = own.seen.get(own.store, 0) + 1, call.context.now_ns // 1000
         self._changed: dict[Name, Record] = {}
         """The records that are not stored yet. An empty one stands for a node that goes."""
         self._purged: set[Name] = set()
         """The nodes that another store has deleted. Those that it has created again lose only their history."""
         self._marks: dict[Mark, None] = {}
+        """The marks of erasures that are new to this store, in their order."""
         self._arrived: dict[tuple[Name, Cell], Vector] = {}
+        """What ``Repairs`` must look at."""
         self.edited: set[Name] = set()
+        """The nodes whose records this store sends."""
         self.received: set[Name] = set()
-        self.conflicts, self.has_written = 0, False
+        """The nodes that must be made to say what their records say."""
+        self.conflicts = 0
+        self.has_written = False
 
     def _record(self, name: Name) -> Record:
         if name in self._changed:
             return self._changed[name]
-        return self._nodes.named[name].record if name in self._nodes.named else EMPTY
+        return self._nodes.record(name)
 
-    def _put(self, name: Name, record: Record, *, is_own: bool) -> None:
-        old, own = self._record(name), self._state
-        own.digest ^= records.digest(name, old) ^ records.digest(name, record)
-        own.count += bool(record) - bool(old)
+    def _put(self, name: Name, record: Record, *, is_edit: bool) -> None:
+        """Replace a record. ``is_edit`` says that it has new entries of this store, which the others must hear."""
+        old = self._record(name)
+        self._state.digest ^= records.digest(name, old) ^ records.digest(name, record)
+        self._state.count += bool(record) - bool(old)
         self._changed[name] = record
-        if is_own:
+        if is_edit:
             self.edited.add(name)
-            own.seen = own.seen | {own.store: self._number}
+            self._take_number()
 
-    def _entries(self, cells: Mapping[Cell, Any], time_us: int, rank: int = 0) -> dict[Cell, Entry]:
-        dot = time_us, self._state.store, self._number
-        return {cell: Entry(*cell, rank + rank_of(cell, value), *dot, encode(value)) for cell, value in cells.items()}
+    def _take_number(self) -> None:
+        self._state.seen = self._state.seen | {self._state.store: self._number}
+
+    def _entries(self, cells: Mapping[Cell, Any], time_us: int, rank_offset: int = 0) -> dict[Cell, Entry]:
+        """Return the entries with which this round would write these values."""
+        entries: dict[Cell, Entry] = {}
+        for cell, value in cells.items():
+            rank = rank_offset + rank_of(cell, value)
+            entries[cell] = Entry(*cell, rank, time_us, self._state.store, self._number, encode(value))
+        return entries
+
+    # --- the edits made here
 
     def number_edits(self, times: Mapping[int, int] | None) -> None:
-        """Record how some nodes, or all, differ from their records."""
-        nodes, own = self._nodes, self._state
-        names = {node.name: times[node.id] for node in nodes.read(times)} if times else {}
+        """Record how nodes differ from their records: those in ``times``, by id, or else all."""
+        nodes = self._nodes
+        edit_times = {node.name: times[node.id] for node in nodes.read(times)} if times else {}
         if times is None or nodes.stale:
-            nodes.read_all()
-            names = dict.fromkeys(nodes.named, self._now_us) | names
-            kept = {name: node.record for name, node in nodes.named.items() if node.record}
-            self._has_deleted = len(kept) != own.count
-            self._needs_base |= self._has_deleted
-            own.count, own.digest, self.has_written = len(kept), 0, True
-            for name, record in checked(kept.items()):
-                own.digest ^= records.digest(name, record)
-        nodes.find(name for name in names if not self._record(name) and parts(name)[0] in NAMED)
-        used: set[Name] = set()
-        for name, time_us in checked(names.items()):
+            self._recount()
+            edit_times = dict.fromkeys(nodes.named, self._now_us) | edit_times
+        # Another node with the same name may have the record.
+        nodes.find(name for name in edit_times if not self._record(name) and parts(name).label in NAMED)
+        newly_linked: set[Name] = set()
+        for name, time_us in checked(edit_times.items()):
             old = self._record(name)
-            if (new := records.edit(old, self._entries(nodes.named[name].cells(), time_us))) != old:
-                self._put(name, new, is_own=True)
-                used.update(entry.end for entry in new - old if entry.end)
-        nodes.find(used)
-        for name in used:  # a name that gets a new link outlasts a store that deletes it as unused
-            if parts(name)[0] in NAMED or not self._record(name):
-                now = self._entries(nodes.named[name].cells(), self._now_us)
-                now = {cell: entry for cell, entry in now.items() if not cell[1] or self._record(cell[1])}
-                self._put(name, records.edit(self._record(name), now, again=CLAIM), is_own=True)
+            new = records.edit(old, self._entries(nodes.named[name].cells(), time_us))
+            if new != old:
+                self._put(name, new, is_edit=True)
+                newly_linked.update(entry.end for entry in new - old if entry.end)
+        self._renew(newly_linked)
+
+    def _recount(self) -> None:
+        """Read all nodes, and compute the state's count and digest from their records."""
+        self._nodes.read_all()
+        recorded = [node for node in self._nodes.named.values() if node.record]
+        self._has_deleted = len(recorded) != self._state.count
+        self._needs_base |= self._has_deleted
+        self._state.count = len(recorded)
+        self._state.digest = 0
+        for node in checked(recorded):
+            self._state.digest ^= records.digest(node.name, node.record)
+        self.has_written = True
+
+    def _renew(self, ends: set[Name]) -> None:
+        """Write the claims of newly linked names again, so that they outlast a store that deletes them as unused."""
+        self._nodes.find(ends)
+        for name in ends:
+            if parts(name).label in NAMED or not self._record(name):
+                entries = self._entries(self._nodes.named[name].cells(), self._now_us)
+                entries = {cell: entry for cell, entry in entries.items() if not entry.end or self._record(entry.end)}
+                self._put(name, records.edit(self._record(name), entries, again=CLAIM), is_edit=True)
+
+    # --- the edits of others
 
     def receive(self, segment: Segment) -> None:
         """Merge a segment into the records."""
-        own, nodes = self._state, self._nodes
-        is_rival = own.seen.get(segment.store, 0) >= segment.number
-        self._marks |= dict.fromkeys(self._erased.new(segment.erased, own.spaces))
-        if segment.is_base:
-            nodes.read_all()
-        nodes.find(segment.records)
-        names = {*segment.records, *((*nodes.named, *self._changed) if segment.is_base else ())}
+        current = self._state
+        is_rival = segment.is_in(current.seen)
+        self._marks |= dict.fromkeys(self._erased.new(segment.erased, current.spaces))
+        names = set(segment.records)
+        if segment.is_base:  # it also speaks of the nodes that it lacks
+            self._nodes.read_all()
+            names.update(self._nodes.named, self._changed)
+        self._nodes.find(segment.records)
         for name in checked(sorted(names)):
-            label, value, space = parts(name)
-            if label not in KINDS or not own.has(space):
-                continue
-            ours, theirs = self._record(name), frozenset(segment.records.get(name, ()))
-            joined = records.join(ours, own.seen, theirs, segment.seen)
-            again = EMPTY
-            if is_rival:  # also what this store has, since one that got the other rival would take it for deleted
-                again = frozenset(one for one in theirs if one[4:6] == (segment.store, segment.number))
-                joined = ours - again
-            elif segment.is_repair:
-                again = records.doubtful(ours, own.seen, theirs, segment.seen)
-            joined |= {entry._replace(store=own.store, number=self._number) for entry in again}
-            if not self._lives(label, value, joined):
-                joined = EMPTY
-            if not (again and joined):
-                if records.has_lost_birth(ours, joined) or (ours and not joined):
-                    self._purged.add(name)
-                    self._needs_base |= not covers(segment.seen, own.seen)  # later files may have its text
-                self._needs_base |= records.has_lost_birth(theirs, joined) or bool(theirs and not joined)
-            if joined != ours:
-                self._put(name, joined, is_own=bool(again and joined))
-                self._note_arrivals(name, ours, joined, segment.seen, label == "Memory")
-        own.seen = records.merged(own.seen, segment.seen)
-        for store, machine in segment.machines.items():
-            own.machines[store] = max(machine, own.machines.get(store, machine), key=lambda one: one[1])
+            self._merge(name, segment, is_rival)
+        current.seen = records.merged(current.seen, segment.seen)
+        for store, (machine, time_us) in segment.machines.items():
+            _, known_us = current.machines.get(store, (machine, time_us))
+            if time_us >= known_us:
+                current.machines[store] = (machine, time_us)
+
+    def _merge(self, name: Name, segment: Segment, is_rival: bool) -> None:
+        """Merge what a segment says about one node."""
+        label, value, space = parts(name)
+        if label not in KINDS or not self._state.has(space):
+            return
+        ours = self._record(name)
+        theirs = frozenset(segment.records.get(name, ()))
+        joined = records.join(ours, self._state.seen, theirs, segment.seen)
+        renewed = EMPTY  # the entries that this store writes again under its own number
+        if is_rival:  # also what this store has, since one that got the other rival would take it for deleted
+            renewed = frozenset(
+                entry for entry in theirs if entry.store == segment.store and entry.number == segment.number
+            )
+            joined = ours - renewed
+        elif segment.is_repair:
+            renewed = records.doubtful(ours, self._state.seen, theirs, segment.seen)
+        joined |= {entry._replace(store=self._state.store, number=self._number) for entry in renewed}
+        if not self._lives(label, value, joined):
+            joined = EMPTY
+
+        is_edit = bool(renewed and joined)
+        if not is_edit:
+            if _is_deleted(ours, joined):
+                self._purged.add(name)
+                self._needs_base |= not covers(segment.seen, self._state.seen)  # later files may have its text
+            self._needs_base |= _is_deleted(theirs, joined)
+        if joined != ours:
+            self._put(name, joined, is_edit=is_edit)
+            self.received.add(name)
+            if label == "Memory":
+                self._note_arrivals(name, ours, joined, segment.seen)
 
     def _lives(self, label: str, value: str, record: Record) -> bool:
-        cells = {entry[:2] for entry in record}
-        if label in NAMED or CLAIM not in cells:
-            return CLAIM in cells
-        if BORN not in cells or not (self._erased or self._marks):
-            return BORN in cells
+        """Return whether a merged record describes a node that was neither deleted nor erased."""
+        cells = {entry.cell for entry in record}
+        if CLAIM not in cells:
+            return False
+        if label in NAMED:
+            return True
+        if BORN not in cells:
+            return False
+        if not (self._erased or self._marks):  # saves decoding the claim
+            return True
         return not any(self._is_erased(id) for id in (value, claim_of(record).get("copy_of")) if id)
 
     def _is_erased(self, id: object) -> bool:
         return by_id(id) in self._marks or by_id(id) in self._erased
 
-    def _note_arrivals(self, name: Name, old: Record, new: Record, seen: Vector, is_memory: bool) -> None:
-        self.received.add(name)
+    def _note_arrivals(self, name: Name, old: Record, new: Record, seen: Vector) -> None:
+        """Note a memory's new claim and replacements, with what their author had seen."""
         before = winners(old)
-        for cell, entry in winners(new).items() if is_memory else ():
-            if (cell == CLAIM or cell[0] == "SUPERSEDES") and (cell not in before or before[cell].value != entry.value):
+        for cell, entry in winners(new).items():
+            is_new = cell not in before or before[cell].value != entry.value
+            if is_new and (cell == CLAIM or entry.field == "SUPERSEDES"):
                 self._arrived[name, cell] = seen
+
+    # --- writing the graph
 
     def finish(self, allow_deleting: bool) -> None:
         """Write the merged records and all that follows from them."""
-        call, nodes = self._call, self._nodes
         self.has_written |= bool(self._changed or self._marks)
         self._copy_losers()
         if not allow_deleting:
             self._check_deleting()
-        # Edits made here are derived too: plain MemQL derives nothing, and the other stores will.
-        own = [name for name in self.edited if parts(name)[0] in ("Memory", "Predicate")]
-        if self._has_deleted:  # nothing tells what had rested on it
-            own = list(nodes.named)
-        if not (self.received or self._marks or own):
-            nodes.save(self._changed)
+        edited_here = self._edits_to_derive()
+        if not (self.received or self._marks or edited_here):
+            self._nodes.save(self._changed)
             return
-        around = surroundings(call, [nodes.named[name].id for name in self.received if name in nodes.named])
+
+        around = surroundings(self._call, self._nodes.ids(self.received))  # before their links change
         has_purged = self._purge()
         if has_purged:
-            self._nodes = nodes = Nodes(call, self._state)
-            nodes.read_all()
-        kept = {name: record for name, record in self._changed.items() if record}
-        nodes.find(entry.end for record in kept.values() for entry in record if entry.end)
-        for name, record in kept.items():
-            linked = (one for one in record if not one.end or one.end in kept or one.end in nodes.named)
-            if len(whole := frozenset(linked)) < len(record):
-                self._put(name, whole, is_own=False)
-                kept[name] = whole
-        written = nodes.write({name: kept[name] for name in self.received if name in kept}, self._state.machines)
-        nodes.save(kept)
-        ids = {name: nodes.named[name].id for name in kept}
-        changed = respell(call, written)
-        changed |= derive(
-            call, [*around, *written, *changed, *(nodes.named[name].id for name in own if name in nodes.named)]
-        )
-        repairs = Repairs(call, Nodes(call, self._state), self._arrived)
-        repairs.run(ids)
-        self.conflicts += repairs.conflicts
-        changed |= repairs.changed | derive(call, sorted(repairs.changed))
-        self._nodes, self._changed = Nodes(call, self._state), {}
+            self._nodes = Nodes(self._call, self._state)
+            self._nodes.read_all()
+        kept = self._without_dangling_links()
+        written = self._nodes.write({name: kept[name] for name in self.received if name in kept}, self._state.machines)
+        self._nodes.save(kept)
+
+        changed = respell(self._call, written)
+        changed |= derive(self._call, [*around, *written, *changed, *self._nodes.ids(edited_here)])
+        changed |= self._repair(kept)
+
+        # What this store has just changed travels like any other edit.
+        self._nodes = Nodes(self._call, self._state)
+        self._changed = {}
         self.number_edits(None if has_purged else dict.fromkeys(changed, self._now_us))
         self._nodes.save(self._changed)
 
+    def _edits_to_derive(self) -> list[Name]:
+        """Return the nodes edited here that need deriving: plain MemQL derives nothing, and the other stores will."""
+        if self._has_deleted:  # nothing tells what had rested on it
+            return list(self._nodes.named)
+        return [name for name in self.edited if parts(name).label in ("Memory", "Predicate")]
+
+    def _without_dangling_links(self) -> dict[Name, Record]:
+        """Drop the relationships whose end is gone, and return the changed records of the nodes that stay."""
+        kept = {name: record for name, record in self._changed.items() if record}
+        self._nodes.find_ends(kept.values())
+        for name, record in kept.items():
+            whole = frozenset(
+                entry for entry in record if not entry.end or entry.end in kept or entry.end in self._nodes.named
+            )
+            if len(whole) < len(record):
+                self._put(name, whole, is_edit=False)
+                kept[name] = whole
+        return kept
+
+    def _repair(self, names: Iterable[Name]) -> set[int]:
+        """Settle the conflicts of these nodes, and return the ids of all that this changes."""
+        repairs = Repairs(self._call, Nodes(self._call, self._state), self._arrived)
+        repairs.run({name: self._nodes.named[name].id for name in names})
+        self.conflicts += repairs.conflicts
+        return repairs.changed | derive(self._call, sorted(repairs.changed))
+
     def _copy_losers(self) -> None:
         """Give each text that has lost its memory's id in this round a memory of its own."""
-        found: dict[Name, dict[Cell, Any]] = {}
-        own = self._state
-        machines = {own.store: own.machine} | {store: name for store, (name, _) in own.machines.items()}
+        machines = {self._state.store: self._state.machine}
+        machines |= {store: machine for store, (machine, _) in self._state.machines.items()}
+        new: dict[Name, dict[Cell, Any]] = {}
         for name in sorted(self.received):
-            old = self._nodes.named[name].record if name in self._nodes.named else EMPTY
-            if any(entry[:2] == CLAIM for entry in self._record(name) - old):
-                found.update(copies(name, self._record(name), machines))
-        self._nodes.find(found)
-        for name, cells in found.items():
-            if not self._record(name) and not self._is_erased(parts(name)[1]):
-                self._put(name, frozenset(self._entries(cells, self._now_us, DEFAULT_RANK).values()), is_own=True)
+            arrived = self._record(name) - self._nodes.record(name)
+            if any(entry.cell == CLAIM for entry in arrived):
+                new.update(copies(name, self._record(name), machines))
+        self._nodes.find(new)
+        for name, cells in new.items():
+            if not self._record(name) and not self._is_erased(parts(name).value):
+                entries = self._entries(cells, self._now_us, DEFAULT_RANK)
+                self._put(name, frozenset(entries.values()), is_edit=True)
                 self.received.add(name)
                 self.conflicts += 1
 
     def _check_deleting(self) -> None:
-        going = _memories(name for name in self._purged if name in self._nodes.named and not self._record(name))
-        if going > DELETED_UNASKED_MAX and 2 * going > (total := _memories(self._nodes.named)):
+        going = _count_memories(name for name in self._purged if name in self._nodes.named and not self._record(name))
+        if going <= DELETED_UNASKED_MAX:
+            return
+        total = _count_memories(self._nodes.named)
+        if 2 * going > total:
             raise MostWouldGo(f"Another machine has deleted {going:,} of the {total:,} memories that sync here.")
 
     def _purge(self) -> bool:
@@ -291,48 +380,78 @@ class _Round:
         if not (purged or self._marks):
             return False
         self._nodes.read_all()
+        names = {node.id: name for name, node in self._nodes.named.items()}
         choice = Choice(Past(self._call), None, is_unseen=True)
         ours = [node for node in choice.past.of(*KINDS) if self._state.has(node.space)]
-        ids = (node for node in ours if node.kind not in NAMED)
-        choice.take(node for node in ids if any(by_id(id) in self._marks for id in node.texts("id")))
-        names = {node.id: name for name, node in self._nodes.named.items()}
-        going = {names.get(node.id) for node in choice.going}
-        ends = {one.end for name, record in self._changed.items() if name not in going for one in record}
-        choice.take_unused({id for id, name in names.items() if name in ends})
+        choice.take(node for node in ours if node.kind not in NAMED and self._has_new_mark(node.texts("id")))
+        still_linked = self._ends_of_changed(without={names.get(node.id) for node in choice.going})
+        choice.take_unused({id for id, name in names.items() if name in still_linked})
         for node in ours:
             name = names.get(node.id)
-            if name and node in choice.going and self._record(name):
-                self._put(name, EMPTY, is_own=False)
+            if name and node in choice.going and self._record(name):  # the others may still have it
+                self._put(name, EMPTY, is_edit=False)
                 self._needs_base = True
             elif name in purged and node not in choice.going:
-                if self._record(name):
+                if self._record(name):  # it was created again
                     choice.stripped[node] = list(RENEWABLE.get(node.kind, ()))
                 else:
                     choice.going[node] = DELETED
-        if is_any := bool(choice.going or choice.stripped):
+        has_chosen = bool(choice.going or choice.stripped)
+        if has_chosen:
             remove(self._call, choice, "as on another machine", self._erased)
         self._erased.add(self._marks)
-        return is_any
+        return has_chosen
+
+    def _has_new_mark(self, ids: Iterable[str]) -> bool:
+        return any(by_id(id) in self._marks for id in ids)
+
+    def _ends_of_changed(self, without: set[Name | None]) -> set[Name]:
+        """Return the nodes that the unstored records link to, which the graph does not show yet."""
+        ends: set[Name] = set()
+        for name, record in self._changed.items():
+            if name not in without:
+                ends.update(entry.end for entry in record)
+        return ends
+
+    # --- what to send
 
     def segment(self, wants_base: bool, differs: bool) -> Segment | None:
         """Return what the others must hear, if anything."""
+        current = self._state
         is_repair = differs and not self._needs_base  # a deletion that is not sent yet explains the difference
-        own, is_base = self._state, wants_base or self._needs_base or is_repair
-        if not (is_base or self.edited or own.store not in own.machines):
+        is_base = wants_base or self._needs_base or is_repair
+        is_first = current.store not in current.machines
+        if not (is_base or is_first or self.edited):
             return None
-        own.seen = own.seen | {own.store: self._number}
-        if own.store not in own.machines:  # hosts can share a name, and a copied directory has that of its original
-            taken = {name for name, _ in own.machines.values()}
-            names = (own.machine, *(f"{own.machine}-{number}" for number in range(2, len(taken) + 2)))
-            own.machine = next(name for name in names if name not in taken)
-        own.machines[own.store] = own.machine, self._now_us
+        self._take_number()
+        if is_first:
+            current.machine = _unused_machine_name(current)
+        current.machines[current.store] = (current.machine, self._now_us)
         if is_base:
             self._nodes.read_all()
         self._nodes.find(self.edited)
-        names = self._nodes.named if is_base else self.edited
-        sent = {name: sorted(record) for name in checked(sorted(names)) if (record := self._record(name))}
-        erased = self._erased.of_spaces(own.spaces) if is_base else {}
-        scope = own.spaces, own.excluded
+        names = sorted(self._nodes.named if is_base else self.edited)
         return Segment(
-            own.store, self._number, own.seen, sent, own.digest, own.machines, *scope, is_base, is_repair, erased
+            store=current.store,
+            number=self._number,
+            seen=current.seen,
+            records={name: sorted(self._record(name)) for name in checked(names) if self._record(name)},
+            digest=current.digest,
+            machines=current.machines,
+            spaces=current.spaces,
+            excluded=current.excluded,
+            is_base=is_base,
+            is_repair=is_repair,
+            erased=self._erased.of_spaces(current.spaces) if is_base else {},
         )
+
+
+def _unused_machine_name(current: State) -> str:
+    """Number the machine's name if it is taken: hosts can share one, and a copied directory has its original's."""
+    taken = {machine for machine, _ in current.machines.values()}
+    name = current.machine
+    number = 1
+    while name in taken:
+        number += 1
+        name = f"{current.machine}-{number}"
+    return name

@@ -38,6 +38,10 @@ class Segment(msgspec.Struct, frozen=True, omit_defaults=True):
     erased: dict[str, list[str]] = {}
     """In a base, the marks of ``graph.erased`` by source."""
 
+    def is_in(self, seen: Vector) -> bool:
+        """Return whether a store with this vector has seen a segment of this author and number."""
+        return seen.get(self.store, 0) >= self.number
+
 
 def encode(segment: Segment) -> bytes:
     """Return the bytes of a segment."""
@@ -64,8 +68,13 @@ def is_ready(segment: Segment, seen: Vector) -> bool:
 
 def in_order(segments: Iterable[Segment], seen: Vector) -> Iterator[Segment]:
     """Yield the new segments, each after all that its author had seen. A base waits for nothing."""
-    waiting = sorted(segments, key=lambda one: (not one.is_base, sum(one.seen.values()) * (-1 if one.is_base else 1)))
-    for one in waiting:  # a segment's vector has a greater sum than those that it follows
-        if seen.get(one.store, 0) < one.number and is_ready(one, seen):
-            yield one
-            seen = merged(seen, one.seen)
+    for segment in sorted(segments, key=_place):
+        if not segment.is_in(seen) and is_ready(segment, seen):
+            yield segment
+            seen = merged(seen, segment.seen)
+
+
+def _place(segment: Segment) -> tuple[int, int]:
+    """Sort the bases first, from the one that has seen most, and then the other segments from the earliest."""
+    progress = sum(segment.seen.values())  # greater than that of any segment that its author had seen
+    return (0, -progress) if segment.is_base else (1, progress)

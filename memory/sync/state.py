@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from typing import Any, Final
 
 import msgspec
@@ -43,15 +43,20 @@ class State(msgspec.Struct):
         """Return whether a space travels in this group."""
         return space not in self.excluded if self.spaces is None else space in self.spaces
 
+    def exclude(self, spaces: Iterable[str]) -> None:
+        """Give up spaces to another group. The next round compares all nodes, to drop the records in them."""
+        self.excluded = sorted({*self.excluded, *spaces})
+        self.position = None
 
-def _all(notes: Mapping[str, Value]) -> list[State]:
+
+def _states(notes: Mapping[str, Value]) -> list[State]:
     texts = (str(notes[name]) for name in sorted(notes) if name.startswith(PREFIX))
     return [msgspec.json.decode(text, type=State) for text in texts]
 
 
 def groups(notes: Mapping[str, Value]) -> list[State]:
     """Return the states of the groups that a store is in."""
-    return [state for state in _all(notes) if not state.has_left]
+    return [state for state in _states(notes) if not state.has_left]
 
 
 def read(call: Call, group: str) -> State:
@@ -73,29 +78,41 @@ def write(call: Call, state: State) -> None:
 
 def start(call: Call, group: str, store: str, machine: str, spaces: list[str] | None, settings: dict[str, Any]) -> None:
     """Enter a group, in a transaction of its own. A group of all spaces gives up those that another one names."""
-    new = State(group, store, machine, store, None if spaces is None else sorted({*spaces}), settings=settings)
-    states = _all(_notes(call))
+    if spaces is not None:
+        spaces = sorted(set(spaces))
+    new = State(group, store, machine, member=store, spaces=spaces, settings=settings)
+    states = _states(_notes(call))
     for old in states:
-        if old.group == group and old.has_left and old.spaces == new.spaces:
-            new = msgspec.structs.replace(old, store=store, machine=machine, settings=settings, has_left=False)
-            new.position = None
+        if old.group == group and old.has_left and old.spaces == spaces:  # it goes on from what it had seen
+            new = msgspec.structs.replace(
+                old, store=store, machine=machine, settings=settings, has_left=False, position=None
+            )
     for other in states:
-        named = other.spaces if new.spaces is None else new.spaces
-        shared = None if named is None else [space for space in named if other.has(space) and new.has(space)]
-        if other.has_left:
-            if other.group != group and shared != []:  # the new group will replace its records
-                call.context.writer.put_note(PREFIX + other.group, None)
-        elif other.group == group:
+        if other.group != group:
+            _divide_spaces(call, new, other)
+        elif not other.has_left:
             raise ArgumentError("The store already syncs with this group.", hint="`memoradb sync` runs a round.")
-        elif shared and None in (other.spaces, new.spaces):
-            whole = new if new.spaces is None else other
-            whole.excluded, whole.position = sorted({*whole.excluded, *shared}), None
-            write(call, other)
-        elif shared != []:
-            what = f"The space `{shared[0]}`" if shared else "This store"
-            raise ArgumentError(f"{what} already syncs with another target.", hint="`memoradb sync leave` ends that.")
     write(call, new)
     guess_given_ends(call)
+
+
+def _divide_spaces(call: Call, new: State, other: State) -> None:
+    """Make sure that no space travels in both groups, since a node has room for one record."""
+    named = other.spaces if new.spaces is None else new.spaces
+    shared = [space for space in named or () if other.has(space) and new.has(space)]
+    if named is not None and not shared:
+        return
+    if other.has_left:  # the new group will replace its records
+        call.context.writer.put_note(PREFIX + other.group, None)
+    elif shared and new.spaces is None:
+        new.exclude(shared)
+        write(call, other)
+    elif shared and other.spaces is None:
+        other.exclude(shared)
+        write(call, other)
+    else:
+        what = f"The space `{shared[0]}`" if shared else "This store"
+        raise ArgumentError(f"{what} already syncs with another target.", hint="`memoradb sync leave` ends that.")
 
 
 def leave(call: Call, group: str) -> None:

@@ -75,11 +75,98 @@ class _Progress(Struct):
     error: str | None = None
 
 
+class _Round:
+    """What one round knows about the target's files, and what it has done so far."""
+
+    def __init__(self, files: Files, state: State, settings: Settings, before: _Progress, reads_all: bool) -> None:
+        """List the target's files, and read those that no earlier round has read as they are now."""
+        self.files = files
+        self.state = state
+        self.settings = settings
+        self.sends = not settings.receive_only
+        self.done = Round()
+        self.listed = files.list()
+        self.known: list[File] = []
+        """The files whose contents the store has."""
+        self.read: dict[File, Segment] = {}
+        """The other files, as far as they are intact."""
+        self.bases: dict[str, dict[str, int]] = {}
+        """What each base covers, by name."""
+        self.written: list[str] = []
+        self.resolved: list[File] = []
+        """The conflicted copies whose contents the store has."""
+        for file in self.listed:
+            if not reads_all and before.stamps.get(file.name) == file.stamp and file.is_in(state.seen):
+                self.known.append(file)
+                if file.name in before.bases:
+                    self.bases[file.name] = before.bases[file.name]
+        for file in self.listed:
+            if file not in self.known and (segment := files.read(file)):
+                self.read[file] = segment
+                if segment.is_base and not file.is_copy:
+                    self.bases[file.name] = _covered(segment)
+
+    def segments(self) -> list[Segment]:
+        """Return what was read, apart from conflicted copies."""
+        return [segment for file, segment in self.read.items() if not file.is_copy]
+
+    def is_behind(self) -> bool:
+        """Return whether the target knows of later segments of this store than it does, as after a restore."""
+        store = self.state.store
+        last = self.state.seen.get(store, 0)
+        if any(file.store == store and file.number > last for file in self.listed):
+            return True
+        return any(segment.seen.get(store, 0) > last for segment in self.segments())
+
+    def needs_base(self) -> bool:
+        """Return whether the target has too many files, or has lost one."""
+        intact = [file for file in (*self.known, *self.read) if not file.is_copy]
+        is_crowded = sum(file.is_in(self.state.seen) for file in intact) >= FILES_MAX
+        return is_crowded or _lacks(intact, self.bases, self.state.seen)
+
+    def send(self, outcome: replica.Outcome) -> None:
+        """Take the result of a committed exchange, and write its segment."""
+        self.state = outcome.state
+        self.done += Round(outcome.sent, outcome.received, outcome.conflicts)
+        if outcome.segment is not None:
+            name = self.files.write(outcome.segment)
+            self.written.append(name)
+            if outcome.segment.is_base:
+                self.bases[name] = _covered(outcome.segment)
+
+    def waiting(self) -> list[File]:
+        """Return the files that could not be applied yet."""
+        unresolved = {file for file in self.read if file.is_copy and file not in self.resolved}
+        return [file for file in self.listed if not file.is_in(self.state.seen) or file in unresolved]
+
+    def clean_up(self, waiting: list[File], erasure: int) -> _Progress:
+        """Delete the files that nobody needs any more, and return what the next round should know."""
+        bases = {name: seen for name, seen in self.bases.items() if covers(self.state.seen, seen)}
+        present = self.files.list() if self.written else self.listed
+        stamps = {file.name: file.stamp for file in (*self.known, *self.read) if file not in waiting}
+        stamps |= {file.name: file.stamp for file in present if file.name in self.written}
+        obsolete: list[File] = []
+        for file in present:
+            if file.is_copy and (file not in self.listed or file in waiting):
+                continue  # its number does not tell whether a base has its contents
+            is_covered = any(name != file.name and file.is_in(seen) for name, seen in bases.items())
+            if is_covered or file in self.resolved:
+                obsolete.append(file)
+        has_written_base = any(name in bases for name in self.written)
+        if self.sends and (obsolete or has_written_base):
+            self.files.delete(obsolete)
+            for file in obsolete:
+                stamps.pop(file.name, None)
+                bases.pop(file.name, None)
+        return _Progress(stamps, bases, erasure)
+
+
 class Syncer:
     """Keeps a store equal to the other stores of its groups. Thread-safe."""
 
     def __init__(self, layer: MemoryLayer) -> None:
-        self._layer, self._storage = layer, layer.engine.storage
+        self._layer = layer
+        self._storage = layer.engine.storage
         self._lock = threading.RLock()
         self._files: dict[str, Files] = {}
         self._progress: dict[str, _Progress] = {}
@@ -100,8 +187,10 @@ class Syncer:
     def enter(self, settings: Settings, spaces: list[str] | None, name: str | None, is_new: bool) -> Round:
         """Begin or join a group, and run a first round. Joining a group again changes the store's settings for it."""
         self._check(settings)
-        spaces, key = sorted(set(spaces)) if spaces else None, KeySource(file=settings.key_file).read()
-        target, settings = self._open(settings.target), msgspec.structs.replace(settings, anchor=self._anchor())
+        spaces = sorted(set(spaces)) if spaces else None
+        key = KeySource(file=settings.key_file).read()
+        target = self._open(settings.target)
+        settings = msgspec.structs.replace(settings, anchor=self._anchor())
         with self._lock:
             files = None if is_new else Files(target, key)
             group = files.group if files else Group(FORMAT, self._new_id(), spaces)
@@ -115,7 +204,8 @@ class Syncer:
                 if known.target == settings.target:
                     hint = "`memoradb sync` runs a round, and `memoradb sync leave` ends that."
                     raise ConfigurationError(f"This store syncs with a group in {known.target} already.", hint=hint)
-            machine, store = name or platform.node().partition(".")[0] or "unnamed", self._new_id()
+            machine = name or platform.node().partition(".")[0] or "unnamed"
+            store = self._new_id()
 
             def start(call: Call) -> None:
                 replica.start(call, group.id, store, machine, group.spaces, msgspec.to_builtins(settings))
@@ -174,10 +264,7 @@ class Syncer:
                 state.spaces,
                 settings.receive_only,
                 settings.key_file is not None,
-                {
-                    name: datetime.fromtimestamp(time_us / 1e6, UTC)
-                    for name, time_us in sorted(heard for id, heard in state.machines.items() if id != state.store)
-                },
+                _last_heard(state),
                 self._refusal(settings) or self._progress_of(state.group).error,
             )
             for state, settings in self.groups()
@@ -185,18 +272,22 @@ class Syncer:
 
     def pending(self, erasure: int) -> list[str]:
         """Name the targets that may still hold what an erasure has erased, and that this store can change."""
-        return [
-            f"sync target {settings.target}: {progress.error or 'no complete round has run since'}"
-            for state, settings in self.groups()
-            if not settings.receive_only and (progress := self._progress_of(state.group)).erasure < erasure
-        ]
+        targets: list[str] = []
+        for state, settings in self.groups():
+            if settings.receive_only:
+                continue
+            progress = self._progress_of(state.group)
+            if progress.erasure < erasure:
+                targets.append(f"sync target {settings.target}: {progress.error or 'no complete round has run since'}")
+        return targets
 
     # --- rounds
 
     def run(self, **options: bool) -> Round:
         """Run a round with each target. If one fails, the others still get theirs. ``_round`` has the options."""
         self._refuse_member()
-        done, errors = Round(), list[MemoraDBError]()
+        done = Round()
+        errors: list[MemoraDBError] = []
         with self._lock:
             for state, settings in self.groups():
                 try:
@@ -231,78 +322,45 @@ class Syncer:
         yields: bool = False,
     ) -> Round:
         """Run one round. With ``yields``, other writers do not wait for it."""
-        files, before = self._connect(group, settings), self._progress_of(group)
-        erasure, sends = latest(self._storage.snapshot().notes), not settings.receive_only
+        files = self._connect(group, settings)
+        before = self._progress_of(group)
+        erasure = latest(self._storage.snapshot().notes)
         state = next(state for state, _ in self.groups() if state.group == group)
-        listed = files.list()
-        known = [f for f in listed if not reads_all and before.stamps.get(f.name) == f.stamp and f.is_in(state.seen)]
-        read = {file: found for file in listed if file not in known and (found := files.read(file))}
-        bases = {file.name: before.bases[file.name] for file in known if file.name in before.bases}
-        bases |= {file.name: _covered(found) for file, found in read.items() if found.is_base and not file.is_copy}
-        segments = [found for file, found in read.items() if not file.is_copy]
-        intact = [file for file in (*known, *read) if not file.is_copy]
-        done, written = Round(), list[str]()
+        round = _Round(files, state, settings, before, reads_all)
+        exchange = partial(self._exchange, round, allow_deleting=allow_deleting, yields=yields)
 
-        def exchange(segments: Sequence[Segment], is_twin: bool, **options: bool) -> None:
-            nonlocal state, done, settings
-            is_twin = is_twin or settings.anchor != self._anchor()
-            settings = msgspec.structs.replace(settings, anchor=self._anchor())
-            wanted = msgspec.to_builtins(settings)
-            work = partial(
-                replica.exchange,
-                group=group,
-                segments=segments,
-                sends=sends,
-                new_store=self._new_id() if is_twin else None,
-                settings=None if wanted == state.settings else wanted,
-                allow_deleting=allow_deleting,
-                **options,
-            )
-            try:
-                outcome = self._transact(work, OPTIMISTIC_ATTEMPTS if yields else 0)
-            except replica.MostWouldGo as error:
-                raise ArgumentError(error.message, hint=ALLOW_DELETING) from None
-            state, done = outcome.state, done + Round(outcome.sent, outcome.received, outcome.conflicts)
-            if outcome.segment is not None:
-                written.append(files.write(outcome.segment))
-                if outcome.segment.is_base:
-                    bases[written[-1]] = _covered(outcome.segment)
+        exchange(round.segments(), is_twin=round.is_behind(), wants_base=round.sends and round.needs_base())
+        _resolve_copies(round, exchange)
+        waiting = round.waiting()
+        followed = before.erasure if waiting else erasure  # a file that waits may hold what was erased
+        self._keep(group, round.clean_up(waiting, followed))
+        return round.done + Round(waiting=len(waiting))
 
-        own = state.seen.get(state.store, 0)
-        is_behind = any(file.store == state.store and file.number > own for file in listed)
-        is_behind = is_behind or any(found.seen.get(state.store, 0) > own for found in segments)
-        is_crowded = sum(file.is_in(state.seen) for file in intact) >= FILES_MAX
-        exchange(segments, is_behind, wants_base=sends and (is_crowded or _lacks(intact, bases, state.seen)))
+    def _exchange(
+        self, round: _Round, segments: Sequence[Segment], is_twin: bool, yields: bool, **options: bool
+    ) -> None:
+        """Commit one ``replica.exchange``, which has the options, and write its segment.
 
-        # A conflicted copy differs from its original if two directories wrote under one id. This store may have either.
-        copies: list[File] = []
-        for copy, found in read.items():
-            if copy.is_copy and copy.is_in(state.seen) and is_ready(found, state.seen):
-                original = next((files.read(file) for file in listed if file.name == copy.original), None)
-                if original != found:
-                    rivals = [found] if original is None else [original, found]
-                    exchange(rivals, found.store == state.store, repairs=True, wants_base=sends)
-                copies.append(copy)
-
-        waiting = [file for file in listed if not file.is_in(state.seen)]
-        waiting += [file for file in read if file.is_copy and file not in copies and file not in waiting]
-        bases = {name: seen for name, seen in bases.items() if covers(state.seen, seen)}
-        now = files.list() if written else listed
-        stamps = {file.name: file.stamp for file in (*known, *read) if file not in waiting}
-        stamps |= {file.name: file.stamp for file in now if file.name in written}
-        covered = [
-            file
-            for file in now
-            if file in copies or any(name != file.name and file.is_in(seen) for name, seen in bases.items())
-            if not file.is_copy or (file in listed and file not in waiting)
-        ]
-        if sends and (covered or any(name in bases for name in written)):
-            files.delete(covered)
-            for file in covered:
-                stamps.pop(file.name, None)
-                bases.pop(file.name, None)
-        self._keep(group, _Progress(stamps, bases, before.erasure if waiting else erasure))
-        return done + Round(waiting=len(waiting))
+        ``is_twin`` says that another directory has written under this store's id, so that it needs a new one.
+        """
+        anchor = self._anchor()
+        is_copied = round.settings.anchor != anchor
+        round.settings = msgspec.structs.replace(round.settings, anchor=anchor)
+        settings = msgspec.to_builtins(round.settings)
+        work = partial(
+            replica.exchange,
+            group=round.state.group,
+            segments=segments,
+            sends=round.sends,
+            new_store=self._new_id() if is_twin or is_copied else None,
+            settings=None if settings == round.state.settings else settings,
+            **options,
+        )
+        try:
+            outcome = self._transact(work, OPTIMISTIC_ATTEMPTS if yields else 0)
+        except replica.MostWouldGo as error:
+            raise ArgumentError(error.message, hint=ALLOW_DELETING) from None
+        round.send(outcome)
 
     def _connect(self, group: str, settings: Settings) -> Files:
         if (files := self._files.get(group)) is None or not files.is_current():
@@ -316,7 +374,9 @@ class Syncer:
         return files
 
     def _transact(self, work: Callable[[Call], T], optimistic: int = 0, commits: bool = True) -> T:
-        storage, origin = self._storage, _OPTIONS.origin
+        """Run ``work`` in a transaction. After ``optimistic`` attempts that conflict, take the writer lock."""
+        storage = self._storage
+        origin = _OPTIONS.origin
         try:
             with storage.begin(origin=origin) if optimistic else storage.begin_maintenance(origin) as transaction:
                 with self._layer.engine.context_of(_PROCEDURE, _OPTIONS, transaction) as context:
@@ -339,17 +399,17 @@ class Syncer:
         """Return the inode and change time of the directory's identity file, which no copying program can preserve."""
         with suppress(OSError):
             if self._storage.path is not None:
-                found = os.stat(f"{self._storage.path}/{IDENTITY}")
-                return f"{found.st_ino} {found.st_ctime_ns}"
+                stat = os.stat(f"{self._storage.path}/{IDENTITY}")
+                return f"{stat.st_ino} {stat.st_ctime_ns}"
         return ""
 
     def _progress_of(self, group: str) -> _Progress:
         if group not in self._progress:
-            found = _Progress()
+            progress = _Progress()
             with suppress(StorageError, ValueError, msgspec.MsgspecError):
                 if self._storage.path is not None:
-                    found = msgspec.json.decode(self._storage.vfs.read(self._progress_file(group)), type=_Progress)
-            self._progress.setdefault(group, found)
+                    progress = msgspec.json.decode(self._storage.vfs.read(self._progress_file(group)), type=_Progress)
+            self._progress.setdefault(group, progress)
         return self._progress[group]
 
     def _keep(self, group: str, progress: _Progress) -> None:
@@ -363,6 +423,27 @@ class Syncer:
         return f"{self._storage.path}/metadata/sync-{group}.json"
 
 
+def _resolve_copies(round: _Round, exchange: Callable[..., None]) -> None:
+    """Apply the conflicted copies that a file service has made.
+
+    A copy differs from its original if two directories wrote under one id. This store may have either.
+    """
+    for file, copy in round.read.items():
+        if not (file.is_copy and file.is_in(round.state.seen) and is_ready(copy, round.state.seen)):
+            continue
+        original = next((round.files.read(other) for other in round.listed if other.name == file.original), None)
+        if original != copy:
+            rivals = [copy] if original is None else [original, copy]
+            exchange(rivals, is_twin=copy.store == round.state.store, repairs=True, wants_base=round.sends)
+        round.resolved.append(file)
+
+
+def _last_heard(state: State) -> dict[str, datetime]:
+    """Return the time of each other machine's last segment."""
+    others = sorted(heard for store, heard in state.machines.items() if store != state.store)
+    return {machine: datetime.fromtimestamp(time_us / 1e6, UTC) for machine, time_us in others}
+
+
 def _covered(base: Segment) -> dict[str, int]:
     return {**base.seen, base.store: base.number}
 
@@ -370,8 +451,8 @@ def _covered(base: Segment) -> dict[str, int]:
 def _lacks(intact: Sequence[File], bases: Mapping[str, Mapping[str, int]], seen: Mapping[str, int]) -> bool:
     """Return whether a version vector covers a segment that is in none of the files."""
     present = {(file.store, file.number) for file in intact}
-    return any(
-        (store, number) not in present
-        for store, last in seen.items()
-        for number in range(max((base.get(store, 0) for base in bases.values()), default=0) + 1, last + 1)
-    )
+    for store, last in seen.items():
+        covered = max((base.get(store, 0) for base in bases.values()), default=0)
+        if any((store, number) not in present for number in range(covered + 1, last + 1)):
+            return True
+    return False
