@@ -1,5 +1,5 @@
 """The benchmarks, with one folder for each subject. ``python -m bench`` lists them.
 
 A subject starts in its ``run.py``. ``report`` times and publishes, ``parts`` runs work in other processes, and
-``results/`` holds the figures that the docs quote.
+``saved`` writes ``results/``, the figures that the docs quote.
 """

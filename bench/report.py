@@ -6,18 +6,14 @@ between the two, and the median is used.
 
 from __future__ import annotations
 
-import json
 import math
-import os
-import platform
 import statistics
 import time
 from collections.abc import Callable
 from dataclasses import asdict, dataclass
-from datetime import UTC, datetime
-from pathlib import Path
 
-RESULTS = Path(__file__).parent / "results"
+from .saved import RESULTS, save
+
 ROUNDS = 5
 
 
@@ -66,25 +62,24 @@ def alternate(works: dict[str, Callable[[], float]], rounds: int = ROUNDS) -> di
     return {name: statistics.median(values) for name, values in found.items()}
 
 
-def machine() -> dict[str, object]:
-    """Describe the machine and the date of the run."""
-    return {
-        "python": platform.python_version(),
-        "machine": platform.machine(),
-        "cores": os.cpu_count(),
-        "taken": datetime.now(UTC).strftime("%Y-%m-%d"),
-    }
-
-
 def _rounded(figure: float) -> float | None:
     """Round to three significant digits. More would be noise, and the docs quote these values."""
     return float(f"{figure:.3g}") if math.isfinite(figure) else None  # JSON has no NaN
 
 
 def publish(
-    name: str, title: str, rows: list[Row], extra: dict[str, object] | None = None, *, write: bool = True
+    name: str,
+    title: str,
+    rows: list[Row],
+    extra: dict[str, object] | None = None,
+    *,
+    write: bool = True,
+    partial: bool = False,
 ) -> None:
-    """Print the rows as a table and, if ``write`` is true, save them to ``bench/results/<name>.json``."""
+    """Print the rows as a table and, if ``write`` is true, save them to ``bench/results/<name>.json``.
+
+    A ``partial`` run leaves the other rows of that file as they are.
+    """
     print(f"\n{title}\n")
     print("| what | measured | reference | ratio |\n|---|---|---|---|")
     for row in rows:
@@ -94,7 +89,5 @@ def publish(
         )
     if not write:
         return
-    RESULTS.mkdir(exist_ok=True)
     written = [asdict(row) | {n: _rounded(getattr(row, n)) for n in ("measured", "reference", "ratio")} for row in rows]
-    body = {"title": title, **machine(), "rows": written, **(extra or {})}
-    (RESULTS / f"{name}.json").write_text(json.dumps(body, indent=1) + "\n", "utf-8")
+    save(RESULTS / f"{name}.json", written, {"title": title, **(extra or {})}, partial=partial)

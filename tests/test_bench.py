@@ -1,4 +1,4 @@
-"""``python -m bench`` starts every benchmark that the Makefile names."""
+"""``python -m bench`` starts every benchmark that the Makefile names, and only those write ``bench/results``."""
 
 import re
 import sys
@@ -6,7 +6,9 @@ from pathlib import Path
 
 import pytest
 
+from bench import report, saved
 from bench.__main__ import programs
+from bench.report import Row
 from tests.end_to_end.checkout import run
 from tests.end_to_end.processes import environment
 
@@ -25,3 +27,51 @@ def test_the_makefile_names_only_programs_that_exist():
 @pytest.mark.parametrize("name", sorted(map(" ".join, programs())))
 def test_a_program_loads_and_describes_itself(name):
     assert run(sys.executable, "-m", "bench", *name.split(), "--help", cwd=ROOT, env=environment()).stdout.strip()
+
+
+@pytest.mark.parametrize("path", sorted(saved.RESULTS.glob("*.json")), ids=lambda path: path.stem)
+def test_results_are_as_their_command_wrote_them(path):
+    body = saved.load(path)
+    rows = body.get("rows", [body])  # the manual's tables come from one run
+    assert [row for row in rows if not saved.is_intact(row)] == []
+    assert saved.is_intact(body)
+    assert all(row["taken"] and row["commit"] and row["machine"] for row in rows)
+
+
+@pytest.fixture
+def publish(tmp_path, monkeypatch):
+    """Publish figures as if at a commit, and return the file's contents."""
+    monkeypatch.setattr(report, "RESULTS", tmp_path)
+
+    def publish(commit, figures, extra=None, partial=False):
+        monkeypatch.setattr(saved, "commit", lambda: commit)
+        rows = [Row(name, figure, 1, "target") for name, figure in figures]
+        report.publish("trial", "A trial", rows, extra, partial=partial)
+        return saved.load(tmp_path / "trial.json")
+
+    return publish
+
+
+def test_a_partial_run_replaces_only_its_rows_and_a_full_run_all(publish):
+    first = publish("first", [("a", 1), ("b", 2), ("a", 3), ("c", 4)], {"faults": {1: 2, 10: 3}})
+    second = publish("second", [("d", 5), ("a", 6), ("a", 7)], partial=True)
+    assert [(row["name"], row["measured"], row["commit"]) for row in second["rows"]] == [
+        ("a", 6, "second"),
+        ("b", 2, "first"),
+        ("a", 7, "second"),
+        ("c", 4, "first"),
+        ("d", 5, "second"),
+    ]
+    assert (second["rows"][1], second["faults"]) == (first["rows"][1], first["faults"])
+    assert saved.is_intact(second)
+    assert [row["name"] for row in publish("third", [("b", 8)])["rows"]] == ["b"]
+
+
+@pytest.mark.parametrize(("old", "new"), [("2.5", "1.5"), ("first", "other"), ("A trial", "A success")])
+def test_an_edit_by_hand_is_noticed_and_not_sealed_by_a_partial_run(publish, tmp_path, old, new):
+    publish("first", [("a", 2.5)])
+    path = tmp_path / "trial.json"
+    path.write_text(path.read_text().replace(old, new))
+    assert not saved.is_intact(saved.load(path))
+    with pytest.raises(SystemExit, match="edited by hand"):
+        publish("second", [("b", 1)], partial=True)

@@ -2,7 +2,7 @@
 
     python -m bench cluster [--only idle,commits,transfers,failover,kills,timer,behind] [--scale 0.05]
 
-``--scale`` multiplies the numbers of writes, rows, transfers and kills. Only a full run at scale 1 writes
+``--scale`` multiplies the numbers of writes, rows, transfers and kills. Only a run at scale 1 writes
 ``bench/results/cluster.json``. ``faults.py`` injects the other faults.
 """
 
@@ -281,5 +281,10 @@ def main() -> None:
         Row("control: free between the parts, at least", min(free), len(os.sched_getaffinity(0)), "all", "cores")
     )
     publish(
-        "cluster", "Three members on one machine", rows, benchmark.details, write=not given.only and given.scale == 1
+        "cluster",
+        "Three members on one machine",
+        rows,
+        benchmark.details,
+        write=given.scale == 1,
+        partial=bool(given.only),
     )

@@ -257,4 +257,4 @@ def main() -> None:
                 print(f"{kind}: {name}", file=sys.stderr)
                 found = parts[name](Setup(Path(scratch), given.scale, kind))
                 rows += [replace(row, name=f"{kind}: {row.name}") for row in found]
-    publish("copies", "Backups", rows, write=not only and given.scale == 1)
+    publish("copies", "Backups", rows, write=given.scale == 1, partial=bool(only))

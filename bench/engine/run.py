@@ -24,7 +24,8 @@ from pathlib import Path
 from typing import Any
 
 from bench.parts import CACHE, SOURCE, require_peers
-from bench.report import RESULTS, ROUNDS, Row, publish
+from bench.report import ROUNDS, Row, publish
+from bench.saved import RESULTS, load
 
 from . import growth
 from .graph import data_set
@@ -344,19 +345,14 @@ def show(rows: list[EngineRow]) -> None:
         print(f"| {row.name} | " + " | ".join(cells) + " |")
 
 
-def kept_rows(new: set[tuple[str, str]], path: Path) -> tuple[list[EngineRow], list[Row], dict[str, Any]]:
-    """Load the published results, without the rows that this run measured again."""
-    if not path.exists():
-        return [], [], {}
-    body = json.loads(path.read_text("utf-8"))
-    table, others = [], []
-    for row in body["rows"]:
-        if "operation" not in row:
-            others.append(Row(*(row[f.name] for f in fields(Row))))
-        elif (row["operation"], row["plan"]) not in new:
+def kept_rows(new: set[tuple[str, str]]) -> list[EngineRow]:
+    """Load the published operations, without those that this run measured again."""
+    kept = []
+    for row in load(RESULTS / "engine.json")["rows"]:
+        if "operation" in row and (row["operation"], row["plan"]) not in new:
             row["peers"] = tuple(map(tuple, row["peers"]))
-            table.append(EngineRow(*(row[f.name] for f in fields(EngineRow))))
-    return table, others, body
+            kept.append(EngineRow(*(row[f.name] for f in fields(EngineRow))))
+    return kept
 
 
 def main() -> None:
@@ -383,26 +379,25 @@ def run(options: argparse.Namespace) -> None:
     extra: dict[str, Any] = {"persons": options.persons, "rounds": options.rounds}
     if "matches" in wanted:
         extra["same_plan"] = bench.same_plan()
-    rows = bench.rows()
+    measured = sorted(bench.rows(), key=lambda row: place(row.operation))
     others: list[Row] = []
     if "growth" in wanted:
         sizes = tuple(map(int, options.sizes.split(",")))
         found = growth.growth(options.rounds, options.budget, sizes)
         others, extra["growth"] = found
         growth.show(extra["growth"])
-    path = RESULTS / "engine.json"
-    table, old, body = kept_rows({(row.operation, row.plan) for row in rows}, path)
-    rows = sorted([*rows, *table], key=lambda row: place(row.operation))
+    kept = kept_rows({(row.operation, row.plan) for row in measured})
+    rows = sorted([*measured, *kept], key=lambda row: place(row.operation))
     extra["means_ms"] = means(rows)
     extra["agree"] = not bench.differences
-    for name in ("growth", "same_plan", "versions"):
-        extra.setdefault(name, bench.versions if name == "versions" and bench.versions else body.get(name))
+    if bench.versions:
+        extra["versions"] = bench.versions
     if rows:
         show(rows)
         print(f"\nGeometric means of q1 to q9, ms: {json.dumps(extra['means_ms'])}")
     if options.publish and not bench.differences:
         title = f"Query engine, {options.persons:,} persons: one thread, text to Python rows; reference: the best peer"
-        publish("engine", title, [*rows, *(others or old)], extra)
+        publish("engine", title, [*measured, *others], extra, partial=True)
     if bench.differences:
         sys.exit("Answers differ; nothing was published:\n" + "\n".join(bench.differences))
 

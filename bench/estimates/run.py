@@ -10,7 +10,6 @@ either direction, with both raised to at least 1 (Moerkotte et al. 2009).
 from __future__ import annotations
 
 import argparse
-import json
 import shutil
 import sys
 import tempfile
@@ -25,6 +24,7 @@ from bench.engine.graph import data_set
 from bench.engine.workload import SOCIAL_READS
 from bench.engine.workload import parameters as parameter_sets
 from bench.parts import CACHE
+from bench.saved import save
 from memoradb.memql.optimize.feedback import Feedback
 
 OWN: dict[str, tuple[str, dict[str, Any]]] = {
@@ -168,7 +168,8 @@ def main() -> None:
         shown = f"{operator['operator']} {operator['details']}"[:70]
         print(f"{q:8.1f}  {name:26} {operator['rows_estimated']:>12,.1f} {operator['rows']:>12,}  {shown}")
     if options.json:
-        figures = {
-            n: {"median": median(v), "p95": quantile(v, 0.95), "worst": max(v), "number": len(v)} for n, v in rows
-        }
-        options.json.write_text(json.dumps(figures, indent=1) + "\n", "utf-8")
+        figures = [
+            {"name": name, "median": median(qs), "p95": quantile(qs, 0.95), "worst": max(qs), "number": len(qs)}
+            for name, qs in rows
+        ]
+        save(options.json, figures)

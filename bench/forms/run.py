@@ -105,5 +105,5 @@ def main() -> None:
     options = parser.parse_args()
     people = int(graph.PEOPLE * options.scale)
     rows = [measure(name, pair, people, options.rounds) for name, pair in named_pairs(people) if options.only in name]
-    publish("forms", "Ways to write a statement", rows, write=not options.only and options.scale == 1)
+    publish("forms", "Ways to write a statement", rows, write=options.scale == 1, partial=bool(options.only))
     print(f"\n{sum(row.ratio > RATIO_MAX for row in rows)} of {len(rows)} ratios are above {RATIO_MAX}.")

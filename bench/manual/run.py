@@ -27,7 +27,8 @@ from bench.memory.data import Conversation, beam, hotpotqa, locomo, musique
 from bench.memory.run import PlainBM25, Store, quality
 from bench.memory.vectors import CachedModel
 from bench.parts import ROOT, require_peers
-from bench.report import RESULTS, ROUNDS, machine
+from bench.report import ROUNDS
+from bench.saved import RESULTS, stamp, write
 
 from .memories import PACKAGES, SYSTEMS, spoken
 
@@ -129,7 +130,7 @@ def others() -> Table:
 def render(saved: dict[str, Any]) -> str:
     """Return the page with the saved figures between its marks."""
     page, versions = PAGE.read_text("utf-8"), ", ".join(" ".join(pair) for pair in saved["versions"].items())
-    parts = {"machine": "Run on {taken} on {machine} with {cores} cores and Python {python}".format(**saved)}
+    parts = {"machine": "Run on {taken} on {machine}".format(**saved)}
     parts["machine"] += f",\nwith {versions}."
     for name, (head, *rows) in saved["tables"].items():
         parts[name] = "\n".join(f"| {' | '.join(map(str, row))} |" for row in (head, ["---"] * len(head), *rows))
@@ -148,7 +149,7 @@ def main() -> None:
     tables = {"memories": memories(locomo(options.locomo)), "queries": queries(), "others": others()}
     tables["evidence"] = evidence(options)
     versions = {name: version(name) for name in (*PACKAGES, "duckdb", "ladybug")}
-    text = json.dumps({**machine(), "versions": versions, "tables": tables})
+    text = json.dumps({**stamp(), "versions": versions, "tables": tables})
     saved = json.loads(text, parse_float=lambda figure: float(f"{float(figure):.3g}"))
-    SAVED.write_text(json.dumps(saved, indent=1) + "\n", "utf-8")
+    write(SAVED, saved)
     PAGE.write_text(render(saved), "utf-8")

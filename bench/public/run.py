@@ -3,7 +3,8 @@
     make bench-public LDBC=clone LSQB=clone [ONLY=ldbc7,lsqb] [SCALE=10]
 
 ``queries.py`` names the repositories. Every round reopens the databases. *Cold* is a query's first run after that,
-with planning and any loading it causes; *warm* is the median of the runs that follow. Only a full run is saved.
+with planning and any loading it causes; *warm* is the median of the runs that follow.
+Only a run with all engines is saved.
 Imports are done beforehand, and every engine has one core.
 
 The data comes from our own generator, at about a tenth of LDBC's scale factor 1 unless it is scaled, so these are not
@@ -14,7 +15,6 @@ lance-graph 0.5 needs glibc 2.39; 0.4 rejects most queries.
 from __future__ import annotations
 
 import argparse
-import json
 import multiprocessing
 import os
 import shutil
@@ -27,8 +27,9 @@ from pathlib import Path
 from statistics import geometric_mean, median
 from typing import Any
 
+from bench import saved
 from bench.parts import CACHE, require_peers
-from bench.report import RESULTS, ROUNDS, machine
+from bench.report import ROUNDS
 
 from . import queries as public_queries
 from .graph import Graph
@@ -215,8 +216,9 @@ def main() -> None:
     if not figures:
         parser.error("--only matches no query")
     print(table(figures))
-    if len(suites) == 2 and not options.only and options.engines == parser.get_default("engines"):
+    if options.engines == parser.get_default("engines"):
         versions = {name: adapter.version for name, adapter in ADAPTERS.items()}
-        body = {**machine(), "clock": options.clock, "rounds": options.rounds, "versions": versions, "rows": figures}
+        method = {"clock": options.clock, "rounds": options.rounds, "versions": versions}
+        rows = [{"name": query, **cells, **method} for query, cells in figures.items()]
         name = "public.json" if options.scale == 1 else f"public-{options.scale}.json"
-        (RESULTS / name).write_text(json.dumps(body, indent=1) + "\n", "utf-8")
+        saved.save(saved.RESULTS / name, rows, partial=len(suites) < 2 or bool(options.only))

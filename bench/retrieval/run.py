@@ -29,7 +29,8 @@ import numpy as np
 
 import memoradb
 from bench.parts import CACHE, alone
-from bench.report import RESULTS, Row, machine
+from bench.report import Row
+from bench.saved import RESULTS, save
 from memoradb.memory.schema import TEXT_INDEX, VECTOR_INDEX
 
 from .data import BUCKETS, DIMENSIONS, K, batches, bucket, embed, questions, vectors
@@ -269,14 +270,11 @@ def _line(figure: Figure) -> str:
     return f"| {figure.name} | {_number(figure.measured)} | {_number(figure.target)} | {peers} | {figure.unit} |"
 
 
-def save(name: str, figures: list[Figure], skipped: set[str]) -> None:
+def save_part(name: str, figures: list[Figure], skipped: set[str]) -> None:
     """Replace one part of the saved results."""
-    file = RESULTS / "retrieval.json"
-    saved = json.loads(file.read_text("utf-8")) if file.exists() else {}
-    rows = json.loads(json.dumps([*map(asdict, figures)]), parse_float=lambda text: float(f"{float(text):.3g}"))
-    saved[name] = {**machine(), "skipped": sorted(skipped), "rows": rows}
-    saved = {part: saved[part] for part in PARTS if part in saved}
-    file.write_text(json.dumps(saved, indent=1) + "\n", "utf-8")
+    rounded = json.loads(json.dumps([*map(asdict, figures)]), parse_float=lambda text: float(f"{float(text):.3g}"))
+    rows = [row | {"part": name, "skipped": sorted(skipped)} for row in rounded]
+    save(RESULTS / "retrieval.json", rows, partial=True)
 
 
 def main() -> None:
@@ -298,4 +296,4 @@ def main() -> None:
             figures = list(PARTS[name](stores, options.memories))
             print(*map(_line, figures), sep="\n", flush=True)
             if options.memories == MEMORIES:
-                save(name, figures, stores.skipped)
+                save_part(name, figures, stores.skipped)

@@ -2,8 +2,8 @@
 
     python -m bench served [--only statements,load,texts,uploads,workers]
 
-``--only`` also takes the beginning of statement names, such as ``sort``. Only a full run writes
-``bench/results/served.json``.
+``--only`` also takes the beginning of statement names, such as ``sort``. Such a run is not saved, since the rows
+of ``bench/results/served.json`` sum up all statements.
 
 - ``statements`` runs hostile or heavy statements, each with a limit of 1 s, and reports the longest wait of three
   *bystanders*, which repeat a point read, a health check and a small write.
@@ -282,4 +282,7 @@ def main() -> None:
                 rows += part(server)
         if with_workers:
             rows += workers(original)
-    publish("served", "Clients of one server", rows, {"statements": details}, write=not only)
+    extra: dict[str, object] = {"statements": details} if names else {}
+    publish(
+        "served", "Clients of one server", rows, extra, write=len(names) in (0, len(STATEMENTS)), partial=bool(only)
+    )

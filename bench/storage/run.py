@@ -11,7 +11,6 @@ from __future__ import annotations
 import argparse
 import ctypes
 import itertools
-import json
 import os
 import shutil
 import sqlite3
@@ -21,7 +20,7 @@ import sys
 import threading
 import time
 from collections.abc import Callable
-from dataclasses import dataclass, fields
+from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
@@ -37,7 +36,7 @@ from bench.parts import (
     peer_python,
     resident_bytes,
 )
-from bench.report import RESULTS, ROUNDS, Row, alternate, calibration, median_us, publish
+from bench.report import ROUNDS, Row, alternate, calibration, median_us, publish
 
 SHIM = Path(__file__).with_name("fsync_shim.c")
 NODES, RELATIONSHIPS = 1_000_000, 10_000_000
@@ -662,9 +661,5 @@ def main() -> None:
         rows += found
         for row in found:
             print(f"{row.name}: {row.measured:,.4g} {row.unit}, {row.ratio:.2f} of {row.reference_name}", flush=True)
-    path = RESULTS / "storage.json"
-    if len(names) < len(SECTIONS) and path.exists():
-        new = {row.name for row in rows}
-        kept = json.loads(path.read_text("utf-8"))["rows"]
-        rows += [Row(*(row[f.name] for f in fields(Row))) for row in kept if row["name"] not in new]
-    publish("storage", "Storage: commits, loads, starts, pauses, the past, memory; references of the same run", rows)
+    title = "Storage: commits, loads, starts, pauses, the past, memory; references of the same run"
+    publish("storage", title, rows, partial=len(names) < len(SECTIONS))

@@ -4,7 +4,7 @@
 
 The browser walks through all views. Ten imitated windows then repeat its requests beside two other clients: each clicks
 every few seconds and refreshes when the feed tells it to. An assistant stores a memory every second, also in the quiet
-rounds. Only a full run writes ``bench/results/window.json``.
+rounds. Only a run at the default size writes ``bench/results/window.json``.
 """
 
 from __future__ import annotations
@@ -245,4 +245,4 @@ def main() -> None:
                     with closing(Server(data)) as twin:
                         rows += others(browser, server, twin, link, arguments.memories)
     title = f"The window on {arguments.memories:,} memories and the sample"
-    publish("window", title, rows, write=arguments.memories == MEMORIES and not arguments.only)
+    publish("window", title, rows, write=arguments.memories == MEMORIES, partial=bool(arguments.only))

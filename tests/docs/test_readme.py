@@ -30,6 +30,7 @@ def test_figures_stand_in_the_results_of_benchmarks() -> None:
     found = re.search(r"<!-- figures: begin.*?-->(.*)<!-- figures: end -->", README.read_text("utf-8"), re.DOTALL)
     assert found is not None
     results = "\n".join(p.read_text("utf-8") for p in sorted((ROOT / "bench" / "results").rglob("*")) if p.is_file())
+    results = re.sub(r'"(commit|digest)": ".*"', "", results)
     known = set(re.findall(r"\d+(?:[.,]\d+)*", results))
     assert [n for n in re.findall(r"\d+(?:[.,]\d+)*", found[1]) if n not in known] == []
 
