@@ -1,7 +1,7 @@
-"""The build hook that generates the parser's tables from the grammar, and builds the window.
+"""The build hook that generates the parser's tables, builds the window, and selects the package's files.
 
-Neither is under version control. A source distribution omits the tables, since building a wheel from it generates them.
-It includes the built window, so that it installs without Node.
+The tables and the window are not under version control. A source distribution omits the tables, since building a wheel
+from it generates them. It includes the built window, so that it installs without Node.
 """
 
 from __future__ import annotations
@@ -27,8 +27,28 @@ class BuildHook(BuildHookInterface):
     def initialize(self, version: str, build_data: dict[str, Any]) -> None:
         """Called before the files of a target are collected."""
         _load(Path(self.root, "ui", "build.py")).build()
-        if self.target_name != "wheel":
-            return
+        if self.target_name == "wheel":
+            self._write_tables()
+        if version != "editable":
+            build_data["force_include"].update(self._package_files())
+
+    def _package_files(self) -> dict[str, str]:
+        """Return the place in the archive of each file of the package that git does not ignore, or that is generated.
+
+        The links in ``src/memoradb`` are not followed: a source distribution has none, nor have most Windows clones.
+        """
+        is_wheel = self.target_name == "wheel"
+        folders = self.config["folders"]
+        places = {}
+        for name in folders:
+            places[str(Path(self.root, name))] = f"memoradb/{name}" if is_wheel else name
+        for path in sorted(Path(self.root, "src", "memoradb").iterdir()):
+            if path.name not in folders and not self.build_config.path_is_excluded(f"src/memoradb/{path.name}"):
+                places[str(path)] = f"memoradb/{path.name}" if is_wheel else f"src/memoradb/{path.name}"
+        files = self.build_config.builder.recurse_explicit_files(places)
+        return {file.path: file.distribution_path for file in files}
+
+    def _write_tables(self) -> None:
         root = Path(self.root)
         tables = _load(root / "memql" / "syntax" / "tables.py")
         grammar = (root / "grammar" / "memql.lark").read_text("utf-8")
@@ -40,7 +60,6 @@ class BuildHook(BuildHookInterface):
                 other.unlink()
         if not current.is_file():
             current.write_text(tables.build(grammar), "utf-8")
-        build_data["artifacts"].append("/grammar/tables/*.txt")
 
 
 def _load(path: Path) -> ModuleType:

@@ -20,10 +20,7 @@ def test_every_folder_is_linked_under_src() -> None:
 
 
 def test_every_folder_is_packaged() -> None:
-    wheel = TOOL["hatch"]["build"]["targets"]["wheel"]
-    assert {name: f"memoradb/{name}" for name in FOLDERS} | {"src/memoradb": "memoradb"} == wheel["sources"]
-    assert set(FOLDERS) <= set(wheel["only-include"])
-    assert set(FOLDERS) <= set(TOOL["hatch"]["build"]["targets"]["sdist"]["only-include"])
+    assert TOOL["hatch"]["build"]["hooks"]["custom"]["folders"] == FOLDERS
 
 
 def test_every_folder_is_type_checked() -> None:
