@@ -11,9 +11,8 @@
   /** The pages that stay in the chosen space. */
   const BY_SPACE = ['memories', 'briefing', 'facts'];
   const COUNTS: Record<string, () => Promise<number | undefined>> = {
-    review: async () => (await call<{ total: number }>('review', { limit: 0 })).total,
-    stale: async () =>
-      (await call<{ memories?: object[] }>('stale', { all_spaces: true, limit: 100 })).memories?.length,
+    review: async () => (await call('review', { limit: 0 })).total,
+    stale: async () => (await call('stale', { all_spaces: true, limit: 100 })).memories?.length,
   };
 </script>
 

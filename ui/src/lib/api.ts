@@ -1,6 +1,13 @@
 // Requests to the server: memory operations and statements.
 
+import type { Answers } from './answers';
 import { live } from './live.svelte';
+
+/** The name of a memory operation. */
+export type Operation = keyof Answers;
+export type Answer<Name extends Operation> = Answers[Name];
+/** An item of a list that an answer may omit. */
+export type Item<List extends unknown[] | undefined> = NonNullable<List>[number];
 
 /** The server's problem document. */
 export interface Problem {
@@ -53,6 +60,6 @@ export async function post(path: string, body: BodyInit, signal?: AbortSignal): 
 }
 
 /** Run a memory operation. As in the HTTP API, the answer omits null and empty fields. Throws `Failure`. */
-export async function call<Answer>(operation: string, inputs: object = {}): Promise<Answer> {
+export async function call<Name extends Operation>(operation: Name, inputs: object = {}): Promise<Answer<Name>> {
   return JSON.parse(await post(`memory/${operation}`, JSON.stringify(inputs)));
 }

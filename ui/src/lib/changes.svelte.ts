@@ -1,6 +1,6 @@
 // Changes happen at once, say what they did, and can be undone.
 
-import { call, type Failure } from './api';
+import { call, type Answer, type Failure, type Operation } from './api';
 import { live } from './live.svelte';
 
 const TOAST_MS = 8000;
@@ -20,14 +20,14 @@ export function say(text: string, transaction?: number): void {
 }
 
 /** Run an operation that writes, and show `summary` with Undo. If it fails, call `onfailure` and return undefined. */
-export async function change<Answer extends object = { transaction?: number }>(
-  operation: string,
+export async function change<Name extends Operation>(
+  operation: Name,
   inputs: object,
-  summary: string | ((answer: Answer) => string | Promise<string>),
+  summary: string | ((answer: Answer<Name>) => string | Promise<string>),
   onfailure = (failure: Failure): unknown => say(failure.message),
-): Promise<Answer | undefined> {
+): Promise<Answer<Name> | undefined> {
   try {
-    const answer = await call<Answer>(operation, inputs);
+    const answer = await call(operation, inputs);
     // An operation that returns a list has the number in each row.
     const transaction = [answer, ...Object.values(answer).flat()].find((row) => row?.transaction)?.transaction;
     if (transaction) done.push(transaction);

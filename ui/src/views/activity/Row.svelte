@@ -16,7 +16,7 @@
   let expanded = $state(false);
   let isAskedAgain = $state(false);
   const number = $derived(entry.number);
-  const answer = load(async () => (isAskedAgain ? call<{ memories: Mentioned[] }>('askAgain', { number }) : undefined));
+  const answer = load(async () => (isAskedAgain ? call('askAgain', { number }) : undefined));
   const again = $derived(answer.value?.memories);
   const memories = $derived(entry.memories ?? []);
   const isQuestion = $derived(entry.kind === 'asked');

@@ -1,47 +1,22 @@
 // The audit trail: reading it, wording it and saving it.
 
-import { call } from '../../lib/api';
+import { call, type Answer, type Item } from '../../lib/api';
 
-export interface Mentioned {
-  id: string;
-  content: string;
-  status: string;
-  now?: string;
-}
+type Logged = Item<Answer<'activity'>['entries']>;
+type Question = NonNullable<Logged['question']>;
+type Change = NonNullable<Logged['change']>;
+export type Mentioned = Item<Question['memories']>;
 
 /** A question or a change. */
-export interface Entry {
-  kind: 'asked' | 'stored' | 'changed';
-  at: string;
-  client?: string;
-  operation: string;
-  memories?: Mentioned[];
-  total: number;
-  number?: number;
-  question?: string;
-  inputs?: Record<string, unknown>;
-  reply?: string;
-  transaction?: number;
-  reason?: string;
-  effects?: string[];
-  undone?: boolean;
-}
-
-interface Page {
-  entries?: ({ kind: Entry['kind'] } & Record<'question' | 'change', Omit<Entry, 'kind'>>)[];
-  next?: string;
-  clients?: string[];
-  recording: boolean;
-  memql: string;
-}
+export type Entry = Pick<Logged, 'kind'> & (Question | Change) & Partial<Question & Change>;
 
 /** Read up to `limit` entries. One request scans only part of the log, so this sends up to `requests`. */
 export async function read(filters: object, cursor: string | undefined, limit: number, requests: number) {
   const entries: Entry[] = [];
-  let page: Page, memql;
+  let page: Answer<'activity'>, memql;
   do {
-    page = await call<Page>('activity', { ...filters, cursor, limit: Math.min(limit - entries.length, 200) });
-    for (const { kind, question, change } of page.entries ?? []) entries.push({ kind, ...(question ?? change) });
+    page = await call('activity', { ...filters, cursor, limit: Math.min(limit - entries.length, 200) });
+    for (const { kind, question, change } of page.entries ?? []) entries.push({ kind, ...(question ?? change)! });
     memql ??= page.memql;
     cursor = page.next;
   } while (cursor && entries.length < limit && --requests);

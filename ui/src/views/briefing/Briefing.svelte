@@ -5,13 +5,10 @@
   import Loading from '../../lib/Loading.svelte';
   import { go, route } from '../../lib/route.svelte';
   import { chosen, store } from '../../lib/store.svelte';
-  import type { Page } from '../memories/memory';
   import Line from './Line.svelte';
 
-  const known = load(() => call<Page>('browse', { limit: 0 }));
-  const briefing = load(() =>
-    call<{ text?: string; ids?: string[] }>('briefing', { space: chosen('space'), current_project: chosen('project') }),
-  );
+  const known = load(() => call('browse', { limit: 0 }));
+  const briefing = load(() => call('briefing', { space: chosen('space'), current_project: chosen('project') }));
 </script>
 
 <header class="top">

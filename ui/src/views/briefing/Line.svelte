@@ -13,7 +13,7 @@
   /** Only memories of a higher importance are repeated in every session. */
   const MINOR = 2;
   let { id }: { id: string } = $props();
-  const inspected = load(() => call<Inspected>('inspect', { id }));
+  const inspected = load(() => call('inspect', { id }));
   const found = $derived(inspected.value);
   /** Right after a change, `found` still has the text and version from before it. */
   const disabled = $derived(inspected.loading);

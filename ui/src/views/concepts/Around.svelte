@@ -10,7 +10,7 @@
   import { address } from '../../lib/route.svelte';
   import { count, figure, when } from '../../lib/words';
   import { summarise } from '../lifecycle/summarise';
-  import { who, type Page } from '../memories/memory';
+  import { who } from '../memories/memory';
   import { graphOf, STEP, type Topics } from './topics';
 
   let { start }: { start: string } = $props();
@@ -20,8 +20,8 @@
   /** The last answer for each opened topic. Only the chosen one follows changes, so a large graph costs no more. */
   const opened = new SvelteMap<string, Topics>();
 
-  const near = load(() => call<Topics>('topics', { near: chosen, limit: limits.get(chosen) ?? STEP }));
-  const page = load(() => call<Page>('browse', { about: chosen, limit: 20 }));
+  const near = load(() => call('topics', { near: chosen, limit: limits.get(chosen) ?? STEP }));
+  const page = load(() => call('browse', { about: chosen, limit: 20 }));
   $effect(() => {
     if (near.value?.centre) opened.set(near.value.centre.name, near.value);
   });

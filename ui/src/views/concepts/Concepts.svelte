@@ -13,7 +13,7 @@
 
   let search = $state('');
   let field: HTMLInputElement;
-  const found = load(() => call<Topics>('topics', { search }));
+  const found = load(() => call('topics', { search }));
   const topics = $derived(found.value?.topics ?? []);
   const more = $derived((found.value?.total ?? 0) - topics.length);
 

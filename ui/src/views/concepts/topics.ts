@@ -1,24 +1,15 @@
 // What `topics` answers, and the graph that several answers make.
 
+import type { Answer, Item } from '../../lib/api';
 import type { GraphEdge, GraphNode } from '../../graph/layout';
 import { count } from '../../lib/words';
 
 /** The number of neighbours that one click adds. */
 export const STEP = 9;
 
-interface Topic {
-  name: string;
-  kind: 'concept' | 'entity';
-  memories: number;
-  shared: number;
-}
+type Topic = Item<Topics['topics']>;
 
-export interface Topics {
-  centre?: Topic;
-  topics?: Topic[];
-  total: number;
-  memql: string;
-}
+export type Topics = Answer<'topics'>;
 
 /** Join the neighbourhoods of the opened topics. */
 export function graphOf(opened: Topics[]): { nodes: GraphNode[]; edges: GraphEdge[] } {

@@ -7,7 +7,7 @@
   import { go, route, type Params } from '../../lib/route.svelte';
   import { exact, instant } from '../../lib/words';
   import { stepping } from '../activity/stepping';
-  import Row, { type Fact } from './Row.svelte';
+  import Row from './Row.svelte';
 
   const ROWS = 30;
   const WHICH = { 'What holds': undefined, 'What ended': 'ended', Everything: 'all' };
@@ -21,7 +21,7 @@
   const { subject, at, believed, space, which, page } = $derived(route.params);
   const skip = $derived(Number(page) || 0);
   const options = $derived({ which, at: instant(at && `${at}T23:59:59`), believed: instant(believed), space, skip });
-  const answer = load(() => call<{ facts: Fact[] }>('facts', { subject, ...options, limit: ROWS + 1 }));
+  const answer = load(() => call('facts', { subject, ...options, limit: ROWS + 1 }));
   const facts = $derived(answer.value?.facts.slice(0, ROWS) ?? []);
   const given = $derived(Object.entries(options).flatMap(([k, v]) => (v ? `${k}: ${JSON.stringify(v)}` : [])));
   const filter = (more: Params) => go('facts', '', { ...route.params, page: 0, ...more }, true);

@@ -1,7 +1,8 @@
 <!-- @component One fact, with when it held and what ended it. -->
 <script lang="ts" module>
-  export type Fact = Record<'id' | 'fact' | 'subject' | 'status', string> &
-    Partial<Record<'predicate' | 'object' | 'valid_from' | 'valid_to' | 'ended_by' | 'known_from', string>>;
+  import type { Answer, Item } from '../../lib/api';
+
+  export type Fact = Item<Answer<'facts'>['facts']>;
 </script>
 
 <script lang="ts">

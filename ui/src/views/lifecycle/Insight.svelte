@@ -1,6 +1,6 @@
 <!-- @component What was learned in each period or from each origin, and what became of it. -->
 <script lang="ts">
-  import { call } from '../../lib/api';
+  import { call, type Answer, type Item } from '../../lib/api';
   import { load } from '../../lib/load.svelte';
   import Query from '../../lib/Query.svelte';
   import { address, go, route } from '../../lib/route.svelte';
@@ -16,7 +16,7 @@
     retracted: 'Marked wrong',
   };
   const columns = Object.keys(COLUMNS) as (keyof typeof COLUMNS)[];
-  type Group = Record<keyof typeof COLUMNS, number> & { name?: string };
+  type Group = Item<Answer<'statistics'>['groups']>;
   const GROUPINGS = [
     { by: 'day', label: 'Day', words: date },
     { by: 'week', label: 'Week', words: (name?: string) => name && `From ${date(name)}` },
@@ -29,10 +29,9 @@
 
   const chosen = $derived(GROUPINGS.find(({ by }) => by === route.params.by) ?? GROUPINGS[1]);
   let limit = $state(15);
-  type Statistics = { total: Group; groups?: Group[]; recorded_since?: string };
   const answer = load(async () => ({
     ...chosen,
-    ...(await call<Statistics>('statistics', { by: chosen.by, zone, limit: limit + 1 })),
+    ...(await call('statistics', { by: chosen.by, zone, limit: limit + 1 })),
   }));
 </script>
 
@@ -80,7 +79,7 @@
           </tr>
         {/each}
       </tbody>
-      <tfoot><tr><th scope="row">All</th>{@render counts(total)}</tr></tfoot>
+      {#if total}<tfoot><tr><th scope="row">All</th>{@render counts(total)}</tr></tfoot>{/if}
     </table>
     <p class="none">
       A bar shows what was learned, and its blue part what an assistant was given.

@@ -1,15 +1,15 @@
 <!-- @component How long one memory lasts: its strength, expiry and hold. -->
 <script lang="ts">
-  import { call } from '../../lib/api';
+  import { call, type Operation } from '../../lib/api';
   import { change } from '../../lib/changes.svelte';
   import { load } from '../../lib/load.svelte';
   import { exact, instant } from '../../lib/words';
 
   let { id, isCurrent }: { id: string; isCurrent: boolean } = $props();
-  const life = load(() => call<{ strength: number; held: boolean; expires?: string }>('lifecycle', { id }));
+  const life = load(() => call('lifecycle', { id }));
   let day = $state('');
 
-  const apply = (operation: string, inputs: object, summary: string) =>
+  const apply = (operation: Operation, inputs: object, summary: string) =>
     change(operation, { ids: [id], reason: 'Decided in the window', ...inputs }, summary);
   async function expire(event: SubmitEvent) {
     event.preventDefault();

@@ -1,14 +1,13 @@
 import { call } from '../../lib/api';
 import { change, say } from '../../lib/changes.svelte';
 import { go } from '../../lib/route.svelte';
-import type { Page } from '../memories/memory';
 
 /** Propose a summary in the space of the newest memory of a session or topic, and show it. */
 export async function summarise({ session, topic }: { session?: string; topic?: string }): Promise<void> {
-  const newest = await call<Page>('browse', { session, about: topic, limit: 1 }).catch(({ message }) => say(message));
+  const newest = await call('browse', { session, about: topic, limit: 1 }).catch(({ message }) => say(message));
   if (!newest) return;
   const inputs = { session, topic, space: newest.memories?.[0].space, reason: 'Asked for in the window' };
-  const made = await change<{ id: string; status: string }>('summarise', inputs, 'Proposed a summary.');
+  const made = await change('summarise', inputs, 'Proposed a summary.');
   if (!made) return;
   if (made.status !== 'pending') say('You have already decided on this summary.');
   go(made.status === 'pending' ? 'review' : 'memories', made.id);

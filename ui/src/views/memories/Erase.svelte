@@ -1,25 +1,13 @@
 <!-- @component Shows what an erasure removes, asks, and waits until the copies have followed. -->
 <script lang="ts">
   import Speaker from '../../lib/Speaker.svelte';
-  import { call, post, type Failure } from '../../lib/api';
+  import { call, post, type Answer, type Failure, type Item } from '../../lib/api';
   import { live } from '../../lib/live.svelte';
   import { count, figure } from '../../lib/words';
   import { erasing } from './erasing.svelte';
 
-  interface Affected {
-    id: string;
-    why: string;
-    content?: string;
-    space?: string;
-  }
-  interface Erasure {
-    erasure?: number;
-    total: number;
-    memories?: Affected[];
-    others?: Record<string, number>;
-    related?: Affected[];
-    notes: string[];
-  }
+  type Affected = Item<Erasure['memories']>;
+  type Erasure = Answer<'erase'>;
 
   const WAIT_SECONDS = 20;
   let dialog: HTMLDialogElement;
@@ -36,14 +24,14 @@
     [plan, step, problem] = [undefined, 'asking', ''];
     if (!dialog.open) dialog.showModal();
     const show = (found: Erasure) => erasing.selected === selected && (plan = found);
-    call<Erasure>('erase', { ...selected, dry_run: true }).then(show, fail);
+    call('erase', { ...selected, dry_run: true }).then(show, fail);
   });
 
   async function erase() {
     const { selected, done } = erasing;
     step = 'erasing';
     dialog.focus(); // the focused button is about to go, and keys would reach the page behind
-    const { erasure } = await call<Erasure>('erase', { ...selected, reason: 'Erased in the window' });
+    const { erasure } = await call('erase', { ...selected, reason: 'Erased in the window' });
     step = erasure ? 'purging' : 'purged';
     done();
     live.edits++;

@@ -60,7 +60,7 @@
 
   async function rename(to: string) {
     const inputs = { name: project, to, reason: 'Decided in the window' };
-    const renamed = await change<{ project: string }>('renameProject', inputs, 'Renamed. Assistants go on finding it.');
+    const renamed = await change('renameProject', inputs, 'Renamed. Assistants go on finding it.');
     if (renamed) set({ project: renamed.project }, true);
     isRenaming = !renamed;
   }

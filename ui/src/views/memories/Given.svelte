@@ -4,27 +4,13 @@
   import { load } from '../../lib/load.svelte';
   import { exact, when } from '../../lib/words';
   import Mentions from '../activity/Mentions.svelte';
-  import type { Mentioned } from '../activity/trail';
   import { who } from './memory';
-
-  interface Question {
-    number: number;
-    at: string;
-    client: string;
-    operation: string;
-    question: string;
-    memories?: Mentioned[];
-    total: number;
-    place?: number;
-  }
 
   let { id }: { id: string } = $props();
   let limit = $state(5);
   let repeated = $state<number>();
-  const given = load(() => call<{ questions: Question[] }>('questions', { memory: id, limit: limit + 1 }), 'activity');
-  const again = load(async () =>
-    repeated === undefined ? undefined : call<{ memories: Mentioned[] }>('askAgain', { number: repeated }),
-  );
+  const given = load(() => call('questions', { memory: id, limit: limit + 1 }), 'activity');
+  const again = load(async () => (repeated === undefined ? undefined : call('askAgain', { number: repeated })));
   const questions = $derived(given.value?.questions ?? []);
 </script>
 

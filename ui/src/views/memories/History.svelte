@@ -1,6 +1,6 @@
 <!-- @component A memory's changes, newest first: who, when, why, and the difference. -->
 <script lang="ts">
-  import { call } from '../../lib/api';
+  import { call, type Answer, type Item } from '../../lib/api';
   import { change, say } from '../../lib/changes.svelte';
   import Diff from '../../lib/Diff.svelte';
   import { load } from '../../lib/load.svelte';
@@ -8,17 +8,8 @@
   import { who } from './memory';
 
   type Values = Record<string, string | undefined>;
-  interface Revision {
-    change: 'created' | 'changed' | 'kept';
-    transaction?: number;
-    at?: string;
-    client?: string;
-    tool?: string;
-    reason?: string;
-    before?: Values;
-    after?: Values;
-  }
-  type History = { revisions: Revision[]; total: number };
+  type Revision = Item<History['revisions']>;
+  type History = Answer<'history'>;
 
   const STATUSES: Values = {
     archived: 'put it away',
@@ -47,12 +38,12 @@
   let kept: { key: string; answer: History } | undefined;
   const history = load(async () => {
     const key = `${limit} ${fingerprint}`;
-    if (kept?.key !== key) kept = { key, answer: await call<History>('history', { id, limit }) };
+    if (kept?.key !== key) kept = { key, answer: await call('history', { id, limit }) };
     return kept.answer;
   });
 
   async function takeBack({ transaction: number }: Revision) {
-    const undone = await change<{ ids?: string[]; transaction: number }>('undo', { number }, 'Taken back.');
+    const undone = await change('undo', { number }, 'Taken back.');
     if (undone?.ids?.[1]) say(`Taken back, for all ${undone.ids.length} memories of that change.`, undone.transaction);
   }
 

@@ -19,7 +19,7 @@
   import Start from '../start/Start.svelte';
   import { askToErase } from './erasing.svelte';
   import Filters, { inputs, isAsking } from './Filters.svelte';
-  import type { Listed, Page } from './memory';
+  import type { Listed } from './memory';
   import Memory from './Memory.svelte';
   import Recalled from './Recalled.svelte';
   import Row from './Row.svelte';
@@ -30,7 +30,7 @@
   const SELECTED_MAX = 10_000;
   const number = $derived(Math.max(1, parseInt(route.params.page ?? '') || 1));
   const skip = $derived((number - 1) * LIMIT);
-  const page = load(() => call<Page>('browse', { ...inputs(), skip, limit: LIMIT }));
+  const page = load(() => call('browse', { ...inputs(), skip, limit: LIMIT }));
   const rows = $derived(page.value?.memories ?? []);
   const total = $derived(page.value?.total ?? 0);
   const states = $derived(page.value?.counts?.state ?? {});
@@ -90,7 +90,7 @@
   }
 
   async function chooseAll() {
-    const found = call<Page>('browse', { ...inputs(), limit: SELECTED_MAX });
+    const found = call('browse', { ...inputs(), limit: SELECTED_MAX });
     await found.then(
       ({ memories = [] }) => choose(memories, true),
       (failure: Failure) => say(failure.message),

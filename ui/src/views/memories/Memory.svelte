@@ -31,7 +31,7 @@
     TRUST,
     who,
   } from './memory';
-  import type { Inspected, Listed } from './memory';
+  import type { Listed } from './memory';
   import Neighbours from './Neighbours.svelte';
   import ProjectForm from './ProjectForm.svelte';
   import Trust from './Trust.svelte';
@@ -47,7 +47,7 @@
   }
   let { id, row, place, move, close }: Props = $props();
 
-  const inspected = load(() => call<Inspected>('inspect', { id }));
+  const inspected = load(() => call('inspect', { id }));
   const found = $derived(inspected.value);
   const memory = $derived(found?.memory ?? row);
   const text = $derived(found?.text ?? row?.content ?? '');

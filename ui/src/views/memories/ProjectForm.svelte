@@ -14,7 +14,7 @@
   }
   let { label, action, value = '', mayBeNone = false, submit, cancel }: Props = $props();
 
-  const known = load(() => call<{ projects?: { name: string }[] }>('projects', {}));
+  const known = load(() => call('projects', {}));
   const id = $props.id();
   let input: HTMLInputElement;
   $effect(() => input.select());

@@ -9,11 +9,9 @@
   import Stored from '../../lib/Stored.svelte';
   import { when } from '../../lib/words';
 
-  type Found = Record<'id' | 'content' | 'why', string> & { fit: number; at?: string; speaker?: string };
-
   const FIT_MIN = 0.3;
   const recalled = load(() =>
-    call<{ memories?: Found[] }>('recall', {
+    call('recall', {
       question: route.params.q,
       space: chosen('space'),
       speaker: chosen('speaker') || undefined,

@@ -5,7 +5,11 @@
   import { moment } from '../../lib/words';
   import type { Wording } from './memory';
 
-  const KINDS = { merged: 'Merged into it; said', original: 'Its text before a merge; said', repeated: 'Said again' };
+  const KINDS: Record<string, string> = {
+    merged: 'Merged into it; said',
+    original: 'Its text before a merge; said',
+    repeated: 'Said again',
+  };
   let { id, wordings }: { id: string; wordings: Wording[] } = $props();
   const split = (parts?: string) => change('split', { id, parts, reason: 'Decided in the window' }, 'Split.');
 </script>

@@ -1,53 +1,16 @@
 // What the operations answer, the words for stored values, and the changes that the list and one memory share.
 
-import { call } from '../../lib/api';
+import { call, type Answer, type Item, type Operation } from '../../lib/api';
 import { change, say } from '../../lib/changes.svelte';
 import { count } from '../../lib/words';
 
-export interface Listed {
-  id: string;
-  content: string;
-  at?: string;
-  status: string;
-  source?: string;
-  trust: number;
-  client?: string;
-  speaker?: string;
-  role?: string;
-  space?: string;
-  project?: string;
-  pinned: boolean;
-  locked: boolean;
-  hidden?: boolean;
-  version: number;
-}
+export type Listed = Item<Answer<'browse'>['memories']>;
 
-export interface Page {
-  memories?: Listed[];
-  total: number;
-  counts?: Record<string, Record<string, number> | undefined>;
-  memql: string;
-}
+export type Page = Answer<'browse'>;
 
-export interface Wording {
-  id: string;
-  kind: 'merged' | 'original' | 'repeated';
-  text: string;
-  at?: string;
-}
+export type Wording = Item<Inspected['wordings']>;
 
-export interface Inspected {
-  memory: Listed;
-  text: string;
-  session?: string;
-  title?: string;
-  about?: string[];
-  details?: Record<string, string | undefined>;
-  conversation: Listed[];
-  wordings?: Wording[];
-  neighbours?: { memory: Listed; relation?: string; incoming: boolean }[];
-  memql: string;
-}
+export type Inspected = Answer<'inspect'>;
 
 const SOURCES: Record<string, [short: string, long: string]> = {
   '': ['Unknown source', 'No source was given.'],
@@ -81,13 +44,12 @@ export const sourceWords = (source = '', speaker?: string) =>
     : (SOURCES[source] ?? [source, `Its source is “${source}”.`]);
 export const stateWords = ({ hidden, status }: Listed) => (hidden ? STATES.hidden : (STATES[status] ?? status));
 export const who = (client?: string) => (client === 'window' ? 'You' : client || 'A program');
-export const isWaiting = ({ status }: Listed) => status === 'proposed' || status === 'conflict';
-export const isCurrent = (memory: Listed) => memory.status === 'active' || isWaiting(memory);
+export const isWaiting = ({ status }: { status: string }) => status === 'proposed' || status === 'conflict';
+export const isCurrent = (memory: { status: string }) => memory.status === 'active' || isWaiting(memory);
 
 /** A sentence on the decisions and conclusions that rest on a memory which has just changed, if there are any. */
 export async function affected({ id, space }: Listed): Promise<string> {
-  type Impact = { memories?: Listed[] };
-  const { memories = [] } = await call<Impact>('impact', { id, space, limit: 1000 }).catch((): Impact => ({}));
+  const { memories } = await call('impact', { id, space, limit: 1000 }).catch(() => ({ memories: [] }));
   const resting = memories.filter(isCurrent);
   if (!resting.length) return '';
   const { content } = resting[0];
@@ -95,7 +57,7 @@ export async function affected({ id, space }: Listed): Promise<string> {
   return ` ${count(resting.length, 'memory rests', 'memories rest')} on it and may be stale${resting.length > 1 ? ', such as' : ':'} ${first}`;
 }
 
-function apply(operation: string, memories: Listed[], inputs: object, done: string, effect = '') {
+function apply(operation: Operation, memories: Listed[], inputs: object, done: string, effect = '') {
   const ids = memories.map(({ id }) => id);
   const summary = ids.length > 1 ? `${done}: ${count(ids.length, 'memory', 'memories')}.` : `${done}. ${effect}`;
   return change(operation, { ids, reason: 'Decided in the window', ...inputs }, async () =>

@@ -4,12 +4,12 @@
   import { load } from '../../lib/load.svelte';
   import Evidence from './Evidence.svelte';
   import Path from './Path.svelte';
-  import { markChecked, type Answer } from './provenance';
+  import { markChecked } from './provenance';
 
   let { id, space, isCurrent }: { id: string; space?: string; isCurrent: boolean } = $props();
   let limit = $state(25);
-  const why = load(() => call<Answer>('why', { id, space, limit }));
-  const impact = load(() => call<Answer>('impact', { id, space, limit }));
+  const why = load(() => call('why', { id, space, limit }));
+  const impact = load(() => call('impact', { id, space, limit }));
   const sources = $derived(why.value?.memories ?? []);
   const dependants = $derived(impact.value?.memories ?? []);
   const own = $derived(sources.at(0));

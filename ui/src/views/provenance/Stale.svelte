@@ -8,10 +8,10 @@
   import { address } from '../../lib/route.svelte';
   import { date } from '../../lib/words';
   import Path from './Path.svelte';
-  import { markChecked, type Answer } from './provenance';
+  import { markChecked } from './provenance';
 
   let limit = $state(20);
-  const stale = load(() => call<Answer>('stale', { all_spaces: true, limit: limit + 1 }));
+  const stale = load(() => call('stale', { all_spaces: true, limit: limit + 1 }));
   const decisions = $derived(stale.value?.memories ?? []);
   const retract = (id: string) => change('forget', { ids: [id], reason: 'Its source has changed' }, 'Marked wrong.');
 </script>

@@ -1,24 +1,11 @@
 // What `why`, `impact` and `stale` answer, and the words for it.
 
+import type { Answer, Item } from '../../lib/api';
 import { change } from '../../lib/changes.svelte';
 
-export interface Linked {
-  id: string;
-  content: string;
-  source?: string;
-  trust: number;
-  type?: string;
-  status?: string;
-  at?: string;
-  via?: string;
-  problem?: string;
-  ended_by?: string;
-  stale?: boolean;
-  episodes?: { text: string; raw: boolean; at?: string }[];
-  steps?: { task?: string; thought?: string; tool?: string; arguments?: string; result?: string; ok?: boolean }[];
-  because?: Linked[];
-}
-export type Answer = { memories: Linked[] };
+type Source = Item<Answer<'why'>['memories']>;
+/** A memory in any of these answers. Those of `why` have the most fields. */
+export type Linked = Pick<Source, 'id' | 'content' | 'source' | 'trust'> & Partial<Source>;
 
 export const PROBLEMS: Record<string, string> = {
   corrected: 'Corrected since',

@@ -8,15 +8,14 @@
   import { load } from '../../lib/load.svelte';
   import { address } from '../../lib/route.svelte';
   import { moment } from '../../lib/words';
-  import type { Entry } from '../activity/trail';
   import Editor from '../memories/Editor.svelte';
   import { drafts } from '../memories/drafts.svelte';
-  import { sourceWords, TRUST, who, type Inspected, type Listed } from '../memories/memory';
+  import { sourceWords, TRUST, who, type Listed } from '../memories/memory';
 
   let { memory, other, children }: { memory: Listed; other?: Listed; children: Snippet } = $props();
   const id = $derived(memory.id);
-  const whole = load(() => call<Inspected>('inspect', { id }));
-  const given = load(() => call<{ questions: Entry[] }>('questions', { memory: id, limit: 1 }));
+  const whole = load(() => call('inspect', { id }));
+  const given = load(() => call('questions', { memory: id, limit: 1 }));
   const text = $derived(whole.value?.memory.version === memory.version ? whole.value.text : memory.content);
   const session = $derived(whole.value?.title ?? whole.value?.session);
   const asked = $derived(given.value?.questions[0]);

@@ -1,6 +1,6 @@
 <!-- @component The rules for what waits for approval. Each change is saved at once. -->
 <script lang="ts">
-  import { call } from '../../lib/api';
+  import { call, type Answer } from '../../lib/api';
   import { change } from '../../lib/changes.svelte';
   import { load } from '../../lib/load.svelte';
   import { address } from '../../lib/route.svelte';
@@ -8,10 +8,10 @@
 
   type Flag = 'models' | 'proposed' | 'allow_query';
   type List = 'sources' | 'types' | 'clients' | 'spaces';
-  type Policy = Record<Flag, boolean> & Partial<Record<List, string[]>> & { trust_below: number; days: number };
+  type Policy = Answer<'policy'>;
 
-  const loaded = load(() => call<Policy>('policy', {}));
-  const all = load(() => call<{ counts?: Record<string, object> }>('browse', { limit: 0, state: 'all' }));
+  const loaded = load(() => call('policy', {}));
+  const all = load(() => call('browse', { limit: 0, state: 'all' }));
   const policy = $derived(loaded.value);
   const seen = (facet: string) => Object.keys(all.value?.counts?.[facet] ?? {}).filter(Boolean);
   const clients = $derived(seen('client').filter((name) => name !== 'window'));

@@ -5,7 +5,7 @@
   import { keys, type Bindings } from '../../lib/keys.svelte';
   import { drafts } from '../memories/drafts.svelte';
   import { askToErase } from '../memories/erasing.svelte';
-  import { revive, type Inspected, type Listed } from '../memories/memory';
+  import { revive, type Listed } from '../memories/memory';
   import Card from './Card.svelte';
   import { KINDS, type Case, type DONE } from './cases';
 
@@ -47,7 +47,7 @@
   keys('Your decision', () => (isEditing ? {} : answers));
 
   async function edit() {
-    const { memory, text, details } = await call<Inspected>('inspect', { id: first.id });
+    const { memory, text, details } = await call('inspect', { id: first.id });
     const base = { text, object: details?.object };
     drafts[memory.id] ??= { base, ...base, reason: '' };
   }

@@ -16,7 +16,7 @@
   import { DONE, KINDS, newer, type Case, type Review } from './cases';
 
   const expired = $derived(!!route.params.expired);
-  const review = load(() => call<Review>('review', { expired, including: untrack(() => route.id) }));
+  const review = load(() => call('review', { expired, including: untrack(() => route.id) }) as Promise<Review>);
   const cases = $derived(review.value?.cases ?? []);
   const current = $derived(cases.find(({ memories }) => memories.some(({ id }) => id === route.id)) ?? cases.at(0));
   const hasNew = $derived(cases.some(({ kind }) => kind === 'new' || kind === 'changed'));

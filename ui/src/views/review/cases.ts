@@ -1,20 +1,12 @@
 // What `review` answers, and the words for each kind of case.
 
-import type { Listed } from '../memories/memory';
+import type { Answer, Item } from '../../lib/api';
 
-export interface Case {
-  kind: keyof typeof KINDS;
-  memories: Listed[];
-  why?: string;
-}
+type Answered = Item<Answer<'review'>['cases']>;
+/** The schema says neither which kinds there are, nor that a case always has memories. */
+export type Case = Required<Pick<Answered, 'memories'>> & Answered & { kind: keyof typeof KINDS };
 
-export interface Review {
-  cases?: Case[];
-  total: number;
-  newest?: string;
-  expired: number;
-  memql: string;
-}
+export type Review = Omit<Answer<'review'>, 'cases'> & { cases?: Case[] };
 
 export const KINDS = {
   hidden: {

@@ -24,7 +24,7 @@
       .filter(Boolean);
     const inputs = { content, about, ...place, source: 'human_curation', reason: 'Written in the window' };
     isSaving = true;
-    const stored = await change<{ id: string; status: string; masked?: number }>(
+    const stored = await change(
       'store',
       inputs,
       ({ status, masked }) =>

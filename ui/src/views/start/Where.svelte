@@ -3,10 +3,9 @@
   import { call } from '../../lib/api';
   import { load } from '../../lib/load.svelte';
   import { chosen, store } from '../../lib/store.svelte';
-  import type { Page } from '../memories/memory';
 
   const id = $props.id();
-  const known = load(() => call<Page>('browse', { limit: 0 }));
+  const known = load(() => call('browse', { limit: 0 }));
 </script>
 
 {#each [['space', 'Space', store.about?.home || 'Default space'], ['project', 'Project', 'No project']] as [name, label, placeholder]}

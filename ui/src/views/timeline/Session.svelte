@@ -1,16 +1,8 @@
 <!-- @component What one conversation left behind on one day. -->
 <script lang="ts" module>
-  import type { Mentioned } from '../activity/trail';
+  import type { Answer, Item } from '../../lib/api';
 
-  export interface Conversation {
-    day: string;
-    skip: number;
-    session?: string;
-    title?: string;
-    at: string;
-    total: number;
-    memories: Mentioned[];
-  }
+  export type Conversation = Item<Answer<'timeline'>['conversations']>;
 </script>
 
 <script lang="ts">
@@ -28,7 +20,7 @@
   let shown = $state(0);
   const longer = load(async () => {
     if (!shown) return;
-    const { conversations } = await call<{ conversations?: Conversation[] }>('timeline', {
+    const { conversations } = await call('timeline', {
       day,
       skip,
       zone,
@@ -37,11 +29,10 @@
     });
     return conversations?.find((found) => found.session === session);
   });
-  const { memories } = $derived(longer.value ?? conversation);
+  const { memories = [] } = $derived(longer.value ?? conversation);
 
   async function undoSession() {
-    type Undone = Partial<Record<'retracted' | 'restored' | 'kept', string[]>> & { transaction: number };
-    const undone = await change<Undone>('undoSession', { session, reason: 'Took back a whole conversation' }, '');
+    const undone = await change('undoSession', { session, reason: 'Took back a whole conversation' }, '');
     if (!undone) return;
     const { retracted = [], restored, kept, transaction } = undone;
     const parts = [

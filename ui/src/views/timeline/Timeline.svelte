@@ -8,20 +8,13 @@
   import { go, route } from '../../lib/route.svelte';
   import { day } from '../../lib/words';
   import { stepping } from '../activity/stepping';
-  import Session, { type Conversation } from './Session.svelte';
+  import Session from './Session.svelte';
   import Weeks from './Weeks.svelte';
-
-  interface Timeline {
-    conversations?: Conversation[];
-    weeks: Record<string, number>;
-    periods?: Record<string, number>;
-    memql: string;
-  }
 
   const ROWS = 12;
   const zone = Intl.DateTimeFormat().resolvedOptions().timeZone;
   const start = $derived(route.params.page?.split('_') ?? [route.params.day]);
-  const timeline = load(() => call<Timeline>('timeline', { day: start[0], skip: start[1], zone, limit: ROWS + 1 }));
+  const timeline = load(() => call('timeline', { day: start[0], skip: start[1], zone, limit: ROWS + 1 }));
   const conversations = $derived(timeline.value?.conversations?.slice(0, ROWS) ?? []);
   const next = $derived(timeline.value?.conversations?.[ROWS]);
 
@@ -32,7 +25,7 @@
   <h1>Day by day</h1>
   <p class="lead">Every conversation that left something behind, newest first.</p>
   {#if timeline.value}<Weeks
-      weeks={timeline.value.periods ?? timeline.value.weeks}
+      weeks={timeline.value.periods ?? timeline.value.weeks ?? {}}
       shown={start[0] ?? conversations[0]?.day}
     />{/if}
   <div class="filters">

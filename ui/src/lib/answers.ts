@@ -1,0 +1,783 @@
+// Made from the operations' output schemas by `pytest --rewrite-golden tests/test_window_types.py`: do not edit.
+
+/** What each memory operation answers. A field is optional if it can be null or empty, since answers omit those. */
+// prettier-ignore
+export interface Answers {
+  activity: {
+    entries?: {
+      kind: string;
+      question?: {
+        number: number;
+        at: string;
+        client: string;
+        operation: string;
+        question: string;
+        inputs?: Record<string, any>;
+        memories?: {
+          id: string;
+          content: string;
+          status: string;
+          now?: string;
+        }[];
+        total: number;
+        reply?: string;
+        place?: number;
+      };
+      change?: {
+        transaction: number;
+        at: string;
+        client?: string;
+        operation: string;
+        reason?: string;
+        effects?: string[];
+        memories?: {
+          id: string;
+          content: string;
+          status: string;
+          now?: string;
+        }[];
+        total: number;
+        undone: boolean;
+      };
+    }[];
+    next?: string;
+    clients?: string[];
+    recording: boolean;
+    memql: string;
+  };
+  add: {
+    transaction?: number;
+    ids?: string[];
+    known: number;
+    session: string;
+    masked?: number;
+  };
+  approve: {
+    transaction?: number;
+    ids?: string[];
+    masked?: number;
+  };
+  askAgain: {
+    memories: {
+      id: string;
+      content: string;
+      status: string;
+      now?: string;
+    }[];
+  };
+  briefing: {
+    text: string;
+    ids?: string[];
+  };
+  browse: {
+    memories?: {
+      id: string;
+      content: string;
+      at?: string;
+      status: string;
+      source?: string;
+      trust: number;
+      client?: string;
+      speaker?: string;
+      role?: string;
+      space?: string;
+      pinned: boolean;
+      locked: boolean;
+      version: number;
+      project?: string;
+      hidden: boolean;
+    }[];
+    total: number;
+    counts?: Record<string, any>;
+    memql: string;
+  };
+  concepts: {
+    memories: {
+      id: string;
+      content: string;
+      type: string;
+      at?: string;
+      speaker?: string;
+      role?: string;
+      session?: string;
+      space?: string;
+      about?: string[];
+      status: string;
+      importance: number;
+      confidence: number;
+      source?: string;
+      trust: number;
+      subject?: string;
+      predicate?: string;
+      object?: string;
+      valid_from?: string;
+      valid_to?: string;
+      version: number;
+      project?: string;
+      metadata?: Record<string, any>;
+      refers_to?: string[];
+    }[];
+  };
+  context: {
+    text: string;
+    ids?: string[];
+    words: number;
+    left_out: number;
+    fit: number;
+  };
+  decide: {
+    transaction?: number;
+    ids?: string[];
+    masked?: number;
+  };
+  declare: {
+    transaction?: number;
+    names?: string[];
+    restored?: string[];
+  };
+  distil: {
+    model?: string;
+  };
+  distilling: {
+    model?: string;
+    busy: boolean;
+    waiting: number;
+    unfinished: number;
+    set_aside: number;
+    today: number;
+    budget: number;
+    requests: number;
+    tokens_in: number;
+    tokens_out: number;
+    error?: string;
+    runs?: {
+      id: string;
+      at: string;
+      task: string;
+      session?: string;
+      space?: string;
+      messages: number;
+      stored: number;
+      dropped: number;
+      tokens_in: number;
+      tokens_out: number;
+      error?: string;
+      undone: boolean;
+    }[];
+  };
+  erase: {
+    erasure?: number;
+    total: number;
+    memories?: {
+      id: string;
+      why: string;
+      content?: string;
+      space?: string;
+    }[];
+    others?: Record<string, any>;
+    related?: {
+      id: string;
+      why: string;
+      content?: string;
+      space?: string;
+    }[];
+    notes?: string[];
+  };
+  expire: {
+    transaction?: number;
+    ids?: string[];
+  };
+  explore: {
+    connections: {
+      source: {
+        kind: string;
+        text: string;
+        id?: string;
+        status?: string;
+        source?: string;
+        trust?: number;
+      };
+      relation: string;
+      target: {
+        kind: string;
+        text: string;
+        id?: string;
+        status?: string;
+        source?: string;
+        trust?: number;
+      };
+      distance: number;
+    }[];
+  };
+  facts: {
+    facts: {
+      id: string;
+      fact: string;
+      subject: string;
+      predicate?: string;
+      object?: string;
+      valid_from?: string;
+      valid_to?: string;
+      ended_by?: string;
+      status: string;
+      source?: string;
+      trust?: number;
+      project?: string;
+      known_from?: string;
+    }[];
+  };
+  forget: {
+    memories: {
+      transaction?: number;
+      id: string;
+      status: string;
+      restored?: string[];
+      same?: {
+        id: string;
+        content: string;
+        score: number;
+        why: string;
+        source?: string;
+        trust?: number;
+      }[];
+    }[];
+  };
+  get: {
+    id: string;
+    content: string;
+    type: string;
+    at?: string;
+    speaker?: string;
+    role?: string;
+    session?: string;
+    space?: string;
+    about?: string[];
+    status: string;
+    importance: number;
+    confidence: number;
+    source?: string;
+    trust: number;
+    subject?: string;
+    predicate?: string;
+    object?: string;
+    valid_from?: string;
+    valid_to?: string;
+    version: number;
+    project?: string;
+    metadata?: Record<string, any>;
+    refers_to?: string[];
+  };
+  history: {
+    revisions?: {
+      change: string;
+      transaction?: number;
+      at?: string;
+      client?: string;
+      tool?: string;
+      reason?: string;
+      before?: Record<string, any>;
+      after?: Record<string, any>;
+    }[];
+    total: number;
+    memql: string;
+  };
+  hold: {
+    transaction?: number;
+    ids?: string[];
+  };
+  impact: {
+    memories: {
+      id: string;
+      content: string;
+      type: string;
+      status: string;
+      source?: string;
+      trust: number;
+      distance: number;
+      via?: string;
+    }[];
+  };
+  inspect: {
+    memory: {
+      id: string;
+      content: string;
+      at?: string;
+      status: string;
+      source?: string;
+      trust: number;
+      client?: string;
+      speaker?: string;
+      role?: string;
+      space?: string;
+      pinned: boolean;
+      locked: boolean;
+      version: number;
+      project?: string;
+      hidden: boolean;
+    };
+    text: string;
+    session?: string;
+    title?: string;
+    about?: string[];
+    details?: Record<string, any>;
+    conversation?: {
+      id: string;
+      content: string;
+      at?: string;
+      status: string;
+      source?: string;
+      trust: number;
+      client?: string;
+      speaker?: string;
+      role?: string;
+      space?: string;
+      pinned: boolean;
+      locked: boolean;
+      version: number;
+      project?: string;
+      hidden: boolean;
+    }[];
+    neighbours?: {
+      memory: {
+        id: string;
+        content: string;
+        at?: string;
+        status: string;
+        source?: string;
+        trust: number;
+        client?: string;
+        speaker?: string;
+        role?: string;
+        space?: string;
+        pinned: boolean;
+        locked: boolean;
+        version: number;
+        project?: string;
+        hidden: boolean;
+      };
+      relation?: string;
+      incoming: boolean;
+    }[];
+    memql: string;
+    wordings?: {
+      id: string;
+      kind: string;
+      text: string;
+      at?: string;
+    }[];
+  };
+  joinNames: {
+    transaction?: number;
+    names?: string[];
+  };
+  keepAll: {
+    transaction?: number;
+    ids?: string[];
+    masked?: number;
+  };
+  lifecycle: {
+    strength: number;
+    held: boolean;
+    expires?: string;
+    expired: boolean;
+  };
+  lock: {
+    transaction?: number;
+    ids?: string[];
+  };
+  markChecked: {
+    transaction?: number;
+    ids?: string[];
+  };
+  merge: {
+    transaction?: number;
+    id: string;
+    merged?: string[];
+    masked?: number;
+  };
+  model: {
+    model?: string;
+  };
+  move: {
+    transaction?: number;
+    project?: string;
+    moved: number;
+    note?: string;
+  };
+  pin: {
+    transaction?: number;
+    ids?: string[];
+  };
+  policy: {
+    models: boolean;
+    proposed: boolean;
+    trust_below: number;
+    sources?: string[];
+    types?: string[];
+    clients?: string[];
+    spaces?: string[];
+    allow_query: boolean;
+    days: number;
+  };
+  projects: {
+    projects: {
+      name: string;
+      memories: number;
+      last?: string;
+      origins?: string[];
+    }[];
+  };
+  questions: {
+    questions: {
+      number: number;
+      at: string;
+      client: string;
+      operation: string;
+      question: string;
+      inputs?: Record<string, any>;
+      memories?: {
+        id: string;
+        content: string;
+        status: string;
+        now?: string;
+      }[];
+      total: number;
+      reply?: string;
+      place?: number;
+    }[];
+  };
+  recall: {
+    memories: {
+      id: string;
+      content: string;
+      score: number;
+      fit: number;
+      why: string;
+      parts?: Record<string, any>;
+      type: string;
+      at?: string;
+      speaker?: string;
+      session?: string;
+      status: string;
+      source?: string;
+      trust: number;
+      passage?: number[];
+      project?: string;
+      match: number;
+      metadata?: Record<string, any>;
+      outdated_by?: string;
+      refers_to?: string[];
+      space?: string;
+      database?: string;
+    }[];
+  };
+  recent: {
+    memories: {
+      id: string;
+      content: string;
+      type: string;
+      at?: string;
+      speaker?: string;
+      role?: string;
+      session?: string;
+      space?: string;
+      about?: string[];
+      status: string;
+      importance: number;
+      confidence: number;
+      source?: string;
+      trust: number;
+      subject?: string;
+      predicate?: string;
+      object?: string;
+      valid_from?: string;
+      valid_to?: string;
+      version: number;
+      project?: string;
+      metadata?: Record<string, any>;
+      refers_to?: string[];
+    }[];
+  };
+  recipients: {
+    clients: {
+      client: string;
+      times: number;
+      first: string;
+      last: string;
+    }[];
+  };
+  recordQuestions: {
+    transaction?: number;
+    recording: boolean;
+  };
+  renameProject: {
+    transaction?: number;
+    project?: string;
+    moved: number;
+    note?: string;
+  };
+  review: {
+    cases?: {
+      kind: string;
+      memories?: {
+        id: string;
+        content: string;
+        at?: string;
+        status: string;
+        source?: string;
+        trust: number;
+        client?: string;
+        speaker?: string;
+        role?: string;
+        space?: string;
+        pinned: boolean;
+        locked: boolean;
+        version: number;
+        project?: string;
+        hidden: boolean;
+      }[];
+      why?: string;
+    }[];
+    total: number;
+    newest?: string;
+    memql: string;
+    expired: number;
+  };
+  revive: {
+    transaction?: number;
+    ids?: string[];
+  };
+  setPolicy: {
+    transaction?: number;
+    withheld: number;
+  };
+  share: {
+    memories: {
+      transaction?: number;
+      id: string;
+      status: string;
+      ended?: string[];
+      similar?: {
+        id: string;
+        content: string;
+        score: number;
+        why: string;
+        source?: string;
+        trust?: number;
+      }[];
+      masked?: number;
+      note?: string;
+    }[];
+  };
+  similar: {
+    memories: {
+      id: string;
+      content: string;
+      score: number;
+      why: string;
+      source?: string;
+      trust?: number;
+    }[];
+  };
+  split: {
+    transaction?: number;
+    ids?: string[];
+  };
+  splitName: {
+    transaction?: number;
+    names?: string[];
+  };
+  stale: {
+    memories: {
+      id: string;
+      content: string;
+      at?: string;
+      source?: string;
+      trust: number;
+      because?: {
+        id: string;
+        content: string;
+        problem: string;
+        ended_by?: string;
+        source?: string;
+        trust: number;
+      }[];
+    }[];
+  };
+  statistics: {
+    memories: number;
+    types?: Record<string, any>;
+    statuses?: Record<string, any>;
+    sessions: number;
+    entities: number;
+    concepts: number;
+    spaces?: string[];
+    oldest?: string;
+    newest?: string;
+    total?: {
+      name?: string;
+      learned: number;
+      used: number;
+      never_recalled: number;
+      corrected: number;
+      contradicted: number;
+      replaced: number;
+      retracted: number;
+    };
+    groups?: {
+      name?: string;
+      learned: number;
+      used: number;
+      never_recalled: number;
+      corrected: number;
+      contradicted: number;
+      replaced: number;
+      retracted: number;
+    }[];
+    recorded_since?: string;
+  };
+  store: {
+    transaction?: number;
+    id: string;
+    status: string;
+    ended?: string[];
+    similar?: {
+      id: string;
+      content: string;
+      score: number;
+      why: string;
+      source?: string;
+      trust?: number;
+    }[];
+    masked?: number;
+    note?: string;
+  };
+  storeAll: {
+    memories: {
+      transaction?: number;
+      id: string;
+      status: string;
+      ended?: string[];
+      similar?: {
+        id: string;
+        content: string;
+        score: number;
+        why: string;
+        source?: string;
+        trust?: number;
+      }[];
+      masked?: number;
+      note?: string;
+    }[];
+  };
+  summarise: {
+    transaction?: number;
+    id: string;
+    status: string;
+    content: string;
+    sources?: string[];
+  };
+  timeline: {
+    conversations?: {
+      day: string;
+      skip: number;
+      session?: string;
+      title?: string;
+      at: string;
+      total: number;
+      memories?: {
+        id: string;
+        content: string;
+        status: string;
+        now?: string;
+      }[];
+    }[];
+    weeks?: Record<string, any>;
+    memql: string;
+    periods?: Record<string, any>;
+  };
+  topics: {
+    centre?: {
+      name: string;
+      kind: string;
+      memories: number;
+      shared: number;
+    };
+    topics?: {
+      name: string;
+      kind: string;
+      memories: number;
+      shared: number;
+    }[];
+    total: number;
+    memql: string;
+  };
+  undo: {
+    transaction?: number;
+    undone: number;
+    ids?: string[];
+  };
+  undoRun: {
+    transaction?: number;
+    retracted?: string[];
+    restored?: string[];
+    kept?: string[];
+  };
+  undoSession: {
+    transaction?: number;
+    retracted?: string[];
+    restored?: string[];
+    kept?: string[];
+  };
+  undoSince: {
+    transaction?: number;
+    undone?: number[];
+    ids?: string[];
+  };
+  undoSpan: {
+    transaction?: number;
+    undone?: number[];
+    ids?: string[];
+  };
+  update: {
+    transaction?: number;
+    id: string;
+    status: string;
+    version: number;
+    ended?: string[];
+    note?: string;
+    masked?: number;
+  };
+  why: {
+    memories: {
+      id: string;
+      content: string;
+      type: string;
+      status: string;
+      source?: string;
+      trust: number;
+      distance: number;
+      via?: string;
+      at?: string;
+      client?: string;
+      problem?: string;
+      ended_by?: string;
+      stale: boolean;
+      episodes?: {
+        text: string;
+        raw: boolean;
+        at?: string;
+        speaker?: string;
+        source?: string;
+      }[];
+      steps?: {
+        task?: string;
+        thought?: string;
+        tool?: string;
+        arguments?: string;
+        result?: string;
+        ok?: boolean;
+      }[];
+    }[];
+  };
+}
