@@ -21,9 +21,7 @@ Each line below imports only from those after it; ``pyproject.toml`` has the exa
 - ``activity/`` records what clients asked, and ``local_time`` has the store's time zone.
 - ``text/`` normalises texts, finds dates and masks secrets. ``model_server`` reaches language models and embedders.
 
-Reads never write, so ``status`` alone does not say whether a memory holds. A read must also leave out those whose
-``valid_to`` has passed and stale summaries, and must give models nothing ``withheld``. ``selection.conditions`` does
-this for statements, and ``recall.filters`` for the ranking.
+``model/`` holds the rules that cut across all of them: a memory's fields, its status, who sees it and how it changes.
 """
 
 if __name__ != "memoradb.memory":

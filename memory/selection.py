@@ -17,7 +17,8 @@ from .graph import metadata
 from .graph.projects import present_name
 from .graph.spaces import IN_SPACES, Further, Searched, searched
 from .inputs import Moment
-from .local_time import bound, has_passed, local
+from .local_time import bound, local
+from .model.status import has_status, status_of
 from .model.visibility import IS_ADMITTED
 from .schema import CURRENT, Grade, MemoryType, Status
 
@@ -41,13 +42,6 @@ class Selection(TypedDict, total=False):
     metadata: Annotated[dict[str, Any] | None, "Only memories with these own fields. A list accepts any of its values."]
 
 
-HAS_LAPSED: Final = f"m.valid_to IS NOT NULL AND m.valid_to <= datetime() AND m.status IN {list(CURRENT)}"
-IN_STATUSES: Final = f"""\
-(m.status IN $statuses AND (m.valid_to IS NULL OR NOT coalesce({HAS_LAPSED}, false))
-  OR 'ended' IN $statuses AND {HAS_LAPSED})"""
-"""The MemQL predicate on ``m`` for ``statuses``; see ``local_time.has_passed``."""
-STATUS: Final = f"CASE WHEN {HAS_LAPSED} THEN 'ended' ELSE m.status END"
-"""The status of ``m`` as it is shown. Over all memories, grouping by ``HAS_LAPSED`` is much faster."""
 CONDITIONS: Final = {
     "speaker": "toLower(m.speaker) = toLower($speaker)",
     "session": "EXISTS { (m)-[:IN_SESSION]->(s:Session) WHERE s.id IN [$session, $session + ' in ' + m.space] }",
@@ -92,7 +86,7 @@ _OWN: Final = (
     *("subject", "predicate", "object", "valid_from", "valid_to", "version", "project", "metadata", "refers_to"),
 )
 SHOWN: Final = f"""\
-RETURN {textwrap.fill(", ".join(f"m.{name}" for name in _OWN), 100, subsequent_indent="  ")},
+RETURN id(m), {textwrap.fill(", ".join(f"m.{name}" for name in _OWN), 100, subsequent_indent="  ")},
   [label IN labels(m) WHERE label <> 'Memory'] AS type,
   [(m)-[:IN_SESSION]->(s) | s.id] AS session, [(m)-[:ABOUT]->(e) | e.name] AS about"""
 """The RETURN clause that ``shown`` expects, for memories bound to ``m``."""
@@ -124,8 +118,6 @@ def check_period(selection: Mapping[str, Any]) -> None:
 
 def conditions(call: Call, selection: Selection) -> tuple[str, dict[str, Any]]:
     """Return a selection's WHERE condition on ``m``, and its parameters."""
-    from .provenance.staleness import stale_summaries  # loads NumPy
-
     check_period(selection)
     given: dict[str, Any] = {name: value for name, value in selection.items() if value is not None}
     parts = [text for name, text in CONDITIONS.items() if name in given]
@@ -143,21 +135,14 @@ def conditions(call: Call, selection: Selection) -> tuple[str, dict[str, Any]]:
         parameters["metadata"] = metadata.wanted(given["metadata"])
     if "statuses" in given:
         parts.append(IS_ADMITTED)
-    parameters["statuses"] = [str(status) for status in given.get("statuses") or CURRENT]
-    in_statuses = IN_STATUSES
-    if stale := stale_summaries(call):
-        parameters["stale"], is_stale = stale, f"(m:Summary AND m.id IN $stale AND m.status IN {list(CURRENT)})"
-        in_statuses = f"({IN_STATUSES} {'OR' if 'ended' in parameters['statuses'] else 'AND NOT'} {is_stale})"
-    return " AND ".join([in_statuses, *parts]), parameters
+    return " AND ".join([has_status(call, given.get("statuses") or CURRENT), *parts]), parameters
 
 
 def shown(call: Call, text: str, parameters: dict[str, Any]) -> Iterator[Remembered]:
     """Run a statement that ends in ``SHOWN`` and yield its memories."""
-    for *own, labels, session, about in call.rows(text, **parameters):
+    for node, *own, labels, session, about in call.rows(text, **parameters):
         values = {name: value for name, value in zip(_OWN, own, strict=True) if value is not None}
-        is_stale = values.get("id") in parameters.get("stale", ())
-        if values.get("status") in CURRENT and (is_stale or has_passed(values.get("valid_to"), call.context.now_ns)):
-            values["status"] = "ended"
+        values["status"] = status_of(call, node)
         values["metadata"] = metadata.fields_of(values.get("metadata"))
         if "at" in values:
             values["at"] = local(values["at"], call.zone)

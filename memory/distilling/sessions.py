@@ -15,7 +15,7 @@ from memoradb.core.temporal import DateTime
 
 from ..call import Call, first_id_at
 from ..local_time import local, moment_of
-from ..model.visibility import IS_ADMITTED
+from ..model.status import has_status
 from ..schema import CURRENT, IS_MEMORY, TRUST, level_of
 from ..storing.items import store_items
 from ..text.normalising import is_same
@@ -36,18 +36,15 @@ KNOWN_SHARE: Final = 0.25
 _SEARCHES_MAX: Final = 24
 _KNOWN_CHARACTERS_MAX: Final = 400
 
-IS_GIVEN: Final = f"""\
-m.status IN {list(CURRENT)} AND {IS_ADMITTED} AND {IS_MEMORY} AND NOT coalesce(m.valid_to <= datetime(), false)"""
-"""The memories that a model may see."""
-_IS_MESSAGE: Final = f"""\
-m:Observation AND coalesce(m.role, m.speaker) IS NOT NULL AND m.at >= datetime($since) AND {IS_GIVEN}
+_IS_MESSAGE: Final = """\
+m:Observation AND coalesce(m.role, m.speaker) IS NOT NULL AND m.at >= datetime($since)
   AND m.received_from IS NULL"""
 """Only the store that captured a message distils it; the facts then reach the others by sync."""
 _FIELDS: Final = """\
 m {.id, .content, .speaker, .role, .at, .project, .source, .trust, .metadata, .pinned, .locked, .held, .reviewed,
   .received_from}"""
 _SESSIONS: Final = f"""\
-MATCH (m:Memory)-[:IN_SESSION]->(s:Session) WHERE {_IS_MESSAGE}
+MATCH (m:Memory)-[:IN_SESSION]->(s:Session) WHERE {_IS_MESSAGE} AND $given
 RETURN s.id, m.space, max(m.id), max(m.at) AS last ORDER BY last, s.id"""
 _READ: Final = f"""\
 MATCH (r:{LABEL}) WHERE r.last IS NOT NULL
@@ -59,8 +56,9 @@ RETURN r.last, r.offset ORDER BY r.last DESC, r.offset DESC LIMIT 1"""
 _MESSAGES: Final = f"""\
 MATCH (:Session {{id: $session}})<-[:IN_SESSION]-(m:Memory)
 WHERE coalesce(m.space, '') = coalesce($space, '') AND (m.id > $last OR m.id = $last AND $offset > 0) AND {_IS_MESSAGE}
+  AND $given
 WITH m ORDER BY m.id LIMIT {MESSAGES_MAX} RETURN {_FIELDS}"""
-_EACH: Final = f"UNWIND $ids AS id MATCH (m:Memory {{id: id}}) WHERE {IS_GIVEN} RETURN id, {_FIELDS}"
+_EACH: Final = f"UNWIND $ids AS id MATCH (m:Memory {{id: id}}) WHERE $given RETURN id, {_FIELDS}"
 _MARK: Final = "UNWIND $ids AS id MATCH (m:Memory {id: id}) SET m.distilled = $run"
 _ALWAYS: Final = "0001-01-01T00:00Z"
 _DAYS: Final = ("Thursday", "Friday", "Saturday", "Sunday", "Monday", "Tuesday", "Wednesday")
@@ -79,7 +77,7 @@ def waiting(call: Call, settings: Settings) -> list[Job]:
     read: dict[Any, Any] = {job: (last, is_whole) for job, last, is_whole in call.rows(_READ)}
     quiet = first_id_at(max(call.context.now_ns - QUIET_NS, asked_ns(call)) + 1_000_000)
     recent, older, since = list[Job](), list[Job](), settings.since or _ALWAYS
-    for session, space, last, at in call.rows(_SESSIONS, since=since):
+    for session, space, last, at in _rows(call, _SESSIONS, since=since):
         key = key_of(session, space)
         if isinstance(session, str) and isinstance(last, str) and (last, True) > read.get(key, ("", True)):
             job = Job(key, "facts", space, partial(_request, key, session, space, since), session, last < quiet)
@@ -87,9 +85,15 @@ def waiting(call: Call, settings: Settings) -> list[Job]:
     return recent + older
 
 
+def _rows(call: Call, statement: str, **parameters: Any) -> list[Any]:
+    """Run a statement in which ``$given`` stands for the predicate on the memories that a model may be given."""
+    call = call.guarded
+    return call.rows(statement.replace("$given", f"{has_status(call)} AND {IS_MEMORY}"), **parameters)
+
+
 def given(call: Call, ids: Iterable[str]) -> dict[str, Any]:
     """Return the properties of those memories that a model may see, by id."""
-    return {row[0]: row[1] for row in call.guarded.rows(_EACH, ids=list(ids))}
+    return {row[0]: row[1] for row in _rows(call, _EACH, ids=list(ids))}
 
 
 def redacted(call: Call, space: str | None, memories: Iterable[Any]) -> list[Shown]:
@@ -121,7 +125,7 @@ def _place(call: Call, key: str) -> tuple[Any, Any]:
 
 def _request(key: str, session: str, space: str | None, since: str, call: Call, size_bytes: int) -> Request | None:
     start = last, offset = _place(call, key)
-    rows = call.rows(_MESSAGES, session=session, space=space, last=last, offset=offset, since=since)
+    rows = _rows(call, _MESSAGES, session=session, space=space, last=last, offset=offset, since=since)
     messages: dict[int, Shown] = {}
     room, end = int(size_bytes * (1 - KNOWN_SHARE)), start
     for memory, text in redacted(call, space, (row[0] for row in rows)):

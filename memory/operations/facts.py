@@ -17,7 +17,8 @@ from ..graph.names import IS_OF_SUBJECT, Names
 from ..graph.predicates import Predicate, predicate_name, spellings
 from ..graph.spaces import Further, Searched, searched
 from ..inputs import Moment
-from ..local_time import bound, has_passed
+from ..local_time import bound
+from ..model.status import status_then
 from ..operation import Limit, Skip, Written, operation
 from ..schema import CURRENT, IS_MEMORY, make_schema
 from ..selection import condition_of
@@ -108,7 +109,7 @@ def facts(
     found = [DatedFact(*row) for row in rows]
     for one in found:
         one.known_from = time_of_id(one.id)
-        one.status = "ended" if has_passed(one.valid_to, now.utc_ns()) else one.status
+        one.status = status_then(one.status, one.valid_to, now.utc_ns())
     call.given = [(one.id, one.fact) for one in found]
     return found
 

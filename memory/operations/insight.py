@@ -14,10 +14,11 @@ from ..call import Call
 from ..fields import Choice, to_value
 from ..inputs import Moment
 from ..local_time import bound
+from ..model.status import has_lapsed
 from ..model.visibility import IS_ADMITTED
 from ..operation import Limit, operation
 from ..schema import CURRENT, Source
-from ..selection import CONDITIONS, HAS_LAPSED, check_period
+from ..selection import CONDITIONS, check_period
 
 _PERIODS: Final = ("day", "week", "month")
 _GROUPS: Final = {"source": "m.source", "client": "m.client", "session": "s.id", "space": "m.space"}
@@ -26,10 +27,7 @@ _QUARTER_HOUR: Final = f"(m.at.epochSeconds - 449.5) * {1 / 900} + 6e15 - 6e15"
 
 It equals ``floor(seconds / 900.0)``, which has no kernel. Floats near 6e15 are whole numbers, so the addition rounds.
 """
-_KINDS: Final = f"""\
-MATCH (m:Memory) WHERE m.status IS NOT NULL
-RETURN labels(m), m.status, m.space, count(*),
-  {HAS_LAPSED}"""
+_KINDS: Final = "MATCH (m:Memory) WHERE m.status IS NOT NULL RETURN labels(m), m.status, m.space, count(*), {}"
 _NAMED: Final = {"Session": ("last", "id"), "Entity": ("key", "key"), "Concept": ("key", "key")}
 """For each label, a property that the nodes of other programs lack, and the one that holds the name."""
 _COUNT: Final = "MATCH (n:{}) WHERE n.{} IS NOT NULL RETURN count({})"
@@ -105,12 +103,12 @@ def statistics(
 
     With `by` or a filter, also count those learned, used, never recalled, corrected and contradicted.
     """
-    rows = call.rows(_KINDS)
+    rows = call.rows(_KINDS.format(has_lapsed(call)))
     types: Counter[str] = Counter()
     statuses: Counter[str] = Counter()
-    for labels, status, _, count, has_lapsed in rows:
-        statuses["ended" if has_lapsed else status] += count
-        if status in CURRENT and not has_lapsed:
+    for labels, status, _, count, is_lapsed in rows:
+        statuses["ended" if is_lapsed else status] += count
+        if status in CURRENT and not is_lapsed:
             types.update({label.lower(): count for label in labels if label != "Memory"})
     spaces = {row[2] for row in rows if row[2] is not None}
     sessions, entities, concepts = (

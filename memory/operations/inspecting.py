@@ -55,14 +55,10 @@ _Id = Annotated[str, "The memory's id."]
 @operation()
 def get(call: Call, id: _Id) -> Remembered:
     """Read one memory of any space or status by its id."""
-    from ..provenance.staleness import stale_summaries  # loads NumPy
-
-    rows = call.rows(f"{_BY_ID} RETURN m:Summary", id=id)
-    if not rows:
+    found = list(shown(call, f"{_BY_ID}\n{SHOWN}", {"id": id}))
+    if not found:
         raise no_memory(call, id)
-    (is_summary,) = rows[0]
-    found = shown(call, f"{_BY_ID}\n{SHOWN}", {"id": id, "stale": stale_summaries(call) if is_summary else []})
-    return call.giving(list(found))[0]
+    return call.giving(found)[0]
 
 
 class Neighbour(Struct):
@@ -95,12 +91,16 @@ def inspect(call: Call, id: _Id) -> Inspected:
     if not rows:
         raise no_memory(call, id)
     text, session, title, about, details, *own = rows[0]
-    memory = listed(own)
-    conversation = [listed(row) for row in (*reversed(call.rows(_EARLIER, id=id)), own, *call.rows(_LATER, id=id))]
-    neighbours = [Neighbour(listed(row), relation, incoming) for relation, incoming, *row in call.rows(_LINKED, id=id)]
+    memory = listed(call, own)
+    conversation = [
+        listed(call, row) for row in (*reversed(call.rows(_EARLIER, id=id)), own, *call.rows(_LATER, id=id))
+    ]
+    neighbours = [
+        Neighbour(listed(call, row), relation, incoming) for relation, incoming, *row in call.rows(_LINKED, id=id)
+    ]
     known = {id, *(neighbour.memory.id for neighbour in neighbours)}
     similar = [other.id for other in similar_to(call, text, memory.space, 5, None) if other.id not in known]
-    neighbours += [Neighbour(listed(row)) for row in call.rows(_SIMILAR, ids=similar)]
+    neighbours += [Neighbour(listed(call, row)) for row in call.rows(_SIMILAR, ids=similar)]
     memql = with_values(_ONE, {"id": id})
     wordings = wordings_of(call, id)[-_AROUND_MAX:]
     return Inspected(memory, text, session, title, about, details, conversation, neighbours, memql, wordings)

@@ -15,10 +15,11 @@ from ..fields import Choice, to_value
 from ..graph.projects import present_name
 from ..inputs import Moment
 from ..local_time import bound
+from ..model.status import has_lapsed, status_of
 from ..operation import Limit, Skip, operation
 from ..schema import CURRENT, IS_MEMORY, TEXT_INDEX, Grade, MemoryType, Status
 from ..search.traversal import named_nodes
-from ..selection import HAS_LAPSED, STATUS, session_in
+from ..selection import session_in
 
 EXCERPT: Final = 300
 """Leading characters of a memory that lists show."""
@@ -38,8 +39,7 @@ _ORDERS: Final = {
     "trust": "coalesce(m.trust, 3), id(m) DESC",
 }
 LISTED: Final = f"""\
-m.id AS id, left(toStringOrNull(m.content), {EXCERPT}) AS content, m.at AS at,
-  {STATUS} AS status,
+m.id AS id, left(toStringOrNull(m.content), {EXCERPT}) AS content, m.at AS at, id(m) AS node,
   m.source AS source, m.trust AS trust, m.client AS client, m.speaker AS speaker, m.role AS role,
   m.space AS space, m.pinned AS pinned, m.locked AS locked, m.version AS version, m.project AS project,
   m.hidden AS hidden"""
@@ -144,7 +144,8 @@ def browse(
         conditions.append("toLower(toStringOrNull(m.content)) CONTAINS toLower($search)")
     distinct = "DISTINCT " * ("about" in given)  # an entity and a concept may share a name
     keys = ", ".join(f"m.{name}" for name in ("status", *_FLAGS, *_FACETS))
-    counting = f"{match}\nWHERE {' AND '.join(conditions)}\nRETURN count({distinct}m), {HAS_LAPSED}, {keys}"
+    lapsed = has_lapsed(call)
+    counting = f"{match}\nWHERE {' AND '.join(conditions)}\nRETURN count({distinct}m), {lapsed}, {keys}"
     groups: list[tuple[Any, ...]] = []
     for text in searches or [search]:
         parameters["search"] = text
@@ -159,16 +160,16 @@ def browse(
     if state in _FLAGS:
         conditions.append(f"m.{state} = true")
     elif state == "ended":
-        conditions.append(f"(m.status = 'ended' OR {HAS_LAPSED})")
+        conditions.append(f"(m.status = 'ended' OR {lapsed})")
     elif state != "all":
-        if any(has_lapsed for _, has_lapsed, *_ in groups):
-            conditions.append(f"NOT coalesce({HAS_LAPSED}, false)")
+        if any(is_lapsed for _, is_lapsed, *_ in groups):
+            conditions.append(f"NOT coalesce({lapsed}, false)")
         conditions.append(f"{_STATUS} IN {list(CURRENT) if state == 'current' else [state]}")
     where = "\n  AND ".join(conditions)
     ordering = _ORDERS["newest" if order == "best" and not searches else order]
     kept = distinct + ("m, score" if searches else "m")
     text = f"{match}\nWHERE {where}\nWITH {kept} ORDER BY {ordering} SKIP $skip LIMIT $limit\nRETURN {LISTED}"
-    memories = [listed(row) for row in call.rows(text, **parameters)]
+    memories = [listed(call, row) for row in call.rows(text, **parameters)]
     return Page(memories, counts["state"].get(state, 0), counts, with_values(text, parameters))
 
 
@@ -186,8 +187,8 @@ def _searches(call: Call, search: str) -> list[str]:
 def _counts(groups: list[tuple[Any, ...]], chosen: dict[str, str]) -> dict[str, dict[str, int]]:
     """Count each filter's values among the groups that pass all the other filters."""
     counts = {name: Counter[str]() for name in ("state", *_FACETS)}
-    for count, has_lapsed, status, pinned, locked, hidden, *facets in groups:
-        status = "ended" if has_lapsed else str(status or "active")
+    for count, is_lapsed, status, pinned, locked, hidden, *facets in groups:
+        status = "ended" if is_lapsed else str(status or "active")
         states = {"all": True, status: True, "current": status in CURRENT, "pinned": pinned, "locked": locked}
         states["hidden"] = hidden
         values = {"state": [state for state, holds in states.items() if holds is True]}
@@ -199,10 +200,11 @@ def _counts(groups: list[tuple[Any, ...]], chosen: dict[str, str]) -> dict[str, 
     return {name: dict(counter.most_common()) for name, counter in counts.items()}
 
 
-def listed(row: Any) -> Listed:
+def listed(call: Call, row: Any) -> Listed:
     """Convert the columns of ``LISTED``."""
     pairs = zip(Listed.__struct_fields__, row, strict=True)
     values = {name: value for name, value in pairs if value is not None}
+    values["status"] = status_of(call, values["status"])  # its column has the node's id
     return Listed(str(values.pop("id")), values.pop("content", ""), **values)  # plain MemQL may have stored any type
 
 

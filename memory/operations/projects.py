@@ -16,13 +16,14 @@ from ..graph.facts import settle_again
 from ..graph.projects import LABEL, present_name
 from ..graph.spaces import IN_SPACES, around, stored, written
 from ..local_time import local
+from ..model.status import has_status
 from ..operation import Written, operation
-from ..schema import CURRENT, IS_MEMORY
+from ..schema import IS_MEMORY
 from .curate import Ids, Reason
 
 _COUNTS: Final = f"""\
 MATCH (m:Memory) WHERE m.project >= '' AND {IS_MEMORY}
-RETURN m.project AS name, count(CASE WHEN m.status IN {list(CURRENT)} THEN 1 END), max(m.at) AS last
+RETURN m.project AS name, count(CASE WHEN {{current}} THEN 1 END), max(m.at) AS last
 ORDER BY last DESC, name"""
 _ORIGINS: Final = f"MATCH (p:{LABEL}) WHERE p.project <> p.origin RETURN p.project, collect(DISTINCT p.origin)"
 _MOVE: Final = """\
@@ -52,7 +53,7 @@ def projects(call: Call) -> list[Project]:
     origins = {row[0]: row[1] for row in call.rows(_ORIGINS)}
     return [
         Project(name, count, local(last, call.zone), origins=sorted(origins.get(name, ())))
-        for name, count, last in call.rows(_COUNTS)
+        for name, count, last in call.rows(_COUNTS.format(current=has_status(call)))
     ]
 
 

@@ -18,6 +18,7 @@ from memoradb.storage.view import Direction, Element
 from ..activity.question_log import excerpt
 from ..call import Call
 from ..graph.spaces import searched
+from ..model.status import status_at
 from ..model.visibility import no_memory
 from ..provenance.derivation import DEPENDANTS, SOURCES, read, slots_of
 from ..provenance.sources import add_marks
@@ -56,10 +57,10 @@ def explain(call: Call, start: int, limit: int) -> list[Explained]:
     found = {slot: Explained(*fields) for slot, fields in islice(nearest, limit)}
     problems = {cause.slot: cause.problem for cause in staleness.causes(start)}
     slots, rows = np.array(list(found), np.int64), list(found.values())
-    for slot, at, client, end, successor in read(call, slots, "at", "client", "valid_to", "ended_by"):
+    for slot, at, client, status, end, successor in read(call, slots, "at", "client", "status", "valid_to", "ended_by"):
         row = found[slot]
         row.at, row.client, row.ended_by = _if(DateTime, at), _if(str, client), _if(str, successor)
-        row.problem = lapse_of(call, row.status, end, successor) or problems.get(slot)
+        row.problem = lapse_of(call, status, end, successor) or problems.get(slot)
         row.stale = slot in staleness.stale
     links = view.expand(slots, ("FROM",), Direction.OUT)
     episodes = read(call, links.node, "raw", "text", "at", "speaker", "source")
@@ -83,8 +84,7 @@ def _nearest(call: Call, start: int, follow: Callable[[int], list[int]]) -> Iter
         if "Memory" in labels and view.item(_NODE, slot, "space") == space:
             id, content, source, trust = _shown(call, slot)
             type = next((label.lower() for label in labels if label != "Memory"), "observation")
-            status = str(view.item(_NODE, slot, "status") or "active")
-            yield slot, (id, content, type, status, source, trust, distance, via)
+            yield slot, (id, content, type, status_at(call, slot), source, trust, distance, via)
             for other in paced(sorted(follow(slot))):
                 if other not in seen:
                     seen.add(other)

@@ -14,6 +14,7 @@ from memoradb.core.temporal import DateTime, at_instant
 
 from ..activity.question_log import ITEMS_MAX, OFF, Asked, QuestionLog, VisibleQuestions, excerpt
 from ..call import Call
+from ..model.status import status_of
 from ..operation import Limit, Written, operation
 from .browse import concepts, explore, recent
 from .entities import readEntities
@@ -28,7 +29,7 @@ REPEATABLE: Final = {
 } | {briefing.name: briefing}
 _WORDING: Final = ("question", "task", "to", "prompt", "names", "start", "query", "uri", "subject")
 """The inputs that hold the question itself."""
-_PRESENT: Final = "UNWIND $ids AS id MATCH (m:Memory {id: id}) RETURN m.id, m.content, m.status"
+_PRESENT: Final = "UNWIND $ids AS id MATCH (m:Memory {id: id}) RETURN m.id, m.content, id(m)"
 
 Client = Annotated[str | None, "Only those of this client."]
 
@@ -131,7 +132,8 @@ def mentioned(call: Call, memories: Sequence[tuple[str, str | None]]) -> list[Me
     found: list[Mentioned] = []
     for id, then in memories:
         if id in present:
-            now, status = str(present[id][0]), str(present[id][1] or "active")
+            now = str(present[id][0])
+            status = status_of(call, present[id][1])
             # Of a long text, only a passage is known.
             is_same = then is None or then == now or (excerpt(now) != now and then.removesuffix("…") in now)
             found.append(Mentioned(id, excerpt(then or now), status, None if is_same else excerpt(now)))

@@ -22,6 +22,7 @@ from ..call import Call, first_id_at
 from ..editing.changes import Known, admit, forget_one, supersede
 from ..fields import Choice
 from ..graph.facts import believed, contradict, settle_again
+from ..model.status import has_lapsed, has_status
 from ..model.visibility import is_admitted, no_memory
 from ..operation import Limit, Written, operation
 from ..reminding import CAPTURED
@@ -65,10 +66,6 @@ MATCH (m:Memory) WHERE m.status IN {[*CURRENT, "pending"]} AND {IS_MEMORY}
   AND ({_URGENT} OR m.reviewed = false
     OR {_IS_NEW} AND NOT ({_IS_TALK}))"""
 _IS_FRESH: Final = f"id(m) >= $oldest OR m.checked_at >= datetime($since) OR {_LASTING}"
-_WAITING: Final = f"""\
-{_UNDECIDED}
-  AND (m.valid_to IS NULL OR m.valid_to > datetime() OR m.status <> 'active')
-  AND ({_IS_FRESH})"""
 _EXPIRED: Final = f"""\
 MATCH (m:Memory) WHERE m.status IN ['proposed', 'pending'] AND {IS_MEMORY}
   AND NOT coalesce({_IS_FRESH}, false)"""
@@ -84,9 +81,8 @@ _FIRST_HIDDEN: Final = (
 )
 _ID: Final = "MATCH (m:Memory) WHERE id(m) = $node RETURN m.id"
 _EACH: Final = "UNWIND $ids AS one MATCH (m:Memory {id: one})"
-_SHORT: Final = f"""\
-{_EACH} WHERE size(m.content) <= {TEXT_MAX} AND NOT coalesce(m.valid_to <= datetime(), false)
-RETURN m.id, m {{.content, .space, .project, .speaker, .predicate, .valid_from, .valid_to}}"""
+_SHORT: Final = f"{_EACH} WHERE size(m.content) <= {TEXT_MAX}"
+_COMPARED: Final = "RETURN m.id, m {.content, .space, .project, .speaker, .predicate, .valid_from, .valid_to}"
 _REPLACED: Final = f"""\
 {_EACH} UNWIND m.replaces AS id MATCH (old:Memory {{id: id}}) WHERE old.status IN {list(CURRENT)}
 RETURN m.id, collect(left(old.content, 200))"""
@@ -139,18 +135,21 @@ def review(
         "limit": max(limit, COMPARED_MIN),
     }
     parameters |= {"oldest": _first_node_since(call, since_ns), "since": str(at_instant(since_ns, 0))}
-    match = _EXPIRED if expired else _WAITING
+    is_open = f"(m.status <> 'active' OR NOT coalesce({has_lapsed(call)}, false))"
+    match = _EXPIRED if expired else f"{_UNDECIDED}\n  AND {is_open}\n  AND ({_IS_FRESH})"
     ((total, last),) = call.rows(f"{match}\nRETURN count(*), max(id(m))", **parameters)
     rows = call.rows(f"{match}\n{_FIRST}", **parameters) if total and limit else []
     if including:
         rows += call.rows(f"{_UNDECIDED} AND m.id = $id\n{_SHOWN}", id=including, **parameters)
     if limit and not expired:
         rows += call.rows(_NEW_TALK, **parameters)
-    cases = sorted(_cases(call, [(kind, listed(row)) for kind, *row in rows]), key=lambda case: _KINDS.index(case.kind))
+    cases = sorted(
+        _cases(call, [(kind, listed(call, row)) for kind, *row in rows]), key=lambda case: _KINDS.index(case.kind)
+    )
     hidden = 0
     if not expired and "hidden" in call.context.view.property_keys():
         ((hidden,),) = call.rows(f"{_HIDDEN}\nRETURN count(*)")
-        cases[:0] = (Case("hidden", [listed(row)]) for row in call.rows(_FIRST_HIDDEN, id=including, limit=limit))
+        cases[:0] = (Case("hidden", [listed(call, row)]) for row in call.rows(_FIRST_HIDDEN, id=including, limit=limit))
     taken = {memory.id for case in cases for memory in case.memories}
     if limit and not expired and (len(cases) < limit or (including and including not in taken)):
         cases += _faded(call, taken)
@@ -186,7 +185,7 @@ def _first_node_since(call: Call, time_ns: int) -> int:
 
 
 def _read(call: Call, id: str) -> Listed:
-    return listed(call.rows(f"{_EACH}\nRETURN {LISTED}", ids=[id])[0])
+    return listed(call, call.rows(f"{_EACH}\nRETURN {LISTED}", ids=[id])[0])
 
 
 def _cases(call: Call, waiting: list[tuple[str, Listed]]) -> Iterator[Case]:
@@ -247,9 +246,10 @@ def _guesses(call: Call, ids: list[str]) -> dict[str, tuple[str, str, str | None
     from ..conflicts.contradictions import guess  # compiles many patterns
     from ..search.similar_pairs import resembling  # loads NumPy
 
-    memories: dict[str, Any] = {row[0]: row[1] for row in call.rows(_SHORT, ids=ids)}
+    reading = f"{_SHORT} AND {has_status(call)}\n{_COMPARED}"
+    memories: dict[str, Any] = {row[0]: row[1] for row in call.rows(reading, ids=ids)}
     pairs = [(id, other) for id, others in resembling(call, memories).items() for other in others]
-    memories |= {row[0]: row[1] for row in call.rows(_SHORT, ids=sorted({id for _, id in pairs} - memories.keys()))}
+    memories |= {row[0]: row[1] for row in call.rows(reading, ids=sorted({id for _, id in pairs} - memories.keys()))}
     guesses: dict[str, tuple[str, str, str | None]] = {}
     for id, other in checked(pairs):
         if (

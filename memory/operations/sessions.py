@@ -18,6 +18,7 @@ from ..graph.facts import settle_again
 from ..graph.spaces import is_limited, written
 from ..graph.writes import check_lock
 from ..local_time import bound
+from ..model.status import status_of
 from ..operation import Range, Skip, Written, operation
 from ..selection import session_in
 from .questions import Mentioned
@@ -41,10 +42,10 @@ _FIRST: Final = "m.at >= $start AND m.at < $end WITH m ORDER BY m.at, id(m) LIMI
 _INSIDE: Final = f"""\
 UNWIND $sessions AS session
 CALL (session) {{ MATCH (s)<-[:IN_SESSION]-(m) WHERE id(s) = session AND {_FIRST} RETURN m }}
-RETURN session, m.id, m.content, m.status ORDER BY m.at, id(m)"""
+RETURN session, m.id, m.content, id(m) ORDER BY m.at, id(m)"""
 _OUTSIDE: Final = f"""\
 MATCH (m:Memory) WHERE NOT EXISTS {{ (m)-[:IN_SESSION]->() }} AND {_FIRST}
-RETURN null, m.id, m.content, m.status"""
+RETURN null, m.id, m.content, id(m)"""
 _WEEK_ENDS: Final = """\
 UNWIND range(0, 52) AS ago WITH date({timezone: $zone}) - duration({weeks: ago * $step}) AS day
 RETURN toString(day), datetime({date: day + duration('P1D'), timezone: $zone})"""
@@ -99,9 +100,9 @@ def timeline(
         names = [node for *_, node in sessions]
         rows = call.rows(_INSIDE, **given, sessions=names, shown=shown)
         rows += call.rows(_OUTSIDE, **given, shown=shown) if None in names else []
-        for place, (session, title, at, total, node) in enumerate(sessions, skip):
-            own = (row for row in rows if row[0] == node)
-            memories = [Mentioned(str(id), excerpt(str(text)), status or "active") for _, id, text, status in own]
+        for place, (session, title, at, total, session_node) in enumerate(sessions, skip):
+            inside = [row for row in rows if row[0] == session_node]
+            memories = [Mentioned(str(id), excerpt(str(text)), status_of(call, node)) for _, id, text, node in inside]
             found.append(Conversation(date, place, session, title, at, total, memories))
         skip = 0
     oldest: list[Any] = call.rows(_AGE_DAYS, end=bound(_LATEST))

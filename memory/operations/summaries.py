@@ -11,11 +11,11 @@ from ..editing.changes import forget_one
 from ..graph.spaces import written
 from ..inputs import Item
 from ..local_time import local
+from ..model.status import has_status, status_then
 from ..model.visibility import IS_ADMITTED
 from ..operation import Range, Written, operation
 from ..schema import CURRENT, IS_MEMORY, level_of
 from ..search.traversal import named_nodes
-from ..selection import IN_STATUSES
 from ..storing.items import store_items
 from ..text.normalising import fold
 from .curate import Reason
@@ -28,15 +28,13 @@ TEXT_MAX: Final = 500_000
 _SESSION: Final = "MATCH (n:Session {id: $name})<-[:IN_SESSION]-(m:Memory)"
 _TOPIC: Final = "UNWIND $nodes AS node MATCH (n) WHERE id(n) = node\nMATCH (n)<-[:ABOUT]-(m:Memory)"
 _SOURCES: Final = f"""\
-WHERE {IN_STATUSES} AND NOT m:Summary
-  AND {IS_MEMORY} AND m.at IS NOT NULL AND coalesce(m.space, '') = coalesce($space, '')
+  AND NOT m:Summary AND {IS_MEMORY} AND m.at IS NOT NULL AND coalesce(m.space, '') = coalesce($space, '')
 WITH m, min(coalesce(n.title, n.name, n.id)) AS title ORDER BY m.at DESC, m.id DESC LIMIT {SOURCES_MAX}
 RETURN m {{.id, .at, .speaker, .importance, .project, title, node: id(m)}}"""
 _EARLIER: Final = f"""\
 MATCH (m:Memory {{key: $key}}) WHERE coalesce(m.space, '') = coalesce($space, '')
   AND (m.status IN {[*CURRENT, "pending"]} OR m.status = 'archived' AND {IS_ADMITTED})
-RETURN m.id, m.status, m.content,
-  coalesce(m.extract, m.content) = $content AND m.status <> 'archived' AND coalesce(m.valid_to > datetime(), true)"""
+RETURN m.id, m.status, m.valid_to, m.content, coalesce(m.extract, m.content) = $content"""
 
 
 class Summarised(Written):
@@ -64,7 +62,7 @@ def summarise(
     If a language model is chosen, it rewrites the proposal in the background.
     """
     from ..provenance.derivation import slots_of  # loads NumPy
-    from ..provenance.staleness import is_stale_summary
+    from ..provenance.staleness import is_stale
 
     if bool(session) == bool(topic):
         raise ArgumentError("`memory.summarise` needs either a `session` or a `topic`.")
@@ -76,8 +74,9 @@ def summarise(
     content, sources = "\n".join(lines), list(dict.fromkeys(one["id"] for one, _ in quoted))
     key = f"summary:topic:{fold(last['title'])}" if topic else f"summary:session:{session}"
     earlier: list[str] = []
-    for id, status, text, is_same in call.rows(_EARLIER, key=key, space=space, content=content):
-        if is_same and not is_stale_summary(call, slots_of(call, [id]).item(0)):
+    for id, status, valid_to, text, is_same in call.rows(_EARLIER, key=key, space=space, content=content):
+        is_in_use = status_then(status, valid_to, call.context.now_ns) in (*CURRENT, "pending")
+        if is_same and is_in_use and not is_stale(call, slots_of(call, [id]).item(0)):
             return Summarised(id, "pending" if status == "pending" else "unchanged", str(text), sources)
         if status == "pending":
             forget_one(call, id, "archived")
@@ -101,7 +100,8 @@ def _quotations(
 
     match, nodes = (_TOPIC, named_nodes(call, topic, [space or ""])) if topic else (_SESSION, [])
     view, memories, room = call.context.view, list[Any](), TEXT_MAX
-    for (one,) in call.rows(f"{match}\n{_SOURCES}", name=session, nodes=nodes, space=space, statuses=["active"]):
+    statement = f"{match}\nWHERE {has_status(call, ['active'])}\n{_SOURCES}"
+    for (one,) in call.rows(statement, name=session, nodes=nodes, space=space):
         text = str(view.item(Element.NODE, view.slot_of_id(Element.NODE, one["node"]), "content"))
         if len(text) <= room:
             memories.insert(0, one | {"text": text, "day": str(local(one["at"], call.zone)).partition("T")[0]})

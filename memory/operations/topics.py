@@ -7,16 +7,15 @@ from typing import Annotated, Any, Final
 from msgspec import Struct
 
 from ..call import Call
+from ..model.status import has_status
 from ..operation import Limit, Skip, operation
-from ..schema import CURRENT
 from ..search.traversal import named_nodes
 from .listing import with_values
 
-_CURRENT: Final = f"m.status IN {list(CURRENT)}"
-_ALL: Final = f"MATCH (m:Memory)-[:ABOUT]->(t) WHERE {_CURRENT}"
-_NEAR: Final = f"""\
+_ALL: Final = "MATCH (m:Memory)-[:ABOUT]->(t)"
+_NEAR: Final = """\
 UNWIND $near AS node MATCH (near) WHERE id(near) = node
-MATCH (near)<-[:ABOUT]-(m:Memory)-[:ABOUT]->(t) WHERE {_CURRENT}"""
+MATCH (near)<-[:ABOUT]-(m:Memory)-[:ABOUT]->(t)"""
 _GROUPED: Final = """\
 WITH t, count(*) AS shared
 WHERE t:(Concept|Entity)&!Memory AND t.name IS NOT NULL AND NOT id(t) IN $near"""
@@ -27,7 +26,7 @@ WITH coalesce(t.key, t.name) AS key, t:Entity AS is_entity, collect(id(t)) AS no
 _PAGE: Final = """\
 ORDER BY shared DESC, first SKIP $skip LIMIT $limit
 RETURN nodes, name, is_entity, shared"""
-_SIZES: Final = f"UNWIND $nodes AS node MATCH (t) WHERE id(t) = node\n{_ALL}\nRETURN id(t), count(*)"
+_SIZES: Final = f"UNWIND $nodes AS node MATCH (t) WHERE id(t) = node\n{_ALL} WHERE {{}}\nRETURN id(t), count(*)"
 _NAMED: Final = """\
 UNWIND $near AS node MATCH (t:!Memory) WHERE id(t) = node
 WITH t.key AS key, t:Entity AS is_entity, collect(t) AS each
@@ -63,14 +62,16 @@ def topics(
 ) -> Topics:
     """List the topics, people and things of all spaces, those with the most shared memories first."""
     parameters = {"near": named_nodes(call, near) if near else [], "search": search, "skip": skip, "limit": limit}
-    match = f"{_NEAR if near else _ALL}\n{_GROUPED}"
+    current = has_status(call)
+    match = f"{_NEAR if near else _ALL} WHERE {current}\n{_GROUPED}"
     if search:
         match += " AND toLower(t.name) CONTAINS toLower($search)"
     match += f"\n{_ONCE}"
     text = f"{match}\n{_PAGE}"
     centre = call.rows(_NAMED, **parameters)
     rows: list[Any] = centre + call.rows(text, **parameters)
-    sizes: dict[Any, Any] = {row[0]: row[1] for row in call.rows(_SIZES, nodes=[n for row in rows for n in row[0]])}
+    counted = call.rows(_SIZES.format(current), nodes=[node for row in rows for node in row[0]])
+    sizes: dict[Any, Any] = {row[0]: row[1] for row in counted}
     found = [
         Topic(str(name), "entity" if is_entity else "concept", size, shared or size)
         for nodes, name, is_entity, shared in rows

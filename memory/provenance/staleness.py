@@ -57,17 +57,9 @@ def lapse_of(call: Call, status: Any, valid_to: Any, ended_by: Any) -> str:
     return ""
 
 
-def is_stale_summary(call: Call, slot: int) -> bool:
-    """Return whether a memory is among ``stale_summaries``."""
-    return "Summary" in call.context.view.node_labels(slot) and slot in Staleness(call, np.array([slot])).stale
-
-
-def stale_summaries(call: Call) -> list[str]:
-    """Return the ids of the summaries whose sources have changed. They count as ended."""
-    if not (summaries := call.context.view.nodes_with_label("Summary")):
-        return []
-    stale = Staleness(call, np.array(summaries.to_array(), np.int64)).stale
-    return [str(call.context.view.item(Element.NODE, slot, "id")) for slot in stale if slot in summaries]
+def is_stale(call: Call, slot: int) -> bool:
+    """Return whether a memory rests on a change that it has not taken into account."""
+    return slot in Staleness(call, np.array([slot])).stale
 
 
 class Staleness:

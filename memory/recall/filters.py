@@ -12,12 +12,12 @@ from numpy.typing import NDArray
 from memoradb.core.arrays import distinct
 from memoradb.core.cancellation import check_cancelled
 from memoradb.core.columns import BoolArray, Column, IntArray, Kind, TypedColumn
-from memoradb.core.temporal import at_instant
 from memoradb.storage.view import Element
 
 from ..call import Call
 from ..graph.metadata import wanted
-from ..provenance.staleness import Staleness, on_side
+from ..model.status import would_lapse
+from ..provenance.staleness import on_side
 from ..schema import CURRENT, MEDIUM
 from ..selection import session_in
 from .kept import Kept
@@ -69,14 +69,7 @@ def are_memories(space: Space, rows: IntArray) -> BoolArray:
 
 def have_lapsed(space: Space, call: Call, rows: IntArray) -> BoolArray:
     """Return a mask of the passages whose status is current although they have expired, or are of a stale summary."""
-    view, slots = space.view, space.version.slots.take(rows)
-    ends = view.property(Element.NODE, slots, "valid_to")
-    if (nulls := ends.nulls()) is not None and nulls.all():
-        found = ~nulls
-    else:
-        found = on_side(ends, at_instant(call.now.utc_ns() + 1, 0), before=True)
-    if view.nodes_with_label("Summary") and (is_summary := view.has_label(slots, "Summary")).any():
-        found = found | is_summary & np.isin(slots, list(Staleness(call, distinct(slots[is_summary])).stale))
+    found = would_lapse(call, space.version.slots.take(rows))
     return found & space.have_status(rows, CURRENT) if found.any() else found
 
 

@@ -6,11 +6,11 @@ from typing import Final
 
 from ..call import Call
 from ..graph.spaces import IN_SPACES
+from ..model.status import has_status
 from ..model.visibility import count_hidden
 from ..recall.space import Space
-from ..schema import CURRENT, IS_MEMORY
+from ..schema import IS_MEMORY
 from ..search.hits import HIT, Found, whole
-from ..selection import IN_STATUSES
 from . import CAPTURED
 from .notes import Notes
 from .offer import Offer, Situation
@@ -25,8 +25,7 @@ NOTES_SHARE: Final = 0.4
 _REMARK_BYTES: Final = 100
 _REVIEW: Final = "`memoradb memory review`"
 _HERE: Final = f"""\
-{IN_STATUSES} AND {IS_MEMORY} AND {IN_SPACES}
-  AND (m.project IS NULL OR m.project IN $projects)"""
+{IS_MEMORY} AND {IN_SPACES} AND (m.project IS NULL OR m.project IN $projects)"""
 _STANDING: Final = f"""\
 m.status = 'active' AND NOT coalesce(m.pinned, false) AND coalesce(m.importance, 3) >= 3
   AND NOT coalesce(m.source, '') IN ['external_api', 'external_tool']
@@ -42,30 +41,29 @@ ORDER BY coalesce(m.importance, 3) DESC, is_imported, m.distilled IS NOT NULL,
 LIMIT $limit
 RETURN {HIT}"""
 """Imported rules come after what was said, and in the order of their file. Their own assistant reads that anyway."""
-_PINNED: Final = f"MATCH (m:Memory) WHERE m.pinned AND {_HERE}\n"
-_PREFERENCES: Final = f"MATCH (m:Memory:Preference) WHERE {_HERE}\n  AND {_STANDING}\n{_BEST}"
+_PINNED: Final = "m.pinned"
+_PREFERENCES: Final = f"m:Preference AND {_STANDING}"
 _CONVENTIONS: Final = f"""\
-MATCH (m:Memory) WHERE m.project IN $projects AND m.branch IS NULL AND NOT m:Preference|Emotion|Summary AND {_HERE}
-  AND {_STANDING}
-{_BEST}"""
+m.project IN $projects AND m.branch IS NULL AND NOT m:Preference|Emotion|Summary AND {_STANDING}"""
 
 
 def brief(call: Call, space: Space, situation: Situation, offer: Offer, budget_bytes: int) -> None:
     """Add the briefing to an offer."""
-    given = {"spaces": situation.spaces, "projects": list(situation.projects), "statuses": list(CURRENT)}
+    given = {"spaces": situation.spaces, "projects": list(situation.projects)}
+    here = f"MATCH (m:Memory) WHERE {has_status(call)} AND {_HERE}"
 
-    def chosen(statement: str, limit: int) -> list[Found]:
-        return whole(call, call.rows(statement, **given, limit=limit), "")
+    def chosen(condition: str, limit: int) -> list[Found]:
+        return whole(call, call.rows(f"{here}\n  AND {condition}\n{_BEST}", **given, limit=limit), "")
 
     if budget_bytes > 4 * _REMARK_BYTES and (hidden := count_hidden(call, situation.spaces)):
         offer.remark(f"that hidden memories ({hidden}) wait for the user to erase or restore them: {_REVIEW}")
     notes = Notes(call, space, situation)
     reserved = int(budget_bytes * NOTES_SHARE) if next(notes.latest(), None) else 0
     until, about = budget_bytes - reserved, "these standing facts and preferences"
-    pinned = chosen(_PINNED + _BEST, PINNED_MAX)
+    pinned = chosen(_PINNED, PINNED_MAX)
     offer.add(about, pinned, PINNED_MAX, until - _REMARK_BYTES)
     if until > _REMARK_BYTES and not all(map(offer.has_given, pinned)):
-        left = call.rows(f"{_PINNED}RETURN count(*)", **given)[0][0] - sum(map(offer.has_given, pinned))
+        left = call.rows(f"{here} AND {_PINNED} RETURN count(*)", **given)[0][0] - sum(map(offer.has_given, pinned))
         offer.remark(f"{left} more pinned memories, which recall finds")
     conventions = chosen(_CONVENTIONS, LINES_MAX) if situation.projects else []
     offer.add(

@@ -14,8 +14,8 @@ from ..call import Call
 from ..graph.metadata import fields_of
 from ..graph.spaces import IN_SPACES
 from ..local_time import local, referred
-from ..schema import CURRENT
-from ..selection import IN_STATUSES, check_period
+from ..model.status import has_status
+from ..selection import check_period
 
 if TYPE_CHECKING:
     from ..recall.ranking import Hit
@@ -51,7 +51,7 @@ _SHOWN: Final = ("at", "speaker", "status", "source", "trust", "project", "metad
 HIT: Final = "id(m), [(m)-[:IN_SESSION]->(s) | id(s)][-1], m.id, m.content"
 """The columns that ``whole`` expects, for memories bound to ``m``."""
 _PINNED: Final = f"""\
-MATCH (m:Memory) WHERE m.pinned AND {IN_STATUSES} AND {IN_SPACES}
+MATCH (m:Memory) WHERE m.pinned AND {{current}} AND {IN_SPACES}
   AND ($projects IS NULL OR m.project IS NULL OR m.project IN $projects)
 RETURN {HIT}"""
 
@@ -74,22 +74,21 @@ def find(
 
 def pinned(call: Call, spaces: list[str], projects: list[str] | None) -> list[Found]:
     """Return the current pinned memories of some spaces: all, or those of some projects and of none."""
-    return whole(call, call.rows(_PINNED, spaces=spaces, projects=projects, statuses=list(CURRENT)), "pinned")
+    rows = call.rows(_PINNED.format(current=has_status(call)), spaces=spaces, projects=projects)
+    return whole(call, rows, "pinned")
 
 
 def whole(call: Call, rows: Iterable[tuple[Any, ...]], why: str) -> list[Found]:
-    """Read the memories that a statement has chosen, except stale summaries."""
+    """Read the memories that a statement has chosen."""
     from memoradb.storage.view import Element
 
-    from ..provenance.staleness import is_stale_summary
     from ..recall.ranking import Hit
     from ..recall.space import Passage
 
     hits: list[Hit] = []
     for *ids, name, content in rows:
         slot, session = (-1 if id is None else call.context.view.slot_of_id(Element.NODE, id) for id in ids)
-        if not is_stale_summary(call, slot):
-            hits.append(Hit(slot, session, Passage(name, content, []), 0.0, {}, why))
+        hits.append(Hit(slot, session, Passage(name, content, []), 0.0, {}, why))
     return shown(call, 1.0, hits)
 
 

@@ -16,7 +16,7 @@ import msgspec
 
 from memoradb.core.pieces import checked, slices
 
-from ..local_time import has_passed
+from ..model.status import status_at
 from ..schema import CURRENT
 
 if TYPE_CHECKING:
@@ -109,14 +109,12 @@ def _shown(
     """Describe the first ``limit`` memories among ranked passages."""
     from memoradb.storage.view import Element
 
-    from ..provenance.staleness import is_stale_summary
-
     item = call.context.view.item
     found: dict[int, Similar] = {}
     for row, likeness in checked(passages):
         slot = within.version.slots.item(row)
         if len(found) < limit and slot not in found and (passage := within.passage(row)) is not None:
-            if has_passed(item(Element.NODE, slot, "valid_to"), call.context.now_ns) or is_stale_summary(call, slot):
+            if status_at(call, slot) not in CURRENT:
                 continue
             why = _why(within, passage.text, weights) if weights else ""
             source, trust = (item(Element.NODE, slot, key) for key in ("source", "trust"))

@@ -12,8 +12,8 @@ from memoradb.core.errors import ArgumentError, EntityNotFound
 from ..call import Call
 from ..graph.names import Names, key_of, spaces_naming
 from ..graph.spaces import IN_SPACES, around
+from ..model.status import status_of
 from ..model.visibility import IS_ADMITTED
-from ..selection import STATUS
 
 DEPTH_MAX: Final = 4
 
@@ -29,10 +29,9 @@ MATCH (n)-[r]-(m)
 WHERE ($types IS NULL OR type(r) IN $types) AND (NOT m:Memory OR {_SEEN})
 RETURN DISTINCT id(r), type(r), id(startNode(r)), id(endNode(r))
 ORDER BY id(r) DESC LIMIT $limit"""
-_THINGS: Final = f"""\
+_THINGS: Final = """\
 UNWIND $nodes AS node MATCH (m) WHERE id(m) = node
 RETURN id(m), labels(m), m.id, coalesce(m.content, m.text, m.name, m.task, m.thought, m.tool, m.id),
-  {STATUS},
   m.source, m.trust"""
 
 
@@ -95,8 +94,9 @@ def connections(
 
 def _things(call: Call, nodes: Iterable[int]) -> dict[int, Thing]:
     things: dict[int, Thing] = {}
-    for node, labels, id, text, status, source, trust in call.rows(_THINGS, nodes=list(nodes)):
+    for node, labels, id, text, source, trust in call.rows(_THINGS, nodes=list(nodes)):
         kind = "memory" if "Memory" in labels else labels[0].lower() if labels else "thing"
+        status = status_of(call, node) if kind == "memory" else None
         details = (id, status, source, trust) if kind in ("memory", "episode") else ()
         things[node] = Thing(kind, str(text), *details)
     return things

@@ -27,11 +27,12 @@ from ..editing.changes import forget_one
 from ..graph.facts import GRAPH_PREFIX
 from ..graph.spaces import written
 from ..inputs import Item
+from ..model.status import has_status
 from ..schema import CURRENT
 from ..storing.items import store_items
 
 _MEMORIES: Final = """\
-MATCH (m:Memory) WHERE m.key STARTS WITH $prefix AND m.status IN $current AND coalesce(m.space, '') = $space
+MATCH (m:Memory) WHERE m.key STARTS WITH $prefix AND {in_statuses} AND coalesce(m.space, '') = $space
 RETURN m.id, m.key, m.content, m.object ORDER BY m.id"""
 
 
@@ -123,7 +124,7 @@ class Graph:
         self._relations: dict[str, Relation] = {}
         self._new: list[Item] = []
         home = rights.home if (rights := call.context.caller.spaces) else ""
-        rows = call.rows(_MEMORIES, prefix=GRAPH_PREFIX, current=list(statuses), space=home)
+        rows = call.rows(_MEMORIES.format(in_statuses=has_status(call, statuses)), prefix=GRAPH_PREFIX, space=home)
         for id, key, content, value in checked(rows):
             try:
                 kind, name, type, number, end, _ = _KEY.decode(key.removeprefix(GRAPH_PREFIX))

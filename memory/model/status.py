@@ -1,0 +1,104 @@
+"""Whether a memory holds: the one status that all operations show, for one memory, in MemQL and over arrays.
+
+Reads never write, so the property ``status`` does not tell it alone. A memory whose stored status is current has
+*lapsed*, and counts as ended, once its ``valid_to`` has passed or, for a summary, once a source has changed.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from typing import TYPE_CHECKING, Final
+
+from memoradb.core.temporal import at_instant
+
+from ..local_time import has_passed
+from ..schema import CURRENT
+
+if TYPE_CHECKING:
+    from memoradb.core.columns import BoolArray, IntArray
+
+    from ..call import Call
+
+_IS_CURRENT: Final = f"m.status IN {list(CURRENT)}"
+_HAS_EXPIRED: Final = f"m.valid_to IS NOT NULL AND m.valid_to <= datetime() AND {_IS_CURRENT}"
+
+# NumPy and the storage are imported inside the functions: code that only reads the declarations does not need them.
+
+
+def status_then(stored: object, valid_to: object, time_ns: int) -> str:
+    """Return the status that the properties give a memory at a time, whatever its sources."""
+    status = str(stored or "active")
+    return "ended" if status in CURRENT and has_passed(valid_to, time_ns) else status
+
+
+def status_at(call: Call, slot: int) -> str:
+    """Return the status of the memory in a slot."""
+    import numpy as np
+
+    from memoradb.storage.view import Element
+
+    view = call.context.view
+    stored, valid_to = (view.item(Element.NODE, slot, key) for key in ("status", "valid_to"))
+    status = status_then(stored, valid_to, call.context.now_ns)
+    if status in CURRENT and "Summary" in view.node_labels(slot) and _stale_among(call, np.array([slot])):
+        return "ended"
+    return status
+
+
+def status_of(call: Call, node: int) -> str:
+    """Return the status of the memory with a node id."""
+    from memoradb.storage.view import Element
+
+    return status_at(call, call.context.view.slot_of_id(Element.NODE, node))
+
+
+def has_lapsed(call: Call) -> str:
+    """Return the MemQL predicate on ``m`` for a lapsed memory. Grouping by it is much faster than by a ``CASE``."""
+    import numpy as np
+
+    from memoradb.storage.view import Element
+
+    view = call.context.view
+    summaries = view.nodes_with_label("Summary")
+    stale = _stale_among(call, np.array(summaries.to_array(), np.int64)) if summaries else []
+    if not stale:
+        return f"({_HAS_EXPIRED})"
+    nodes = view.ids(Element.NODE, np.array(stale, np.int64)).tolist()
+    return f"({_HAS_EXPIRED} OR id(m) IN {nodes} AND {_IS_CURRENT})"
+
+
+def has_status(call: Call, statuses: Iterable[str] = CURRENT) -> str:
+    """Return the MemQL predicate on ``m`` for a memory with one of some statuses."""
+    names = [str(status) for status in statuses]
+    lapsed = has_lapsed(call)
+    if "ended" in names:
+        return f"(m.status IN {names} OR {lapsed})"
+    if lapsed == f"({_HAS_EXPIRED})":  # most memories have no end, and that is quick to test
+        return f"(m.status IN {names} AND (m.valid_to IS NULL OR NOT coalesce({lapsed}, false)))"
+    return f"(m.status IN {names} AND NOT coalesce({lapsed}, false))"
+
+
+def would_lapse(call: Call, slots: IntArray) -> BoolArray:
+    """Return a mask of the memories that have lapsed if their stored status is current."""
+    import numpy as np
+
+    from memoradb.core.arrays import distinct
+    from memoradb.storage.view import Element
+
+    from ..provenance.staleness import on_side
+
+    view = call.context.view
+    ends = view.property(Element.NODE, slots, "valid_to")
+    if (nulls := ends.nulls()) is not None and nulls.all():
+        lapsed = ~nulls
+    else:
+        lapsed = on_side(ends, at_instant(call.now.utc_ns() + 1, 0), before=True)
+    if view.nodes_with_label("Summary") and (is_summary := view.has_label(slots, "Summary")).any():
+        return lapsed | np.isin(slots, _stale_among(call, distinct(slots[is_summary])))
+    return lapsed
+
+
+def _stale_among(call: Call, summaries: IntArray) -> list[int]:
+    from ..provenance.staleness import Staleness
+
+    return sorted(Staleness(call, summaries).stale.keys() & summaries.tolist())
