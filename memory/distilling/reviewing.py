@@ -8,6 +8,7 @@ from typing import Any, Final
 
 from ..call import Call
 from ..local_time import moment_of
+from ..model.changing import Edit
 from ..operations.review import COMPARED_MIN, review
 from ..schema import STALE_VECTORS, TRUST
 from . import prompts
@@ -20,12 +21,7 @@ _IS_QUOTED: Final = "m.status = 'pending' AND m.source = 'computed' AND m.locked
 _SUMMARIES: Final = f"MATCH (m:Memory:Summary) WHERE {_IS_QUOTED} RETURN m.id, m.space"
 _SOURCES: Final = f"""\
 MATCH (m:Memory {{id: $id}})-[:BASED_ON]->(source:Memory) WHERE {_IS_QUOTED} RETURN source.id ORDER BY source.at"""
-_REWRITE: Final = f"""\
-MATCH (m:Memory {{id: $id}}) WHERE {_IS_QUOTED}
-SET m.extract = m.content, m.content = split(m.content, '\\n')[0] + '\\n' + $sentences, m += $values,
-  m.own_trust = CASE WHEN m.trust < $trust THEN $trust END, m.trust = CASE WHEN m.trust < $trust THEN m.trust
-  ELSE $trust END, m.version = coalesce(m.version, 1) + 1
-RETURN m.id"""
+_QUOTED: Final = f"MATCH (m:Memory {{id: $id}}) WHERE {_IS_QUOTED} RETURN id(m), m.content"
 _DONE: Final = f"MATCH (r:{LABEL} {{job: $job}}) WHERE r.error IS NULL RETURN r.contradict, r.why, r.undone"
 
 
@@ -47,14 +43,24 @@ def _summary(key: str, id: str, space: str | None, call: Call, size_bytes: int) 
         if not sources or unchanged(call, sources).keys() != sources.keys():
             return {}
         backed, dropped = proposals(answer, {number: one.text for number, one in sources.items()})
-        text, values = "\n".join(one.text for one in backed), {"source": "llm_inference", "distilled": run}
-        trust = TRUST["llm_inference"]
-        written = (
-            call.rows(_REWRITE, id=id, sentences=text, values=values | STALE_VECTORS, trust=trust) if backed else []
-        )
-        return {"messages": len(sources), "stored": len(written), "dropped": dropped}
+        is_written = bool(backed) and _rewrite(call, id, [proposal.text for proposal in backed], run)
+        return {"messages": len(sources), "stored": int(is_written), "dropped": dropped}
 
     return Request(prompts.for_summary(line_of(call, *one) for one in sources.items()) if sources else None, finish)
+
+
+def _rewrite(call: Call, id: str, sentences: list[str], run: str) -> bool:
+    """Put a model's sentences below the title of a summary. Return False if it no longer waits as quotations."""
+    rows: list[Any] = call.rows(_QUOTED, id=id)
+    if not rows:
+        return False
+    node, quotations = rows[0]
+    title = quotations.partition("\n")[0]
+    values = {"content": "\n".join((title, *sentences)), "extract": quotations, "distilled": run}
+    origin = {"source": "llm_inference", "trust": TRUST["llm_inference"], "own_trust": None}
+    with Edit(call) as edit:
+        edit.set({node: values | origin | STALE_VECTORS})
+    return True
 
 
 def _cut(shown: Shown, size_bytes: int) -> Shown:

@@ -13,8 +13,8 @@ from memoradb.core.temporal import DateTime
 
 from ..call import Call
 from ..graph.erased import PLACEHOLDER, Erased, Mark, by_id, by_length, by_time, ids_in, source_of
-from ..graph.facts import settle_again
 from ..graph.names import key_of
+from ..model.changing import settle
 from ..schema import RESTS_ON
 from ..storing.chats import PAGE, key_at, placeholder
 from .choosing import DELETED, Choice
@@ -70,7 +70,8 @@ def remove(call: Call, choice: Choice, reason: str | None, erased: Erased | None
     call.rows(_FIX_ENDS, ids=ids)
     call.rows(_FIX_TRUST, ids=capped)  # erasing a doubtful source must not raise the trust of what came of it
     facts = (node for node in memories if node.last("predicate") and not node.is_deleted)
-    settle_again(call, [(n.last("subject"), n.last("predicate"), n.last("space"), n.last("project")) for n in facts])
+    topics = [(n.last("subject"), n.last("predicate"), n.last("space"), n.last("project")) for n in facts]
+    settle(call, topics=topics)
     (Erased(call) if erased is None else erased).add(found)
     return number
 

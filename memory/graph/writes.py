@@ -10,7 +10,6 @@ from collections import defaultdict
 from functools import lru_cache
 from typing import Final, TypeAlias
 
-from memoradb.core.errors import ArgumentError
 from memoradb.core.values import Value
 
 from ..call import Call
@@ -137,18 +136,6 @@ class Writes:
             if relation == "IN_SESSION":
                 found["last"] = self.last[other]
         return found
-
-
-def check_lock(id: str, locked: Value) -> None:
-    """Raise ``ArgumentError`` if a memory that is about to change is locked."""
-    if locked:
-        raise ArgumentError(f"Memory `{id}` is locked.", hint="Its owner can unlock it in `memoradb window`.")
-
-
-def check_hold(id: str, held: Value) -> None:
-    """Raise ``ArgumentError`` if a memory that is about to be forgotten or to get an expiry is on hold."""
-    if held:
-        raise ArgumentError(f"Memory `{id}` is on hold.", hint="Its owner can release it in `memoradb window`.")
 
 
 @lru_cache

@@ -23,12 +23,10 @@ from memoradb.storage.view import Direction, Element
 
 from ..call import Call
 from ..graph import projects
-from ..graph.facts import Topic, settle_again, topics_about, topics_of
+from ..graph.facts import topics_about, topics_of
 from ..graph.said import VALIDITY
-from ..graph.validity import settle_successions
-from ..graph.writes import check_hold, check_lock
+from ..model.changing import Edit
 from ..model.visibility import check_visible, is_admitted, text_of
-from ..provenance.derivation import settle_trust
 from ..schema import BOOKKEEPING, CURRENT, FORGOTTEN, RESTS_ON, STALE_VECTORS, MemoryType, Relation
 from ..storing.rejection import retraction
 from ..storing.withholding import POLICY
@@ -52,12 +50,9 @@ _REVIEWED: Final = frozenset(("reviewed", "reviewed_earlier"))
 _LINKS: Final = ("ABOUT", "FROM", "SUPERSEDES", "DECIDED", *RESTS_ON, *map(str.upper, Relation.NAMES))
 """Relationship types that operations add to or remove from existing memories."""
 
-_SET: Final = """\
-UNWIND $rows AS row MATCH (m:Memory) WHERE id(m) = row.node
-SET m += row.values, m.version = coalesce(m.version, 1) + 1"""
 _SET_OTHER: Final = "MATCH (n) WHERE id(n) = $node SET n += $values"
 _MEMORY: Final = "MATCH (m:Memory) WHERE id(m) = $id"
-_LOCKS: Final = "UNWIND $nodes AS node MATCH (m:Memory) WHERE id(m) = node RETURN node, m.id, m.locked"
+_IDS: Final = "UNWIND $nodes AS node MATCH (m:Memory) WHERE id(m) = node RETURN node, m.id"
 _LINKED: Final = "MATCH (a)-[r:{}]->(b) WHERE id(a) = $start AND id(b) = $end"
 _UNLINK: Final = f"{_LINKED} WITH r ORDER BY id(r) DESC LIMIT 1 DELETE r RETURN true"
 _LINK: Final = "MATCH (a) WHERE id(a) = $start MATCH (b) WHERE id(b) = $end CREATE (a)-[r:{}]->(b) SET r = $values"
@@ -83,14 +78,15 @@ def undo_transactions(call: Call, numbers: list[int]) -> list[str]:
     assert past is not None, "memories are in a database"
     tail = call.layer.log_tails.pop(past.uuid, None) or LogTail(past.history, call.context.position)
     tail.cover(numbers[-1], call.context.position)
-    ids, topics, together = list[str](), list[Topic](), frozenset(numbers)
-    try:
-        for number in numbers:
-            ids += _Undoing(call, tail, tail.commit(number), together, topics).run()
-    finally:
-        call.layer.log_tails[past.uuid] = tail
-    settle_successions(call, ids)
-    settle_again(call, topics)
+    ids: list[str] = []
+    together = frozenset(numbers)
+    with Edit(call) as edit:
+        try:
+            for number in numbers:
+                ids += _Undoing(call, edit, tail, tail.commit(number), together).run()
+        finally:
+            call.layer.log_tails[past.uuid] = tail
+        edit.unsettle(successions=ids)
     call.context.writer.put_note(NOTE, numbers[0] if len(numbers) == 1 else [*numbers])
     return list(dict.fromkeys(ids))
 
@@ -111,10 +107,13 @@ class _Version(Struct):
 
 
 class _Undoing:
-    """Reverts one of the transactions ``together``, and adds to the ``topics`` that need settling."""
+    """Reverts one of the transactions ``together``, as a part of one ``edit``."""
 
-    def __init__(self, call: Call, tail: LogTail, commit: Commit, together: Set[int], topics: list[Topic]) -> None:
-        self._call, self._tail, self._together, self._topics = call, tail, together, topics
+    def __init__(self, call: Call, edit: Edit, tail: LogTail, commit: Commit, together: Set[int]) -> None:
+        self._call = call
+        self._edit = edit
+        self._tail = tail
+        self._together = together
         self._number, self._position = commit.transaction, commit.position
         changes = changes_of(commit.changeset, "")
         nodes = [change for change in changes if change.kind == "node"]
@@ -172,19 +171,20 @@ class _Undoing:
             if len(self._together) > 1:
                 return []
             raise ArgumentError(f"Transaction {self._number} changed no memory, or was taken back already.")
+        memories: list[Any] = call.rows(_IDS, nodes=touched) if call.is_by_model or self._gained or self._lost else []
         if call.is_by_model:
-            for node, id, locked in call.rows(_LOCKS, nodes=touched):
-                check_lock(id, locked)
+            self._edit.check(touched)
+            for node, id in memories:
                 check_visible(call, id, node)
             if any(POLICY in self._labels(node) for node in self._settings):
                 raise ArgumentError("Only the user can change the policy.")
         mine = {node: self._mine(node) for node in checked(self._nodes)}
         self._check_nothing_rests_on(mine)
-        rows = [{"node": node, "values": self._old_values(node, version)} for node, version in mine.items()]
+        old_values = {node: self._old_values(node, version) for node, version in mine.items()}
         self._put_back_links()
-        call.rows(_SET, rows=rows)
-        if self._gained or self._lost or any("trust" in row["values"] for row in rows):
-            settle_trust(call, self._slots([node for node in dict.fromkeys(touched) if "Memory" in self._labels(node)]))
+        self._edit.set(old_values, overrides_lock=True)
+        if self._gained or self._lost:
+            self._edit.unsettle(trusts=[id for _, id in memories if isinstance(id, str)])
         for node in self._settings:
             self._put_back_setting(node, self._mine(node))
         return [version.after["id"] for version in mine.values() if "id" in version.after]
@@ -269,9 +269,6 @@ class _Undoing:
     def _old_values(self, node: int, mine: _Version) -> dict[str, Value]:
         """Restore a memory's type, and return the properties to set."""
         before, after, view = mine.before, mine.after, self._call.context.view
-        if "subject" in after and "predicate" in after:
-            fact = after["subject"], after["predicate"], after.get("space")
-            self._topics += [(*fact, state.get("project")) for state in (before, after) if state]
         if not before:
             return retraction(after)
         names, slot = self._meant(node, mine), view.slot_of_id(Element.NODE, node)
@@ -280,11 +277,8 @@ class _Undoing:
         elif names & _VALIDITY == {"ended_by"} and view.item(Element.NODE, slot, "status") == "ended":
             names.remove("ended_by")  # without it, an end that was derived since would count as given
         values = {name: before.get(name) for name in sorted(names - {TYPE})}
-        if "held" in values:
-            if self._call.is_by_model:
-                raise ArgumentError("Only a person can place or release a hold.")
-        elif values.get("status") in FORGOTTEN or (values.get("valid_to") and not values.get("ended_by")):
-            check_hold(after["id"], view.item(Element.NODE, slot, "held"))
+        if "held" in values and self._call.is_by_model:
+            raise ArgumentError("Only a person can place or release a hold.")
         if "trust" in values:
             values["own_trust"] = None
         if TYPE in names:
@@ -312,9 +306,9 @@ class _Undoing:
         values = {name: mine.before.get(name) for name in sorted(names)}
         self._call.rows(_SET_OTHER, node=node, values=values)
         if "functional" in values:
-            self._topics += topics_of(self._call, mine.after["name"])
+            self._edit.unsettle(topics=topics_of(self._call, mine.after["name"]))
         if "aliases" in values:
-            self._topics += topics_about(self._call, [mine.after["name"]], mine.after.get("space"))
+            self._edit.unsettle(topics=topics_about(self._call, [mine.after["name"]], mine.after.get("space")))
 
 
 def _adds_claim(version: _Version) -> bool:

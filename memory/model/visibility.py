@@ -2,7 +2,7 @@
 
 ``storage.guard`` hides it from a model, with all that ``lineage`` names. A model's read runs wholly behind the guard.
 Its write cannot, since it must refuse a hidden text again and join a session of waiting memories. So a write takes
-the texts that it gives back from ``Call.guarded``, and the memories that it changes from ``changing``.
+the texts that it gives back from ``Call.guarded``, and reads a memory by its id as a ``StoredMemory``.
 """
 
 from __future__ import annotations

@@ -9,7 +9,8 @@ from msgspec import field
 from memoradb.core.errors import ArgumentError
 
 from ..call import Call
-from ..editing.changes import Known, correct, credit, forget_all, needs_approval, rejected_claims, replace, restated
+from ..editing.changes import correct, credit, forget_all, needs_approval, rejected_claims, replace, restated
+from ..editing.stored_memory import StoredMemory
 from ..graph.metadata import members_of
 from ..inputs import Moment
 from ..operation import Written, operation
@@ -71,23 +72,26 @@ def update(
     given: dict[str, Any] = {
         name: value for name, value in {"content": content, **changes}.items() if value is not None
     }
-    known = Known(call, id)
+    memory = StoredMemory(call, id)
     if mode == "correct" and not given:
         raise ArgumentError("`memory.update` needs a new `content` or another field to change.")
-    known.check(expected, overrides_lock="locked" in given and not call.is_by_model)
+    overrides_lock = "locked" in given and not call.is_by_model
+    memory.check(expected, overrides_lock)
     note = None
     if "metadata" in given:
-        given["metadata"], note = members_of(given["metadata"], known.values.get("metadata"))
-    waits = needs_approval(call, known, given)
+        given["metadata"], note = members_of(given["metadata"], memory.values.get("metadata"))
+    waits = needs_approval(call, memory, given)
     if mode == "correct" and waits:  # the old version stays in use meanwhile
-        given = restated(call, known) | given
+        given = restated(call, memory) | given
     elif mode == "correct":
-        overrules = not call.is_by_model and (call.is_by_window or call.client != known.values.get("client"))
-        correct(call, known, given | rejected_claims(known, given) | credit(call, known, given) if overrules else given)
-        if (status := known.values.get("status")) in FORGOTTEN:
+        overrules = not call.is_by_model and (call.is_by_window or call.client != memory.values.get("client"))
+        if overrules:
+            given = given | rejected_claims(memory, given) | credit(call, memory, given)
+        correct(call, memory, given, overrides_lock=overrides_lock)
+        if (status := memory.values.get("status")) in FORGOTTEN:
             note = f"It stays {status}, and is not recalled until it is revived. {note or ''}".strip()
-        return Updated(id, "corrected", known.version + 1, note=note)
-    stored = replace(call, known, given, waits)
+        return Updated(id, "corrected", memory.version + 1, note=note)
+    stored = replace(call, memory, given, waits)
     return Updated(stored.id, stored.status, 1, stored.ended, note)
 
 
@@ -104,10 +108,10 @@ def approve(
 ) -> Decided:
     """Keep a memory, as `decide` does, and correct it in the same transaction. Models get no tool for this."""
     if given := {name: value for name, value in {"content": content, "object": object}.items() if value is not None}:
-        known = Known(call, id)
-        known.check(expected, overrides_lock=False)
-        correct(call, known, given | rejected_claims(known, given) | credit(call, known, given))
-        expected = known.version + 1
+        memory = StoredMemory(call, id)
+        memory.check(expected, overrides_lock=False)
+        correct(call, memory, given | rejected_claims(memory, given) | credit(call, memory, given))
+        expected = memory.version + 1
     return decide.function(call, [id], "keep", expected=None if expected is None else [expected])
 
 

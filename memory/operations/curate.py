@@ -7,9 +7,9 @@ from typing import Annotated
 from memoradb.core.errors import ArgumentError
 
 from ..call import Call
-from ..editing.changes import Known, merge_into, revive_one, set_flag
+from ..editing.changes import merge_into, revive_one, set_flag
 from ..editing.splitting import split_off, wordings_of
-from ..graph.facts import settle_again
+from ..editing.stored_memory import StoredMemory
 from ..operation import Written, operation
 from ..text.secrets import Keep, Masked
 
@@ -42,9 +42,7 @@ def merge(
     if len(set(ids)) < max(2, len(ids)):
         raise ArgumentError("`memory.merge` needs two or more different `ids`.")
     memories = read_current(call, ids, expected)
-    for known in memories[1:] if content is None else memories:
-        known.check(None, overrides_lock=False)
-    if len({known.values.get("space") for known in memories}) > 1:
+    if len({memory.values.get("space") for memory in memories}) > 1:
         raise ArgumentError("Memories of different spaces cannot be merged.")
     merge_into(call, memories[0], memories[1:], content)
     return Merged(ids[0], ids[1:])
@@ -69,27 +67,29 @@ def split(
 
     Merged memories return with their ids, and a merged text reverts to the original. Repetitions become new memories.
     """
-    known, wordings = Known(call, id), {wording.id: wording for wording in wordings_of(call, id)}
-    known.check(expected, overrides_lock=False)
+    memory, wordings = StoredMemory(call, id), {wording.id: wording for wording in wordings_of(call, id)}
+    memory.check(expected, overrides_lock=False)
     chosen = dict.fromkeys(wordings if parts is None else parts)
     if unknown := chosen.keys() - wordings.keys():
         raise ArgumentError(f"`{min(unknown)}` is not a wording of memory `{id}`.", hint="`inspect` lists them.")
     if not chosen:
         raise ArgumentError(f"There is nothing to split off memory `{id}`: no merged memory and no repetition.")
-    return Split(split_off(call, known, [wordings[part] for part in chosen]))
+    return Split(split_off(call, memory, [wordings[part] for part in chosen]))
 
 
-def read_current(call: Call, ids: list[str], expected: list[int] | None, *, pending: bool = False) -> list[Known]:
+def read_current(
+    call: Call, ids: list[str], expected: list[int] | None, *, pending: bool = False
+) -> list[StoredMemory]:
     """Read memories, or raise ``ArgumentError`` unless all are current or ``pending``, at the ``expected`` versions."""
     if expected is not None and len(expected) != len(ids):
         raise ArgumentError("`expected` has one version for each of the `ids`.")
-    memories = [Known(call, id) for id in ids]
-    for place, known in enumerate(memories):
-        if not known.is_current and not (pending and known.values["status"] == "pending"):
+    memories = [StoredMemory(call, id) for id in ids]
+    for place, memory in enumerate(memories):
+        if not memory.is_current_or_lapsed and not (pending and memory.values["status"] == "pending"):
             raise ArgumentError(
-                f"Memory `{known.id}` is {known.values['status']}, so it cannot be merged or decided on."
+                f"Memory `{memory.id}` is {memory.values['status']}, so it cannot be merged or decided on."
             )
-        known.check(expected[place] if expected else None, overrides_lock=True)
+        memory.check(expected[place] if expected else None, overrides_lock=True)
     return memories
 
 
@@ -102,7 +102,7 @@ class Marked(Written):
 @operation(writes=True)
 def pin(call: Call, ids: Ids, *, pinned: Annotated[bool, "False unpins."] = True, reason: Reason = None) -> Marked:
     """Include memories in every context, whatever its task."""
-    return Marked([known.id for known in set_flag(call, ids, "pinned", pinned)])
+    return Marked(set_flag(call, ids, "pinned", pinned))
 
 
 @operation(writes=True)
@@ -111,12 +111,10 @@ def lock(call: Call, ids: Ids, *, locked: Annotated[bool, "False unlocks."] = Tr
 
     A later fact does not end a locked one, but is stored as a conflict.
     """
-    changed = set_flag(call, ids, "locked", locked)
-    settle_again(call, [known.topic for known in changed if known.topic])
-    return Marked([known.id for known in changed])
+    return Marked(set_flag(call, ids, "locked", locked))
 
 
 @operation(writes=True)
 def revive(call: Call, ids: Ids, *, reason: Reason = None) -> Marked:
     """Make archived, retracted, expired or superseded memories current again."""
-    return Marked([id for id in ids if revive_one(call, Known(call, id))])
+    return Marked([id for id in ids if revive_one(call, StoredMemory(call, id))])

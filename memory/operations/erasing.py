@@ -13,7 +13,7 @@ from memoradb.core.errors import ArgumentError
 
 from ..activity.question_log import QuestionLog, excerpt
 from ..call import Call
-from ..graph.writes import check_hold
+from ..model.changing import check_hold
 from ..operation import operation
 
 if TYPE_CHECKING:

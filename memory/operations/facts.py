@@ -12,12 +12,13 @@ from memoradb.core.temporal import DateTime, at_instant
 
 from ..call import Call, time_of_id
 from ..fields import Choice
-from ..graph.facts import settle_again, topics_of
+from ..graph.facts import topics_of
 from ..graph.names import IS_OF_SUBJECT, Names
 from ..graph.predicates import Predicate, predicate_name, spellings
 from ..graph.spaces import Further, Searched, searched
 from ..inputs import Moment
 from ..local_time import bound
+from ..model.changing import settle
 from ..model.status import status_then
 from ..operation import Limit, Skip, Written, operation
 from ..schema import CURRENT, IS_MEMORY, make_schema
@@ -150,4 +151,4 @@ def declare(
         raise ArgumentError(f"A predicate has letters or digits; {predicate!r} has none.")
     make_schema(call)
     Predicate.read(call, name).declare(call, functional)
-    return Declared(list(spellings(name)), settle_again(call, topics_of(call, name)))
+    return Declared(list(spellings(name)), settle(call, topics=topics_of(call, name)))

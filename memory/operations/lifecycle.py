@@ -13,10 +13,11 @@ from memoradb.core.errors import ArgumentError
 from memoradb.core.temporal import DAY_NS, DateTime, at_instant
 
 from ..call import Call
-from ..editing.changes import Known, set_end
-from ..graph.writes import check_hold
+from ..editing.changes import set_end
+from ..editing.stored_memory import StoredMemory
 from ..inputs import Moment
 from ..local_time import has_passed
+from ..model.changing import Edit
 from ..operation import Range, operation
 from .curate import Ids, Marked, Reason
 
@@ -35,17 +36,15 @@ def expire(
     if (at is not None) + (days is not None) + never > 1:
         raise ArgumentError("`memory.expire` takes only one of `at`, `days` and `never`.")
     end: Any = None if never else at or at_instant(call.context.now_ns + round((days or 0) * DAY_NS), 0)
-    memories = [Known(call, id) for id in dict.fromkeys(ids)]
-    for known in memories:
-        known.check(None, overrides_lock=False)
-        check_hold(known.id, known.values.get("held"))
-        is_replaced = not known.expiry and has_passed(known.values.get("valid_to"), call.context.now_ns)
-        if is_replaced or not known.is_current:
-            status = "ended" if known.is_current else known.values["status"]
-            raise ArgumentError(f"Memory `{known.id}` is {status}, so it has no expiry.")
-    changed = [known for known in memories if known.expiry != end]
-    set_end(call, [(known, {"valid_to": end, "ended_by": None}) for known in changed])
-    return Marked([known.id for known in changed])
+    memories = [StoredMemory(call, id) for id in dict.fromkeys(ids)]
+    Edit(call).check((memory.node for memory in memories), ends=True)
+    for memory in memories:
+        is_replaced = not memory.expiry and has_passed(memory.values.get("valid_to"), call.context.now_ns)
+        if is_replaced or not memory.is_current_or_lapsed:
+            raise ArgumentError(f"Memory `{memory.id}` is {memory.status}, so it has no expiry.")
+    changed = [memory for memory in memories if memory.expiry != end]
+    set_end(call, [(memory, {"valid_to": end, "ended_by": None}) for memory in changed])
+    return Marked([memory.id for memory in changed])
 
 
 @operation(writes=True)
@@ -54,18 +53,23 @@ def hold(call: Call, ids: Ids, *, held: Annotated[bool, "False releases."] = Tru
 
     Unlike locked ones, they can be corrected and superseded. An expiry applies again after the release.
     """
-    changes: list[tuple[Known, dict[str, Any]]] = []
-    for known in (Known(call, id) for id in dict.fromkeys(ids)):
-        if bool(known.values.get("held")) == held:
+    changes: list[tuple[StoredMemory, dict[str, Any]]] = []
+    for memory in (StoredMemory(call, id) for id in dict.fromkeys(ids)):
+        if bool(memory.values.get("held")) == held:
             continue
         values: dict[str, Any] = {"held": held or None, "held_expiry": None}
-        if held and known.is_current and known.expiry and not has_passed(known.expiry, call.context.now_ns):
-            values |= {"held_expiry": known.expiry, "valid_to": None}
-        elif known.is_current and isinstance(end := known.values.get("held_expiry"), DateTime):
+        if (
+            held
+            and memory.is_current_or_lapsed
+            and memory.expiry
+            and not has_passed(memory.expiry, call.context.now_ns)
+        ):
+            values |= {"held_expiry": memory.expiry, "valid_to": None}
+        elif memory.is_current_or_lapsed and isinstance(end := memory.values.get("held_expiry"), DateTime):
             values |= {"valid_to": end, "ended_by": None}
-        changes.append((known, values))
-    set_end(call, changes)
-    return Marked([known.id for known, _ in changes])
+        changes.append((memory, values))
+    set_end(call, changes, overrides_lock=True)
+    return Marked([memory.id for memory, _ in changes])
 
 
 class Life(Struct):
@@ -83,9 +87,9 @@ def lifecycle(call: Call, id: Annotated[str, "The memory's id."]) -> Life:
     from ..provenance.derivation import slots_of  # loads NumPy
     from ..recall.fading import strengths
 
-    known = Known(call, id)
+    memory = StoredMemory(call, id)
     strength = strengths(call.context.view, slots_of(call, [id]), call.now.days).item(0)
-    expires = known.expiry or known.values.get("held_expiry")
+    expires = memory.expiry or memory.values.get("held_expiry")
     return Life(
-        round(strength, 3), bool(known.values.get("held")), expires, has_passed(known.expiry, call.now.utc_ns())
+        round(strength, 3), bool(memory.values.get("held")), expires, has_passed(memory.expiry, call.now.utc_ns())
     )

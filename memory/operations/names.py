@@ -7,10 +7,11 @@ from typing import Annotated, Final
 from memoradb.core.errors import ArgumentError, EntityNotFound
 
 from ..call import Call
-from ..graph.facts import settle_again, topics_about
+from ..graph.facts import topics_about
 from ..graph.names import SELF, USER, Names, key_of, spaces_naming
 from ..graph.spaces import around, in_space, is_limited, written
 from ..graph.writes import Writes
+from ..model.changing import settle
 from ..operation import Written, operation
 from .curate import Reason
 
@@ -94,4 +95,4 @@ def _regroup(call: Call, space: str, known: Names, *groups: list[str]) -> None:
     if changed:
         rows = [{"key": key_of(name), "aliases": aliases[name] or None} for name in changed]
         call.rows(_SET.format(in_space("e", space)), rows=rows, space=space)
-        settle_again(call, topics_about(call, changed, space))
+        settle(call, topics=topics_about(call, changed, space))

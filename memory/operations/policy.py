@@ -2,14 +2,14 @@
 
 from __future__ import annotations
 
-from typing import Annotated, Final, TypedDict, Unpack
+from typing import Annotated, Any, Final, TypedDict, Unpack
 
 from memoradb.core.caller import Action
 from memoradb.core.errors import ArgumentError
 
 from ..call import Call
 from ..fields import to_value
-from ..graph.facts import settle_again
+from ..model.changing import Edit
 from ..model.visibility import WAITING
 from ..operation import Range, Written, operation
 from ..schema import MemoryType, Source
@@ -17,10 +17,7 @@ from ..storing.withholding import POLICY, Policy, policy_of
 from .curate import Reason
 
 _SET: Final = f"MERGE (p:{POLICY} {{name: 'policy'}}) SET p += $values"
-_WITHHOLD: Final = """\
-MATCH (m:Memory {status: 'proposed'}) WHERE m.locked IS NULL
-SET m += $values, m.version = coalesce(m.version, 1) + 1
-RETURN m.subject, m.predicate, m.space, m.project"""
+_PROPOSED: Final = "MATCH (m:Memory {status: 'proposed'}) WHERE m.locked IS NULL RETURN id(m)"
 
 
 class Rules(TypedDict, total=False):
@@ -62,6 +59,7 @@ def set_policy(
     if not values:
         raise ArgumentError("`memory.setPolicy` needs a setting to change, or `reset`.")
     call.rows(_SET, values=values)
-    withheld = call.rows(_WITHHOLD, values=WAITING) if values.get("proposed") else []
-    settle_again(call, [(subject, predicate, *scope) for subject, predicate, *scope in withheld if predicate])
-    return PolicySet(len(withheld))
+    proposed: list[Any] = call.rows(_PROPOSED) if values.get("proposed") else []
+    with Edit(call) as edit:
+        edit.set({node: WAITING for (node,) in proposed})
+    return PolicySet(len(proposed))

@@ -11,11 +11,11 @@ from memoradb.core.temporal import DateTime
 from memoradb.memql.syntax.suggest import did_you_mean
 
 from ..call import Call
-from ..editing.changes import Known
-from ..graph.facts import settle_again
+from ..editing.stored_memory import StoredMemory
 from ..graph.projects import LABEL, present_name
 from ..graph.spaces import IN_SPACES, around, stored, written
 from ..local_time import local
+from ..model.changing import Edit
 from ..model.status import has_status
 from ..operation import Written, operation
 from ..schema import IS_MEMORY
@@ -26,9 +26,6 @@ MATCH (m:Memory) WHERE m.project >= '' AND {IS_MEMORY}
 RETURN m.project AS name, count(CASE WHEN {{current}} THEN 1 END), max(m.at) AS last
 ORDER BY last DESC, name"""
 _ORIGINS: Final = f"MATCH (p:{LABEL}) WHERE p.project <> p.origin RETURN p.project, collect(DISTINCT p.origin)"
-_MOVE: Final = """\
-WITH m, m.project AS old SET m.project = $to, m.version = coalesce(m.version, 1) + 1
-RETURN m.id, m.subject, m.predicate, m.space, old"""
 _POINT: Final = f"""\
 OPTIONAL MATCH (p:{LABEL} {{origin: $old}}) WHERE coalesce(p.space, '') = coalesce($space, '')
 FOREACH (_ IN CASE WHEN p IS NULL THEN [1] END | CREATE (:{LABEL} {{origin: $old, space: $space}}))
@@ -102,7 +99,7 @@ def move(
     if bool(project) == everywhere:
         raise ArgumentError("`memory.move` needs either a `project` or `everywhere`.")
     for id in ids:
-        Known(call, id).check(None, overrides_lock=not call.is_by_model)
+        StoredMemory(call, id).check(None, overrides_lock=not call.is_by_model)
     to, known = present_name(call, project), [one.name for one in projects.function(call)]
     moved = _move(call, "MATCH (m:Memory) WHERE m.id IN $ids", to, ids=list(ids))
     if to and to not in known:
@@ -112,7 +109,8 @@ def move(
 
 
 def _move(call: Call, match: str, to: str | None, **parameters: Any) -> Moved:
-    rows = call.rows(f"{match} AND coalesce(m.project, '') <> coalesce($to, '')\n{_MOVE}", to=to, **parameters)
-    facts = [(subject, predicate, space, old) for _, subject, predicate, space, old in rows if predicate]
-    settle_again(call, [*facts, *((*fact[:3], to) for fact in facts)])
+    elsewhere = f"{match} AND coalesce(m.project, '') <> coalesce($to, '') RETURN id(m)"
+    rows: list[Any] = call.rows(elsewhere, to=to, **parameters)
+    with Edit(call) as edit:
+        edit.set({node: {"project": to} for (node,) in rows}, overrides_lock=True)
     return Moved(to, len(rows))

@@ -19,11 +19,14 @@ from memoradb.core.pieces import checked, paced
 from memoradb.core.temporal import at_instant
 
 from ..call import Call, first_id_at
-from ..editing.changes import Known, admit, forget_one, supersede
+from ..editing.changes import admit, forget_one, supersede
+from ..editing.stored_memory import StoredMemory
 from ..fields import Choice
-from ..graph.facts import believed, contradict, settle_again
+from ..graph.facts import believed, contradict
+from ..local_time import has_passed
+from ..model.changing import Edit
 from ..model.status import has_lapsed, has_status
-from ..model.visibility import is_admitted, no_memory
+from ..model.visibility import no_memory
 from ..operation import Limit, Written, operation
 from ..reminding import CAPTURED
 from ..schema import CURRENT, IS_MEMORY
@@ -86,11 +89,6 @@ _COMPARED: Final = "RETURN m.id, m {.content, .space, .project, .speaker, .predi
 _REPLACED: Final = f"""\
 {_EACH} UNWIND m.replaces AS id MATCH (old:Memory {{id: id}}) WHERE old.status IN {list(CURRENT)}
 RETURN m.id, collect(left(old.content, 200))"""
-_TOUCH: Final = f"{_EACH} SET m.version = coalesce(m.version, 1) + 1"
-_KEEP: Final = """\
-MATCH (m:Memory {id: $id})
-SET m.reviewed = true, m.checked_at = datetime(), m.review_by = CASE WHEN m.review_by > datetime() THEN m.review_by END,
-  m.status = CASE WHEN m.status IN ['proposed', 'pending'] THEN 'active' ELSE m.status END"""
 _KEEP_EARLIER: Final = "MATCH (m:Memory {id: $id}) SET m.reviewed_earlier = true RETURN id(m)"
 _KEEP_CHANGED: Final = """\
 MATCH (m:Memory {reviewed: false}) WHERE id(m) <= $node AND m.status = 'active' REMOVE m.reviewed"""
@@ -234,9 +232,9 @@ def _add_consequences(call: Call, cases: dict[str, Case]) -> None:
 def _rivals(call: Call, id: str) -> list[str]:
     """Return the ids of the memories in an undecided contradiction with one, by relationship or as facts."""
     found = [other for (other,) in call.rows(f"{_DISPUTED} AND m.id = $id\nRETURN other.id", id=id)]
-    known = Known(call, id)
-    if known.topic and known.values.get("status") == "conflict":
-        facts = {fact.id: fact for fact in believed(call, known.topic) if fact.status in CURRENT}
+    stored = StoredMemory(call, id)
+    if stored.topic and stored.values.get("status") == "conflict":
+        facts = {fact.id: fact for fact in believed(call, stored.topic) if fact.status in CURRENT}
         found += [other.id for other in facts.values() if id in facts and contradict(facts[id], other)]
     return found
 
@@ -304,24 +302,34 @@ def decide(
     if not ids or len(set(ids)) < len(ids):
         raise ArgumentError("`memory.decide` needs one or more different `ids`.")
     memories = read_current(call, list(ids), expected, pending=True)
-    if verdict in ("supersede", "prefer") and len({known.values.get("space") for known in memories}) > 1:
+    if verdict in ("supersede", "prefer") and len({stored.values.get("space") for stored in memories}) > 1:
         raise ArgumentError("A memory cannot supersede one of another space, or be preferred to it.")
-    call.rows(_TOUCH, ids=list(ids))  # a second decision at the same time then fails
     kept = memories[: {"keep": len(ids), "retract": 0, "archive": 0}.get(verdict, 1)]
-    if verdict == "merge":
-        merge.function(call, list(ids))
-    elif verdict == "supersede":
-        supersede(call, ids[0], ids[1:])
-    else:
-        for known in memories[len(kept) :]:
-            forget_one(call, known.id, "archived" if verdict == "archive" else "retracted")
-    for known in sorted(kept, key=lambda known: known.id):
-        if not is_admitted(known.values):
-            admit(call, known)
-        if verdict == "keep" or not _rivals(call, known.id):  # else two winners would count as both true
-            call.rows(_KEEP, id=known.id)
-    settle_again(call, [known.topic for known in memories if known.topic])
+    with Edit(call) as edit:
+        edit.set({stored.node: {} for stored in memories}, overrides_lock=True)  # a second decision then fails
+        if verdict == "merge":
+            merge.function(call, list(ids))
+        elif verdict == "supersede":
+            supersede(call, ids[0], ids[1:])
+        else:
+            for stored in memories[len(kept) :]:
+                forget_one(call, stored.id, "archived" if verdict == "archive" else "retracted")
+        for stored in sorted(kept, key=lambda stored: stored.id):
+            admit(call, edit, stored)
+            if verdict == "keep" or not _rivals(call, stored.id):  # else two winners would count as both true
+                edit.set({stored.node: _kept(call, stored.id)}, overrides_lock=True, keeps_version=True)
     return Decided(list(ids))
+
+
+def _kept(call: Call, id: str) -> dict[str, Any]:
+    """Return the properties that record a person's decision to keep a memory."""
+    old = StoredMemory(call, id).values
+    values: dict[str, Any] = {"reviewed": True, "checked_at": call.now}
+    if has_passed(old.get("review_by"), call.context.now_ns):
+        values["review_by"] = None
+    if old.get("status") in ("proposed", "pending"):
+        values["status"] = "active"
+    return values
 
 
 @operation(writes=True)

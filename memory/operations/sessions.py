@@ -14,10 +14,9 @@ from memoradb.core.temporal import DateTime
 from ..activity.question_log import excerpt
 from ..call import Call
 from ..editing.changes import forget_all
-from ..graph.facts import settle_again
 from ..graph.spaces import is_limited, written
-from ..graph.writes import check_lock
 from ..local_time import bound
+from ..model.changing import Edit
 from ..model.status import status_of
 from ..operation import Range, Skip, Written, operation
 from ..selection import session_in
@@ -135,8 +134,8 @@ _REOPEN: Final = f"""\
 {_REPEATED} AND m.ended_by IS NULL
 MATCH (m)-[s:SUPERSEDES]->(old:Memory {{status: 'ended', ended_by: m.id, valid_to: e.at}})
 WHERE e.at <> m.at
-SET old.status = 'active', old.ended_by = null, old.valid_to = null, old.own_valid_to = null DELETE s
-RETURN old.id, old.locked, old.subject, old.predicate, old.space, old.project"""
+DELETE s RETURN id(old), old.id"""
+_REOPENED: Final = {"status": "active", "ended_by": None, "valid_to": None, "own_valid_to": None}
 _UNREPEAT: Final = f"{_REPEATED} AND NOT coalesce(m.locked, false) DELETE r RETURN m.id"
 
 
@@ -167,14 +166,13 @@ def undo_session(
         session = session_in(session, space)
     stored = call.rows(_STORED, session=session, space=space)
     stored[:0] = call.rows(_DISTILLED, ids=[id for id, stays in stored if not stays])
-    retracted, topics = [id for id, stays in stored if not stays], list[Any]()
+    retracted = [id for id, stays in stored if not stays]
     restored = [id for _, ids in forget_all(call, retracted, "retracted").values() for id in ids]
-    for id, locked, *topic in call.rows(_REOPEN, session=session, space=space):
-        check_lock(id, locked and call.is_by_model)
-        restored.append(id)
-        topics.append(tuple(topic))
+    reopened: list[Any] = call.rows(_REOPEN, session=session, space=space)
+    with Edit(call) as edit:
+        edit.set({node: _REOPENED for node, _ in reopened}, overrides_lock=not call.is_by_model, keeps_version=True)
+    restored += [id for _, id in reopened] + edit.restored
     if not call.rows(_UNREPEAT, session=session, space=space) and not retracted:
         hint = "Memories stay if they are locked or held, or another session repeated them." if stored else None
         raise ArgumentError(f"Session `{session}` has nothing left to take back.", hint=hint)
-    restored += settle_again(call, dict.fromkeys(topic for topic in topics if topic[0] is not None))
     return UndoneSession(retracted, sorted({*restored} - {*retracted}), [id for id, stays in stored if stays])

@@ -7,7 +7,7 @@ from typing import Annotated, Any, Final, cast
 from memoradb.core.errors import ArgumentError
 
 from ..call import Call
-from ..editing.changes import Known
+from ..editing.stored_memory import StoredMemory
 from ..inputs import Item
 from ..model.visibility import is_admitted
 from ..operation import operation
@@ -34,22 +34,22 @@ def share(
 
     A copy has the source `memory_transfer`, and at most medium trust. Later changes of the original do not reach it.
     """
-    originals = [Known(call, id) for id in dict.fromkeys([ids] if isinstance(ids, str) else ids)]
-    copies = store_items(call, [_copy(known, space) for known in originals], with_similar=False)
-    pairs = [[copy.id, known.id] for copy, known in zip(copies, originals, strict=True) if copy.status != "rejected"]
+    originals = [StoredMemory(call, id) for id in dict.fromkeys([ids] if isinstance(ids, str) else ids)]
+    copies = store_items(call, [_copy(memory, space) for memory in originals], with_similar=False)
+    pairs = [[copy.id, memory.id] for copy, memory in zip(copies, originals, strict=True) if copy.status != "rejected"]
     call.rows(_LINK, pairs=pairs)
     return copies
 
 
-def _copy(known: Known, space: str) -> Item:
-    values = known.values
-    if not known.is_current or not is_admitted(values):
-        status = "hidden" if known.is_current else values["status"]
-        raise ArgumentError(f"Memory `{known.id}` is {status}, and only current ones can be shared.")
+def _copy(memory: StoredMemory, space: str) -> Item:
+    values = memory.values
+    if not memory.is_current_or_lapsed or not is_admitted(values):
+        status = "hidden" if memory.is_current_or_lapsed else values["status"]
+        raise ArgumentError(f"Memory `{memory.id}` is {status}, and only current ones can be shared.")
     if (values.get("space") or "") == space:
-        raise ArgumentError(f"Memory `{known.id}` is already in that space.")
-    item: dict[str, Any] = {name: values.get(name) for name in _COPIED} | known.names
-    item |= {"type": "".join(known.types[:1]).lower() or None, "at": values.get("at"), "valid_to": known.expiry}
+        raise ArgumentError(f"Memory `{memory.id}` is already in that space.")
+    item: dict[str, Any] = {name: values.get(name) for name in _COPIED} | memory.names
+    item |= {"type": "".join(memory.types[:1]).lower() or None, "at": values.get("at"), "valid_to": memory.expiry}
     item |= {"proposed": values.get("status") == "proposed" or None}
     item |= {"space": space, "source": "memory_transfer", "trust": min(level_of(values.get("trust")), int(MEDIUM))}
     return cast("Item", {name: value for name, value in item.items() if value is not None})

@@ -93,7 +93,7 @@ def record_origin(call: Call, writes: Writes, memory: Node, item: Item, trust: i
 
 def accept_sources(call: Call, gained: Mapping[str, list[str]]) -> None:
     """Update existing memories that were just linked to further sources. Raise ``ArgumentError`` for a cycle."""
-    from .derivation import SOURCES, settle_trust, slots_of, walk  # loads NumPy
+    from .derivation import SOURCES, slots_of, walk  # loads NumPy
 
     for id, sources in gained.items():
         if slots_of(call, [id])[0] in walk(call, slots_of(call, sources), SOURCES)[0]:
@@ -102,14 +102,13 @@ def accept_sources(call: Call, gained: Mapping[str, list[str]]) -> None:
                 hint="Leave out that memory and those that `impact` lists for it.",
             )
         add_marks(call, id, _revisions(call, sources))
-    settle_trust(call, slots_of(call, gained))
 
 
 def inherit_links(call: Call, id: str, others: list[str]) -> None:
     """Give a memory the sources and dependants of those that were merged into it."""
     from memoradb.storage.view import Direction
 
-    from .derivation import settle_trust, slots_of  # loads NumPy
+    from .derivation import slots_of  # loads NumPy
 
     if not call.context.view.degrees(slots_of(call, others), RESTS_ON, Direction.BOTH).any():
         return
@@ -120,15 +119,12 @@ def inherit_links(call: Call, id: str, others: list[str]) -> None:
             add_marks(call, id, (mark for mark in marks.values() if mark.id in gained))
         for (dependant,) in call.rows(_INHERIT.format("<-", type, "-"), id=id, others=others):
             add_marks(call, dependant, _revisions(call, [id]))
-    settle_trust(call, slots_of(call, [id]))
 
 
-def drop_inherited_links(call: Call, id: str, others: list[str]) -> None:
-    """Reverse ``inherit_links`` for memories that are split off again."""
-    from .derivation import settle_trust, slots_of  # loads NumPy
-
-    if ends := [end for (end,) in call.rows(_DISINHERIT, id=id, others=others)]:
-        settle_trust(call, slots_of(call, [id, *ends]))
+def drop_inherited_links(call: Call, id: str, others: list[str]) -> list[str]:
+    """Reverse ``inherit_links`` for memories that are split off again. Return the memories that lost a link."""
+    ends = [str(end) for (end,) in call.rows(_DISINHERIT, id=id, others=others)]
+    return [id, *ends] if ends else []
 
 
 def _revisions(call: Call, ids: list[str]) -> list[Mark]:

@@ -23,15 +23,15 @@ from memoradb.core.values import Value
 
 from ..call import Call
 from ..fields import to_value
-from ..graph.facts import Fact, Settled, Told, hold, settle_again
+from ..graph.facts import Fact, Settled, Told, hold
 from ..graph.metadata import members_of
 from ..graph.names import names_by_space
 from ..graph.predicates import predicate_name
 from ..graph.separating import make_schema_of_spaces
-from ..graph.validity import settle_successions
-from ..graph.writes import Node, Writes, check_lock
+from ..graph.writes import Node, Writes
 from ..inputs import Item
 from ..local_time import has_passed, refers_to
+from ..model.changing import Edit, check_lock
 from ..model.visibility import IS_ADMITTED, WAITING, no_memory, text_of
 from ..operation import Written
 from ..provenance.sources import accept_sources, basis_of, record_origin
@@ -52,10 +52,7 @@ _TOPICS: Final = """\
 UNWIND $ids AS id MATCH (m:Memory {id: id}) WHERE m.predicate IS NOT NULL
 RETURN m.subject, m.predicate, m.space, m.project"""
 _LINKED: Final = "MATCH (:Memory {id: $id})-[r]->(n) RETURN type(r), labels(n), coalesce(n.id, n.key)"
-_PUT_OFF: Final = """\
-MATCH (m:Memory {id: $id})
-SET m.replaces = [id IN coalesce(m.replaces, []) WHERE NOT id IN $others] + $others,
-  m.version = coalesce(m.version, 1) + 1"""
+_PUT_OFF: Final = "MATCH (m:Memory {id: $id}) RETURN id(m), coalesce(m.replaces, [])"
 _WAY_BACK: Final = "if the user says that it is true, store again with this id in `supersedes`"
 _KEEPS_METADATA: Final = "The memory with this key keeps its `metadata`; `update` changes that."
 WAS_HIDDEN: Final = "the user did not want this kept; only they can restore it, with `memoradb memory revive`"
@@ -187,12 +184,13 @@ class _Storing:
         """Apply the planned writes."""
         hold(self._call, self._changed)
         self._writes.write()
-        if self._unsettled:
-            settle_again(self._call, cast("list[Any]", self._call.rows(_TOPICS, ids=self._unsettled)))
-        if self._irregular:
-            settle_successions(self._call, self._irregular)
-        if self._gained:
-            accept_sources(self._call, self._gained)
+        if not (self._unsettled or self._irregular or self._gained):
+            return
+        with Edit(self._call) as edit:
+            topics: list[Any] = self._call.rows(_TOPICS, ids=self._unsettled) if self._unsettled else []
+            edit.unsettle(successions=self._irregular, trusts=self._gained, topics=topics)
+            if self._gained:
+                accept_sources(self._call, self._gained)
 
     def store(self, item: Item, key: str) -> Stored:
         """Plan the writes for one item, given its key, and return its result."""
@@ -291,7 +289,10 @@ class _Storing:
         if others and (new := self._new.get(id)):
             new["replaces"] = sorted({*new.get("replaces", ()), *others})
         elif others:
-            self._call.rows(_PUT_OFF, id=id, others=sorted(others))
+            rows: list[Any] = self._call.rows(_PUT_OFF, id=id)
+            ((node, earlier),) = rows
+            with Edit(self._call) as edit:
+                edit.set({node: {"replaces": sorted({*earlier, *others})}}, overrides_lock=True)
 
     def _supersede(self, by: str, others: Iterable[str], item: Item) -> list[str]:
         """Mark ``others`` as superseded by a memory, and return those it had not already ended."""

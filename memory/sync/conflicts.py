@@ -13,6 +13,7 @@ from typing import Any, Final
 from ..call import Call
 from ..graph.names import key_of
 from ..graph.said import LIVES
+from ..model.visibility import HIDDEN, WAITING
 from ..schema import CURRENT
 from ..storing.rejection import KEYS, retraction
 from .nodes import Node, Nodes, decoded, name_of, parts
@@ -112,9 +113,9 @@ def _text(memory: Mapping[str, Any]) -> tuple[Any, Any]:
 def _behind(original: Mapping[str, Any], copy: Mapping[str, Any], status: str) -> dict[str, Any]:
     """Return the properties that take a concurrent edit of a retracted memory out of use, until a person decides."""
     if original.get("hidden") and not copy.get("hidden"):
-        return retraction(copy) | {"withheld": True, "hidden": True}
+        return retraction(copy) | HIDDEN
     is_retracted = original.get("life", original.get("status")) == "retracted"
-    return {"status": "pending", "withheld": True} if is_retracted and status in CURRENT else {}
+    return dict(WAITING) if is_retracted and status in CURRENT else {}
 
 
 class Repairs:

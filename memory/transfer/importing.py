@@ -22,12 +22,14 @@ from zlib import crc32
 from memoradb.core.errors import ArgumentError
 
 from ..call import Call
-from ..editing.changes import Known, link_names
+from ..editing.changes import link_names
+from ..editing.stored_memory import StoredMemory
 from ..graph.erased import PLACEHOLDER, Erased, source_of
 from ..graph.facts import hold
 from ..graph.projects import placed
 from ..graph.spaces import around, stored, written
 from ..inputs import Item
+from ..model.changing import Edit
 from ..operations.transfer import Adopted, Imported
 from ..schema import CURRENT, FORGOTTEN, TRUST
 from ..storing.items import store_items
@@ -47,7 +49,7 @@ WITH row, collect(m.content <> row[2] AND m.status IN $wanted AND m.checked_at I
 WHERE NOT false IN each RETURN row[0], row[1]"""
 _OWN: Final = """\
 UNWIND $ids AS id MATCH (m:Memory {id: id}) WHERE m.source = 'external_tool' AND m.trust = $low
-SET m.source = 'user_input', m.trust = $high, m.version = coalesce(m.version, 1) + 1 RETURN id"""
+RETURN id(m)"""
 _TEXTS: Final = """\
 UNWIND $keys AS key MATCH (m:Memory {key: key}) WHERE m.status IN $forgotten OR m.checked_at IS NOT NULL
 RETURN key, m.content"""
@@ -118,7 +120,7 @@ def adopt_documents(call: Call, documents: Sequence[Any]) -> Imported:
         call.rows(_TITLE, rows=[[item.get("session"), around(call, item["space"]), title] for item, title in firsts])
     hold(call, changed)
     for id, item in retagged.items():
-        link_names(call, Known(call, id), {"concepts": list(item.get("concepts") or ())})
+        link_names(call, StoredMemory(call, id), {"concepts": list(item.get("concepts") or ())})
     revisions.write()
     return counts
 
@@ -148,10 +150,10 @@ def _leave_out_erased(call: Call, documents: Sequence[Any], revisions: _Revision
 
 def _credit_user(call: Call, ids: list[str]) -> None:
     """Give the user's trust to messages that an earlier import took for those of other people."""
-    if ids and (rows := call.rows(_OWN, ids=ids, low=TRUST["external_tool"], high=TRUST["user_input"])):
-        from ..provenance.derivation import settle_trust, slots_of  # loads NumPy
-
-        settle_trust(call, slots_of(call, [str(id) for (id,) in rows]))
+    rows: list[Any] = call.rows(_OWN, ids=ids, low=TRUST["external_tool"]) if ids else []
+    credited = {"source": "user_input", "trust": TRUST["user_input"]}
+    with Edit(call) as edit:
+        edit.set({node: credited for (node,) in rows}, overrides_lock=True)
 
 
 def adopted_documents(call: Call, space: str | None) -> list[Adopted]:

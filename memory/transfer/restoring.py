@@ -13,12 +13,12 @@ from memoradb.core.errors import ArgumentError
 
 from ..call import Call
 from ..graph.erased import Erased, by_id
-from ..graph.facts import Topic, hold, settle_again
+from ..graph.facts import Topic, hold
 from ..graph.predicates import spellings
 from ..graph.separating import make_schema_of_spaces, separate
 from ..graph.spaces import written
+from ..model.changing import settle
 from ..operations.transfer import IDENTITY, KEY_PREFIX, Imported, Links, Node, identity
-from ..provenance.derivation import settle_trust, slots_of
 from ..schema import CURRENT, FORGOTTEN, RESTS_ON, make_schema
 from ..storing.rejection import Rejections
 from .importing import DOCUMENT_INDEX
@@ -126,7 +126,7 @@ def restore_links(call: Call, all_links: Sequence[Links]) -> None:
     if are_shared and not call.shares_nodes and call.context.caller.spaces is None:
         separate(call)
     if new.keys() & RESTS_ON:  # this store may trust a source less than the exported one did
-        settle_trust(call, slots_of(call, (one["start"][1] for one in all_links if one["start"][0] == "Memory")))
+        settle(call, trusts=[str(one["start"][1]) for one in all_links if one["start"][0] == "Memory"])
     _settle_facts(call, [*(row["source"] for row in new["ABOUT"]), *(row["target"] for row in new["SUPERSEDES"])])
 
 
@@ -141,7 +141,7 @@ def _settle_facts(call: Call, nodes: list[int]) -> None:
             enders[subject, spellings(predicate)[0], space, project].append(ended_by)
     if forked := {topic: {*ids} - {None} for topic, ids in enders.items() if ids.count(None) > 1}:
         linked = {id for (id,) in call.rows(_WITH_LINKS, ids=sorted(set[Any]().union(*forked.values())))}
-        settle_again(call, [topic for topic, ids in forked.items() if ids <= linked])
+        settle(call, topics=[topic for topic, ids in forked.items() if ids <= linked])
 
 
 def _as_told(memory: dict[str, Any]) -> dict[str, Any]:

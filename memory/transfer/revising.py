@@ -14,10 +14,12 @@ from typing import Any, Final
 from memoradb.core.temporal import DateTime
 
 from ..call import Call
-from ..editing.changes import Known, correct, forget_one
+from ..editing.changes import correct, forget_one
 from ..editing.hiding import hide_all
+from ..editing.stored_memory import StoredMemory
 from ..graph.erased import Erased, by_id
 from ..graph.said import expiry_of, said, stored
+from ..model.changing import Edit, version_of
 from ..operations.transfer import Node
 from ..provenance.deriving import derive
 from ..schema import CURRENT
@@ -29,7 +31,6 @@ UNWIND $ids AS id MATCH (m:Memory {{id: id}}) WHERE m.locked IS NULL OR NOT m.lo
 RETURN id, m {{.{", .".join(_TOLD)}, .valid_to, .ended_by, .own_valid_to, .status, .hidden, .held, .space, .version}}"""
 _HISTORY: Final = """\
 MATCH (m:Memory {id: $id}) CALL db.history(m) YIELD change, tool, properties RETURN change, tool, properties"""
-_SET: Final = "MATCH (m:Memory {id: $id}) SET m += $values"
 _COPY: Final = """\
 MATCH (m:Memory {id: $id}) WHERE NOT EXISTS { (:Memory {id: $values.id}) }
 CREATE (copy:$($labels))-[:CONTRADICTS]->(m) SET copy = $values
@@ -54,12 +55,12 @@ def revise(call: Call, exported: Mapping[str, Node]) -> dict[str, str]:
         if is_correction and (outcome := _correct(call, exported[id], ours, history)):
             outcomes[id] = outcome
         restored = (old for *_, old in history if _rejection(old) >= _rejection(theirs))
-        if retracts and all(_version(old) < _version(theirs) for old in restored):
+        if retracts and all(version_of(old) < version_of(theirs) for old in restored):
             if theirs.get("hidden"):
                 hide_all(call, [id])
             else:
                 forget_one(call, id, "retracted")
-            call.rows(_SET, id=id, values={"version": max(Known(call, id).version, _version(theirs))})
+            _take_age(call, id, theirs, {})
             outcomes[id] = "retracted"
     return outcomes
 
@@ -91,10 +92,16 @@ def _take(call: Call, theirs: _Memory, ours: _Memory) -> None:
         cells = said(["Memory"], theirs)
         given |= {name: cells[name] for name in ("source", "trust") if name in cells}
         given |= {name: theirs[name] for name in KEYS if name in theirs and not _rejection(theirs)}
-    known = Known(call, theirs["id"])
-    correct(call, known, given)
-    age = {"version": max(known.version + 1, _version(theirs)), "checked_at": theirs.get("checked_at")}
-    call.rows(_SET, id=known.id, values=age)
+    correct(call, StoredMemory(call, theirs["id"]), given)
+    _take_age(call, theirs["id"], theirs, {"checked_at": theirs.get("checked_at")})
+
+
+def _take_age(call: Call, id: str, theirs: _Memory, values: _Memory) -> None:
+    """Give a memory at least the version of its export, so that the next import finds nothing newer."""
+    memory = StoredMemory(call, id)
+    version = max(memory.version, version_of(theirs))
+    with Edit(call) as edit:
+        edit.set({memory.node: {**values, "version": version}}, keeps_version=True)
 
 
 def _copy(call: Call, node: Node) -> bool:
@@ -124,10 +131,6 @@ def _rejection(memory: _Memory) -> int:
     return (memory.get("status") == "retracted") * (2 if memory.get("hidden") else 1)
 
 
-def _version(memory: _Memory) -> int:
-    return version if type(version := memory.get("version")) is int else 1
-
-
 def _age(memory: _Memory) -> tuple[int, int]:
     """Order the states that a memory has had in one store."""
-    return time.utc_ns() if isinstance(time := memory.get("checked_at"), DateTime) else 0, _version(memory)
+    return time.utc_ns() if isinstance(time := memory.get("checked_at"), DateTime) else 0, version_of(memory)

@@ -1,0 +1,105 @@
+"""Read a memory that is about to be changed or copied."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from itertools import product
+from typing import Any, Final, cast
+
+from memoradb.core.errors import ArgumentError
+from memoradb.core.temporal import DateTime
+from memoradb.core.values import Value
+
+from ..call import Call
+from ..graph.facts import Topic
+from ..inputs import Item
+from ..model.changing import check_lock, topic_of, version_of
+from ..model.status import status_of
+from ..model.visibility import check_visible, no_memory
+from ..schema import CURRENT, MemoryType
+from ..storing.items import TIMES, keys_of
+
+_MEMORY: Final = """\
+MATCH (m:Memory {id: $id})
+RETURN id(m), m {.*}, labels(m), [(m)-[:ABOUT]->(e:Entity) | e.name], [(m)-[:ABOUT]->(c:Concept) | c.name]"""
+_HASHED: Final = ("speaker", "space", "metadata")
+"""The properties that every computed key depends on, apart from the text."""
+
+
+class StoredMemory:
+    """A memory as it was when it was read. A model cannot read one that the guard keeps from it."""
+
+    def __init__(self, call: Call, id: str) -> None:
+        rows: list[Any] = call.rows(_MEMORY, id=id)
+        if not rows:
+            raise no_memory(call, id)
+        node, values, labels, about, concepts = rows[0]
+        check_visible(call, id, node)
+        self.id = id
+        self.node: int = node
+        self.values: dict[str, Any] = values
+        self.types: list[str] = [label for label in labels if label.lower() in MemoryType.NAMES]
+        self.names: dict[str, list[str]] = {"about": about, "concepts": concepts}
+        self.version = version_of(values)
+        self.status = status_of(call, node)
+        """The status that all operations show."""
+
+    @property
+    def type(self) -> str | None:
+        """The name of its type, if it has one."""
+        return self.types[0].lower() if self.types else None
+
+    @property
+    def topic(self) -> Topic | None:
+        """The subject, predicate, space and project, or None if the memory is not a fact."""
+        return topic_of(self.values)
+
+    @property
+    def is_current(self) -> bool:
+        """Whether the memory holds."""
+        return self.status in CURRENT
+
+    @property
+    def is_current_or_lapsed(self) -> bool:
+        """Whether nobody has replaced, forgotten or withheld the memory. It may have expired."""
+        return self.values.get("status", "active") in CURRENT
+
+    @property
+    def expiry(self) -> DateTime | None:
+        """Its ``valid_to``, unless another memory ends it."""
+        end = self.values.get("valid_to")
+        return end if isinstance(end, DateTime) and "ended_by" not in self.values else None
+
+    def check(self, expected: int | None, overrides_lock: bool) -> None:
+        """Raise ``ArgumentError`` if the memory is no longer in use at the ``expected`` version, or is locked."""
+        if expected is not None and expected != self.version:
+            raise ArgumentError(
+                f"Memory `{self.id}` is no longer at version {expected} but at {self.version}.",
+                hint=f"It says now: {self.values['content'][:200]}",
+            )
+        if expected is not None and not self.is_current_or_lapsed and self.status != "pending":
+            raise ArgumentError(
+                f"Memory `{self.id}` is now {self.status}.", hint="Omit `expected` to change it anyway."
+            )
+        if not overrides_lock:
+            check_lock(self.id, self.values.get("locked"))
+
+    def named_times(self) -> tuple[str, ...] | None:
+        """Return the names of the time properties hashed into the key, or None for a caller-supplied key."""
+        for choice in product(*((name, None) for name in TIMES)):
+            times = tuple(filter(None, choice))
+            if self.values.get("key") in _keys(self.values, times):
+                return times
+        return None
+
+    def key_for(self, values: dict[str, Any], further_times: Iterable[str] = ()) -> Value:
+        """Return the key that the memory has with these properties."""
+        times = self.named_times()
+        if times is None:
+            return self.values.get("key")
+        return _keys(values, (*times, *further_times))[0]
+
+
+def _keys(values: dict[str, Any], times: Iterable[str]) -> list[str]:
+    item = {name: values.get(name) for name in (*_HASHED, *times)}
+    return keys_of(cast("Item", item), values["content"])
