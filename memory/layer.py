@@ -19,8 +19,8 @@ from .activity.question_log import Asked, QuestionLog, VisibleQuestions
 from .call import Call, Ids
 from .embed.choice import ACTIVE, Chosen
 from .fields import READING, memql_type, to_map
+from .model.masking import mask_inputs
 from .operation import OPTIONS, Operation, Parameter
-from .text.secrets import mask_inputs
 
 if TYPE_CHECKING:
     from memoradb.memql.exec.runtime.context import Context

@@ -18,6 +18,7 @@ from .graph.projects import present_name
 from .graph.spaces import IN_SPACES, Further, Searched, searched
 from .inputs import Moment
 from .local_time import bound, local
+from .model.fields import Use, completed, named
 from .model.status import has_status, status_of
 from .model.visibility import IS_ADMITTED
 from .schema import CURRENT, Grade, MemoryType, Status
@@ -53,6 +54,7 @@ CONDITIONS: Final = {
 """The MemQL predicate on ``m`` for each filter."""
 
 
+@completed(Use.SHOW)
 class Remembered(msgspec.Struct):
     """A memory as returned by ``get``, ``recent`` and ``concepts``."""
 
@@ -81,10 +83,7 @@ class Remembered(msgspec.Struct):
     refers_to: Annotated[list[str], "The days that its text names, as 2026-03-10 or 2026-03-16/2026-03-22."] = []
 
 
-_OWN: Final = (
-    *("id", "content", "at", "speaker", "role", "space", "status", "importance", "confidence", "source", "trust"),
-    *("subject", "predicate", "object", "valid_from", "valid_to", "version", "project", "metadata", "refers_to"),
-)
+_OWN: Final = named(Use.SHOW)
 SHOWN: Final = f"""\
 RETURN id(m), {textwrap.fill(", ".join(f"m.{name}" for name in _OWN), 100, subsequent_indent="  ")},
   [label IN labels(m) WHERE label <> 'Memory'] AS type,

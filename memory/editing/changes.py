@@ -6,18 +6,22 @@ from collections.abc import Iterable
 from typing import Any, Final, cast
 
 from memoradb.core.errors import ArgumentError
+from memoradb.core.temporal import DateTime
 from memoradb.core.values import Value
 
 from ..call import Call
 from ..fields import to_value
 from ..graph import spaces
 from ..graph.facts import Topic
+from ..graph.metadata import fields_of, members_of
 from ..graph.names import Names
 from ..graph.predicates import Predicate
 from ..graph.writes import Writes
 from ..inputs import Item
 from ..local_time import has_passed, refers_to
+from ..model import fields
 from ..model.changing import Edit, topic_of
+from ..model.fields import Use
 from ..model.visibility import ADMITTED, is_admitted, no_memory
 from ..provenance.sources import inherit_links, revision_of
 from ..schema import CURRENT, MEDIUM, RESTS_ON, STALE_VECTORS, TRUST
@@ -75,15 +79,8 @@ CREATE (m)-[:FROM]->(:Episode {id: $episode, text: m.content, merged_as: $merged
 _BASIS: Final = f"""\
 MATCH (m:Memory {{id: $id}})-[:{"|".join(RESTS_ON)}]->(n:Memory) WHERE coalesce(m.space, '') = coalesce(n.space, '')
 RETURN DISTINCT n.id"""
-_CARRIED: Final = (
-    *("speaker", "role", "space", "project", "importance", "confidence", "subject", "predicate", "object"),
-    "metadata",
-)
-"""Properties that a replacement inherits from the old memory unless the caller overrides them."""
-_SAID: Final = ("content", "object", "speaker", "about", "concepts", "valid_from")
+_TELLING: Final = (*fields.named(Use.TELL), "about", "concepts")
 """The inputs of ``update`` that tell something new."""
-_SETTINGS: Final = ("pinned", "locked", "review_by")
-"""Inherited properties that only ``update`` can set."""
 
 
 def correct(call: Call, memory: StoredMemory, given: dict[str, Any], *, overrides_lock: bool = False) -> None:
@@ -170,7 +167,7 @@ def link_names(call: Call, memory: StoredMemory, named: dict[str, list[str]]) ->
 
 def needs_approval(call: Call, memory: StoredMemory, given: dict[str, Any]) -> bool:
     """Return whether the policy withholds a correction: a model's change to what a memory says."""
-    if not call.is_by_model or all(given.get(name) in (None, memory.values.get(name)) for name in _SAID):
+    if not call.is_by_model or all(given.get(name) in (None, memory.values.get(name)) for name in _TELLING):
         return False
     policy = policy_of(call.context.view)
     old = memory.values | {"type": memory.type}
@@ -214,16 +211,16 @@ def replace(call: Call, memory: StoredMemory, given: dict[str, Any], withhold: b
         raise ArgumentError("What has changed? Give the new `content`.")
     if memory.topic is not None and "object" not in given:
         raise ArgumentError(f"This is a fact, {old['object']!r} until now: give its new `object`, too.")
-    item = {name: old.get(name) for name in _CARRIED} | memory.names
+    item = fields.taken(old, Use.REPLACE | Use.STORE) | memory.names
     item |= {"type": memory.type, "supersedes": [memory.id]} | given
     if memory.named_times() is None:
         item["key"] = old["key"]
-    settings = {name: given.get(name, old.get(name)) for name in _SETTINGS}
+    settings = fields.taken(old | given, Use.REPLACE, without=Use.STORE)
     with Edit(call) as edit:
         if old.get("locked"):
             edit.set({memory.node: {"locked": None}}, overrides_lock=True, keeps_version=True)
         (stored,) = store_items(call, [cast("Item", item)], with_similar=False, deliberate=True, withhold=withhold)
-        if settings := {name: value for name, value in settings.items() if value is not None}:
+        if settings:
             edit.set({_forgettable(call, stored.id)["node"]: settings}, overrides_lock=True, keeps_version=True)
     return stored
 
@@ -329,12 +326,7 @@ def merge_into(call: Call, kept: StoredMemory, others: list[StoredMemory], conte
     """Fold ``others`` into ``kept``. They are archived, since ended ones would return if it were retracted."""
     memories = [kept, *others]
     other_ids = [memory.id for memory in others]
-    given: dict[str, Any] = {}
-    for kind in kept.names:
-        given[kind] = [name for memory in memories for name in memory.names[kind]]
-    given["importance"] = max(memory.values.get("importance", MEDIUM) for memory in memories)
-    if any(memory.values.get("pinned") for memory in others):
-        given["pinned"] = True
+    given = _gained(kept, others)
     if content not in (None, kept.values["content"]):
         given |= {"content": content, "trust": min(memory.values.get("trust", MEDIUM) for memory in memories)}
         space = spaces.stored(call, kept.values.get("space"))
@@ -346,3 +338,32 @@ def merge_into(call: Call, kept: StoredMemory, others: list[StoredMemory], conte
         correct(call, kept, given, overrides_lock=content is None)
         inherit_links(call, kept.id, other_ids)
         edit.unsettle(trusts=[kept.id])
+
+
+def _gained(kept: StoredMemory, others: list[StoredMemory]) -> dict[str, Any]:
+    """Return the correction that lets one memory stand for others, wherever and as long as they would be found."""
+    memories = [kept, *others]
+    given: dict[str, Any] = {}
+    for kind in kept.names:
+        given[kind] = [name for memory in memories for name in memory.names[kind]]
+    for name in fields.named(Use.MERGE):
+        values = [memory.values[name] for memory in memories if memory.values.get(name)]
+        if values:
+            given[name] = values[0]
+    given["importance"] = max(memory.values.get("importance", MEDIUM) for memory in memories)
+    for other in others:  # the first memory that has a member decides its value
+        if members := fields_of(other.values.get("metadata")):
+            present = given.get("metadata", kept.values.get("metadata"))
+            given["metadata"], _ = members_of(members | fields_of(present), present)
+    if _expiry_unless_held(kept) is not None:
+        ends = [_expiry_unless_held(memory) for memory in memories]
+        latest = None if None in ends else max(filter(None, ends), key=DateTime.utc_ns)
+        if latest != _expiry_unless_held(kept):
+            given["held_expiry" if kept.values.get("held") else "valid_to"] = latest
+    return given
+
+
+def _expiry_unless_held(memory: StoredMemory) -> DateTime | None:
+    """Return when a memory expires, or would without its hold."""
+    end = memory.expiry or memory.values.get("held_expiry")
+    return end if isinstance(end, DateTime) else None

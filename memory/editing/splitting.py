@@ -10,7 +10,9 @@ from memoradb.core.temporal import DateTime
 
 from ..call import Call
 from ..inputs import Item
+from ..model import fields
 from ..model.changing import Edit
+from ..model.fields import Use
 from ..provenance.sources import drop_inherited_links
 from ..storing.items import store_items
 from .changes import correct
@@ -61,10 +63,7 @@ def split_off(call: Call, memory: StoredMemory, parts: list[Wording]) -> list[st
 
 def _detach_episodes(call: Call, memory: StoredMemory, parts: list[Wording]) -> tuple[dict[str, Any], list[Item]]:
     """Return the correction that reverts a merged text, and a new memory for each repetition, oldest first."""
-    shared = {
-        name: memory.values.get(name) for name in ("space", "project", "role", "importance", "confidence", "metadata")
-    }
-    shared |= memory.names | {"type": memory.type, "valid_to": memory.expiry}
+    shared = fields.taken(memory.values, Use.SPLIT) | memory.names | {"type": memory.type, "valid_to": memory.expiry}
     reverted: dict[str, Any] = {"content": memory.values["content"]}
     items: list[Any] = []
     for (episode,) in call.rows(_DETACH, id=memory.id, parts=[part.id for part in parts]):

@@ -12,6 +12,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from typing import Any, Final
 
+from ..model.fields import Use, named
 from ..schema import BOOKKEEPING
 
 VALIDITY: Final = ("status", "valid_to", "ended_by", "own_valid_to")
@@ -21,13 +22,7 @@ DERIVED: Final = frozenset((*VALIDITY, "trust", "own_trust", "last"))
 LIVES: Final = ("proposed", "active", "pending", "ended", "archived", "retracted")
 """Of two concurrent claims, the one whose life comes later here keeps the id. A hidden one beats them all."""
 _NAMING: Final = frozenset(("id", "key", "name", "origin", "text", "space", "claim"))
-_CLAIM: Final = frozenset(
-    (
-        *("id", "key", "content", "speaker", "role", "space", "at", "refers_to", "revision", "copy_of", "claim"),
-        *("subject", "predicate", "object", "valid_from", "retracted_text", "retracted_fact"),
-        *("withheld", "hidden", "replaces", "functional"),
-    )
-)
+_CLAIM: Final = frozenset((*named(Use.CLAIM), "claim"))
 _LOCAL: Final = BOOKKEEPING | {"reviewed_earlier"}
 _LOCAL_TO_SESSION: Final = _LOCAL | {"last", "turn", "turn_offset"}
 

@@ -8,6 +8,7 @@ from __future__ import annotations
 import textwrap
 from collections import defaultdict
 from functools import lru_cache
+from itertools import chain
 from typing import Final, TypeAlias
 
 from memoradb.core.values import Value
@@ -17,23 +18,19 @@ from .names import key_of
 from .spaces import around, in_space, stored
 
 Node: TypeAlias = tuple[str, ...]
-"""A node's label and the value of its first property in ``PROPERTIES``; for ``_NAMED``, also its space."""
+"""A node's label and the value of its property in ``KEYS``; for ``_NAMED``, also its space."""
 
-PROPERTIES: Final = {
-    "Session": ("id",),
-    "Entity": ("key", "name"),
-    "Concept": ("key", "name"),
-    "Trace": ("id", "task", "at"),
-    "Step": ("id", "number", "thought"),
-    "ToolCall": ("id", "tool", "arguments", "result", "ok"),
-    "Episode": ("id", "text", "raw", "speaker", "session", "at", "source", "trust"),
-    "Memory": (
-        *("id", "key", "content", "speaker", "role", "at", "status", "confidence", "importance", "source"),
-        *("trust", "subject", "predicate", "object", "valid_from", "valid_to", "ended_by", "client"),
-        *("own_trust", "withheld", "replaces", "functional", "checked", "project", "metadata", "refers_to"),
-    ),
+KEYS: Final = {
+    "Session": "id",
+    "Entity": "key",
+    "Concept": "key",
+    "Trace": "id",
+    "Step": "id",
+    "ToolCall": "id",
+    "Episode": "id",
+    "Memory": "id",
 }
-"""The properties of new nodes, by label, apart from ``space``. Labels are created in this order."""
+"""The property that identifies a node, by label. Labels are created in this order."""
 
 _DETAIL: Final = {"Session": ", n.last", "Entity": ", n.name"}
 _NAMED: Final = {"Session": "", "Entity": "", "Concept": " AND NOT n:Memory"}
@@ -53,7 +50,7 @@ class Writes:
         self._call = call
         self._ids: dict[Node, int | None] = {}
         """Cached node ids: None if the node does not exist, ``_PLANNED`` if it is buffered."""
-        self._nodes: dict[tuple[str, str], dict[Node, dict[str, Value]]] = {(label, ""): {} for label in PROPERTIES}
+        self._nodes: dict[tuple[str, str], dict[Node, dict[str, Value]]] = {(label, ""): {} for label in KEYS}
         self._links: dict[tuple[str, Node, Node], None] = {}
         self.details: dict[Node, Value] = {}
         """The stored ``last`` of each session and ``name`` of each entity that was found."""
@@ -75,7 +72,7 @@ class Writes:
 
     def create(self, label: str, properties: dict[str, Value], space: str | None, type: str = "") -> Node:
         """Buffer a new node of a memory in ``space``. ``type`` is an optional second label, written as ``:Fact``."""
-        node = self.node(label, str(properties[PROPERTIES[label][0]]), space)
+        node = self.node(label, str(properties[KEYS[label]]), space)
         if label != "Memory" or space is None:
             properties["space"] = stored(self._call, node[2] if label in _NAMED else space)
         self._nodes.setdefault((label, type), {})[node] = properties
@@ -122,9 +119,10 @@ class Writes:
         for node, linked in ends.items():
             groups[tuple((relation, is_out) for relation, is_out, _ in linked)].append(node)
         for shape, members in groups.items():
-            rows = [{k: v for k, v in nodes[n].items() if v is not None} | self._ends_of(ends[n]) for n in members]
-            given = set[str]().union(*rows)
-            keys = tuple(key for key in (*PROPERTIES[label], "space") if key in given)
+            rows = [{key: value for key, value in nodes[node].items() if value is not None} for node in members]
+            keys = tuple(dict.fromkeys(chain.from_iterable(rows)))
+            for node, row in zip(members, rows, strict=True):
+                row |= self._ends_of(ends[node])
             statement = _creation(label + type, keys, shape)
             for node, (id,) in zip(members, self._call.rows(statement, rows=rows), strict=True):
                 self._ids[node] = id
@@ -141,7 +139,7 @@ class Writes:
 @lru_cache
 def _finding(label: str, is_in_space: bool) -> str:
     where = f" WHERE {in_space('n', is_in_space)}{_NAMED[label]}" if label in _NAMED else ""
-    return f"MATCH (n:{label} {{{PROPERTIES[label][0]}: $key}}){where} RETURN id(n){_DETAIL.get(label, '')}"
+    return f"MATCH (n:{label} {{{KEYS[label]}: $key}}){where} RETURN id(n){_DETAIL.get(label, '')}"
 
 
 @lru_cache(256)

@@ -1,6 +1,6 @@
 """What a memory is. Operations use these rules, and decide none of them for themselves.
 
-- ``fields`` declares its properties, and what masking, copying, syncing and showing do with each.
+- ``fields`` declares its properties, and what copying, syncing and showing do with each. ``masking`` follows it.
 - ``status`` works out whether it holds.
 - ``visibility`` says what models may see, and ``lineage`` tells the guard what is hidden along with a memory.
 - ``changing`` is the path of every change: locks, holds, the version, and then what is derived.

@@ -13,6 +13,7 @@ from ..editing.changes import correct, credit, forget_all, needs_approval, rejec
 from ..editing.stored_memory import StoredMemory
 from ..graph.metadata import members_of
 from ..inputs import Moment
+from ..model.fields import Use, completed
 from ..operation import Written, operation
 from ..schema import FORGOTTEN, Forgetting, Grade, MemoryType, Mode, Role, Source
 from ..search.similar import Similar
@@ -20,6 +21,7 @@ from ..text.secrets import Keep, Masked
 from .review import Decided, decide
 
 
+@completed(Use.UPDATE)
 class Changes(TypedDict, total=False):
     """The fields that ``update`` can change. Omitted fields keep their values."""
 

@@ -28,7 +28,7 @@ class Merged(Written):
 @operation(writes=True)
 def merge(
     call: Call,
-    ids: Annotated[list[str], "Ids of two or more current memories of one space. The first one remains."],
+    ids: Annotated[list[str], "Ids of two or more current memories of one project. The first one remains."],
     content: Annotated[str | None, "The merged text; by default that of the first memory."] = None,
     *,
     expected: Annotated[list[int] | None, "Fail unless the memories are at these versions."] = None,
@@ -37,13 +37,20 @@ def merge(
 ) -> Merged:
     """Merge memories into the first one, and archive the others.
 
-    It gains their topics, pins and highest importance. With a new text, it gets their lowest trust.
+    It gains their topics, pins, highest importance and latest expiry, and the fields that it lacks.
+    With a new text, it gets their lowest trust.
     """
     if len(set(ids)) < max(2, len(ids)):
         raise ArgumentError("`memory.merge` needs two or more different `ids`.")
     memories = read_current(call, ids, expected)
     if len({memory.values.get("space") for memory in memories}) > 1:
         raise ArgumentError("Memories of different spaces cannot be merged.")
+    if len({memory.values.get("project") or None for memory in memories}) > 1:
+        hint = "`move` puts them into one project, or makes them hold everywhere."
+        raise ArgumentError("Memories of different projects cannot be merged.", hint=hint)
+    for memory in memories:
+        if not memory.is_current:
+            raise ArgumentError(f"Memory `{memory.id}` is {memory.status}, so it cannot be merged.")
     merge_into(call, memories[0], memories[1:], content)
     return Merged(ids[0], ids[1:])
 

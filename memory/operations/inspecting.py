@@ -11,6 +11,7 @@ from memoradb.core.temporal import DateTime
 
 from ..call import Call
 from ..editing.splitting import Wording, wordings_of
+from ..model.fields import Use, named
 from ..model.visibility import no_memory
 from ..operation import Limit, operation
 from ..schema import BOOKKEEPING, IS_MEMORY
@@ -24,14 +25,18 @@ _AROUND_MAX: Final = 20
 _CHANGE_MAX: Final = 3_000
 """Maximum characters of a text in a revision."""
 _HIDDEN: Final = BOOKKEEPING | {"key", "revision", "own_trust", "own_valid_to", *KEYS}
+_DETAILS: Final = (
+    *(name for name in named(Use.STORE | Use.SHOW) if name not in (*Listed.__struct_fields__, "metadata")),
+    *("ended_by", "distilled", "received_from"),
+)
+"""The fields that a list does not show, and where the memory came from."""
 _BY_ID: Final = f"MATCH (m:Memory {{id: $id}}) WHERE {IS_MEMORY}"
 _ONE: Final = f"""\
 MATCH (m:Memory {{id: $id}}) WHERE {IS_MEMORY}
 OPTIONAL MATCH (m)-[:IN_SESSION]->(s)
 RETURN coalesce(toStringOrNull(m.content), '') AS text, s.id AS session, s.title AS title,
   COLLECT {{ MATCH (m)-[:ABOUT]->(n) WHERE n.name IS NOT NULL RETURN DISTINCT n.name LIMIT {_AROUND_MAX} }} AS about,
-  m {{.subject, .predicate, .object, .valid_from, .valid_to, .ended_by, .importance, .confidence, .distilled,
-    .received_from}} AS details,
+  m {{.{", .".join(_DETAILS)}}} AS details,
   {LISTED}
 LIMIT 1"""
 _EARLIER, _LATER = (

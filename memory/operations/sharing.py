@@ -2,23 +2,20 @@
 
 from __future__ import annotations
 
-from typing import Annotated, Any, Final, cast
+from typing import Annotated, Final, cast
 
 from memoradb.core.errors import ArgumentError
 
 from ..call import Call
 from ..editing.stored_memory import StoredMemory
 from ..inputs import Item
+from ..model import fields
+from ..model.fields import Use
 from ..model.visibility import is_admitted
 from ..operation import operation
 from ..schema import MEDIUM, level_of
 from ..storing.items import Stored, store_items
 
-_COPIED: Final = (
-    *("content", "speaker", "role", "project", "importance", "confidence", "subject", "predicate", "object"),
-    *("valid_from", "metadata"),
-)
-"""The properties that a copy gets. Its session, sources and relations would tell of memories that were not shared."""
 _LINK: Final = """\
 UNWIND $pairs AS pair MATCH (copy:Memory {id: pair[0]}), (original:Memory {id: pair[1]})
 MERGE (copy)-[:COPIED_FROM]->(original)"""
@@ -43,13 +40,13 @@ def share(
 
 def _copy(memory: StoredMemory, space: str) -> Item:
     values = memory.values
-    if not memory.is_current_or_lapsed or not is_admitted(values):
-        status = "hidden" if memory.is_current_or_lapsed else values["status"]
+    if not memory.is_current or not is_admitted(values):
+        status = "hidden" if memory.is_current else memory.status
         raise ArgumentError(f"Memory `{memory.id}` is {status}, and only current ones can be shared.")
     if (values.get("space") or "") == space:
         raise ArgumentError(f"Memory `{memory.id}` is already in that space.")
-    item: dict[str, Any] = {name: values.get(name) for name in _COPIED} | memory.names
-    item |= {"type": "".join(memory.types[:1]).lower() or None, "at": values.get("at"), "valid_to": memory.expiry}
+    # Its session, sources and relations would tell of memories that were not shared.
+    item = fields.taken(values, Use.SHARE) | memory.names | {"type": memory.type, "valid_to": memory.expiry}
     item |= {"proposed": values.get("status") == "proposed" or None}
     item |= {"space": space, "source": "memory_transfer", "trust": min(level_of(values.get("trust")), int(MEDIUM))}
     return cast("Item", {name: value for name, value in item.items() if value is not None})

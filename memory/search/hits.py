@@ -14,6 +14,7 @@ from ..call import Call
 from ..graph.metadata import fields_of
 from ..graph.spaces import IN_SPACES
 from ..local_time import local, referred
+from ..model.fields import Use, completed, named
 from ..model.status import has_status
 from ..selection import check_period
 
@@ -21,6 +22,7 @@ if TYPE_CHECKING:
     from ..recall.ranking import Hit
 
 
+@completed(Use.RECALL)
 class Found(msgspec.Struct):
     """A recalled memory, represented by its best passage."""
 
@@ -47,7 +49,7 @@ class Found(msgspec.Struct):
     database: Annotated[str | None, "Its database, if several were searched."] = None
 
 
-_SHOWN: Final = ("at", "speaker", "status", "source", "trust", "project", "metadata", "space")
+_SHOWN: Final = (*named(Use.RECALL), "status", "refers_to")
 HIT: Final = "id(m), [(m)-[:IN_SESSION]->(s) | id(s)][-1], m.id, m.content"
 """The columns that ``whole`` expects, for memories bound to ``m``."""
 _PINNED: Final = f"""\
@@ -92,48 +94,48 @@ def whole(call: Call, rows: Iterable[tuple[Any, ...]], why: str) -> list[Found]:
     return shown(call, 1.0, hits)
 
 
-def _with_properties(call: Call, hits: list[Hit]) -> Iterator[tuple[Any, ...]]:
+def _with_properties(call: Call, hits: list[Hit]) -> Iterator[tuple[Hit, dict[str, Any]]]:
     import numpy as np
 
     from memoradb.storage.view import Element
 
-    for some in slices(hits, CHECKED_ITEMS):
-        slots = np.array([hit.slot for hit in some])
+    for batch in slices(hits, CHECKED_ITEMS):
+        slots = np.array([hit.slot for hit in batch])
         columns = [call.context.view.property(Element.NODE, slots, key).values() for key in _SHOWN]
-        yield from zip(some, *columns, strict=True)
+        for hit, *values in zip(batch, *columns, strict=True):
+            yield hit, dict(zip(_SHOWN, values, strict=True))
 
 
 def shown(call: Call, fit: float, hits: list[Hit]) -> list[Found]:
     """Read the properties of the hits."""
     from memoradb.storage.view import Element
 
-    view, node, found = call.context.view, Element.NODE, list[Found]()
-    fit = round(fit, 3)
-    sessions = {slot: view.item(node, slot, "id") for slot in checked({hit.session for hit in hits}) if slot >= 0}
-    for hit, at, speaker, status, source, trust, project, metadata, space in _with_properties(call, hits):
+    view = call.context.view
+    slots = {hit.session for hit in hits if hit.session >= 0}
+    sessions = {slot: view.item(Element.NODE, slot, "id") for slot in checked(slots)}
+    found: list[Found] = []
+    for hit, values in _with_properties(call, hits):
         types = [label for label in view.node_labels(hit.slot) if label != "Memory"]
+        values["at"] = local(values["at"], call.zone)
+        values["status"] = "ended" if hit.has_lapsed else values["status"] or "active"
+        values["trust"] = values["trust"] or 3
+        values["metadata"] = fields_of(values["metadata"])
+        values["refers_to"] = referred(values["refers_to"], hit.passage.offsets)
+        values["space"] = values["space"] if isinstance(values["space"], str) else None
         found.append(
             Found(
                 id=hit.passage.id,
                 content=hit.passage.text,
                 score=round(hit.score, 3),
-                fit=fit,
+                fit=round(fit, 3),
                 why=hit.why,
                 parts={name: round(part, 3) for name, part in hit.parts.items()},
                 type=types[0].lower() if types else "observation",
-                at=local(at, call.zone),
-                speaker=speaker,
                 session=sessions.get(hit.session),
-                status="ended" if hit.has_lapsed else status or "active",
-                source=source,
-                trust=trust or 3,
                 passage=hit.passage.offsets,
-                project=project,
                 outdated_by=hit.outdated_by,
                 match=round(hit.match, 3),
-                metadata=fields_of(metadata),
-                refers_to=referred(view.item(node, hit.slot, "refers_to"), hit.passage.offsets),
-                space=space if isinstance(space, str) else None,
+                **values,
             )
         )
     return found

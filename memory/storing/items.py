@@ -31,7 +31,9 @@ from ..graph.separating import make_schema_of_spaces
 from ..graph.writes import Node, Writes
 from ..inputs import Item
 from ..local_time import has_passed, refers_to
+from ..model import fields
 from ..model.changing import Edit, check_lock
+from ..model.fields import Use
 from ..model.visibility import IS_ADMITTED, WAITING, no_memory, text_of
 from ..operation import Written
 from ..provenance.sources import accept_sources, basis_of, record_origin
@@ -117,8 +119,8 @@ def _with_members(items: Sequence[Item]) -> tuple[list[Item], dict[int, str | No
     converted: list[Any] = list(items)
     notes: dict[int, str | None] = {}
     for place, item in enumerate(checked(items)):
-        if isinstance(fields := item.get("metadata"), dict):
-            members, notes[place] = members_of(fields)
+        if isinstance(metadata := item.get("metadata"), dict):
+            members, notes[place] = members_of(metadata)
             converted[place] = {**item, "metadata": members}
     return converted, notes
 
@@ -322,24 +324,17 @@ class _Storing:
 
     def _create(self, stored: Stored, item: Item, key: str) -> None:
         subject = item.get("subject")
-        properties = self._new[stored.id] = {
-            "id": stored.id,
-            "key": key,
-            "content": item["content"],
-            "speaker": item.get("speaker"),
-            "role": to_value(item.get("role")),
-            "space": item.get("space"),
-            "project": item.get("project"),
+        properties = self._new[stored.id] = {"id": stored.id, "key": key, "content": item["content"]}
+        for name in fields.named(Use.STORE):
+            value = item.get(name)
+            properties[name] = None if value is None else to_value(value)
+        properties |= {
             "at": item.get("at") or self._call.now,
             "status": "proposed" if item.get("proposed") else "active",
             "importance": int(item.get("importance") or MEDIUM),
             "confidence": int(item.get("confidence") or MEDIUM),
-            "source": to_value(item.get("source")),
-            **basis_of(self._call, item),
             "client": self._call.client,
-            "metadata": item.get("metadata"),
-            "valid_from": item.get("valid_from"),
-            "valid_to": item.get("valid_to"),
+            **basis_of(self._call, item),
         }
         if item.get("type") != "summary":  # its quotations are of other days
             properties["refers_to"] = refers_to(item["content"], properties["at"], self._call.zone)

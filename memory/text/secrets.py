@@ -12,7 +12,6 @@ from typing import Annotated, Any, Final, NamedTuple
 from urllib.parse import quote, unquote
 
 from memoradb.core.cancellation import check_cancelled
-from memoradb.core.pieces import checked
 
 MARK: Final = "[secret]"
 Keep = Annotated[bool, "Store what looks like a key or password as it is. Models cannot."]
@@ -164,9 +163,6 @@ _SLUG: Final = re.compile(r"(?:sk|xai|pplx)(?:-(?:[a-z]{1,20}|[a-z\d]{1,4}))+")
 _HINT: Final = re.compile("pass|_pwd|secret|token|key|@|curl|mysql|maria")
 _TOKEN_MIN: Final = 13
 """Every rule needs a ``_HINT`` or a word of this many characters. Testing that first is ten times faster."""
-_TEXTS: Final = frozenset(("content", "object", "episode", "task", "steps", "reason", "title"))
-_NAMES: Final = frozenset(("subject", "predicate", "speaker", "about", "concepts", "metadata"))
-"""The inputs that are masked. A name may be a program's random id, so it is a secret only by another rule."""
 _ENTITY_NAMES: Final = ("name", "entityName", "from", "to")
 
 
@@ -245,26 +241,6 @@ def masked(value: Any, found: list[str], label: str = "", is_name: bool = False)
         if isinstance(value, dict)
         else value
     )
-
-
-def mask_inputs(inputs: dict[str, Any]) -> list[int]:
-    """Mask an operation's checked inputs in place. Return the number of secrets in each item, or in all if it has none.
-
-    >>> inputs = {"content": "Ada logs in with hunter2", "predicate": "password", "object": "hunter2"}
-    >>> mask_inputs(inputs), inputs["content"]
-    ([1], 'Ada logs in with [secret]')
-    """
-    found: list[str] = []
-    for name, value in inputs.items():
-        if value and (name in _TEXTS or name in _NAMES):
-            label = inputs.get("predicate") or "" if name == "object" else ""
-            inputs[name] = masked(value, found, label, name in _NAMES)
-    if found:
-        inputs |= {name: without_repeats(inputs[name], found) for name in inputs.keys() & (_TEXTS | _NAMES)}
-    parts = inputs.get("documents") or inputs.get("items") or ()
-    counts = [sum(mask_inputs(part)) for part in checked(parts) if isinstance(part, dict)] or [0]
-    counts[0] += len(set(found))
-    return counts
 
 
 def without_repeats(value: Any, secrets: Collection[str]) -> Any:

@@ -20,12 +20,13 @@ from ..editing.stored_memory import StoredMemory
 from ..graph.erased import Erased, by_id
 from ..graph.said import expiry_of, said, stored
 from ..model.changing import Edit, version_of
+from ..model.fields import Use, named, type_of
 from ..operations.transfer import Node
 from ..provenance.deriving import derive
 from ..schema import CURRENT
 from ..storing.rejection import KEYS
 
-_TOLD: Final = {"content": str, "object": str, "speaker": str, "at": DateTime, "valid_from": DateTime}
+_TOLD: Final = {name: type_of(name) for name in (*named(Use.TELL), "at")}
 _OURS: Final = f"""\
 UNWIND $ids AS id MATCH (m:Memory {{id: id}}) WHERE m.locked IS NULL OR NOT m.locked
 RETURN id, m {{.{", .".join(_TOLD)}, .valid_to, .ended_by, .own_valid_to, .status, .hidden, .held, .space, .version}}"""

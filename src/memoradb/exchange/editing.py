@@ -26,14 +26,14 @@ REASON: Final = "Edited as Markdown"
 
 _ALL: Final = """\
 MATCH (m:Memory) WHERE coalesce(m.status, 'active') IN $statuses RETURN m.id ORDER BY m.space, m.at, m.id"""
-_READ: Final = """\
-UNWIND $ids AS id MATCH (m:Memory {id: id}) WHERE toStringOrNull(id) = id AND toStringOrNull(m.content) = m.content
-RETURN id, m.content, coalesce(m.status, 'active'), coalesce(m.version, 1), m {
-  .speaker, .role, .space, .project, .source, .importance, .confidence, .trust, .pinned, .locked,
-  .subject, .predicate, .object, .at, .valid_from, .valid_to,
+_PROPERTIES: Final = [name for name in DEFAULTS if name not in ("type", "session", "about", "concepts")]
+_READ: Final = f"""\
+UNWIND $ids AS id MATCH (m:Memory {{id: id}}) WHERE toStringOrNull(id) = id AND toStringOrNull(m.content) = m.content
+RETURN id, m.content, coalesce(m.status, 'active'), coalesce(m.version, 1), m {{
+  .{", .".join(_PROPERTIES)},
   type: [label IN labels(m) WHERE toLower(label) IN $types | toLower(label)][0],
   session: [(m)-[:IN_SESSION]->(s) | s.id][0],
-  about: [(m)-[:ABOUT]->(e:Entity) | e.name], concepts: [(m)-[:ABOUT]->(c:Concept) | c.name]}"""
+  about: [(m)-[:ABOUT]->(e:Entity) | e.name], concepts: [(m)-[:ABOUT]->(c:Concept) | c.name]}}"""
 _APPLY: Final = """\
 UNWIND $seen AS seen MATCH (m:Memory {id: seen.id})
 WHERE coalesce(m.version, 1) = seen.version AND m.content = seen.content AND coalesce(m.status, 'active') IN $statuses

@@ -20,8 +20,8 @@ from msgspec.structs import asdict, replace
 from memoradb.core.errors import ArgumentError, ArithmeticOverflow, ConstraintError, LimitError, TypeMismatch
 from memoradb.core.heap import give_back_freed_memory
 from memoradb.memory.attribute import HasMemory
+from memoradb.memory.model.masking import mask_inputs
 from memoradb.memory.operations.transfer import IDENTITY, Document, Links, Node, adopt, identity, restore
-from memoradb.memory.text.secrets import mask_inputs
 
 from . import history, json_lines
 from .capturing import Capture, find_erased

@@ -18,6 +18,7 @@ from msgspec import Struct
 
 from memoradb.core.errors import ArgumentError
 from memoradb.core.printable import printable
+from memoradb.memory.model.fields import Use, named, type_of
 
 HEADER: Final = """\
 <!-- memoradb: Change a text to correct it. A new paragraph is a new memory.
@@ -28,6 +29,7 @@ DEFAULTS: Final[dict[str, Any]] = {
     **dict.fromkeys(("at", "speaker", "role", "session", "space", "project", "source")),
     **{"about": [], "concepts": [], "importance": 3, "confidence": 3, "trust": 3, "pinned": False, "locked": False},
     **dict.fromkeys(("subject", "predicate", "object", "valid_from", "valid_to")),
+    **dict.fromkeys(name for name in named(Use.STORE | Use.UPDATE) if type_of(name) is str),
 }
 """The fields of a marker, each with the value that its absence stands for."""
 
