@@ -246,7 +246,9 @@ def _total(aggregates: tuple[Aggregate, ...], message: Message, counts: IntArray
             part = _part(item, name, kind, message, counts)
             if part.mask is not None:
                 part = TypedColumn(part.kind, part.data.compress(~part.mask))
-            if kind == "sum":
+            if kind == "sum" and not counts.any():  # the sum of nothing is the integer 0, whatever the unmatched hold
+                columns[name] = TypedColumn(Kind.INTEGER, np.zeros(1, np.int64))
+            elif kind == "sum":
                 _bounded(part.data)
                 with np.errstate(all="ignore"):
                     columns[name] = TypedColumn(part.kind, np.add.reduce(part.data, keepdims=True))

@@ -12,6 +12,7 @@ import memoradb
 from memoradb.core.errors import MemQLError
 from memoradb.memql.exec.trees import factorised, message_passing
 from memoradb.memql.optimize import factorising
+from memoradb.memql.rewrite.switches import all_but
 from memoradb.memql.session import Options
 from memoradb.result import Result
 
@@ -252,3 +253,12 @@ def test_a_string_among_ages_is_the_error_that_it_is_row_by_row():
             database.execute("MATCH (a:A)-[:T]->(b:B) RETURN sum(b.x)")
         assert "Cannot sum" in str(error.value)
         assert database.execute("MATCH (a:A)-[:T]->(b:B) WHERE b.x < 3 RETURN sum(b.x)").rows == [(3,)]
+
+
+def test_a_sum_of_floats_over_no_match_is_the_integer_zero():
+    with memoradb.open() as db:
+        db.execute("CREATE (a:B:C), (b:B:C), (c:A:C {f: 1.5}), (b)-[:R]->(:C), (c)-[:T]->(b), (c)-[:R]->(a)")
+        text = "MATCH (a:B)<-[:R]-(b:C)<-[:T]-(c:A) RETURN max(b.id), sum(c.f)"
+        options = Options(disabled_rules=all_but((factorising.NAME,)))
+        assert "Factorised" in db.execute(f"EXPLAIN {text}", options=options).summary.plan
+        assert repr(db.execute(text, options=options).rows[0][1]) == "0"
