@@ -11,6 +11,7 @@ import time
 
 import memoradb
 from memoradb.core.errors import MemoraDBError, MemQLSyntaxError
+from memoradb.memql.syntax.administration import is_administration
 from tests import campaigns
 from tests.grammar.grammar_examples import examples
 from tests.kit.kit_queries import kit_queries
@@ -106,7 +107,9 @@ def test_whatever_the_text_a_statement_answers_or_raises_an_error_of_the_house(s
         except MemoraDBError as error:
             shown = str(error)
             shown.encode()
-            if isinstance(error, MemQLSyntaxError) and error.phase == "compile time" and error.position is None:
+            # An administration statement's error names no place, since the line shown could quote a password.
+            needs_place = isinstance(error, MemQLSyntaxError) and not is_administration(text)
+            if needs_place and error.phase == "compile time" and error.position is None:
                 raise AssertionError(f"no place: {shown}\n{text!r}") from error
         except Exception as error:
             raise AssertionError(
