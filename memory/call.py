@@ -10,12 +10,13 @@ from msgspec.structs import replace
 
 from memoradb.core.origin import PROGRAM, WINDOW_TOOL, Origin
 from memoradb.core.rng import Random
-from memoradb.core.spaces import WITHHELD, Spaces
+from memoradb.core.spaces import Spaces
 from memoradb.core.temporal import DateTime, at_instant
 from memoradb.core.values import Value
 
 from .activity.conversations import Conversation
 from .local_time import zone_of
+from .model.visibility import has_withheld
 
 if TYPE_CHECKING:
     from memoradb.memql.exec.runtime.context import Context
@@ -57,7 +58,7 @@ class Call:
     def _behind_guard(self) -> Call | None:
         caller = self.context.caller
         spaces = caller.spaces or Spaces()
-        if not caller.is_model or spaces.hides_withheld or WITHHELD not in self.context.view.property_keys():
+        if not caller.is_model or spaces.hides_withheld or not has_withheld(self.context.view):
             return None
         context = self.context.guarded(replace(spaces, hides_withheld=True))
         call = Call(context, self.layer, is_repeat=self._is_repeat)

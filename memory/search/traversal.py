@@ -96,7 +96,8 @@ def _things(call: Call, nodes: Iterable[int]) -> dict[int, Thing]:
     things: dict[int, Thing] = {}
     for node, labels, id, text, source, trust in call.rows(_THINGS, nodes=list(nodes)):
         kind = "memory" if "Memory" in labels else labels[0].lower() if labels else "thing"
-        status = status_of(call, node) if kind == "memory" else None
-        details = (id, status, source, trust) if kind in ("memory", "episode") else ()
-        things[node] = Thing(kind, str(text), *details)
+        things[node] = Thing(kind, str(text))
+        if kind in ("memory", "episode"):
+            status = status_of(call, node) if kind == "memory" else None
+            things[node] = Thing(kind, str(text), id, status, source, trust)
     return things

@@ -86,23 +86,28 @@ def tell(db, space, words):
 class Pair:
     """The two stores, each with a server."""
 
+    spaces, read_spaces = ("ada",), ("team",)
+
     def __init__(self, stack, folder):
         self.served, self.secrets = [], []
         for number, hidden in enumerate((WORDS, SECRETS)):
             path, clock = folder / str(number) / "store", ManualClock(1_800_000_000 * 10**9)
             db = stack.enter_context(memoradb.open(path, durability="relaxed", clock=clock, random=SeededRandom(1)))
-            db.execute(
-                "CREATE VECTOR INDEX vectors FOR (n:Note) ON n.e OPTIONS {indexConfig: {`vector.dimensions`: 2}}"
-            )
-            told = (("bo", hidden), ("ada", WORDS), (None, hidden), ("team", WORDS))
-            self.ids = [id for space, words in told for id in tell(db, space, words)]
-            change = "SET n.mark = 'qqx'" if number else "DETACH DELETE n"
-            db.execute(f"MATCH (n) WHERE NOT coalesce(n.space, '') IN ['ada', 'team'] AND id(n) % 3 = 0 {change}")
+            self.ids = self.fill(db, hidden)
             db.execute("CALL db.awaitIndexes()")
-            self.secrets.append(add_token(str(path), "ada", spaces=("ada",), read_spaces=("team",)))
+            self.secrets.append(add_token(str(path), "ada", spaces=self.spaces, read_spaces=self.read_spaces))
             config = ServerConfig(http_port=free_port(), wire_port=free_port(), mcp_port=0, mcp_tools="all")
             self.served.append(Served(db, stack.enter_context(running(db, config))))
         self.chance, self.problems, self.answered = random.Random(37), [], set()
+
+    def fill(self, db, hidden):
+        """Write one store, with these words for what is hidden, and return the ids of its memories."""
+        db.execute("CREATE VECTOR INDEX vectors FOR (n:Note) ON n.e OPTIONS {indexConfig: {`vector.dimensions`: 2}}")
+        told = (("bo", hidden), ("ada", WORDS), (None, hidden), ("team", WORDS))
+        ids = [id for space, words in told for id in tell(db, space, words)]
+        change = "SET n.mark = 'qqx'" if hidden is SECRETS else "DETACH DELETE n"
+        db.execute(f"MATCH (n) WHERE NOT coalesce(n.space, '') IN ['ada', 'team'] AND id(n) % 3 = 0 {change}")
+        return ids
 
     def value(self, name, schema, shapes=None):
         """Make a value of a JSON Schema."""
