@@ -37,16 +37,29 @@ def shares_nodes(view: GraphView) -> bool:
 
 def _surroundings(view: GraphView, memories: BitMap) -> BitMap:
     """Return the raw texts and traces of some memories, and the sessions and names that nothing else links to."""
-    found = _ends(view, memories, "FROM", Direction.OUT) & view.nodes_with_label("Episode")
+    texts = _ends(view, memories, "FROM", Direction.OUT) & view.nodes_with_label("Episode")
+    return texts | _traces(view, memories) | _used_only_by(view, memories)
+
+
+def _traces(view: GraphView, memories: BitMap) -> BitMap:
     steps = _ends(view, memories, "DECIDED", Direction.IN)
     traces = _ends(view, steps, "STEP", Direction.IN)
     steps |= _ends(view, traces, "STEP", Direction.OUT)
-    found |= traces | steps | _ends(view, steps, "CALL", Direction.OUT)
+    return traces | steps | _ends(view, steps, "CALL", Direction.OUT)
+
+
+def _used_only_by(view: GraphView, memories: BitMap) -> BitMap:
+    """Return the sessions and names whose incoming relationships all start at some memories."""
     named = _ends(view, memories, "ABOUT", Direction.OUT) | _ends(view, memories, "IN_SESSION", Direction.OUT)
-    links = view.expand(slots := slots_of(named), None, Direction.IN)
-    is_used = np.bincount(links.source_position.compress(~contained(links.node, memories)), minlength=len(slots)) > 0
-    return found | bitmap_of(slots.compress(~is_used))
+    if not named:
+        return named
+    # Counting takes as long for a name with a million memories as for one with few, and this runs after each commit.
+    ends = view.expand(slots_of(memories), None, Direction.OUT).node
+    slots, counts = np.unique(ends.compress(contained(ends, named)), return_counts=True)
+    return bitmap_of(slots.compress(view.degrees(slots, None, Direction.IN) == counts))
 
 
 def _ends(view: GraphView, nodes: BitMap, type: str, direction: Direction) -> BitMap:
+    if not nodes or type not in view.relationship_types():
+        return BitMap()
     return bitmap_of(view.expand(slots_of(nodes), (type,), direction).node)
