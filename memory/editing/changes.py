@@ -355,15 +355,9 @@ def _gained(kept: StoredMemory, others: list[StoredMemory]) -> dict[str, Any]:
         if members := fields_of(other.values.get("metadata")):
             present = given.get("metadata", kept.values.get("metadata"))
             given["metadata"], _ = members_of(members | fields_of(present), present)
-    if _expiry_unless_held(kept) is not None:
-        ends = [_expiry_unless_held(memory) for memory in memories]
+    if kept.own_expiry is not None:
+        ends = [memory.own_expiry for memory in memories]
         latest = None if None in ends else max(filter(None, ends), key=DateTime.utc_ns)
-        if latest != _expiry_unless_held(kept):
+        if latest != kept.own_expiry:
             given["held_expiry" if kept.values.get("held") else "valid_to"] = latest
     return given
-
-
-def _expiry_unless_held(memory: StoredMemory) -> DateTime | None:
-    """Return when a memory expires, or would without its hold."""
-    end = memory.expiry or memory.values.get("held_expiry")
-    return end if isinstance(end, DateTime) else None

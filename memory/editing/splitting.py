@@ -63,7 +63,9 @@ def split_off(call: Call, memory: StoredMemory, parts: list[Wording]) -> list[st
 
 def _detach_episodes(call: Call, memory: StoredMemory, parts: list[Wording]) -> tuple[dict[str, Any], list[Item]]:
     """Return the correction that reverts a merged text, and a new memory for each repetition, oldest first."""
-    shared = fields.taken(memory.values, Use.SPLIT) | memory.names | {"type": memory.type, "valid_to": memory.expiry}
+    shared = (
+        fields.taken(memory.values, Use.SPLIT) | memory.names | {"type": memory.type, "valid_to": memory.own_expiry}
+    )
     reverted: dict[str, Any] = {"content": memory.values["content"]}
     items: list[Any] = []
     for (episode,) in call.rows(_DETACH, id=memory.id, parts=[part.id for part in parts]):

@@ -70,6 +70,12 @@ class StoredMemory:
         end = self.values.get("valid_to")
         return end if isinstance(end, DateTime) and "ended_by" not in self.values else None
 
+    @property
+    def own_expiry(self) -> DateTime | None:
+        """When it expires, or would without its hold. A copy has no hold, so it gets this end."""
+        end = self.expiry or self.values.get("held_expiry")
+        return end if isinstance(end, DateTime) else None
+
     def check(self, expected: int | None, overrides_lock: bool) -> None:
         """Raise ``ArgumentError`` if the memory is no longer in use at the ``expected`` version, or is locked."""
         if expected is not None and expected != self.version:

@@ -14,6 +14,7 @@ from ..editing.stored_memory import StoredMemory
 from ..graph.metadata import members_of
 from ..inputs import Moment
 from ..model.fields import Use, completed
+from ..model.status import status_of
 from ..operation import Written, operation
 from ..schema import FORGOTTEN, Forgetting, Grade, MemoryType, Mode, Role, Source
 from ..search.similar import Similar
@@ -90,8 +91,10 @@ def update(
         if overrules:
             given = given | rejected_claims(memory, given) | credit(call, memory, given)
         correct(call, memory, given, overrides_lock=overrides_lock)
-        if (status := memory.values.get("status")) in FORGOTTEN:
+        if (status := status_of(call, memory.node)) in FORGOTTEN:
             note = f"It stays {status}, and is not recalled until it is revived. {note or ''}".strip()
+        elif status == "ended":
+            note = f"It is ended, and recalled only among ended memories. {note or ''}".strip()
         return Updated(id, "corrected", memory.version + 1, note=note)
     stored = replace(call, memory, given, waits)
     return Updated(stored.id, stored.status, 1, stored.ended, note)

@@ -89,7 +89,7 @@ def lifecycle(call: Call, id: Annotated[str, "The memory's id."]) -> Life:
 
     memory = StoredMemory(call, id)
     strength = strengths(call.context.view, slots_of(call, [id]), call.now.days).item(0)
-    expires = memory.expiry or memory.values.get("held_expiry")
+    expires = memory.own_expiry
     return Life(
         round(strength, 3), bool(memory.values.get("held")), expires, has_passed(memory.expiry, call.now.utc_ns())
     )

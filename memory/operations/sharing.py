@@ -46,7 +46,7 @@ def _copy(memory: StoredMemory, space: str) -> Item:
     if (values.get("space") or "") == space:
         raise ArgumentError(f"Memory `{memory.id}` is already in that space.")
     # Its session, sources and relations would tell of memories that were not shared.
-    item = fields.taken(values, Use.SHARE) | memory.names | {"type": memory.type, "valid_to": memory.expiry}
+    item = fields.taken(values, Use.SHARE) | memory.names | {"type": memory.type, "valid_to": memory.own_expiry}
     item |= {"proposed": values.get("status") == "proposed" or None}
     item |= {"space": space, "source": "memory_transfer", "trust": min(level_of(values.get("trust")), int(MEDIUM))}
     return cast("Item", {name: value for name, value in item.items() if value is not None})

@@ -102,6 +102,8 @@ def store_items(
     items = [names(item.get("space")).resolved(item) for item in checked(items)]
     items, notes = _with_members(items)
     keys = [[key] if (key := item.get("key")) else keys_of(item, item["content"]) for item in checked(items)]
+    if deliberate and call.is_by_model:
+        _check_not_hidden(call, items)
     storing = _Storing(call, keys, () if deliberate else items, withhold)
     all_stored = list(map(storing.store, checked(items), (key for key, *_ in keys)))
     for place, note in notes.items():
@@ -112,6 +114,15 @@ def store_items(
         _add_similar(call.guarded, items, all_stored)
     storing.write()
     return all_stored
+
+
+def _check_not_hidden(call: Call, items: Sequence[Item]) -> None:
+    """Raise ``ArgumentError`` if an item repeats a hidden memory, which not even a deliberate model may bring back."""
+    rejections = Rejections(call, items)
+    for item in checked(items):
+        for id, is_hidden in rejections.of(item):
+            if is_hidden:
+                raise ArgumentError(f"This repeats memory `{id}`: {WAS_HIDDEN}.", hint="Nothing was stored.")
 
 
 def _with_members(items: Sequence[Item]) -> tuple[list[Item], dict[int, str | None]]:

@@ -139,3 +139,17 @@ def test_a_merged_memory_lasts_as_long_as_any_of_its_parts(make, first, second, 
     memory.merge(ids)
     expires = memory.lifecycle(ids[0]).expires
     assert (expires and expires.year) == latest
+
+
+@pytest.mark.parametrize("place", [0, 1], ids=["expired", "stale summary"])
+def test_correcting_a_lapsed_memory_says_that_it_is_not_recalled(make, place):
+    db = make()
+    assert "is ended" in db.memory.update(list(fill(db))[place], "Ada keeps nothing").note
+
+
+def test_a_copy_of_a_held_memory_expires_when_that_would(make):
+    memory = make().memory
+    held = memory.store("Bo swims", valid_to="2040-01-01T00:00Z").id
+    memory.hold(held)
+    (copy,) = memory.share(held, "team")
+    assert memory.get(copy.id).valid_to.year == 2040
