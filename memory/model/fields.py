@@ -167,7 +167,7 @@ _OTHERS: Final = {
     "hidden": Use.CLAIM,
     "replaces": Use.CLAIM,
 }
-"""The properties that ``store`` does not take. Those with no use are not listed; ``docs/memory/index.md`` has all."""
+"""The properties that ``store`` does not take. Those with no use, such as the derived ones, are left out."""
 _DECLARED: Final = get_type_hints(Item, include_extras=True)
 _USES: Final = {name: (*get_args(hint), BY_DEFAULT)[2] for name, hint in _DECLARED.items()} | _OTHERS
 

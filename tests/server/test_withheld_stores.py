@@ -39,7 +39,7 @@ STATEMENTS = (
 
 
 class WithheldPair(Pair):
-    spaces = read_spaces = ()
+    spaces, read_spaces = None, ()
 
     def fill(self, db, hidden):
         name, city, thing, other, *_ = hidden
