@@ -15,8 +15,6 @@ from .updates import outdates
 
 FEW: Final = 5
 """The most memories that may have the words of a pair, if only these link it."""
-CLOSE: Final = 0.4
-"""The likeness in meaning from which that links a pair."""
 _PAIR: Final = 2
 
 Count: TypeAlias = Callable[[Collection[str]], int]
@@ -33,16 +31,13 @@ class Certainty(IntEnum):
     SURE = 3
 
 
-def certainty(new: Outline, old: Outline, count: Count, likeness: float = 0.0) -> Certainty:
-    """Return how sure it is that a statement takes the place of an earlier one.
-
-    ``likeness`` is that of their meanings, from 0 to 1, if it is known. It never makes a pair ``SURE``.
-    """
+def certainty(new: Outline, old: Outline, count: Count) -> Certainty:
+    """Return how sure it is that a statement takes the place of an earlier one."""
     if outdates(new.statement, old.statement):
         return Certainty.SURE
     words = shared_by(new, old) - {new.voice}
     is_named = _names_as_former(new, old)
-    if not (new.is_claim and (words or is_named or likeness >= CLOSE)):
+    if not (new.is_claim and (words or is_named)):
         return Certainty.NONE
     if new.voice and old.voice and new.voice != old.voice:
         return Certainty.NONE
@@ -57,7 +52,7 @@ def certainty(new: Outline, old: Outline, count: Count, likeness: float = 0.0) -
         return Certainty.SURE
     if not (new.is_change or new.is_news or (new.is_event and not old.is_event)):
         return Certainty.ALIKE
-    if is_named or len(words) > 1 or likeness >= CLOSE:
+    if is_named or len(words) > 1:
         return Certainty.LIKELY
     is_thing = not words.isdisjoint(new.common | old.common)
     most = FEW if is_thing or new.is_change else _PAIR + new.is_news
@@ -138,14 +133,19 @@ def link_of(new: Outline, old: Outline) -> int:
     return len(shared_by(new, old) - {new.voice}) + is_same
 
 
+def may_follow(new: Outline, old: Outline, missed: frozenset[str]) -> bool:
+    """Return False if the wording keeps two close statements apart. The later lacks ``missed`` of what was asked."""
+    if not new.is_claim or (new.voice and old.voice and new.voice != old.voice):
+        return False
+    return not _are_apart(new, old) or missed.isdisjoint(old.subject)
+
+
 def answers(terms: Collection[str], question: frozenset[str]) -> bool:
     """Return whether a text has at least half of the terms of a question."""
     return 2 * len(question.intersection(terms)) >= len(question)
 
 
-def is_answer_first(
-    new: Outline, old: Outline, found: Certainty, question: frozenset[str], count: Count, likeness: float
-) -> bool:
+def is_answer_first(new: Outline, old: Outline, found: Certainty, question: frozenset[str], count: Count) -> bool:
     """Return whether the later of a pair that is not sure may answer a question, given as terms, for the earlier."""
     asked = question.intersection(old.terms) - {old.voice}
     met = asked.intersection((*new.terms, *new.implied))
@@ -159,7 +159,7 @@ def is_answer_first(
             return (len(met) > 1 or has_thing) and count(words) <= FEW
         has_other_value = any(not values <= {*old.terms} for values in new.values.values())
         asks_for_value = old.terms[-1] not in missed and all(map(missed.isdisjoint, old.values.values()))
-        is_rare = likeness >= CLOSE or count(words) <= _PAIR + 1
+        is_rare = count(words) <= _PAIR + 1
         return has_thing and has_other_value and asks_for_value and is_rare
     names = words.intersection(old.values.get("name", ()))
     if not answers(old.terms, question):  # then it matters little to the question, and the pair must be clear
@@ -171,4 +171,4 @@ def is_answer_first(
     if _are_apart(new, old) and not missed.isdisjoint(old.subject):
         return False
     is_about_the_rest = not met or (len(missed) > len(met) and met.isdisjoint(old.subject))
-    return not is_about_the_rest or len(words) > 1 or likeness >= CLOSE
+    return not is_about_the_rest or len(words) > 1

@@ -8,7 +8,7 @@
   ``fading`` lowers old memories. ``why`` explains the scores, and ``stages`` describes the steps for EXPLAIN.
 - ``fit`` tells how much the store knows about a question, against what ``chance`` measures in it.
 - ``turns`` makes one result of a captured prompt and its answer, and ``own_session`` leaves out the asker's.
-- ``later`` puts the later of two statements first; ``successors`` finds such pairs.
+- ``later`` puts the later of two statements first; ``successors`` finds such pairs, by their ``closeness``.
 - ``listing`` orders memories when there is no question.
 - ``kept`` saves ``times`` and ``meaning`` from reading the same properties for every question.
 - ``likeness`` is the simpler ranking of ``similar``.

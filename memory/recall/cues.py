@@ -19,6 +19,7 @@ from memoradb.storage.text.tokens import tokens
 from memoradb.storage.view import Element, IndexDefinition, IndexKind
 
 from ..model.cues import CUE_INDEX, CUE_OPTIONS, each_cue, has_cues
+from .likeness import POSTINGS_MAX
 from .space import Space, text_reader
 
 if TYPE_CHECKING:
@@ -72,6 +73,21 @@ class Cues:
             for cue in each_cue(cues)
             if (terms := analyze.phrase(cue)) and all(self._is_common(self._having([term])) for term in terms)
         ]
+
+    def documents(self, terms: Sequence[str]) -> IntArray:
+        """Count the memories that have each term as a cue."""
+        return self._corpus.documents(terms)
+
+    def sharing(self, terms: Sequence[str], count: int) -> IntArray:
+        """Return the slots of up to ``count`` memories whose cues have most of the rarer of some terms."""
+        corpus = self._corpus
+        bounds = corpus.bounds(corpus.tokens(terms))
+        documents = corpus.documents(terms, bounds)
+        is_rare = documents <= POSTINGS_MAX
+        numbers, rows = corpus.containing(bounds.compress(is_rare, axis=1))
+        rows, places = np.unique(rows, return_inverse=True)
+        shared = np.bincount(places, idf(documents[is_rare], corpus.size).take(numbers))
+        return distinct(self._reader.version.slots.take(rows.take(shared.argsort(kind="stable")[-count:])))
 
     def _having(self, forms: Sequence[str]) -> IntArray:
         """Return the slots of the memories that have one of these terms as a cue."""

@@ -54,7 +54,7 @@ def later_first(
     best, near = hits[0], [hit for hit in hits[1:] if hit.score >= NEAR_SCORE * hits[0].score]
     fitting = [best] if best.match >= KNOWN_FIT / 2 else []
     fitting += (hit for hit in near[: min(k, SEARCHED_MAX) - 1] if hit.match >= KNOWN_FIT)
-    successors.search(successors.read(hit.slot for hit in fitting), by_meaning=True)
+    successors.search(successors.read(hit.slot for hit in fitting), widely=True)
     successors.leading = {hit.slot for hit in hits[: 1 + BEYOND]}
     successors.tied[best.slot] = {hit.slot for hit in near if hit.match >= NEAR_MATCH * best.match}
     ordered: dict[int, Hit] = {}

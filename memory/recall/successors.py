@@ -1,38 +1,33 @@
 """Find the later memory that perhaps takes the place of an earlier one.
 
-Pairs are found when they are read, among the memories that ``similar`` would list. So they follow every correction,
+Pairs are found when they are read, among the neighbours that ``closeness`` gives. So they follow every correction,
 erasure, undo and sync, and storing pays nothing for them. Only a person's word that both hold is kept, in
 ``holds_with``. Few memories are in a pair, so the cheapest tests come first.
 """
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Sequence, Sized
-from functools import cached_property, lru_cache, partial, reduce
+from collections.abc import Collection, Iterable, Sequence
+from functools import partial
 from typing import TYPE_CHECKING, Final
 
 import numpy as np
 from msgspec import Struct
 
-from memoradb.core.pieces import checked, slices
+from memoradb.core.pieces import checked
 from memoradb.core.temporal import DateTime
-from memoradb.core.vector_columns import matrix_of
 from memoradb.storage.text.links import newest_neighbours
 from memoradb.storage.view import Direction, Element
 
-from ..conflicts.changes import CLOSE, FEW, Certainty, answers, certainty, is_answer_first, link_of, shared_by
+from ..conflicts.changes import FEW, Certainty, answers, certainty, is_answer_first, link_of, may_follow
 from ..conflicts.outlines import Glance, Outline, glance_at, outline_of, terms_of
 from ..conflicts.updates import outdates
-from ..embed.index import CURRENT as EMBEDDING
 from ..graph.facts import KEY_PREFIX
 from ..graph.names import speaker_of
-from ..model.cues import CUES_MAX
 from ..model.status import would_lapse
 from ..schema import CURRENT, MEDIUM, level_of
-from .cues import Cues, cues_of
-from .filters import Filter, passing
-from .likeness import alike
-from .meaning import Meaning
+from .closeness import Closeness
+from .filters import Filter
 from .space import Space
 from .speakers import role_of
 
@@ -43,15 +38,21 @@ TEXT_MAX: Final = 300
 """The most characters of a statement. A longer text says too much to be outdated as a whole."""
 LINE_MAX: Final = 200
 """The same for a line of a conversation or of an imported text."""
-CANDIDATES_MAX: Final = 12
-"""The closest memories that are compared with one, by words and again by meaning."""
 CHAIN_MAX: Final = 4
 """The most changes that are followed from one statement."""
-SHARED_CUES: Final = 0.4
-"""Two memories have one subject if they share this much of the cues of the one that has fewer, and at least two."""
+LINKED: Final = 0.3
+"""The closeness below which two notes are no pair, unless their wording makes it sure."""
+ONE_SUBJECT: Final = 2.0
+"""The closeness from which they are a pair by cues and meaning.
 
-_TEXTS_A_STEP: Final = 16
-_NAMES_MAX: Final = 8
+It is up to twice that if the later lacks what was asked, and half if it tells of a change.
+"""
+RIVAL: Final = 1.25
+"""A note is rather about another earlier one, if that is this many times as close."""
+
+_SAME_CHAIN: Final = 0.6
+"""Three values of one thing are all close: each pair has at least this share of the closeness of the best."""
+_JUDGED_MAX: Final = 3
 _QUESTION_MAX: Final = 1_000
 _OUTSIDE: Final = ("external_api", "external_tool")
 
@@ -90,22 +91,20 @@ class Successors:
     """
 
     def __init__(self, call: Call, space: Space, question: str | None = None, filters: Sequence[Filter] = ()) -> None:
-        self._call, self._space, self._filters = call, space, list(filters)
+        self._call, self._space = call, space
+        self._closeness = Closeness(call, space, filters)
+        self._close, self._count = self._closeness.neighbours, self._closeness.count
         self._asked = None if question is None else frozenset(terms_of(question[:_QUESTION_MAX]))
         self._item = partial(space.view.item, Element.NODE)
         self._keys = frozenset(space.view.property_keys())
-        self._has_names = "ABOUT" in space.view.relationship_types()
         self.sessions: dict[int, int] = {}
         """The slot of the session of each memory, or a negative number. The caller may add those that it knows."""
         self.tied: dict[int, set[int]] = {}
         """For a slot, those that answer the question as well, so that time decides the order. The caller adds them."""
         self.leading: set[int] = set()
-        """The slots of the hits that every limit ranks. Only among them do cues and ties count, so that pages agree."""
+        """The slots of the hits that every limit ranks. Only among them do ties count, so that pages agree."""
         self._said: dict[int, Said | None] = {}
         self._times: dict[int, int | None] = {}
-        self._close: dict[int, dict[int, float]] = {}
-        """For each slot that was searched from: the slots found, with their likeness in meaning or 0."""
-        self._tags: dict[int, frozenset[str]] = {}
 
     def read(self, slots: Iterable[int]) -> list[Said]:
         """Return those of some memories that can be in a pair."""
@@ -147,35 +146,13 @@ class Successors:
     def _neighbour(self, slot: int, type: str) -> int:
         return newest_neighbours(self._space.view, np.array([slot]), type, Direction.OUT).item()
 
-    def search(self, memories: Iterable[Said], *, by_meaning: bool = False) -> None:
-        """Look up the memories that are close to these, so that ``chain`` compares them."""
-        space = self._space
-        wanted = [said for said in memories if not said.is_record and said.slot not in self._close]
-        for batch in slices(wanted, _TEXTS_A_STEP):
-            texts = [list(dict.fromkeys(space.reader.settings.analyze(said.text))) for said in batch]
-            ranked = alike(space, texts, [CANDIDATES_MAX + 1] * len(batch), takes_any=True)
-            for said, (passages, _) in zip(batch, ranked, strict=True):
-                likeness = {row: 0.0 for row, _ in passages} | (self._near_in_meaning(said) if by_meaning else {})
-                rows = passing(np.array(sorted(likeness), np.int64), self._filters)
-                slots = space.version.slots.take(rows).tolist()
-                self._close[said.slot] = dict(zip(slots, map(likeness.__getitem__, rows.tolist()), strict=True))
-
-    def _near_in_meaning(self, said: Said) -> dict[int, float]:
-        """Return the likeness of the nearest rows by a memory's stored vector, so nothing waits for the model."""
-        questions = self._call.layer.questions()
-        if not questions or self._item(said.slot, EMBEDDING.name) != questions.name:
-            return {}
-        stored = self._space.view.property(Element.NODE, np.array([said.slot]), EMBEDDING.vector)
-        (vector,) = stored.values()
-        _, vectors = matrix_of(stored, len(vector) if isinstance(vector, Sized) else 1, np.float32)
-        if not len(vectors):
-            return {}
-        meaning = Meaning(self._space, vectors[0], questions.name, questions.scale)
-        if meaning.scale is None:
-            return {}
-        rows, unrelated = meaning.nearest(CANDIDATES_MAX + 1, []), meaning.scale.unrelated
-        likeness = (meaning.cosines(meaning.scores(rows)) - unrelated) / (1 - unrelated)
-        return dict(zip(rows[likeness >= CLOSE].tolist(), likeness[likeness >= CLOSE].tolist(), strict=True))
+    def search(self, memories: Iterable[Said], *, widely: bool = False) -> None:
+        """Look up the neighbours of memories, so that ``chain`` compares them; ``widely`` also by cues and meaning."""
+        notes = [said for said in memories if not said.is_record]
+        self._closeness.search({said.slot: said.text for said in notes})
+        if widely:
+            for said in notes:
+                self._closeness.widen(said.slot, said.glance.terms)
 
     def outdated_by(self, slot: int, similar: Iterable[int]) -> list[str]:
         """Return the ids of the notes that a note surely outdates. Those of a change need not be among ``similar``."""
@@ -202,39 +179,54 @@ class Successors:
         return chain
 
     def _successor(self, old: Said, others: Iterable[Said], least: Certainty) -> Successor | None:
-        """Return the surest, then latest successor of a memory."""
+        """Return the latest sure successor of a memory, or else the closest."""
         close = self._close.get(old.slot, {})
-        later = [slot for slot in close if (self._time_ns(slot) or 0) >= old.time_ns]
+        later = [slot for slot in close if slot != old.slot and (self._time_ns(slot) or 0) >= old.time_ns]
         candidates = {said.slot: said for said in self.read(later) if not said.is_record} if later else {}
-        pairs: list[tuple[Certainty, bool, int, int]] = []
-        for new in others:
-            if new.time_ns >= old.time_ns and new is not old:
-                candidates[new.slot] = new
-                if least == Certainty.ALIKE and (found := self._certainty_without_wording(new, old)):
-                    pairs.append((found, found == Certainty.LIKELY, new.time_ns, new.slot))
-        for new in candidates.values():
-            if least == Certainty.SURE and not _may_replace(new.glance, old.glance):
-                continue
-            if found := self.certainty(new, old, least, close.get(new.slot, 0.0)):
-                is_firm = found == Certainty.SURE or link_of(new.outline, old.outline) > 1
-                if is_firm or least == Certainty.ALIKE:  # a chain of loose links would drift to another subject
-                    pairs.append((found, is_firm, new.time_ns, new.slot))
-        if not pairs:
+        candidates |= {new.slot: new for new in others if new.time_ns >= old.time_ns and new is not old}
+        sure = [new for new in candidates.values() if _may_replace(new.glance, old.glance) and self.certainty(new, old)]
+        if sure:
+            latest = max(sure, key=lambda new: (new.time_ns, new.slot))
+            return Successor(latest, self._item(latest.slot, "id"), True)
+        if least == Certainty.SURE or old.is_record:
             return None
-        found, _, _, slot = max(pairs)
-        return Successor(candidates[slot], self._item(slot, "id"), found == Certainty.SURE)
+        pairs: list[tuple[float, int, int]] = []
+        for new in candidates.values():
+            if not new.is_record and (new.slot in close or new.slot in self.leading):
+                pairs.append((self._how_close(old, new), new.time_ns, new.slot))
+        for closeness, _, slot in sorted(pairs, reverse=True)[:_JUDGED_MAX]:
+            new = candidates[slot]
+            is_likely = self._is_likely(new, old, closeness, least)
+            if is_likely and not (self._has_closer(new, old) or self._has_closer(old, new)):
+                return Successor(new, self._item(slot, "id"), False)
+        return None
 
-    def _certainty_without_wording(self, new: Said, old: Said) -> Certainty:
-        """Return what cues and the ranking tell of two notes. They never make a pair sure."""
-        if new.slot not in self.leading or new.time_ns == old.time_ns or new.is_record or old.is_record:
-            return Certainty.NONE
-        if self._has_same_cues(new, old):
-            found = Certainty.LIKELY
-        elif self._is_tied(new, old):
-            found = Certainty.ALIKE
-        else:
-            return Certainty.NONE
-        return found if self._has_standing(new, old) else Certainty.NONE
+    def _terms(self, said: Said) -> frozenset[str]:
+        return said.glance.terms | self._closeness.tags(said.slot)
+
+    def _how_close(self, said: Said, other: Said) -> float:
+        return self._closeness.of(said.slot, other.slot, self._terms(said) & self._terms(other))
+
+    def _is_likely(self, new: Said, old: Said, closeness: float, least: Certainty) -> bool:
+        """Return whether wording, closeness or the ranking make a pair of two notes."""
+        if closeness < LINKED:
+            return False
+        is_first_link = least == Certainty.ALIKE
+        if self.certainty(new, old, least):
+            return is_first_link or link_of(new.outline, old.outline) > 1  # loose links would drift to another subject
+        if not is_first_link or new.time_ns == old.time_ns:
+            return False
+        asked = self._terms(old).intersection(self._asked or ())
+        missed = asked - self._terms(new)
+        if not may_follow(new.outline, old.outline, missed):
+            return False
+        weight = self._closeness.weight
+        needed = ONE_SUBJECT * (1 + weight(missed) / (weight(asked) or 1.0))
+        if new.glance.is_change:
+            needed /= 2
+        # The words of the texts were judged above. Two allergies share most of theirs.
+        beyond_words = closeness - weight(new.glance.terms & old.glance.terms)
+        return (beyond_words >= needed or self._is_tied(new, old)) and self._has_standing(new, old)
 
     def _is_tied(self, new: Said, old: Said) -> bool:
         """Return whether a note ranks nearly as high as another, for the same words, which few memories have."""
@@ -243,42 +235,14 @@ class Successors:
         words = old.glance.terms.intersection(self._asked or ())
         return not words or (words <= new.glance.terms and self._count(words) <= FEW)
 
-    def _has_same_cues(self, new: Said, old: Said) -> bool:
-        """Return whether cues show that two memories have one subject, and the later has what was asked of it."""
-        ours, theirs = self._tags_of(new), self._tags_of(old)
-        if not (ours or theirs):
-            return False
-        terms, earlier_terms = ours | new.glance.terms, theirs | old.glance.terms
-        if not earlier_terms & (self._asked or frozenset()) <= terms:
-            return False
-        shared = (ours | theirs) & terms & earlier_terms
-        least = max(2, SHARED_CUES * min(len(tags) for tags in (ours, theirs) if tags))
-        if len(shared) >= least and self._cues:
-            shared = shared.difference(*map(terms_of, self._cues.ignored(", ".join(shared))))
-        return len(shared) >= least
-
-    def _tags_of(self, said: Said) -> frozenset[str]:
-        """Return the terms of a memory's cues, and of the names that it is about."""
-        if said.slot not in self._tags:
-            tags = _distinct_terms(self._text(said.slot, "cues"))
-            if self._has_names:
-                entities = self._space.view.far_ends(np.array([said.slot]), ("ABOUT",), Direction.OUT)[:_NAMES_MAX]
-                tags = tags.union(*(_distinct_terms(self._text(entity, "name")) for entity in entities.tolist()))
-            self._tags[said.slot] = tags
-        return self._tags[said.slot]
-
-    @cached_property
-    def _cues(self) -> Cues | None:
-        return cues_of(self._call, self._space)
-
-    def certainty(self, new: Said, old: Said, least: Certainty = Certainty.SURE, likeness: float = 0.0) -> Certainty:
+    def certainty(self, new: Said, old: Said, least: Certainty = Certainty.SURE) -> Certainty:
         """Return how sure it is that one memory outdates another, or ``NONE`` if that is below ``least``."""
         if new.is_record or old.is_record:
             least = Certainty.SURE
         asked = self._asked or frozenset()
-        if not (_is_later(new, old) and _may_compete(new.glance, old.glance, least, asked, likeness)):
+        if not (_is_later(new, old) and _may_compete(new.glance, old.glance, least, asked)):
             return Certainty.NONE
-        found = certainty(new.outline, old.outline, self._count, likeness)
+        found = certainty(new.outline, old.outline, self._count)
         if found == Certainty.SURE and not self._is_in_force(new):
             found = Certainty.LIKELY
         if new.time_ns == old.time_ns and not new.glance.is_change:
@@ -291,8 +255,7 @@ class Successors:
             lacks_asked = not asked & old.glance.terms <= new.glance.terms
             if new.time_ns == old.time_ns and lacks_asked and not new.outline.is_change:
                 return Certainty.NONE  # "needs new toner" does not answer whether the printer jams
-            is_first = is_answer_first(new.outline, old.outline, found, asked, self._count, likeness)
-            if not is_first or self._has_closer(new, old):
+            if not is_answer_first(new.outline, old.outline, found, asked, self._count):
                 return Certainty.NONE
         return found if self._has_standing(new, old) else Certainty.NONE
 
@@ -329,29 +292,17 @@ class Successors:
         at = self._item(episode, "at") if episode >= 0 else None
         return isinstance(at, DateTime) and at.utc_ns() > since_ns
 
-    def _has_closer(self, new: Said, old: Said) -> bool:
-        """Return whether a change shares more words with another earlier memory, so that it is rather about that."""
-        shared = shared_by(new.outline, old.outline)
-        if not new.glance.is_news or len(shared - {new.outline.voice}) > 2:
-            return False
-        self.search([new])
-        for other in self.read(self._close[new.slot]):
-            if _is_later(new, other) and shared_by(new.outline, other.outline) > shared:
-                is_rival = certainty(new.outline, other.outline, self._count) >= Certainty.LIKELY
-                if is_rival and certainty(other.outline, old.outline, self._count) < Certainty.LIKELY:
-                    return True
+    def _has_closer(self, note: Said, partner: Said) -> bool:
+        """Return whether a note is rather about an earlier one that has another subject than its partner."""
+        self.search([note], widely=True)
+        to_partner = self._how_close(note, partner)
+        for other in self.read(self._close[note.slot]):
+            if other.is_record or not _is_later(note, other):
+                continue
+            to_other = self._how_close(note, other)
+            if to_other > RIVAL * to_partner and self._how_close(partner, other) < _SAME_CHAIN * to_other:
+                return True
         return False
-
-    def _count(self, terms: Collection[str]) -> int:
-        """Return the number of passages that have all of some terms."""
-        corpus = self._space.corpus
-        having = [corpus.containing(corpus.bounds(corpus.tokens([term])))[1] for term in " ".join(terms).split()]
-        return len(reduce(partial(np.intersect1d, assume_unique=True), having)) if having else corpus.size
-
-
-@lru_cache(4_096)
-def _distinct_terms(text: str | None) -> frozenset[str]:
-    return frozenset(terms_of((text or "")[:CUES_MAX]))
 
 
 def _is_later(new: Said, old: Said) -> bool:
@@ -362,14 +313,14 @@ def _is_later(new: Said, old: Said) -> bool:
     return is_told and new.slot > old.slot and not (new.is_record or old.is_record)
 
 
-def _may_compete(new: Glance, old: Glance, least: Certainty, asked: frozenset[str], likeness: float) -> bool:
+def _may_compete(new: Glance, old: Glance, least: Certainty, asked: frozenset[str]) -> bool:
     """Return False for most memories that are no pair, without the cost of outlines."""
     if _may_replace(new, old):
         return True
     if least == Certainty.SURE:
         return False
     if new.is_news:
-        return likeness > 0 or not new.terms.isdisjoint(old.terms)
+        return not new.terms.isdisjoint(old.terms)
     return answers(old.terms, asked) and not asked.isdisjoint(new.terms)
 
 

@@ -167,6 +167,25 @@ def test_shared_cues_do_not_lift_a_note_that_lacks_what_was_asked(memory):
     assert memory.recall("When is Oscar's football?")[0].id == old
 
 
+def test_cues_find_a_change_that_the_question_does_not(memory):
+    memory.store("The boiler is a Bosch", cues="heating, repair")
+    old = memory.store("Jo eats chicken most nights", cues="diet, dinner, recipes, food").id
+    new = memory.store("Jo has gone vegetarian", cues="diet, meals, recipes, food").id
+    assert [found.id for found in memory.recall("chicken")] == [new, old]
+
+
+def test_a_name_that_many_notes_have_links_no_change_to_another_subject(memory):
+    texts = [
+        "Mateo's Tally project targets Python 3.9",
+        "Mateo builds Tally's pipeline on Travis",
+        "Mateo's Tally project requires Python 3.12",
+        "Mateo moved Tally's pipeline to Buildkite",
+    ]
+    for text in texts:
+        memory.store(text)
+    assert [found.content for found in memory.recall("Which Python does Tally need?", limit=2)] == [texts[2], texts[0]]
+
+
 def test_cues_that_every_memory_has_give_no_subject(memory):
     texts = ["Jo sings", "The long grey garden wall behind the old village school belongs to Jo", "Tom is tall"]
     for text in texts:

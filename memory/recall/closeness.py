@@ -1,0 +1,142 @@
+"""Measure how close two notes are, by their words, cues, names and meaning.
+
+The unit is one shared term that no third memory has. A name that every note has counts for nothing, and neither does
+the likeness in meaning that such a name gives to all of them.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Mapping, Sequence, Sized
+from functools import cached_property, lru_cache, partial, reduce
+from typing import TYPE_CHECKING, Final
+
+import numpy as np
+
+from memoradb.core.pieces import slices
+from memoradb.core.vector_columns import matrix_of
+from memoradb.storage.text.corpus import idf
+from memoradb.storage.view import Direction, Element
+
+from ..conflicts.outlines import terms_of
+from ..embed.index import CURRENT as EMBEDDING
+from ..model.cues import CUES_MAX
+from .cues import Cues, cues_of
+from .filters import Filter, passing
+from .likeness import alike
+from .meaning import Meaning
+from .space import Space
+
+if TYPE_CHECKING:
+    from ..call import Call
+
+CANDIDATES_MAX: Final = 12
+"""The closest memories that are compared with one: by words, again by cues, and again by meaning."""
+MEANING_WEIGHT: Final = 8.0
+"""What an equal meaning counts, in shared terms."""
+
+_TEXTS_A_STEP: Final = 16
+_NAMES_MAX: Final = 8
+_OTHER_NOTES: Final = 4
+"""Imaginary notes that make a term of two notes rare even in a store of two."""
+
+
+class Closeness:
+    """Finds the neighbours of notes among the memories of a space that pass the ``filters``."""
+
+    def __init__(self, call: Call, space: Space, filters: Sequence[Filter]) -> None:
+        self._call, self._space, self._filters = call, space, list(filters)
+        self._item = partial(space.view.item, Element.NODE)
+        self._has_names = "ABOUT" in space.view.relationship_types()
+        self.neighbours: dict[int, dict[int, float]] = {}
+        """For each slot that was searched from: the slots found, with their likeness in meaning or 0."""
+        self._widened: set[int] = set()
+        self._tags: dict[int, frozenset[str]] = {}
+        self._weights: dict[str, float] = {}
+
+    def search(self, texts: Mapping[int, str]) -> None:
+        """Find the neighbours by words of some notes, given by slot."""
+        analyze = self._space.reader.settings.analyze
+        for batch in slices([slot for slot in texts if slot not in self.neighbours], _TEXTS_A_STEP):
+            terms = [list(dict.fromkeys(analyze(texts[slot]))) for slot in batch]
+            ranked = alike(self._space, terms, [CANDIDATES_MAX + 1] * len(batch), takes_any=True)
+            for slot, (passages, _) in zip(batch, ranked, strict=True):
+                self.neighbours[slot] = self._by_slot({row: 0.0 for row, _ in passages})
+
+    def widen(self, slot: int, terms: frozenset[str]) -> None:
+        """Add the neighbours by cues and by meaning of a note with these terms, after ``search``."""
+        if slot in self._widened:
+            return
+        self._widened.add(slot)
+        if self._cues:
+            cued = self._cues.sharing(sorted(terms | self.tags(slot)), CANDIDATES_MAX + 1)
+            _, rows = self._space.rows_of(cued)
+            self.neighbours[slot] |= self._by_slot(dict.fromkeys(rows.tolist(), 0.0))
+        self.neighbours[slot] |= self._by_slot(self._near_in_meaning(slot))
+
+    def _by_slot(self, by_row: dict[int, float]) -> dict[int, float]:
+        if not by_row:
+            return {}
+        rows = passing(np.array(sorted(by_row), np.int64), self._filters)
+        slots = self._space.version.slots.take(rows).tolist()
+        return dict(zip(slots, map(by_row.__getitem__, rows.tolist()), strict=True))
+
+    def _near_in_meaning(self, slot: int) -> dict[int, float]:
+        """Return the likeness of the nearest rows by a memory's stored vector, so nothing waits for the model."""
+        questions = self._call.layer.questions()
+        if not questions or self._item(slot, EMBEDDING.name) != questions.name:
+            return {}
+        stored = self._space.view.property(Element.NODE, np.array([slot]), EMBEDDING.vector)
+        (vector,) = stored.values()
+        _, vectors = matrix_of(stored, len(vector) if isinstance(vector, Sized) else 1, np.float32)
+        if not len(vectors):
+            return {}
+        meaning = Meaning(self._space, vectors[0], questions.name, questions.scale)
+        if meaning.scale is None:
+            return {}
+        rows = meaning.nearest(CANDIDATES_MAX + 1, [])
+        cosines = np.nan_to_num(meaning.cosines(meaning.scores(rows)))
+        usual = meaning.scale.unrelated
+        if len(rows) > CANDIDATES_MAX:
+            usual = max(usual, float(cosines.min()))
+        is_nearer = cosines > usual
+        likeness = (cosines[is_nearer] - usual) / max(1 - usual, 0.1)
+        return dict(zip(rows[is_nearer].tolist(), likeness.tolist(), strict=True))
+
+    def tags(self, slot: int) -> frozenset[str]:
+        """Return the terms of a memory's cues, and of the names that it is about."""
+        if slot not in self._tags:
+            texts = [self._item(slot, "cues")] if self._cues else []
+            if self._has_names:
+                entities = self._space.view.far_ends(np.array([slot]), ("ABOUT",), Direction.OUT)[:_NAMES_MAX]
+                texts += [self._item(entity, "name") for entity in entities.tolist()]
+            self._tags[slot] = frozenset[str]().union(*(_terms(text) for text in texts if isinstance(text, str)))
+        return self._tags[slot]
+
+    def of(self, slot: int, other: int, shared: Collection[str]) -> float:
+        """Return how close another note is to one that was searched from, given the terms and tags that both have."""
+        return self.weight(shared) + MEANING_WEIGHT * self.neighbours.get(slot, {}).get(other, 0.0)
+
+    def weight(self, terms: Collection[str]) -> float:
+        """Return what it counts to share some terms."""
+        if missing := [term for term in terms if term not in self._weights]:
+            corpus = self._space.corpus
+            documents = corpus.documents(missing) + (self._cues.documents(missing) if self._cues else 0)
+            size = corpus.size + _OTHER_NOTES
+            rarities = idf(np.clip(documents, 2, size), size) / idf(2, size)
+            self._weights.update(zip(missing, (rarities**2).tolist(), strict=True))
+        return sum(self._weights[term] for term in sorted(terms))
+
+    def count(self, terms: Collection[str]) -> int:
+        """Return the number of passages that have all of some terms."""
+        corpus = self._space.corpus
+        having = [corpus.containing(corpus.bounds(corpus.tokens([term])))[1] for term in " ".join(terms).split()]
+        return len(reduce(partial(np.intersect1d, assume_unique=True), having)) if having else corpus.size
+
+    @cached_property
+    def _cues(self) -> Cues | None:
+        return cues_of(self._call, self._space)
+
+
+@lru_cache(4_096)
+def _terms(text: str) -> frozenset[str]:
+    return frozenset(terms_of(text[:CUES_MAX]))
