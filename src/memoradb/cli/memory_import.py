@@ -11,12 +11,14 @@ import click
 import msgspec
 
 from memoradb.backup.keys import read_key
-from memoradb.exchange import formats, history, importing, note_files, sealed
+from memoradb.exchange import formats, history, importing, note_files, recognising, sealed
 from memoradb.exchange.formats.documents import Reading
 from memoradb.exchange.formats.written_times import ORDERS
+from memoradb.exchange.previewing import Preview
 from memoradb.exchange.report import EXAMPLES_MAX, Report
 
 from .memory_output import say
+from .memory_preview import show_preview
 from .options import project_named, target_options
 from .progress import progress
 from .target import opened
@@ -43,6 +45,7 @@ def _encoding(ctx: click.Context, param: click.Parameter, name: str | None) -> s
 @click.command("import")
 @click.argument("paths", metavar="[PATH]...", nargs=-1, type=click.Path(exists=True, path_type=Path))
 @click.option("--assistants", is_flag=True, help="Import the sessions and memory files in your home folder.")
+@click.option("--dry-run", is_flag=True, help="Show how PATH would be read, with samples, and store nothing.")
 @click.option("--space", help="The space to store the memories in.")
 @click.option("--project", help="The project of memories whose source tells none; `.` is that of this folder.")
 @click.option("--encoding", callback=_encoding, help="The encoding of files that are not Unicode, such as cp1251.")
@@ -59,6 +62,7 @@ def _encoding(ctx: click.Context, param: click.Parameter, name: str | None) -> s
 def command(
     paths: tuple[Path, ...],
     assistants: bool,
+    dry_run: bool,
     form: str,
     key_file: str | None,
     data: str | None,
@@ -79,17 +83,21 @@ def command(
         raise click.UsageError(missing if assistants else "Give a PATH, or --assistants.")
     options["project"] = project_named(options["project"])
     reading = Reading(**options)
-    with opened(data, url, token) as db:
+    preview = Preview(reading) if dry_run else None
+    with nullcontext(preview) if preview else opened(data, url, token) as target:
         try:
             for path in paths:
-                with _readable(path, key_file) as plain, progress("Importing") as advance:
-                    importing.Import(db, reading, advance).run(plain)
+                with _readable(path, key_file) as plain, progress("Reading" if dry_run else "Importing") as advance:
+                    if isinstance(target, Preview):
+                        target.run(plain, advance)
+                    else:
+                        importing.Import(target, reading, advance).run(plain)
             for name in sorted({*reading.me} - reading.met):
                 reading.report.warnings.add("names of --me that no speaker has", name)
         except OSError as error:
             raise click.ClickException(str(error)) from None
         finally:  # an interrupted import keeps what it has stored
-            _show(reading.report, form)
+            _show(reading.report, form, preview)
     raise SystemExit(reading.report.exit_status)
 
 
@@ -102,18 +110,20 @@ def _readable(path: Path, key_file: str | None) -> AbstractContextManager[Path]:
     return sealed.unsealed(path, key) if key else nullcontext(path)
 
 
-def _show(report: Report, form: str) -> None:
-    refusals = {importing.UNKNOWN, importing.UNKNOWN_RECORDS, importing.UNKNOWN_CHATS, importing.NOTHING}
+def _show(report: Report, form: str, preview: Preview | None) -> None:
+    refusals = {recognising.UNKNOWN, recognising.UNKNOWN_RECORDS, recognising.UNKNOWN_CHATS, recognising.NOTHING}
     known = [*formats.NAMES, *note_files.FORMAT_NAMES] if refusals.intersection(report.failed) else []
     if form == "json":
-        click.echo(
-            json.dumps(vars(report) | ({"known_formats": known} if known else {}), default=msgspec.structs.asdict)
-        )
+        shown = vars(report) | ({"known_formats": known} if known else {})
+        click.echo(json.dumps(shown | ({"preview": preview.summary} if preview else {}), default=msgspec.to_builtins))
         return
     for what, count in report.read.items():
         say(f"Read {what}: {count:,}")
-    counts = (f"{count:,} {_OUTCOMES[name]}" for name, count in report.memories.items() if count or name == "added")
-    say(f"Memories: {', '.join(counts)}.", bold=True)
+    if preview:
+        show_preview(preview.summary)
+    else:
+        counts = (f"{count:,} {_OUTCOMES[name]}" for name, count in report.memories.items() if count or name == "added")
+        say(f"Memories: {', '.join(counts)}.", bold=True)
     for heading, remarks in (("Skipped:", report.skipped), ("Warnings:", report.warnings), ("Failed:", report.failed)):
         if remarks:
             say(heading, bold=True)

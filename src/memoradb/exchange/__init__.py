@@ -1,6 +1,7 @@
 """Move memories in and out: imports from other tools, exports, and editing as Markdown.
 
-- Imports: start with ``importing``. ``files`` opens folders and archives, ``decoding`` reads their text,
+- Imports: ``recognising`` reads a path, for ``importing`` to store or ``previewing`` to show.
+  ``files`` opens folders and archives, ``decoding`` reads their text,
   ``json_records`` streams JSON, ``formats/`` interprets it, and ``report`` counts the outcome.
 - Assistants' sessions: ``transcripts`` and ``typed_text`` read them, and ``capturing`` stores them.
   ``history`` finds them, and the assistants' memory files.

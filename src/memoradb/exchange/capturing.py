@@ -95,7 +95,7 @@ def _run(database: HasMemory, operation: Operation[..., T], given: dict[str, Any
         return if_missing
 
 
-def _worth_keeping(turn: Turn, following: Turn) -> set[int]:
+def worth_keeping(turn: Turn, following: Turn) -> set[int]:
     """Return the positions of what the user typed, and of the final answer.
 
     A turn without a final answer keeps the assistant's last text if a prompt follows, which may refer to that text.
@@ -160,7 +160,7 @@ class Capture:
         prepared: list[tuple[Turn, list[_Entry]]] = []
         for (turn, keys), following in zip(keyed, [*read[1:], Turn()], strict=False):
             if not turn.is_off_record:
-                prepared.append((turn, list(self._entries(turn, keys, _worth_keeping(turn, following)))))
+                prepared.append((turn, list(self._entries(turn, keys, worth_keeping(turn, following)))))
         batch, added, turn = list[_Entry](), 0, Turn()
         for turn, entries in self._new(prepared):
             batch += entries

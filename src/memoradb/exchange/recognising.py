@@ -1,0 +1,276 @@
+"""Recognise the files at a path, and pass what their readers make of them to a sink. Nothing here stores."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable, Iterable, Iterator
+from contextlib import ExitStack
+from itertools import chain, groupby, islice
+from pathlib import Path
+from typing import Any, Final, Protocol
+
+from msgspec import ValidationError
+from msgspec.structs import replace
+
+from memoradb.core.errors import ArgumentError
+from memoradb.memory.operations.transfer import Document
+
+from . import history, json_lines
+from .decoding import decode
+from .files import READ_ERRORS, File, files_of
+from .formats import Format, chats, claude, mail, plain, recognise, slack, whatsapp
+from .formats.documents import Reading
+from .json_records import Partial, is_json, records
+from .note_files import BINARY_SUFFIXES, ELSEWHERE, TEXT_SUFFIXES, Notes
+from .off_record import Screen
+from .transcripts import Turn, turns
+
+_PROGRESS_BYTES_MIN: Final = 1 << 20
+TEXT_CHARACTERS_MAX: Final = 100_000_000
+"""The limit for a note, a WhatsApp chat or a CSV file, which are held whole."""
+
+UNKNOWN: Final = "files in no known format"
+UNKNOWN_RECORDS: Final = "records in no known format"
+UNKNOWN_CHATS: Final = "chats in no known format; to import one as a note, rename it to .md"
+OFF_RECORD: Final = "messages of turns that are private, or that forget something"
+NOTHING: Final = "paths with nothing to import"
+
+_JSON_SUFFIXES: Final = (".json", ".jsonl", ".ndjson", ".af", ".json.gz", ".jsonl.gz")
+_TABLE_SUFFIXES: Final = (".csv", ".tsv", ".csv.gz", ".tsv.gz")
+_HISTORY_SUFFIXES: Final = (*_JSON_SUFFIXES, *_TABLE_SUFFIXES, ".txt", ".txt.gz")
+_CHAT_PAGE: Final = re.compile(rb'(class="(?:page_wrap|chatlog)")|var jsonData ?=|<title>ChatGPT Data Export')
+"""Marks a page of Telegram or Discord, or else the one in which ChatGPT's export repeats its conversations."""
+_DAMAGED: Final = "damaged places; the whole records before them were read"
+_PAGES: Final = "chats as web pages; import the export in JSON instead"
+_LINKED: Final = "archives that Claude's manifest links to; download them into one folder, and import that"
+_WORKING: Final = "transcripts of sub-agents, and other working files of assistants"
+
+
+class Sink(Protocol):
+    """Takes what is read: an import stores it, and a preview counts it."""
+
+    def add_document(self, document: Document, place: str, left_out: list[Any]) -> None:
+        """Take a document, with its place in the input and its items that are off the record."""
+
+    def add_session(self, name: str, turns: Iterator[Turn], file: File) -> None:
+        """Take the turns of an assistant's session."""
+
+    def restore(self, line: dict[str, Any]) -> None:
+        """Take a line of MemoraDB's own export."""
+
+    def end_note(self, file: File) -> None:
+        """End the note that an earlier release made of a file that is none."""
+
+
+class PathReader:
+    """Reads the ``files`` at a path, which last until ``stack`` closes."""
+
+    def __init__(
+        self, path: Path, stack: ExitStack, reading: Reading, sink: Sink, progress: Callable[[str, float], None]
+    ) -> None:
+        self._path, self._sink, self._progress = path, sink, progress
+        self._reading, self._report = reading, reading.report
+        self._read_bytes, self._total_bytes = 0, 1
+        self._worked_in: set[str] = set()
+        self.files = files_of(path, stack, reading.report)
+        if shown := reading.uploaded_as:
+            root = str(path.resolve())
+            self.files = [replace(file, origin=shown + file.origin.removeprefix(root)) for file in self.files]
+        self.notes = Notes(path, self.files, reading, self._worked_in)
+
+    def run(self) -> None:
+        """Read every file into the sink."""
+        report, speakers = self._report, self._reading.speakers
+        wanted = list(self._wanted_files())
+        self._total_bytes += sum(file.size_bytes for file in wanted)
+        first = {name: place - len(slack.LISTS) for place, name in enumerate(slack.LISTS)}
+        for file in sorted(wanted, key=lambda file: first.get(file.name.name, 0)):
+            errors: list[Exception] = []
+            self._reading.place, self._reading.origin = str(file.name), file.origin
+            try:
+                self._file(file, errors)
+            except ArgumentError as error:
+                report.failed.add("files that were not read", f"{file.name}: {error.message}")
+            for error in errors:
+                report.failed.add("unreadable files", f"{file.name}: {error}")
+        for speaker in () if any(speakers.values()) else speakers:
+            report.warnings.add("speakers who all have low trust; if one is you, import again with --me NAME", speaker)
+        speakers.clear()
+        if not (report.read or report.failed):
+            report.failed.add(NOTHING, str(self._path))
+
+    def _wanted_files(self) -> Iterator[File]:
+        names = {file.name for file in self.files}
+        for file in self.files:
+            if not file.is_named and history.is_working_file(file.origin):
+                self._report.skipped.add(_WORKING)
+            elif not (file.is_named or self.notes.wants(file) or _may_be_history(file)):
+                self._report.skipped.add(UNKNOWN, str(file.name))
+            elif file.name.name != "memories.json" or file.name.with_suffix(".jsonl.gz") not in names:
+                yield file  # OpenMemory's archive has its memories twice
+
+    def _file(self, file: File, errors: list[Exception]) -> None:
+        reading, report, name, suffix = self._reading, self._report, str(file.name), file.name.suffix.lower()
+        chunks = self._chunks(file, errors)
+        start = b"".join(islice(chunks, 2))
+        chunks = chain([start], chunks)
+        if suffix in (".html", ".htm") and (chat := _CHAT_PAGE.search(start)):
+            is_spare = not chat[1] and len(self.files) > 1
+            (report.skipped if is_spare else report.failed).add(_PAGES, name)
+        elif suffix in BINARY_SUFFIXES:
+            self._read_bytes += file.size_bytes - len(start)
+            self._add(self.notes.read_binary(file))
+        elif suffix not in TEXT_SUFFIXES and mail.is_mail(start):
+            self._add(mail.mailbox(chunks, reading))
+        elif not (file.is_named or self.notes.wants(file) or name.lower().endswith(_HISTORY_SUFFIXES)):
+            report.skipped.add(UNKNOWN, name)
+        else:
+            pieces = decode(chunks, reading.encoding, name, report)
+            try:
+                head = next(pieces)
+            except UnicodeError:
+                is_text = name.lower().endswith((*TEXT_SUFFIXES, *_HISTORY_SUFFIXES)) or b"\0" not in start
+                remarks = report.skipped if suffix == ".txt" and not file.is_named else report.failed
+                remarks.add("files that are not text, or need --encoding" if is_text else UNKNOWN, name)
+                return
+            self._text(file, head, pieces, errors)
+
+    def _text(self, file: File, head: str, pieces: Iterator[str], errors: list[Exception]) -> None:
+        reading, report, name, suffix = self._reading, self._report, str(file.name), file.name.suffix.lower()
+        is_note = suffix in TEXT_SUFFIXES
+        if not is_note and (is_json(head) or name.lower().endswith(_JSON_SUFFIXES)):
+            self._records(file, records(head, pieces, lambda where: report.failed.add(_DAMAGED, f"{name}, {where}")))
+        elif not is_note and whatsapp.is_export(head):
+            self._add(whatsapp.chat(_whole(head, pieces), reading))
+            report.read["WhatsApp chats"] += 1
+            if file.is_named:
+                self._sink.end_note(file)
+        elif name.lower().endswith(_TABLE_SUFFIXES) and plain.is_table(head):
+            self._add(plain.table(_whole(head, pieces), reading))
+            report.read["tables"] += 1
+        elif suffix in (".txt", "") and chats.is_chat(head):
+            report.failed.add(UNKNOWN_CHATS, name)
+        elif self.notes.wants(file) or (file.is_named and suffix in (".txt", "")):
+            text = _whole(head, pieces)
+            self._add(() if errors else self.notes.read(file, text))  # the missing part of a note must not be ended
+        else:
+            (report.failed if file.is_named else report.skipped).add(UNKNOWN, name)
+
+    def _session(self, file: File, first: Any, rest: Iterator[Any]) -> None:
+        report = self._report
+        report.read["sessions"] += 1
+        if history.is_of_subagent(first):
+            report.skipped.add(_WORKING)
+            return
+        found = self._wanted(turns((0, record) for record in chain([first], rest)))
+        if turn := next(found, None):
+            name = history.session_in(file.name.name) or turn.session or file.origin
+            self._sink.add_session(name, chain([turn], found), file)
+
+    def _wanted(self, found: Iterator[Turn]) -> Iterator[Turn]:
+        for turn in found:
+            self._worked_in.add(turn.folder)
+            if self._reading.has_folder(turn.folder):
+                yield turn
+            else:
+                self._report.skipped.add(ELSEWHERE)
+
+    def _chunks(self, file: File, errors: list[Exception]) -> Iterator[bytes]:
+        try:
+            for chunk in file.chunks():
+                self._read_bytes += len(chunk)
+                if self._total_bytes > _PROGRESS_BYTES_MIN:
+                    self._progress(file.name.name, min(self._read_bytes / self._total_bytes, 1))
+                yield chunk
+        except READ_ERRORS as error:
+            errors.append(error)
+
+    def _records(self, file: File, found: Iterator[Any]) -> None:
+        reading, report, name = self._reading, self._report, str(file.name)
+        number = unknown = first_unknown = 0
+        lacks_end = False
+
+        def placed() -> Iterator[Any]:
+            nonlocal number
+            for number, record in enumerate(found, 1):
+                reading.place = f"{name}, record {number}"
+                yield record
+
+        for format, run in groupby(placed(), lambda record: _format_of(record, file.is_named)):
+            if format and format.reads_runs:
+                self._add(format.read(self._counted(run, format.name), reading))
+                continue
+            for record in run:
+                is_own = type(record) is dict and "memoradb" in record
+                if is_own and (refusal := self._refusal(record)):
+                    report.failed.add(refusal, name)
+                    return
+                if history.is_of_session(record):
+                    self._session(file, record, found)
+                    return
+                try:
+                    if is_own:
+                        lacks_end = record != json_lines.END
+                        self._sink.restore(record)
+                        report.read["MemoraDB lines"] += 1
+                    elif format:
+                        self._add(format.read(record, reading))
+                        report.read[format.name] += 1
+                    elif type(record) is dict and "data_files" in record:
+                        self._manifest(claude.downloads(record))
+                    elif not isinstance(record, Partial):
+                        unknown, first_unknown = unknown + 1, first_unknown or number
+                except (ValidationError, UnicodeError, ArgumentError) as error:
+                    report.failed.add("invalid records", f"{reading.place}: {error}")
+        if lacks_end:
+            report.failed.add("exports that lack their last line", name)
+        if unknown and unknown == number:
+            (report.failed if file.is_named else report.skipped).add(UNKNOWN, name)
+        else:
+            report.failed.add(UNKNOWN_RECORDS, f"{name}, record {first_unknown}", unknown)
+
+    def _manifest(self, archives: list[str]) -> None:
+        """Report the parts of Claude's export that are here neither as archives nor unpacked."""
+        here = {part.partition(".")[0] for file in self.files for part in file.name.parts}
+        for name in archives:
+            if here.isdisjoint((name.partition(".")[0], name.partition("-")[0])):
+                self._report.failed.add(_LINKED, name)
+
+    def _counted(self, found: Iterator[Any], name: str) -> Iterator[Any]:
+        for record in found:
+            self._report.read[name] += 1
+            yield record
+
+    def _refusal(self, line: dict[str, Any]) -> str | None:
+        if line["memoradb"] not in ("node", "links", "end") and line.get("version") != json_lines.HEADER["version"]:
+            return "exports that were altered, or written by a newer MemoraDB"
+        option = "space" if self._reading.space else self._reading.project and "project"
+        return option and f"MemoraDB exports, which keep their {option}s; leave out --{option}"
+
+    def _add(self, documents: Iterable[Document]) -> None:
+        screen = Screen(self._sink.add_document)
+        try:
+            for document in documents:
+                screen.add(document, self._reading.place)
+        finally:  # what was read before an error is kept
+            screen.flush()
+
+
+def _may_be_history(file: File) -> bool:
+    """Return whether to look into a file of a folder. Mail programs also write files without a suffix."""
+    is_mail = file.name.suffix.lower() in ("", ".mbox", ".mbx", ".eml") or file.name.parent.name in ("cur", "new")
+    return is_mail or file.name.name.lower().endswith((*_HISTORY_SUFFIXES, ".mbox.gz"))
+
+
+def _format_of(record: Any, is_named: bool) -> Format | None:
+    is_special = history.is_of_session(record) or (type(record) is dict and "memoradb" in record)
+    return None if is_special else recognise(record, is_named)
+
+
+def _whole(head: str, pieces: Iterator[str]) -> str:
+    text, length = [head], len(head)
+    for piece in pieces:
+        if (length := length + len(piece)) > TEXT_CHARACTERS_MAX:
+            raise ArgumentError(f"it has over {TEXT_CHARACTERS_MAX:,} characters; split it")
+        text.append(piece)
+    return "".join(text)
