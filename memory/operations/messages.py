@@ -29,7 +29,7 @@ def _plain(messages: Any) -> list[dict[str, Any]]:
 @operation(writes=True, prepare={"messages": _plain})
 def add(
     call: Call,
-    messages: Annotated[Any, "Messages in OpenAI's or Anthropic's shape, or one of them. A plain text is the user's."],
+    messages: Annotated[Any, "Messages with `content` or `parts`, or one of them. A plain text is the user's."],
     *,
     space: Annotated[str | None, "A namespace, such as a user. Searches must name it to find the messages."] = None,
     session: Annotated[str, "A name for the conversation, within its space."] = "chat",

@@ -57,10 +57,11 @@ def add_messages(call: Call, messages: Sequence[Said], session: str, shared: Map
         if text := without_private(message.text).strip():
             positions.append(position)
             spoken.append((message, *redaction.masked(text)))
-            passed.append(_digest(f"{log}\n{message.role}\n{message.speaker}\n{message.at}\n{for_key(text)}", 6))
+            passed.append(_digest_of(log, message))
     pages = call.rows(_READ, id=log) if "MessageLog" in view.labels() else ()
     erased = Erased(call)
     stored = " ".join(str(page) for (page,) in pages).split() or list(erased.positions(source_of(log)))
+    _recognise_untimed(log, stored, passed, [message for message, _, _ in spoken])
     if erased:
         _recognise_erased(stored, passed, [redaction.storable(text) for _, text, _ in spoken])
     places = new_places(stored, passed, [one.role == "user" and len(text) >= LONG for one, text, _ in spoken])
@@ -118,6 +119,17 @@ def placeholder(number: int, text: str) -> str:
     return f"{number}:{len(text)}"
 
 
+def _recognise_untimed(log: str, stored: Sequence[str], passed: list[str], messages: Sequence[Said]) -> None:
+    """Give their digests to messages that were stored without times, as 0.2.0 did with ``createdAt``."""
+    known = set(stored)
+    for place, message in enumerate(checked(messages)):
+        if message.at is None or passed[place] in known:
+            continue
+        untimed = _digest_of(log, message._replace(at=None))
+        if untimed in known:
+            passed[place] = untimed
+
+
 def _recognise_erased(stored: Sequence[str], passed: list[str], texts: Sequence[str]) -> None:
     """Give its placeholder to each unknown message that has the length and a neighbour of an erased one."""
     known, numbers = set(stored), dict[str, list[int]]()
@@ -157,6 +169,11 @@ def new_places(stored: Sequence[str], passed: Sequence[str], is_long: Sequence[b
             moved = set(stored).difference(map(passed.__getitem__, known))
             return [n for n, one in enumerate(passed) if n not in known and not (is_long[n] and one in moved)]
     return range(overlap, len(passed))
+
+
+def _digest_of(log: str, message: Said) -> str:
+    text = for_key(without_private(message.text).strip())
+    return _digest(f"{log}\n{message.role}\n{message.speaker}\n{message.at}\n{text}", 6)
 
 
 def _digest(text: str, size_bytes: int) -> str:

@@ -1,4 +1,4 @@
-"""Read chat messages in the shapes of OpenAI's Chat Completions and Responses APIs and of Anthropic's Messages API.
+"""Read chat messages in the shapes of OpenAI's, Anthropic's and Gemini's APIs, and of Vercel's AI SDK.
 
 Only what a person or the assistant said is kept. Prompts, tool calls and results, reasoning and images are left out.
 """
@@ -21,9 +21,12 @@ _ROLES: Final[dict[str, str]] = {
 _UNSPOKEN: Final = ("system", "developer", "tool", "function")
 _UNSAID: Final = re.compile("reasoning|summary|thinking|tool", re.IGNORECASE)
 """The types of content parts whose ``text`` nobody said."""
-_BODIES: Final = ("content", "refusal", "audio", "tool_calls", "function_call")
-_TIMES: Final = ("at", "timestamp", "created_at", "time")
-"""Neither API gives a message a time. Programs add one under these names."""
+_BODIES: Final = ("content", "parts", "refusal", "audio", "tool_calls", "function_call")
+_CALLS: Final = ("function", "function_call", "functionCall", "toolInvocation")
+_NO_TEXT: Final = re.compile("(?:inline|file)_?data|function_?(?:call|response)|executable|code_?exec|thought", re.I)
+"""The members by which Gemini tells that a part is no text. Its parts have no ``type``."""
+_TIMES: Final = ("at", "timestamp", "created_at", "createdAt", "createTime", "create_time", "time")
+"""The APIs give a message no time. Programs add one under these names."""
 _SHAPE: Final = 'A message looks like {"role": "user", "content": "Hello"}.'
 
 
@@ -54,6 +57,8 @@ def read_message(message: object) -> Said | None:
         if not isinstance(content, str) and kind not in _ROLES and not _text(message):
             return None  # an item of the Responses API, of which there are many types
         role = kind if kind in (*_ROLES, *_UNSPOKEN) else None  # LangChain's name for the role
+    if role is None and kind is None and _field(message, "parts"):
+        role = "user"  # Gemini's default
     if not isinstance(role, str):
         raise ArgumentError("The message has no `role`.", hint=_SHAPE)
     if role.lower() in _UNSPOKEN:
@@ -63,6 +68,7 @@ def read_message(message: object) -> Said | None:
         raise ArgumentError(f"The `role` is user, assistant, system, developer or tool, not {role[:40]!r}.", hint=hint)
     if isinstance(message, Mapping) and message.keys().isdisjoint(_BODIES):
         raise ArgumentError("The message has no `content`.", hint=_SHAPE)
+    content = content or _field(message, "parts")
     content = content or _field(message, "refusal") or _field(_field(message, "audio"), "transcript") or ()
     texts = map(_text, content if isinstance(content, list | tuple) else [content])
     # Anthropic's citations split a sentence into parts, which carry their own spaces.
@@ -78,7 +84,7 @@ def read_messages(given: Any) -> list[Said]:
 
     A tool call that forgets something becomes a message of its own, whose text is all private.
     """
-    given = _field(given, "messages") or given
+    given = _field(given, "messages") or _field(given, "contents") or given
     if isinstance(given, str | Mapping) or not isinstance(given, Iterable) or hasattr(given, "model_dump"):
         given = [given]  # pydantic's objects iterate over their fields
     found: list[Said] = []
@@ -96,16 +102,15 @@ def read_messages(given: Any) -> list[Said]:
 
 def mark_of_calls(message: object) -> str:
     """Return the private text that stands for a message's tool calls that forget something, if it has any."""
-    calls = [message, _field(message, "function_call")]
-    for listed in (_field(message, "tool_calls"), _field(message, "content")):
+    calls = [message]
+    for listed in (_field(message, "tool_calls"), _field(message, "content"), _field(message, "parts")):
         calls += listed if isinstance(listed, list | tuple) else ()
     marks = ""
     for call in calls:
-        function = _field(call, "function") or call
-        name, arguments = (
-            _field(function, "name"),
-            (_field(function, field) for field in ("arguments", "input", "args")),
-        )
+        function = next(filter(None, (_field(call, name) for name in _CALLS)), call)
+        kind = str(_field(function, "type"))
+        name = _field(function, "name") or _field(function, "toolName") or kind.partition("tool-")[2]
+        arguments = (_field(function, field) for field in ("arguments", "input", "args"))
         given = next((value for value in arguments if value is not None), None)
         if isinstance(name, str) and given is not None:
             marks += mark_for(kept_out_by(name, given))
@@ -120,6 +125,8 @@ def _text(part: object) -> str:
     if isinstance(part, str):
         return part
     kind, text = str(_field(part, "type") or "text"), _field(part, "text")
+    if _field(part, "thought") is True or (text is None and _is_other_part(part)):
+        return ""
     if kind != "text":
         text = "" if _UNSAID.search(kind) else text or _field(part, "refusal") or ""
     if not isinstance(text, str):
@@ -127,8 +134,14 @@ def _text(part: object) -> str:
     return text
 
 
+def _is_other_part(part: object) -> bool:
+    members = part if isinstance(part, Mapping) else getattr(part, "__dict__", ())
+    return any(_NO_TEXT.match(str(name)) for name in members)
+
+
 def _time(message: object) -> Any:
-    time = next(filter(None, (_field(message, name) for name in _TIMES)), None)
+    times = [_field(message, name) for name in _TIMES]
+    time = next(filter(None, times), None) or _field(_field(message, "metadata"), "createdAt")
     if not isinstance(time, int | float):
         return time
     if not 0 < time < 1e14:

@@ -130,3 +130,55 @@ def test_objects_reach_a_server_and_a_procedure_takes_maps(db):
     assert db.memory.recent()[0].metadata == {"a": 1}
     with pytest.raises(ArgumentError, match="In message 2: The message has no `role`"):
         db.memory.add(["Hi", {"content": "Hello"}])
+
+
+GEMINI = [
+    {"parts": [{"text": "My cat is Miso"}, {"inlineData": {"mimeType": "image/png", "data": "AA"}}]},
+    {"role": "model", "parts": [{"functionCall": {"name": "look", "args": {}}}]},
+    {"role": "user", "parts": [{"function_response": {"name": "look", "response": {}}}]},
+    {"role": "model", "parts": [{"text": "Let me think", "thought": True}, {"text": "A good name."}]},
+]
+VERCEL = [
+    {"id": "1", "role": "user", "parts": [{"type": "text", "text": "My cat is Miso"}, {"type": "file", "url": "a"}]},
+    {
+        "role": "assistant",
+        "parts": [
+            {"type": "step-start"},
+            {"type": "reasoning", "text": "Hm"},
+            {"type": "text", "text": "A good name."},
+        ],
+    },
+]
+
+
+@pytest.mark.parametrize("messages", [GEMINI, {"contents": GEMINI}, VERCEL])
+def test_messages_with_parts_give_what_was_said(messages):
+    with memoradb.open() as db:
+        said = [db.memory.get(id) for id in db.memory.add(messages).ids]
+        assert [(one.speaker, one.content) for one in said] == [
+            ("user", "My cat is Miso"),
+            ("assistant", "A good name."),
+        ]
+
+
+@pytest.mark.parametrize(
+    "part",
+    [
+        {"functionCall": {"name": "forget_memory", "args": {"id": "x"}}},
+        {"type": "tool-forget_memory", "input": {"id": "x"}},
+        {"type": "dynamic-tool", "toolName": "forget_memory", "input": {"id": "x"}},
+    ],
+)
+def test_a_part_that_forgets_keeps_its_turn_out(part):
+    with memoradb.open() as db:
+        assert db.memory.add([VERCEL[0], {"role": "assistant", "parts": [part]}]).ids == []
+
+
+@pytest.mark.parametrize(
+    "time", [{"createdAt": "2024-03-01T10:00:00.000Z"}, {"metadata": {"createdAt": 1709287200000}}]
+)
+def test_a_history_that_was_stored_without_its_times_is_still_known(time):
+    with memoradb.open() as db:
+        db.memory.add(VERCEL)
+        (new,) = db.memory.add([message | time for message in (*VERCEL, {"role": "user", "content": "Thanks"})]).ids
+        assert str(db.memory.get(new).at).startswith("2024-03-01")
