@@ -20,12 +20,14 @@ def check_local(host: str, origin: str | None) -> None:
     found = _AUTHORITY.fullmatch(host.lower())
     if found is None or not is_loopback(found[1] or found[2]):
         refused = f"only to requests for this machine, not for `{host}`"
+        hint = "Set a token (MEMORADB_TOKEN or --token-file), or use http://127.0.0.1."
     elif origin is not None and origin.lower() not in (f"http://{found[0]}", f"https://{found[0]}"):
         refused = f"to no web page from `{origin}`"
+        hint = "To let that page call the server, name its origin in the setting `cors_origins` (--cors-origins)."
     else:
         return
     raise RemoteProtocolError(
         f"Without a token the server answers {refused}.",
-        hint="Set a token (MEMORADB_TOKEN or --token-file), or use http://127.0.0.1 without an Origin header.",
+        hint=hint,
         code="Neo.ClientError.Security.Forbidden",
     )
