@@ -27,7 +27,7 @@ def test_csv_with_bad_rows_left_out_and_said(files):
     found = load(files, "--bad-rows", files / "bad.csv", "--id-type", "integer")
     assert found.exit_code == 0
     assert "Imported 2 nodes and 1 relationship; 2 bad rows left out (see " in found.output
-    assert "Importing: 0 % (nodes)" in found.output and "Importing: 100 % (relationships)" in found.output
+    assert " % (nodes)" in found.output and "Importing: 100 % (relationships)" in found.output
     assert len((files / "bad.csv").read_text().splitlines()) == 3
     with package.open(files / "db") as db:
         assert db.execute("MATCH (a:Person:X)-[:KNOWS]->(b) RETURN a.k, a.age, b.k").rows == [(1, 5, 3)]

@@ -61,7 +61,9 @@ def test_make_run_serves_the_sample_and_what_it_prints_can_be_pasted(tmp_path: P
     with running(start(ports), cwd=checkout, env=clean_environment()) as server:
         server.wait_for(READY, 500)
         for tenth in range(11):
-            assert sum(f"Loading the sample: {tenth * 10} %" in line for line in server.lines) == 1
+            assert sum(f"Loading the sample: {tenth * 10} %" in line for line in server.lines) <= 1
+        assert sum("Loading the sample: " in line for line in server.lines) > 5
+        assert "Loading the sample: 100 %" in server.output
         assert "in ./memoradb-data" in server.output
         for address in (f"http://127.0.0.1:{ports.http}", f"memoradb://127.0.0.1:{ports.wire}", f":{ports.mcp}/mcp"):
             assert address in server.output

@@ -1,4 +1,4 @@
-"""Report progress as a bar on a terminal, or otherwise as one line per ten percent."""
+"""Report progress as a bar on a terminal, or otherwise as at most one line per ten percent."""
 
 from __future__ import annotations
 
@@ -34,8 +34,8 @@ def progress(title: str) -> Iterator[Callable[[str, float], None]]:
     def line(what: str, share: float) -> None:
         nonlocal shown
         tenth = int(share * 10)
-        while shown < tenth:
-            shown += 1
+        if shown < tenth:
+            shown = tenth
             click.echo(printable(f"{title}: {shown * 10} % ({what})", keep=""), err=True)
 
     yield line
