@@ -4,8 +4,10 @@ from datetime import date, datetime
 
 import openpyxl
 import pytest
+from openpyxl.worksheet.table import Table
 
 from memoradb.core.errors import ArgumentError
+from tests.cli.command import memoradb
 
 
 @pytest.fixture(autouse=True)
@@ -77,3 +79,32 @@ def test_a_refusal_names_its_cause(db, table, path, cause):
     save(A=table)
     with pytest.raises(ArgumentError, match=cause):
         db.import_csv(path)
+
+
+def test_declared_tables_are_read_without_remarks_and_totals(db):
+    save(
+        Shop=[
+            ["remarks", "at", "the", "top"],
+            ["item", "price", None, "town"],
+            ["tea", 3, None, "Graz"],
+            ["Total", 3],
+            ["and", "below"],
+        ]
+    )
+    book = openpyxl.load_workbook("shop.xlsx")
+    book["Shop"].add_table(Table(displayName="Towns", ref="D2:D3"))
+    book["Shop"].add_table(Table(displayName="Prices", ref="A2:B4", totalsRowCount=1))
+    book.save("shop.xlsx")
+    notes = db.import_csv("shop.xlsx").notes
+    assert rows(db, "Shop") == [{"item": "tea", "price": 3}]
+    assert rows(db, "ShopTowns") == [{"town": "Graz"}]
+    assert "only the declared table A2:B4" in "\n".join(notes)
+
+
+def test_the_command_says_beforehand_that_an_edited_workbook_would_double_its_rows():
+    save(Orders=[["item"], ["tea"]])
+    assert "doubles" not in memoradb("import", "shop.xlsx").stderr
+    save(Orders=[["item"], ["tea"], ["rice"]])
+    lines = memoradb("import", "shop.xlsx").stderr.splitlines()
+    assert "doubles its rows" in lines[0]
+    assert sum(line.startswith("Importing:") for line in lines) <= 2

@@ -8,7 +8,8 @@ leaves a small note, so resuming it does nothing.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+import os
+from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass, field
 from functools import reduce
 from itertools import chain
@@ -29,6 +30,7 @@ from .identity import file_identity
 from .ids import ANY_SPACE, IdMap, Keys
 from .rows import NodeRows, RelationshipRows, Source, without
 from .storable import storable
+from .workbooks import split_workbook
 
 NOTE: Final = "import:"
 """Prefix of the names of import notes."""
@@ -83,6 +85,20 @@ class _Done:
     def of(note: Any) -> _Done:
         """Decode the value returned by ``note``."""
         return _Done(*note)
+
+
+def imported_before(engine: Engine, files: Iterable[str]) -> list[str]:
+    """Return the files whose rows an earlier import has added."""
+    known = engine.snapshot().notes
+    return [file for file in files if any(mark in known for mark in _marks_of(file))]
+
+
+def _marks_of(file: str) -> list[str]:
+    """Return the names of the notes that record a file. People edit workbooks, so a sheet is also known by name."""
+    identities = [file_identity(file)[1:]]
+    if sheet := split_workbook(file):
+        identities.append([os.path.basename(sheet[0]), sheet[1]])
+    return [FILE_NOTE + digest(encode(_plain(identity))).hex()[:32] for identity in identities]
 
 
 class GraphImport:
@@ -147,13 +163,10 @@ class GraphImport:
         if done.finished:
             note = "This import had already finished, so nothing was added"
             return Imported(done.nodes, done.relationships, done.bad, done.relationship_parts, (note,))
-        marks = {
-            file: FILE_NOTE + digest(encode(_plain(file_identity(file)[1:]))).hex()[:32] for file in self._source.files
-        }
+        marks = {file: _marks_of(file) for file in self._source.files}
         known = self._engine.snapshot().notes
-        again = [
-            f"{file}: already imported before; its rows were added again" for file in marks if marks[file] in known
-        ]
+        repeated = [file for file in marks if any(mark in known for mark in marks[file])]
+        again = [f"{file}: already imported before; its rows were added again" for file in repeated]
         self._bad.begin(done.bad, done.bad_size)
         try:
             for number, rows in enumerate(self._source.nodes()):
@@ -168,7 +181,7 @@ class GraphImport:
             with signals.held(), self._engine.begin(exclusive=True) as transaction:
                 transaction.view.put_note(self._name, done.note())
                 if done.nodes or done.relationships:
-                    for mark in marks.values():
+                    for mark in chain.from_iterable(marks.values()):
                         transaction.view.put_note(mark, True)
                 transaction.commit()
         finally:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import csv
 import io
 import os
+import posixpath
 import re
 import zipfile
 from collections.abc import Iterator
@@ -41,6 +42,19 @@ class Sheet:
     header: int
     is_hidden: bool
     notes: list[str]
+
+
+@dataclass(frozen=True, slots=True)
+class _Table:
+    """A range that a person has formatted as a table. Its ``rows`` include the header, but not the totals."""
+
+    name: str
+    range: str
+    rows: slice
+    columns: slice
+
+    def cells(self, sheet: Rows) -> Rows:
+        return [row[self.columns] for row in sheet[self.rows]]
 
 
 def split_workbook(path: str) -> tuple[str, str] | None:
@@ -90,18 +104,23 @@ def converted(book: str, *_version: int) -> dict[str, Sheet]:
 
     sheets: dict[str, Sheet] = {}
     try:
-        unreadable = dict(_unreadable_cells(book))
+        details = dict(_xlsx_details(book))
         with open(book, "rb") as file, calamine.load_workbook(file) as workbook:
             for about in workbook.sheets_metadata:
                 check_cancelled()
                 if about.typ == calamine.SheetTypeEnum.WorkSheet:
                     sheet = workbook.get_sheet_by_name(about.name)
                     merged = sheet.merged_cell_ranges
-                    notes = unreadable.get(about.name, ["any cells with errors are read as missing values"])
+                    notes, tables = details.get(about.name, (["any cells with errors are read as missing values"], []))
                     if merged is None:
                         notes.append("any merged cells have their value in the first cell only")
-                    text, header = _as_csv(sheet.to_python(skip_empty_area=False), merged or [], notes)
-                    sheets[about.name] = Sheet(text, header, about.visible != calamine.SheetVisibleEnum.Visible, notes)
+                    rows = sheet.to_python(skip_empty_area=False)
+                    is_hidden = about.visible != calamine.SheetVisibleEnum.Visible
+                    if not tables:
+                        sheets[about.name] = Sheet(*_as_csv(rows, merged or [], notes), is_hidden, notes)
+                    for table in tables:
+                        name = about.name if table is tables[0] else f"{about.name} {table.name}"
+                        sheets[name] = _declared(rows, table, tables, is_hidden, notes)
     except (calamine.CalamineError, OSError, zipfile.BadZipFile, ElementTree.ParseError, KeyError) as error:
         raise ArgumentError(
             f"{book} cannot be read as a workbook: {error}.",
@@ -110,8 +129,42 @@ def converted(book: str, *_version: int) -> dict[str, Sheet]:
     return sheets
 
 
-def _unreadable_cells(book: str) -> Iterator[tuple[str, list[str]]]:
-    """Yield each xlsx sheet's name and notes on the cells that calamine reports as empty although they are not."""
+def _declared(rows: Rows, table: _Table, tables: list[_Table], is_hidden: bool, notes: list[str]) -> Sheet:
+    """Return one of the ``tables`` of a sheet. Its rows keep their numbers, for the messages about them."""
+    if sum(len(_filled(row)) for row in rows) > sum(len(_filled(row)) for each in tables for row in each.cells(rows)):
+        notes = [*notes, f"only the declared table {table.range} is read, without the cells around it and its totals"]
+    cells = table.cells(rows)
+    if not any(map(_filled, cells)):
+        return Sheet(b"", 0, is_hidden, notes)
+    above = [[""] * len(cells[0])] * table.rows.start
+    return Sheet(_written([*above, *cells], len(above)), len(above), is_hidden, notes)
+
+
+def _tables_of(archive: zipfile.ZipFile, sheet_file: str) -> Iterator[_Table]:
+    """Yield the tables with a header row that an xlsx sheet declares (ECMA-376, 18.5.1.2)."""
+    folder, name = posixpath.split(sheet_file)
+    links = f"{folder}/_rels/{name}.rels"
+    if links not in archive.namelist():
+        return
+    for link in ElementTree.fromstring(archive.read(links)):
+        if not link.get("Type", "").endswith("/table"):
+            continue
+        file = posixpath.normpath(posixpath.join(folder, link.get("Target", ""))).lstrip("/")
+        table = ElementTree.fromstring(archive.read(file))
+        corners = re.fullmatch(r"([A-Z]{1,3})([1-9]\d{0,6}):([A-Z]{1,3})(\d{1,7})", table.get("ref", ""))
+        if corners and table.get("headerRowCount") != "0":
+            left, top, right, bottom = corners.groups()
+            totals = table.get("totalsRowCount") == "1"
+            columns = slice(_column_number(left.encode()) - 1, _column_number(right.encode()))
+            yield _Table(table.get("displayName", ""), corners[0], slice(int(top) - 1, int(bottom) - totals), columns)
+
+
+def _column_number(letters: bytes) -> int:
+    return sum((letter - 64) * 26**i for i, letter in enumerate(reversed(letters)))
+
+
+def _xlsx_details(book: str) -> Iterator[tuple[str, tuple[list[str], list[_Table]]]]:
+    """Yield each xlsx sheet's name, with notes on the cells that calamine wrongly gives as empty, and its tables."""
     if not zipfile.is_zipfile(book):
         return
     with zipfile.ZipFile(book) as archive:
@@ -125,14 +178,15 @@ def _unreadable_cells(book: str) -> Iterator[tuple[str, list[str]]]:
             width, height = b"A", b"0"
             for cell in re.finditer(_CELL + rb"(?<!/)>", xml):
                 width, height = max(width, cell[1].rjust(3), key=lambda letters: letters.rjust(3)), cell[2]
-            columns = sum((letter - 64) * 26**i for i, letter in enumerate(reversed(width.strip())))
-            if columns * int(height) > CELLS_MAX:
+            if _column_number(width.strip()) * int(height) > CELLS_MAX:
                 message = (
                     f"{book}: the sheet `{name}` reaches to column {width.strip().decode()} and row {int(height)}."
                 )
                 raise ArgumentError(message, hint="Delete stray cells, or save the sheet as CSV.")
             found = {note: re.findall(pattern, xml) for pattern, note in _UNREADABLE.items()}
-            yield name, [note.format(_listed(cells)) for note, cells in found.items() if cells]
+            notes = [note.format(_listed(cells)) for note, cells in found.items() if cells]
+            tables = _tables_of(archive, f"xl/{files[link]}")
+            yield name, (notes, sorted(tables, key=lambda table: (table.rows.start, table.columns.start)))
 
 
 def _listed(cells: list[tuple[bytes, bytes]]) -> str:
@@ -168,6 +222,10 @@ def _as_csv(rows: Rows, merged: Merged, notes: list[str]) -> tuple[bytes, int]:
         notes.append("a cell that is merged over several rows gives its value to each")
     if gap := next((i for i in range(header + 2, len(rows)) if not _filled(rows[i - 1]) and _filled(rows[i])), None):
         notes.append(f"row {gap + 1} follows an empty row and is read as data; move notes or other tables elsewhere")
+    return _written(rows, header), header
+
+
+def _written(rows: Rows, header: int) -> bytes:
     used = [i for i in range(len(rows[0])) if any(row[i] != "" for row in rows[header:])]
     timed = {i for i in used if any(type(row[i]) is datetime for row in rows[header + 1 :])}
     text = io.StringIO()
@@ -177,7 +235,7 @@ def _as_csv(rows: Rows, merged: Merged, notes: list[str]) -> tuple[bytes, int]:
             writer.writerow([" ".join(_text(row[i]).split()) for i in used] if _filled(row) else ())
         else:
             writer.writerow([_text(row[i], i in timed) for i in used] if _filled(row) else ())
-    return text.getvalue().encode(), header
+    return text.getvalue().encode()
 
 
 def _header_row(rows: Rows, grouping: set[int]) -> int:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import sys
 from pathlib import Path
 from typing import Any
 
@@ -166,6 +167,8 @@ def import_command(
     elif found == "jsonl":
         common["encoding"] = options["encoding"]
     place = data or _default_place()
+    if resume is None and os.path.isdir(place):
+        _warn_of_doubling(place, [file for file in files if os.path.isfile(file) or split_workbook(file)])
     with finished() as done:
         with progress("Importing") as report:
             loaded = bulk.run(place, "import_tables" if found in _TABLES else f"import_{found}", common, report)
@@ -265,6 +268,21 @@ def _export_tables(target: str, data: str, spaces: tuple[str, ...]) -> None:
         with progress("Exporting") as report:
             written = bulk.run(data, "export_tables", options, report)
         done(f"Exported {elements(written)} to {target}, writing {_counted(len(written['files']), 'data file')}")
+
+
+def _warn_of_doubling(place: str, files: list[str]) -> None:
+    """Name the files that were imported before. In a terminal, ask whether to go on."""
+    from memoradb.core.errors import ArgumentError
+    from memoradb.sharing import bulk
+
+    try:
+        repeated = bulk.run(place, "imported_before", {"path": list(map(Path, files))}, lambda *_: None)["files"]
+    except ArgumentError:  # the holder is of an earlier release, or the import will say what is wrong with a file
+        return
+    for file in repeated:
+        click.echo(printable(f"{file} was imported before. Importing it again doubles its rows.", keep=""), err=True)
+    if repeated and sys.stdin.isatty() and sys.stderr.isatty():
+        click.confirm("Import again?", abort=True, err=True)
 
 
 def _default_place() -> str:

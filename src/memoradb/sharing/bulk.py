@@ -41,7 +41,7 @@ def run(place: str | Database, operation: str, arguments: Mapping[str, Any], rep
 
     Args:
         place: a database directory, or a database that is open in this process.
-        operation: ``sample``, or the name of an ``import_*`` or ``export_*`` method of ``Database``.
+        operation: ``sample``, ``imported_before``, or an ``import_*`` or ``export_*`` method of ``Database``.
         arguments: the keyword arguments: JSON values, and a ``Path`` for each file.
         report: called with the current phase and the fraction complete.
 
@@ -50,6 +50,10 @@ def run(place: str | Database, operation: str, arguments: Mapping[str, Any], rep
         MemoraDBError: the operation failed.
     """
     if isinstance(place, Database):
+        if operation == "imported_before":
+            from memoradb.bulk.graph_import import imported_before
+
+            return {"files": imported_before(place.storage, map(str, arguments["path"]))}
         done = _function(place, operation)(**arguments, progress=report)
         return {"rows": done} if isinstance(done, int) else asdict(done)
     with attach(place, "wire", partial(hold, place, create=not operation.startswith("export_"))) as found:
