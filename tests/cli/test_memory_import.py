@@ -96,7 +96,7 @@ def test_odd_messages_and_refused_records_cost_only_themselves(db):
     export = [odd, {"source": "a", "relationship": "", "target": "b"}, MEM0 | {"created_at": "1/2/24"}]
     report = json.loads(bring(write("c.json", export), "--format", "json", status=3))
     assert list(current(db)) == ["half \ufffd", "kept", "Likes crêpes"]
-    assert len(report["failed"]) == len(report["warnings"]) == 2
+    assert (len(report["failed"]), len(report["warnings"])) == (2, 3)
 
 
 @pytest.mark.parametrize("method", [zipfile.ZIP_STORED, zipfile.ZIP_DEFLATED])

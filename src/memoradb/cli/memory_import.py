@@ -83,6 +83,7 @@ def command(
         raise click.UsageError(missing if assistants else "Give a PATH, or --assistants.")
     options["project"] = project_named(options["project"])
     reading = Reading(**options)
+    reading.mem0_users.paths += paths
     preview = Preview(reading) if dry_run else None
     with nullcontext(preview) if preview else opened(data, url, token) as target:
         try:

@@ -71,6 +71,7 @@ class PathReader:
         self._path, self._sink, self._progress = path, sink, progress
         self._reading, self._report = reading, reading.report
         self._read_bytes, self._total_bytes = 0, 1
+        reading.mem0_users.paths.append(path)
         self._worked_in: set[str] = set()
         self.files = files_of(path, stack, reading.report)
         if shown := reading.uploaded_as:

@@ -16,7 +16,7 @@ from typing import Any, Final, NamedTuple
 from memoradb.memory.operations.transfer import Document
 
 from ..json_records import Partial
-from . import chatgpt, claude, letta, mem0, plain, server_memory, slack, telegram
+from . import chatgpt, claude, letta, mem0, mem0_users, plain, server_memory, slack, telegram
 from .documents import Reading
 
 
@@ -37,6 +37,7 @@ NAMES: Final = (
     *("WhatsApp", "Telegram (JSON)", "Slack", "mbox and .eml", "JSON with `role` and `content`"),
     "JSON and CSV with `content` and other fields of `store`",
 )
+_RESULTS: Final = Format("mem0 results", [], mem0.results)
 _CONVERSATIONS: Final = Format("lists of messages", [], plain.conversations, reads_runs=True)
 
 FORMATS: Final = (
@@ -48,7 +49,7 @@ FORMATS: Final = (
     Format("server-memory relations", [{"relationType"}], server_memory.relation),
     Format("Letta agent files", [{"agents"}, {"core_memory"}], letta.agent_file, reads_partial=True),
     Format("Letta passages", [{"text", "embedding_config"}, {"text", "archive_id"}], letta.passage),
-    Format("mem0 memories", [{"memory"}, {"id", "content", "state"}], mem0.memory),
+    Format("mem0 memories", mem0_users.MARKS, mem0.memory),
     Format("mem0 relations", [{"source", "relationship"}], mem0.relation),
     Format("Telegram chats", [{"telegram_messages"}], telegram.chat),
     Format("Slack messages", [{"type", "ts", one} for one in ("text", "subtype", "files")], slack.day, reads_runs=True),
@@ -66,6 +67,8 @@ def recognise(record: Any, is_named: bool) -> Format | None:
                 if format.read is plain.lines and not (is_named or plain.is_plain(record)):
                     return None  # such as the ratings in ChatGPT's export
                 return format if format.reads_partial or not isinstance(record, Partial) else None
+        if mem0_users.results_in(record):
+            return _RESULTS
         messages = record.get("messages")
         if isinstance(messages, list) and any(isinstance(one, dict) and "role" in one for one in messages):
             return _CONVERSATIONS

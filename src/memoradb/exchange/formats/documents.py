@@ -16,6 +16,7 @@ from memoradb.memory.graph.facts import KEY_PREFIX
 from memoradb.memory.operations.transfer import Document
 
 from ..report import Report
+from .mem0_users import Users
 from .paragraphs import paragraphs
 
 T = TypeVar("T")
@@ -58,6 +59,7 @@ class Reading(Struct):
     """Whether each speaker in chats and mail has been the user."""
     met: set[str] = set()
     """The names of ``me`` that a speaker has had."""
+    mem0_users: Users = field(default_factory=Users)
     uploaded_as: str = ""
     """The path to record for an upload. The folders that it names are not this machine's, and are never read."""
 

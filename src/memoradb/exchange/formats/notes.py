@@ -27,6 +27,7 @@ from ..decoding import decode
 from ..files import READ_ERRORS, File
 from ..report import Report
 from ..typed_text import without_private
+from . import basic_memory
 from .days import YEAR_LAST, day_in
 from .documents import Reading, digest
 from .markup import NOTION_ID, REMOVED, without_markup
@@ -100,6 +101,8 @@ class Vault:
         titles = [name, self._page(title), self._page(heading[1].strip()) if heading and "[" not in heading[1] else ""]
         title = title or name
         tags = [tag.strip() for tag in re.findall(r"[^\s,#][^,#]*", ",".join(fields["tags"] + fields["tag"]))]
+        if has_meaning := basic_memory.is_its_note(head):
+            head = basic_memory.SETTINGS.sub("", head)
         offset, head = head.count("\n"), _SETTING.sub("", re.sub("[\1\2]", "", without_markup(head)))
         found = [Piece(title, head, [*range(offset)])] if (head := re.sub(r"\n+", "\n", head).strip()) else []
         items: list[tuple[dict[str, Any], set[str]]] = []
@@ -109,7 +112,10 @@ class Vault:
             for part in [*parts(self._resolved(piece.text, keys))] or [""] * (not piece.text):
                 prose = _CODE.sub(" ", content := f"{path}\n{part}".strip("\n"))
                 about, concepts = [*titles, *self._links(prose)], [*tags, *_TAG.findall(prose)]
-                items.append((self.item(file, content, at, about, concepts=concepts), keys))
+                options: dict[str, Any] = {"concepts": concepts}
+                if has_meaning:
+                    options = basic_memory.meaning_of(title[:NAME_MAX], part, concepts)
+                items.append((self.item(file, content, at, about, **options), keys))
         return self._document(file, items, former.values())
 
     def item(self, file: File, content: str, at: Any, about: Iterable[str], **options: Any) -> dict[str, Any]:

@@ -1,0 +1,47 @@
+"""Give the observations and relations in basic-memory's notes their meaning.
+
+Its notes are Markdown with a ``permalink``. ``- [category] text`` is an observation, and ``- requires [[Grinder]]`` a
+relation from the note to another.
+"""
+
+from __future__ import annotations
+
+import re
+from typing import Any, Final
+
+from memoradb.memory.schema import MemoryType
+
+SETTINGS: Final = re.compile(r"^(?:permalink:.*|type: *note *)$", re.MULTILINE)
+"""The lines of front matter that say nothing about a note's subject."""
+
+_OBSERVATION: Final = re.compile(r"(?:[-*+] +)?\[([^\W\d][^\[\]()\n]{1,60})\] +\S")
+_RELATION: Final = re.compile(
+    r"""(?:[-*+] +)?(?:(?P<word>[^\W\d][\w-]{0,99})|["'](?P<words>\w[^"'\n]{0,99})["'])"""
+    r" +\[\[(?P<target>\w[^\[\]|#\n]{0,199})(?:[|#][^\[\]\n]*)?\]\](?: +\([^()\n]*\))?"
+)
+_TYPES: Final = frozenset(MemoryType.NAMES) - {"summary"}
+"""A summary of ours stands for other memories, which theirs does not."""
+
+
+def is_its_note(front_matter: str) -> bool:
+    """Return whether basic-memory wrote a note. Blogs have a ``permalink`` too, but no ``type``."""
+    return all(re.search(f"^{name}:", front_matter, re.MULTILINE) for name in ("permalink", "type"))
+
+
+def meaning_of(title: str, text: str, concepts: list[str]) -> dict[str, Any]:
+    """Return the inputs of ``store`` for an item of a note that has these tags.
+
+    >>> meaning_of("Coffee", "- [preference] Light roasts", [])
+    {'type': 'preference', 'concepts': []}
+    >>> meaning_of("Coffee", "- requires [[Grinder]] (burr)", [])
+    {'subject': 'Coffee', 'predicate': 'requires', 'object': 'Grinder', 'concepts': []}
+    """
+    if observation := _OBSERVATION.match(text):
+        category = observation[1].strip()
+        if category.lower() in _TYPES:
+            return {"type": category.lower(), "concepts": concepts}
+        return {"concepts": [*concepts, category]}
+    if relation := _RELATION.fullmatch(text.strip()):
+        predicate = relation["word"] or relation["words"]
+        return {"subject": title, "predicate": predicate, "object": relation["target"].strip(), "concepts": concepts}
+    return {"concepts": concepts}
