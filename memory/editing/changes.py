@@ -23,6 +23,7 @@ from ..model import fields
 from ..model.changing import Edit, topic_of
 from ..model.cues import with_stale_vectors
 from ..model.fields import Use
+from ..model.headings import kept_heading
 from ..model.visibility import ADMITTED, is_admitted, no_memory
 from ..provenance.sources import inherit_links, revision_of
 from ..schema import CURRENT, MEDIUM, RESTS_ON, TRUST
@@ -80,6 +81,7 @@ CREATE (m)-[:FROM]->(:Episode {id: $episode, text: m.content, merged_as: $merged
 _BASIS: Final = f"""\
 MATCH (m:Memory {{id: $id}})-[:{"|".join(RESTS_ON)}]->(n:Memory) WHERE coalesce(m.space, '') = coalesce(n.space, '')
 RETURN DISTINCT n.id"""
+_SESSIONS: Final = "MATCH (:Memory {id: $id})-[:IN_SESSION]->(s:Session) RETURN s.id"
 _TELLING: Final = (*fields.named(Use.TELL), "about", "concepts")
 """The inputs of ``update`` that tell something new."""
 
@@ -109,6 +111,9 @@ def _corrected(call: Call, memory: StoredMemory, given: dict[str, Any]) -> dict[
     if values.get("status") == "retracted":
         values |= claims(values)
     values["key"] = memory.key_for(values, given.keys() & TIMES)
+    if values["content"] != old["content"]:
+        for (session,) in call.rows(_SESSIONS, id=memory.id):
+            values |= kept_heading(old, values, session)
     if values.get("cues") != old.get("cues"):  # they are no longer a distilling model's, and it adds none again
         values["cued"] = None if values["cues"] else False
     if any(values.get(name) != old.get(name) for name in ("content", "at")):

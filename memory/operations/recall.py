@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from typing import Annotated, Unpack
+from collections.abc import Mapping
+from typing import Annotated, Any, Unpack
 
 from memoradb.core.errors import ArgumentError
 
@@ -13,7 +14,7 @@ from ..model.visibility import IS_ADMITTED
 from ..operation import Limit, Range, Skip, operation
 from ..recall.stages import recall_stages
 from ..search.context import Context, context_of
-from ..search.hits import Found, find
+from ..search.hits import Found, Quote, find
 from ..search.opening import is_memory, opened
 from ..search.similar import Similar, similar_to
 from ..selection import Selection
@@ -58,11 +59,22 @@ def recall(
         elif not words or asks_for_all(words):
             question = None
     if id:
-        return call.giving(opened(call, id)[skip:])
+        return _given(call, opened(call, id)[skip:], None, {})
     chosen = {**selection, "current_project": current_project, "current_session": current_session}
     chosen["other_words"] = other_words
     found = find(call, question, limit, chosen, fit_min=min_fit, skip=skip, as_turns=True)
-    quotes = [quote for memory in found for quote in (memory.in_reply_to, memory.reply) if quote]
+    return _given(call, found, question, selection, has_sections=question is not None)
+
+
+def _given(
+    call: Call, found: list[Found], question: str | None, selection: Mapping[str, Any], *, has_sections: bool = True
+) -> list[Found]:
+    """Add the sections of notes to the results, and record all that they quote as given."""
+    quotes: list[Found | Quote] = [quote for memory in found for quote in (memory.in_reply_to, memory.reply) if quote]
+    if has_sections and any(memory.heading for memory in found):
+        from ..search.sections import with_sections  # loads NumPy
+
+        quotes += with_sections(call, found, question, selection)
     ids = {memory.id for memory in found}
     call.giving([*found, *{quote.id: quote for quote in quotes if quote.id not in ids}.values()])
     return found

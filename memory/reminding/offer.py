@@ -12,8 +12,9 @@ from memoradb.core.repository import Place
 
 from ..activity.conversations import Conversation
 from ..call import Call
+from ..model.headings import own_text
 from ..search.hits import Found
-from ..search.lines import Quotation, line_of
+from ..search.lines import Excerpt, Quotation, line_of
 from ..text.secrets import without_secrets
 
 OPENING: Final = "MemoraDB remembers"
@@ -60,17 +61,23 @@ class Offer:
         count_max: int,
         until_bytes: int,
         answer_to: Callable[[Found], Found | None] = lambda _: None,
+        sections: Iterable[Excerpt] = (),
     ) -> int:
         """Add memories under a heading while the text stays within ``until_bytes``. Return how many were added.
 
         A memory is added only together with the user's answer to it, if it has one. One that does not follow its
-        later word is marked, since the order cannot show then which of the two holds.
+        later word is marked, since the order cannot show then which of the two holds. One that is in one of the
+        ``sections`` is given as that.
         """
         count, earlier = 0, set(self._given)
+        section_of = {item.id: section for section in sections for item in section.items.values()}
         for memory in memories:
             if count == count_max:
                 break
-            if not self.has_given(memory):
+            section = section_of.get(memory.id)
+            if section and self.add_threads(about, [_quotation(section)], 1, until_bytes):
+                count += 1
+            elif not self.has_given(memory):
                 later = memory.followed_by
                 if later and (later in earlier or later not in self._given):
                     memory = replace(memory, outdated_by=memory.outdated_by or later)
@@ -128,11 +135,27 @@ def _heading(about: str) -> str:
 
 
 def _said(memory: Found) -> str:
-    return f"{memory.speaker}\n{memory.content}"
+    text = f"{memory.heading}\n{own_text(memory.content, memory.heading)}" if memory.heading else memory.content
+    return f"{memory.speaker}\n{text}"
+
+
+def _masked(memory: Found) -> Found:
+    heading = memory.heading and without_secrets(memory.heading)[0]
+    return replace(memory, content=without_secrets(memory.content)[0], heading=heading)
+
+
+def _quotation(section: Excerpt) -> Quotation:
+    # The order of a note cannot show that a later word holds.
+    items = {
+        number: replace(_masked(item), outdated_by=item.outdated_by or item.followed_by)
+        for number, item in section.items.items()
+    }
+    shown = section._replace(heading=without_secrets(section.heading)[0], items=items)
+    return Quotation(shown.lines(), list(section.items.values()))
 
 
 def _line(memory: Found) -> str:
-    shown = replace(memory, content=without_secrets(memory.content[: 2 * LINE_BYTES_MAX])[0])
+    shown = _masked(replace(memory, content=memory.content[: 2 * LINE_BYTES_MAX]))
     while len((line := line_of(shown)).encode()) > LINE_BYTES_MAX and len(shown.content) > 20:
         shown.content = shown.content[: len(shown.content) * 3 // 4] + "..."
     return line[:LINE_BYTES_MAX]

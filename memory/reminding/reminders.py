@@ -9,10 +9,11 @@ from ..call import Call
 from ..recall.space import Space
 from ..recall.times import Calendar
 from ..schema import CLEAR_FIT
+from ..search.sections import Budget, Sections
 from ..threads.finding import RECORD, THREADS_BYTES, UNDER_WAY, UNPREPARED, whole_threads
 from .briefing import STOPPED
 from .notes import Notes
-from .offer import Offer, Situation
+from .offer import Offer, Situation, line_bytes
 from .prompts import errors, mentions, searches
 from .stored import Stored
 
@@ -29,6 +30,8 @@ SEARCHED_MAX: Final = 1_500
 TEXT_BYTES_MAX: Final = 8_000
 """With a briefing before them, reminders stay within every client's limit."""
 
+_SECTIONS_BYTES: Final = 6_500
+"""The length of all sections of notes."""
 _HEADING_BYTES: Final = 200
 _STORED_BYTES: Final = 1_500
 """What threads leave for the stored memories that fit."""
@@ -71,7 +74,13 @@ def add_reminders(
     sure, unsure = ([*fixes, *fitting], []) if is_clear else (fixes, fitting)
     for about, memories, count_max in ((_STORED, sure, MEMORIES_MAX), (_STORED_PERHAPS, unsure, PERHAPS_MAX)):
         others = [memory for memory in memories if memory.id not in quoted]
-        offer.add(about, others, count_max, until_bytes, notes.finder.answer_to)
+        excerpts = []
+        if any(memory.heading for memory in others):
+            singles = sum(line_bytes(memory) for memory in others if not memory.heading)
+            budget = Budget(min(_SECTIONS_BYTES, until_bytes - offer.size_bytes - singles - _HEADING_BYTES))
+            sections = Sections(call, texts[0], {}, is_discreet=situation.is_repository)
+            excerpts = sections.of(others, budget, fills=fit >= CLEAR_FIT)
+        offer.add(about, others, count_max, until_bytes, notes.finder.answer_to, excerpts)
 
     count = offer.add_threads(RECORD, quotes, len(quotes), TEXT_BYTES_MAX)
     count += _add_solved(notes, offer, pasted)

@@ -1,6 +1,7 @@
 """Assemble the memories relevant to a task into one text for a model's prompt.
 
 Each memory takes one line, and so does a thread that perhaps matches. One that clearly does is quoted at the end.
+The items of a note come in their sections.
 """
 
 from __future__ import annotations
@@ -31,6 +32,8 @@ _WORDS_MIN: Final = 8
 _THREADS_SHARE: Final = 0.8
 _WORD_BYTES: Final = 6
 """The share of the words that clear threads may take, and the usual length of a word with its space."""
+_SECTION_WORDS: Final = 12
+"""Words that a section's first line has beyond those of a line with its path."""
 
 
 class _Entry(NamedTuple):
@@ -76,8 +79,12 @@ def context_of(call: Call, task: str, words_max: int, fit_min: float | None, sel
     record = _record(finder, task, left) if bearing else []
     given = {memory.id for entry in (*pinned_lines, *record) for memory in entry.memories}
     others = list(_entries(finder, task, [memory for memory in bearing if memory.id not in there], given, here))
-    taken = [*pinned_lines, *_within(others, left - _words(record))]
-    left_out = len(always) + len(others) - len(taken)
+    chosen = _within(others, left - _words(record))
+    if any(memory.heading for memory in bearing):
+        chosen = _in_sections(call, task, selection, here, others, left - _words(record))
+    taken = [*pinned_lines, *chosen]
+    included = {memory.id for entry in chosen for memory in entry.memories}
+    left_out = len(always) - len(pinned_lines) + sum(entry.memories[0].id not in included for entry in others)
 
     call.giving([memory for entry in (*taken, *record) for memory in entry.memories])
     if not (taken or record):
@@ -88,6 +95,36 @@ def context_of(call: Call, task: str, words_max: int, fit_min: float | None, sel
     text = "\n".join([heading, *(entry.text for entry in (*taken, *record))])
     ids = list(dict.fromkeys(memory.id for entry in (*taken, *record) for memory in entry.memories))
     return Context(text, ids, len(text.split()), left_out, fit)
+
+
+def _in_sections(
+    call: Call, task: str, selection: Mapping[str, Any], here: list[str] | None, ranked: list[_Entry], words_max: int
+) -> list[_Entry]:
+    """Like ``_within``, but give the items of notes in sections. Other memories yield room only to the best."""
+    from .sections import Budget, Sections
+
+    matches = [entry.memories[0] for entry in ranked]
+    sections = Sections(call, task, selection)
+    listed = sections.members(matches)
+    singles = [entry for entry in _within(ranked, words_max) if entry.memories[0].id not in listed]
+    if matches and matches[0].id in listed:
+        close = [entry for entry in singles if entry.memories[0].match >= matches[0].match / 2]
+        singles = _within(close, words_max // 3)
+    budget = Budget(words_max - _words(singles), lambda text: len(text.split()) + 2, _SECTION_WORDS)
+    entries: list[_Entry] = []
+    while budget.total > 0:
+        entries = []
+        for excerpt in sections.of(matches, budget, keeps_matches=False):
+            lines = excerpt.lines(with_project=excerpt.matches[0].project not in (here or ()))
+            entries.append(_Entry(list(excerpt.items.values()), "\n".join(lines)))
+        excess = _words([*singles, *entries]) - words_max  # the marks of single items are not in the budget
+        if excess <= 0:
+            break
+        budget = budget._replace(total=budget.total - max(excess, budget.total // 50))
+    if not entries:  # where no section fits, a bare match is better than none
+        entries = [entry._replace(text=f"{entry.text} (partial)") for entry in ranked if entry.memories[0].id in listed]
+    given = {entry.memories[0].id for entry in singles} | listed
+    return _within([*singles, *entries, *(entry for entry in ranked if entry.memories[0].id not in given)], words_max)
 
 
 def _finder(call: Call, selection: Mapping[str, Any], spaces: list[str], here: list[str] | None) -> Finder:

@@ -15,6 +15,7 @@ from ..graph.metadata import fields_of
 from ..graph.spaces import IN_SPACES
 from ..local_time import local, referred
 from ..model.fields import Use, completed, named
+from ..model.headings import heading_of, is_note
 from ..model.status import has_status
 from ..selection import check_period
 
@@ -29,6 +30,25 @@ class Quote(msgspec.Struct):
     id: Annotated[str, "The message's id."]
     content: Annotated[str, "Its text, or a passage of a long one."]
     passage: Annotated[list[int], "Start and end offsets of `content`, if it is only part of the text."] = []
+
+
+class SectionItem(msgspec.Struct):
+    """A memory in a section of a note."""
+
+    id: Annotated[str, "The memory's id."]
+    content: Annotated[str, "Its text, without the heading path."]
+    number: Annotated[int, "Its place in the section, from 1."]
+    heading: Annotated[str | None, "The heading that begins here."] = None
+    trust: Annotated[int | None, "Its trust, unless that is the result's."] = None
+    outdated_by: Annotated[str | None, "Id of a later memory that perhaps makes it outdated."] = None
+
+
+class Section(msgspec.Struct):
+    """A list or section of a note."""
+
+    heading: Annotated[str, "Its heading path."]
+    items: Annotated[list[SectionItem], "Its items, in the note's order."]
+    left_out: Annotated[int, "Number of items that are not given. Recall an item's `id` to read on from it."]
 
 
 @completed(Use.RECALL)
@@ -60,6 +80,8 @@ class Found(msgspec.Struct):
     reply: Annotated[Quote | None, "In a captured session, what the other side said next."] = None
     cues: Annotated[str | None, "Further words by which it is found."] = None
     followed_by: Annotated[str | None, "Id of a later memory that may be on the same subject, and is put first."] = None
+    heading: Annotated[str | None, "For an item of a note, its title and headings."] = None
+    section: Annotated[Section | None, "The list or section around it, unless a better result has that."] = None
 
 
 _SHOWN: Final = (*named(Use.RECALL), "status", "refers_to")
@@ -142,6 +164,9 @@ def shown(call: Call, fit: float, hits: list[Hit]) -> list[Found]:
         values["metadata"] = fields_of(values["metadata"])
         values["refers_to"] = referred(values["refers_to"], hit.passage.offsets)
         values |= {name: None for name in ("space", "cues") if not isinstance(values[name], str)}
+        if is_note(session := sessions.get(hit.session)):
+            content, key, stored = (view.item(Element.NODE, hit.slot, name) for name in ("content", "key", "heading"))
+            values["heading"] = heading_of(content, session, key, stored)
         found.append(
             Found(
                 id=hit.passage.id,
@@ -151,7 +176,7 @@ def shown(call: Call, fit: float, hits: list[Hit]) -> list[Found]:
                 why=hit.why,
                 parts={name: round(part, 3) for name, part in hit.parts.items()},
                 type=types[0].lower() if types else "observation",
-                session=sessions.get(hit.session),
+                session=session,
                 passage=hit.passage.offsets,
                 outdated_by=hit.outdated_by,
                 followed_by=hit.followed_by,

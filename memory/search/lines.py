@@ -6,9 +6,11 @@ import re
 from typing import Final, NamedTuple
 
 import msgspec
+from msgspec.structs import replace
 
 from memoradb.core.printable import printable
 
+from ..model.headings import SEPARATOR, own_text
 from ..schema import CURRENT
 from .hits import Found
 
@@ -29,17 +31,65 @@ class Quotation(NamedTuple):
         return sum(len(line.encode()) + 1 for line in self.lines)
 
 
+class Excerpt(NamedTuple):
+    """All or some items of a note's section."""
+
+    heading: str
+    items: dict[int, Found]
+    """By their places in it, from 1. Their texts lack the heading path."""
+    total: int
+    matches: list[Found]
+    """The ranked memories that are in the section, best first."""
+
+    def below(self, item: Found) -> str:
+        """Return the headings between that of the section and an item."""
+        return (item.heading or "")[len(self.heading + SEPARATOR) :]
+
+    def lines(self, *, with_project: bool = False) -> list[str]:
+        """Format it, with the path and the marks that the items share in the first line."""
+        first = replace(next(iter(self.items.values())), refers_to=[], outdated_by=None)
+        shared = _marks(first, with_project)
+        extent = f"all {self.total} items"
+        if len(self.items) < self.total:
+            extent = f"partial: {len(self.items)} of {self.total} items; recall an id to read on"
+        lines = [f"- {_said(first)}{quoted(self.heading)}, {extent} {_bracketed(shared)}"]
+        above, last = "", 0
+        for number, item in self.items.items():
+            if number > last + 1:
+                lines.append("  ...")
+            if (below := self.below(item)) != above:
+                lines.append(f"  {quoted(below or self.heading)}:")
+            own = [mark for mark in _marks(item, with_project) if mark not in shared]
+            lines.append(f"  - {quoted(item.content)} {_bracketed([item.id, *own])}")
+            above, last = below, number
+        return lines
+
+
 def line_of(memory: Found, *, with_project: bool = False) -> str:
     """Format a memory, as in ``- 2026-03-01, "Ada": "I moved to Lisbon" [id user_input trust=4]``."""
+    text = memory.content
+    if memory.heading and own_text(text, memory.heading) == text:  # it was corrected, or is a later passage
+        text = f"{memory.heading}\n{text}"
+    return f"- {_said(memory)}{quoted(text)} {_bracketed([memory.id, *_marks(memory, with_project)])}"
+
+
+def _said(memory: Found) -> str:
     day = "" if memory.at is None else str(memory.at)[:10]
     speaker = "" if memory.speaker is None else quoted(memory.speaker)
     said = ", ".join(filter(None, (day, speaker)))
+    return f"{said}: " if said else ""
+
+
+def _marks(memory: Found, with_project: bool) -> list[str]:
     former = None if memory.status in CURRENT else memory.status
     former = "perhaps outdated" if memory.outdated_by else former
     project = f"project={memory.project}" if with_project and memory.project else None
     days = f"refers_to={','.join(memory.refers_to)}" if memory.refers_to else None
-    marks = " ".join(filter(None, (memory.id, days, former, project, memory.source, f"trust={memory.trust}")))
-    return f"- {said}{': ' if said else ''}{quoted(memory.content)} [{quoted(marks)[1:-1]}]"
+    return list(filter(None, (days, former, project, memory.source, f"trust={memory.trust}")))
+
+
+def _bracketed(marks: list[str]) -> str:
+    return f"[{quoted(' '.join(marks))[1:-1]}]"
 
 
 def quoted(text: str) -> str:

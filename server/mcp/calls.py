@@ -29,7 +29,7 @@ from ..options import DEFAULT_OPTIONS
 from ..request import Request
 from ..session import Session, at_owner
 from .catalogue import QUERY, REMIND, SKIP, Tool
-from .core_tools import brief
+from .core_tools import brief, outside_sections
 from .replies import first_part, model_value, shortened
 
 REMINDER_MS: Final = 3_000
@@ -170,8 +170,10 @@ def _operation(tool: Tool, arguments: Mapping[str, Any], place: Place, conversat
                 short["note"] = "This folder is no project, so it holds everywhere. Name the folder in the text."
             return {**short, **_parts(None, cut), **remarks}
         found = answer[operation.rows][skipped:]
-        kept, cut = first_part(found, operation.rows)
-        has_more = len(kept) < len(found)
+        places = outside_sections(found) if is_brief and operation is recall else range(len(found))
+        kept, cut = first_part([found[place] for place in places], operation.rows)
+        has_more = len(kept) < len(places)
+        end = start + (places[len(kept)] if has_more else len(found))
         if operation is recall:
             if rows and rows[0]["why"] == LISTED:  # a full page of a list is seldom its end
                 has_more |= len(rows) == integer(
@@ -179,7 +181,7 @@ def _operation(tool: Tool, arguments: Mapping[str, Any], place: Place, conversat
                 )
             elif not rows and given.get("question") and not start:
                 remarks.setdefault("note", NOTHING_FOUND)
-        return {operation.rows: kept, **_parts(start + len(kept) if has_more else None, cut), **remarks}
+        return {operation.rows: kept, **_parts(end if has_more else None, cut), **remarks}
 
     text, parameters = operation.statement, operation.statement_parameters(given)
     if is_brief and place.projects:

@@ -9,6 +9,7 @@ from collections.abc import Collection
 from typing import Any, Final
 
 from memoradb.memory.memory import OPERATIONS
+from memoradb.memory.model.headings import own_text
 from memoradb.memory.recall.why import LISTED
 from memoradb.memory.search.opening import EARLIER, LATER
 
@@ -135,6 +136,7 @@ TEAM_TOOLS: Final = (
 
 _LISTS: Final = {"memories", "similar", "same"}
 _QUOTES: Final = {"in_reply_to", "reply"}
+_IN_SECTION: Final = {"content", "is_excerpt", "outdated_by", "refers_to"}
 _SHOWN: Final = {
     *_LISTS,
     *_QUOTES,
@@ -157,5 +159,27 @@ def brief(found: dict[str, Any], projects: Collection[str], with_why: bool = Fal
         short["at"] = short["at"].partition("T")[0]
     if found.get("passage"):
         short["is_excerpt"] = True
+    if found.get("heading") and own_text(found["content"], found["heading"]) == found["content"]:
+        short["heading"] = found["heading"]
+    if section := found.get("section"):
+        if any(item["id"] == found["id"] for item in section["items"]):
+            short = {name: value for name, value in short.items() if name not in _IN_SECTION}
+        short |= _brief_section(section)
     with_why = with_why or found.get("why") in (EARLIER, LATER)
     return short | ({"why": found["why"]} if with_why else {})
+
+
+def _brief_section(section: dict[str, Any]) -> dict[str, Any]:
+    left_out = section.get("left_out")
+    names = ("heading", *(["number"] if left_out else []), "id", "content", "trust", "outdated_by")
+    items = [{name: item[name] for name in names if item.get(name)} for item in section["items"]]
+    short = {"heading": section["heading"], "items": items}
+    if left_out:
+        short["partial"] = f"{len(items)} of {len(items) + left_out} items. Give an item's `id` to read on from it."
+    return short
+
+
+def outside_sections(results: list[dict[str, Any]]) -> list[int]:
+    """Return the places of the brief results that no other one has among its items."""
+    listed = {item["id"] for result in results for item in result.get("items", ())}
+    return [place for place, result in enumerate(results) if "items" in result or result["id"] not in listed]

@@ -22,7 +22,7 @@ if TYPE_CHECKING:
     from memoradb.memory.operations.projects import Moved, Project
     from memoradb.memory.operations.remind import Briefing
     from memoradb.memory.search.context import Context
-    from memoradb.memory.search.hits import Found
+    from memoradb.memory.search.hits import Found, Section
     from memoradb.memory.selection import Remembered
     from memoradb.memory.storing.items import Stored
 
@@ -91,7 +91,11 @@ def show_memories(memories: Sequence[Found | Remembered], space: str | None, exe
             _say_spaces(space, [name for (name,) in execute(_SPACES).rows])
     elif getattr(memories[0], "fit", 1) < WEAK_FIT:
         say("Probably nothing is known about this. The closest memories are:\n")
+    listed: set[str] = set()
     for number, memory in enumerate(memories):
+        section: Section | None = getattr(memory, "section", None)
+        if memory.id in listed and not section:
+            continue
         if number:
             say("")
         day = memory.at and str(memory.at).partition("T")[0]
@@ -117,7 +121,26 @@ def show_memories(memories: Sequence[Found | Remembered], space: str | None, exe
         if memory.cues and not hasattr(memory, "why"):  # among matches, they would outweigh the texts
             text += f"\nCues: {memory.cues}"
         place = database and f"database {database}", other, project, session, page
+        if section:
+            listed.update(item.id for item in section.items)
+            text = section.heading if memory.id in listed else text
         say_memory((memory.id, day, days, memory.type, status, memory.speaker, *place, source), text)
+        if section:
+            _say_section(section)
+
+
+def _say_section(section: Section) -> None:
+    last = 0
+    for item in section.items:
+        if item.number > last + 1:
+            say("...", "    ", dim=True)
+        if item.heading:
+            say(f"{item.heading}:", "  ")
+        say(f"{item.id}  {item.content}".replace("\n", "\n" + " " * (len(item.id) + 2)), "    ")
+        last = item.number
+    if section.left_out:
+        total = len(section.items) + section.left_out
+        say(f"Partial: {len(section.items):,} of {total:,} items. `recall --id ID` reads on from one.", "  ", dim=True)
 
 
 def _say_spaces(asked: str | None, spaces: list[str]) -> None:

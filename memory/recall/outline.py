@@ -1,0 +1,87 @@
+"""Read the items of an imported note that a search may give, in the order of the note."""
+
+from __future__ import annotations
+
+from typing import Any, Final, NamedTuple
+
+import numpy as np
+
+from memoradb.core.columns import IntArray
+from memoradb.core.pieces import checked
+from memoradb.storage.view import Direction, Element
+
+from ..call import Call
+from ..model.headings import SEPARATOR, heading_of, own_text
+from ..model.visibility import are_admitted
+from .filters import Filter, have_lapsed, passing
+from .space import Space
+
+_REPLACEMENTS_MAX: Final = 32
+"""Steps that are followed from an item to what has replaced it."""
+_READ: Final = ("id", "content", "key", "heading", "checked_at")
+
+
+class Entry(NamedTuple):
+    """An item of a note."""
+
+    slot: int
+    id: str
+    path: tuple[str, ...]
+    text: str
+    """Its text without the path."""
+
+
+def outline(call: Call, space: Space, filters: list[Filter], session: int, source: object) -> list[Entry]:
+    """Return the current items of a session that pass the filters. A replacement stands in the place of its item.
+
+    Files of one name share a session, so the items of another ``source`` are left out.
+    """
+    view = space.view
+    members = _in_order(space, view.far_ends(np.array([session]), ("IN_SESSION",), Direction.IN))
+    if source:
+        sources = view.property(Element.NODE, members, "sources").values()
+        members = members.compress([not isinstance(own, list) or source in own for own in sources])
+    places, slots = _with_replacements(space, members)
+    rows = passing(space.rows_of(slots)[1], [*filters, lambda rows: ~have_lapsed(space, call, rows)])
+    is_given = np.isin(slots, space.version.slots.take(rows)) & are_admitted(view, slots)
+    places, slots = places.compress(is_given), slots.compress(is_given)
+
+    name = view.item(Element.NODE, session, "id")
+    columns: list[Any] = [view.property(Element.NODE, slots, key).values() for key in _READ]
+    entries: list[Entry] = []
+    for slot, original, id, content, key, stored, checked_at in checked(
+        list(zip(slots.tolist(), members.take(places).tolist(), *columns, strict=True))
+    ):
+        if not (isinstance(id, str) and isinstance(content, str)):
+            continue
+        written = content
+        if original != slot:
+            written, key, stored = (view.item(Element.NODE, original, field) for field in ("content", "key", "heading"))
+        heading = heading_of(written, name, key, stored)
+        path = tuple(heading.split(SEPARATOR)) if heading else ()
+        if checked_at and not stored and entries and path[:1] != entries[-1].path[:1] and len(path) < 2:
+            heading, path = None, entries[-1].path  # an earlier release let a correction drop the path
+        if path:
+            entries.append(Entry(slot, id, path, own_text(content, heading)))
+    return entries
+
+
+def _in_order(space: Space, members: IntArray) -> IntArray:
+    """Sort items by their positions. Those of earlier releases have none, and were stored in order."""
+    members = np.unique(members)
+    ids, positions = (space.view.property(Element.NODE, members, key).values() for key in ("id", "position"))
+    numbers = np.array([position if type(position) is int else -1 for position in positions], np.int64)
+    return members.take(np.lexsort((np.array(ids, np.str_), numbers)))
+
+
+def _with_replacements(space: Space, members: IntArray) -> tuple[IntArray, IntArray]:
+    """Return the members and all that supersedes them: the ascending place of each one's member, and its slot."""
+    places, slots = [np.arange(len(members))], [members]
+    while len(slots[-1]) and len(slots) <= _REPLACEMENTS_MAX:
+        later = space.view.expand(slots[-1], ("SUPERSEDES",), Direction.IN)
+        nodes, first = np.unique(later.node, return_index=True)
+        is_new = ~np.isin(nodes, np.concatenate(slots))
+        places.append(places[-1].take(later.source_position.take(first)).compress(is_new))
+        slots.append(nodes.compress(is_new))
+    order = np.concatenate(places).argsort(kind="stable")
+    return np.concatenate(places).take(order), np.concatenate(slots).take(order)
