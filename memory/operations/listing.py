@@ -43,7 +43,7 @@ LISTED: Final = f"""\
 m.id AS id, left(toStringOrNull(m.content), {EXCERPT}) AS content, m.at AS at, id(m) AS node,
   m.source AS source, m.trust AS trust, m.client AS client, m.speaker AS speaker, m.role AS role,
   m.space AS space, m.pinned AS pinned, m.locked AS locked, m.version AS version, m.project AS project,
-  m.hidden AS hidden, m.heading AS heading, m.key AS key, [(m)-[:IN_SESSION]->(chat) | chat.id][0] AS session"""
+  m.hidden AS hidden, m.heading AS heading, m.key AS key, [(m)-[:IN_SESSION]->(chat) | chat.id][0] AS note"""
 """The columns that ``listed`` expects, for memories bound to ``m``."""
 
 

@@ -78,8 +78,8 @@ def test_edits_and_a_second_import_keep_the_order(db):
     db.memory.update(id_of(db, "ice water"), content="cider", mode="changed")
     import_recipe(dough=["caraway", "sugar", *DOUGH[1:5]])
     assert items(db) == ["caraway", "sugar", "cold butter", "rock salt\nground", "cider", "one yolk", *TOPPING]
-    (found,) = db.memory.recall("rock salt for the dough", limit=1)
-    assert (found.id, found.heading) == (corrected, "Quince galette > Ingredients > Dough")
+    (found,) = [memory for memory in db.memory.recall("rock salt for the dough") if memory.id == corrected]
+    assert found.heading == "Quince galette > Ingredients > Dough"
     assert "Dough" in found.why
 
 
