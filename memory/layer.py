@@ -168,7 +168,16 @@ class MemoryLayer:
         from .operations.entities import changeEntities, readEntities
         from .operations.off_record import kept_out, leave_out
         from .operations.remind import remind
-        from .operations.transfer import adopt, adopted, end_documents, erased_among, restore
+        from .operations.transfer import (
+            adopt,
+            adopted,
+            end_documents,
+            enlist,
+            erased_among,
+            finish_source,
+            match_sources,
+            restore,
+        )
 
         return map(
             self.procedure,
@@ -180,7 +189,10 @@ class MemoryLayer:
                 adopt,
                 adopted,
                 end_documents,
+                enlist,
                 erased_among,
+                finish_source,
+                match_sources,
                 kept_out,
                 leave_out,
                 restore,

@@ -31,6 +31,7 @@ from .operations.remind import briefing
 from .operations.review import decide, keep_all, review
 from .operations.sessions import timeline, undo_session
 from .operations.sharing import share
+from .operations.sources import read_source, remove_source, sources
 from .operations.store import store, store_all
 from .operations.summaries import summarise
 from .operations.topics import topics
@@ -112,6 +113,9 @@ class Memory:
     undo_run = undo_run
     share = share
     erase = erase
+    sources = sources
+    read_source = read_source
+    remove_source = remove_source
 
     # The spellings of version 0.1.0.
     storeAll = store_all

@@ -134,6 +134,7 @@ REQUIRED: Final = {
     "Predicate": ("name", "functional"),
     "MemoryProject": ("origin",),
     "ImportedDocument": ("id", "keys"),
+    "MemorySource": ("id", "options"),
     "MessageLog": ("id", "digests"),
     "Distillation": ("id", "job"),
 }

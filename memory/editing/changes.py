@@ -291,6 +291,8 @@ def revive_one(call: Call, memory: StoredMemory) -> bool:
     if memory.is_current_or_lapsed and not has_expired:
         return False
     values: dict[str, Value] = {"status": "active", "checked_at": call.now}
+    if "removed" in old:
+        values["removed"] = None
     if has_expired:
         values |= {"valid_to": None, "key": memory.key_for(old | {"valid_to": None})}
     elif old["status"] == "ended" or "ended_by" in old:

@@ -9,6 +9,7 @@ from unicodedata import normalize
 from memoradb.core.pieces import checked
 
 from ..call import Call
+from ..graph.membership import source_in
 from ..graph.names import key_of
 from ..graph.separating import log_id
 from ..model.visibility import is_admitted, no_memory
@@ -159,6 +160,9 @@ class Choice:
             lost = {name for node in memories for name in node.texts(key)}
             lost.difference_update(*(node.texts(key) for node in left))
             yield from (node for node in past.of(kind) if not lost.isdisjoint(node.texts(*names)))
+        emptied = {source_in(entry) for node in memories for entry in node.texts("sources")}
+        emptied.difference_update(source_in(entry) for node in left for entry in node.texts("sources"))
+        yield from (node for node in past.of("MemorySource") if node.last("id") in emptied)
         ids = {id for node in memories for id in node.texts("id")}
         sessions = {(node.last("id"), node.space) for node in unused if node.kind == "Session"}
         for run in past.of("Distillation"):  # the other runs stay, so that their messages are not distilled again

@@ -12,7 +12,7 @@ from typing import Any, Final
 from memoradb.core.temporal import DateTime
 
 from ..call import Call
-from ..graph.erased import PLACEHOLDER, Erased, Mark, by_id, by_length, by_time, ids_in, source_of
+from ..graph.erased import PLACEHOLDER, Erased, Mark, by_id, by_length, by_time, ids_in, in_log, source_of
 from ..graph.names import key_of
 from ..model.changing import settle
 from ..schema import RESTS_ON
@@ -88,10 +88,23 @@ def _marks(choice: Choice) -> Iterator[Mark]:
             for id in (id for id in node.texts("id") if id.split() == [id]):
                 yield from (by_id(id), (ids_in(node.space), id))
         if node.kind == "Memory":
-            if isinstance(at := node.first("at"), DateTime):
-                yield by_time(_as_stored(node), at)
-            sessions = (session.first("id") for session in node.ends("IN_SESSION", outgoing=True))
-            yield from (by_length(_as_stored(node), source) for source in (*sessions, *node.texts("imported_from")))
+            yield from _marks_of_item(node)
+
+
+def _marks_of_item(node: Node) -> Iterator[Mark]:
+    """Yield the marks of a memory under each reading of its source, which may have changed its time and space."""
+    sessions = [session.first("id") for session in node.ends("IN_SESSION", outgoing=True)]
+    places = dict.fromkeys((*sessions, *node.texts("imported_from", "sources")))
+    forms = [_as_stored(node)]
+    times = [node.first("at")]
+    if "sources" in node.values:
+        if "revision" not in node.values:
+            forms.append({key: node.last(key) for key in forms[0]})
+        forms.append(forms[0] | {"space": node.space})
+        times = node.values.get("at", ())
+    for form in forms:
+        yield from (by_time(form, at) for at in times if isinstance(at, DateTime))
+        yield from (by_length(form, place) for place in places)
 
 
 def _aliases(choice: Choice) -> Iterator[tuple[Node, dict[str, Any]]]:
@@ -130,6 +143,7 @@ def _logs(choice: Choice, marks: list[Mark]) -> Iterator[tuple[Node, dict[str, A
             number = node.last("page") * PAGE + place
             if memory := erased.get((key_at(number, digest), node.space)):
                 digests[place] = placeholder(number, str(memory.first("content")))
+                marks.append(in_log(node.last("id"), digests[place]))
             elif node in choice.going and ":" not in digest:
                 digests[place] = placeholder(number, "")
         if node in choice.going:

@@ -52,6 +52,15 @@ def by_length(item: Mapping[str, Any], source: object) -> Mark:
     return source_of(source, item.get("space") or "", item.get("speaker")), str(len(str(item["content"])))
 
 
+def in_log(log: str, position: str) -> Mark:
+    """Return the mark of a message of ``add``, for the machines that have its chat but not its ``MessageLog``."""
+    return source_of("messages", log), position
+
+
+def _forms(item: Mapping[str, Any]) -> list[dict[str, Any]]:
+    return [{**item, "content": content} for content in stored_forms(str(item["content"]))]
+
+
 class Erased:
     """The marks of a store."""
 
@@ -71,17 +80,18 @@ class Erased:
             self._positions[source] = dict.fromkeys(str(self._notes.get(source, "")).split())
         return self._positions[source]
 
-    def has(self, item: Mapping[str, Any], file: str | None = None, document: str | None = None) -> bool:
-        """Return whether a captured or imported item was erased. ``document`` is the id of one that can change."""
+    def has(self, item: Mapping[str, Any], file: str | None = None) -> bool:
+        """Return whether a captured or imported item was erased: by its time, or else in its session or file."""
         if not self:
             return False
-        at, source = item.get("at"), item.get("session") or file
-        for content in stored_forms(str(item["content"])):
-            form = {**item, "content": content}
-            mark = by_time(form, at) if isinstance(at, DateTime) else by_length(form, source)
-            if mark in self or (document and by_length(form, document) in self):
-                return True
-        return False
+        if not isinstance(at := item.get("at"), DateTime):
+            return self.has_in(item, [item.get("session") or file])
+        return any(by_time(form, at) in self for form in _forms(item))
+
+    def has_in(self, item: Mapping[str, Any], places: Iterable[str | None]) -> bool:
+        """Return whether an item was erased from a session, file or document that has one of these names."""
+        marked = [place for place in places if place and self.positions(by_length(item, place)[0])]
+        return any(by_length(form, place) in self for place in marked for form in _forms(item))
 
     def has_said(self, space: str, after_ns: int, before_ns: int) -> bool:
         """Return whether a message of a space that was said between two times was erased."""

@@ -40,6 +40,7 @@ _ID_PRECISION_NS: Final = 1_000_000
 _TOPIC: Final = f"""\
 MATCH (m:Memory) WHERE {IS_OF_SUBJECT} AND m.predicate IN $predicates
   AND m.status <> 'retracted' AND {IS_ADMITTED} AND m.valid_from IS NOT NULL AND coalesce(m.space, '') = $space
+  AND (m.removed IS NULL OR m.status <> 'archived')
   AND coalesce(m.project, '') = $project AND ($declared OR NOT coalesce(m.key, '') STARTS WITH '{GRAPH_PREFIX}')"""
 _SHOWN: Final = """\
 RETURN m.id, m.object, m.valid_from, m.valid_to, m.ended_by, m.status,

@@ -24,6 +24,7 @@ from memoradb.storage.view import Direction, Element
 from ..call import Call
 from ..graph import projects
 from ..graph.facts import topics_about, topics_of
+from ..graph.membership import removal
 from ..graph.said import VALIDITY
 from ..model.changing import Edit
 from ..model.cues import with_stale_vectors
@@ -48,8 +49,8 @@ _SETTINGS: Final = ("Predicate", POLICY, projects.LABEL)
 """Labels of other nodes that are reverted, unless the transaction also stored memories."""
 _REVIEWED: Final = frozenset(("reviewed", "reviewed_earlier"))
 """Properties that a review sets. They do not keep an earlier change from being undone."""
-_CUED: Final = frozenset(("cues", "cued"))
-"""Properties that a distilling model adds without raising the version. They do not keep storing from being undone."""
+_ADDED: Final = frozenset(("cues", "cued", "sources", "position"))
+"""Properties that distilling and imports add without a new version. They do not keep storing from being undone."""
 _LINKS: Final = ("ABOUT", "FROM", "SUPERSEDES", "DECIDED", *RESTS_ON, *map(str.upper, Relation.NAMES))
 """Relationship types that operations add to or remove from existing memories."""
 
@@ -217,7 +218,7 @@ class _Undoing:
     def _stands_on(self, node: int, later: _Version, mine: _Version) -> bool:
         if not mine.before:
             is_updated = later.before.get("version") != later.after.get("version") and later.tool != "memory.decide"
-            return is_updated or bool(_different(later.before, later.after) - _REVIEWED - _CUED)
+            return is_updated or bool(_different(later.before, later.after) - _REVIEWED - _ADDED)
         changed = self._meant(node, later) - _REVIEWED
         return bool(changed and changed & self._meant(node, mine))
 
@@ -273,7 +274,13 @@ class _Undoing:
         """Restore a memory's type, and return the properties to set."""
         before, after, view = mine.before, mine.after, self._call.context.view
         if not before:
-            return retraction(after)
+            is_imported = view.item(Element.NODE, view.slot_of_id(Element.NODE, node), "sources") is not None
+            return removal(after) if is_imported else retraction(after)  # an import may be done again
+        if mine.tool == "memory.adopt" and before.get("space") != after.get("space"):
+            raise ArgumentError(
+                f"Transaction {self._number} moved imported memories to another space, which undo cannot revert.",
+                hint="Import the source again with `--again` and `--space`, or remove it.",
+            )
         names, slot = self._meant(node, mine), view.slot_of_id(Element.NODE, node)
         if all(view.item(Element.NODE, slot, name) == after.get(name) for name in _VALIDITY):
             names |= _different(before, after)  # settling alone would not make a fact a proposal again

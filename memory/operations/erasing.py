@@ -55,6 +55,7 @@ _KINDS: Final = {
     "Predicate": "predicates",
     "MemoryProject": "projects",
     "ImportedDocument": "records of imported files",
+    "MemorySource": "sources",
     "Distillation": "records of distilling",
 }
 

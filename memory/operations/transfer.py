@@ -42,6 +42,34 @@ class _File(TypedDict, total=False):
     former: Annotated[
         dict[str, Any], "For each key that earlier releases gave its text, the keys of the items that replace it."
     ]
+    part: Annotated[str | None, "The place of a document with an `id` in its source, which is the same everywhere."]
+    earlier: Annotated[dict[str, Any], "By an item's key: the key, space, time and session that other options gave it."]
+    moved_from: Annotated[str | None, "The space in which earlier releases stored its items; empty for the default."]
+
+
+class Origin(TypedDict):
+    """The source that is being imported."""
+
+    id: Annotated[str, "Its id."]
+    name: Annotated[str, "Its name."]
+    path: Annotated[str | None, "Its path; none for an upload."]
+    options: Annotated[dict[str, Any], "The options that it is read with."]
+    removals: Annotated[int, "How often it had been removed when the import began."]
+    with_erased: Annotated[bool, "Whether a person asks for its erased items too."]
+
+
+From = Annotated[Origin | None, "The source that the memories belong to."]
+
+
+class Match(Struct):
+    """A source that an import may be reading."""
+
+    id: Annotated[str, "Its id."]
+    path: Annotated[str | None, "Where this machine read it."]
+    options: Annotated[dict[str, Any] | None, "The options with which this machine read it."]
+    removals: Annotated[int, "How often it was removed here."]
+    size: Annotated[int, "Number of its current and removed memories."]
+    shared: Annotated[int, "Number of the given items that it has."]
 
 
 class Document(_File):
@@ -81,6 +109,8 @@ class Imported(Struct):
     corrected: Annotated[int, "Corrected as in the export."] = 0
     retracted: Annotated[int, "Retracted or hidden as in the export."] = 0
     disputed: Annotated[int, "Corrected on both sides; the export's text waits in the review."] = 0
+    moved: Annotated[int, "Moved from where an earlier reading had put them."] = 0
+    differing: Annotated[int, "Those of `known` that differ from the source, and were left so."] = 0
 
 
 class Adopted(Struct):
@@ -93,12 +123,54 @@ class Adopted(Struct):
 
 @operation(writes=True)
 def adopt(
-    call: Call, documents: Annotated[list[Document], "The conversations or notes."], *, keep_secrets: Keep = False
+    call: Call,
+    documents: Annotated[list[Document], "The conversations or notes."],
+    *,
+    keep_secrets: Keep = False,
+    source: From = None,
 ) -> Imported:
     """Store the items whose keys are new. Known memories are neither reinforced nor revived."""
     from ..transfer.importing import adopt_documents
 
-    return adopt_documents(call, documents)
+    return adopt_documents(call, documents, source)
+
+
+@operation(writes=False)
+def match_sources(
+    call: Call, items: Annotated[list[tuple[str, Any, Any]], "The key, space and part of some items."]
+) -> list[Match]:
+    """List the sources, and count the items that each of them has."""
+    from ..transfer.enlisting import matches
+
+    return matches(call, items)
+
+
+@operation(writes=True)
+def enlist(
+    call: Call,
+    source: Annotated[Origin, "The source."],
+    keys: Annotated[list[str], "The keys of captured messages."],
+    *,
+    space: Annotated[str | None, "Their space."] = None,
+) -> Imported:
+    """Make captured messages those of a source, and bring back those that were removed."""
+    from ..transfer.enlisting import enlist_keys
+
+    return enlist_keys(call, source, keys, space)
+
+
+@operation(writes=True)
+def finish_source(
+    call: Call,
+    id: Annotated[str, "The source that was imported."],
+    aliases: Annotated[list[str], "Other ids that it has had."],
+    parts: Annotated[dict[str, Any], "By `part`, the time of the revision of each document that was read whole."],
+    keys: Annotated[list[str], "The keys of their items."],
+) -> Imported:
+    """End the memories that a source's documents have lost, wherever they were imported."""
+    from ..transfer.enlisting import finish
+
+    return finish(call, id, aliases, parts, set(keys))
 
 
 class Among(Struct):
@@ -145,6 +217,8 @@ def restore(
     call: Call,
     nodes: Annotated[list[Node], "Nodes from `memoradb memory export`."],
     links: Annotated[list[Links], "Relationships between nodes restored so far."],
+    *,
+    source: From = None,
 ) -> Imported:
     """Add the exported nodes and relationships that the store lacks, keeping their ids and any secrets.
 
@@ -152,6 +226,6 @@ def restore(
     """
     from ..transfer.restoring import restore_links, restore_nodes
 
-    counts = restore_nodes(call, nodes, links)
+    counts = restore_nodes(call, nodes, links, source)
     restore_links(call, links)
     return counts

@@ -17,7 +17,7 @@ from memoradb.core.pieces import checked
 from memoradb.core.temporal import DateTime
 
 from ..call import Call
-from ..graph.erased import Erased, source_of
+from ..graph.erased import Erased, in_log, source_of
 from ..graph.projects import placed
 from ..graph.separating import log_id
 from ..local_time import moment_of
@@ -76,9 +76,15 @@ def add_messages(call: Call, messages: Sequence[Said], session: str, shared: Map
     # An export has the memories and their keys, but not the log.
     restored = {key for (key,) in call.rows(_KNOWN, keys=possible_values(call, "key", keys))}
     items: list[Any] = []
-    for key, place in zip(keys, checked(places), strict=True):
+    for number, (key, place) in enumerate(zip(keys, checked(places), strict=True), len(stored)):
         one, text, secrets = spoken[place]
-        if key not in restored and place not in off_record:
+        if (
+            erased
+            and key not in restored
+            and in_log(log, gap := placeholder(number, redaction.storable(text))) in erased
+        ):
+            passed[place] = gap  # it was erased on another machine
+        elif key not in restored and place not in off_record:
             role, source = ("person", "user_input") if one.role == "user" else ("assistant", "llm_inference")
             item: Any = {"content": redaction.storable(text), "speaker": one.speaker, "role": role, "source": source}
             items.append(placed(call, item | shared | {"key": key, "at": _time(call, one), "session": added.session}))

@@ -6,5 +6,6 @@
 - ``nodes`` reads and writes nodes with their records.
 - ``edits`` finds the nodes that were changed here.
 - ``conflicts`` makes concurrent edits safe, or shows them to a person.
+- ``erased_items`` keeps out what was erased here, and imported elsewhere.
 - ``replica`` runs a round in one transaction.
 """

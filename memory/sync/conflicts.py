@@ -11,6 +11,8 @@ from itertools import product
 from typing import Any, Final
 
 from ..call import Call
+from ..graph.facts import KEY_PREFIX
+from ..graph.membership import entries_of, is_removed
 from ..graph.names import key_of
 from ..graph.said import LIVES
 from ..model.visibility import HIDDEN, WAITING
@@ -22,7 +24,7 @@ from .records import BORN, CLAIM, Cell, Name, Record, Vector, entries, winners
 DEFAULT_RANK: Final = -16
 """Added to the rank of what a store writes for a copy, so that any person's edit beats it."""
 
-_NOT_COPIED: Final = ("pinned", "locked", "held", "held_expiry", "reviewed")
+_NOT_COPIED: Final = ("pinned", "locked", "held", "held_expiry", "reviewed", "removed")
 _PAIRS: Final = """\
 UNWIND $ids AS id MATCH (a:Memory) WHERE id(a) = id MATCH (b:Memory {key: a.key})
 WHERE b <> a AND coalesce(a.space, '') = coalesce(b.space, '') AND coalesce(a.project, '') = coalesce(b.project, '')
@@ -44,7 +46,9 @@ _DISPUTE: Final = f"""\
 {_PAIR} AND a.content <> b.content AND NOT EXISTS {{ (a)-[:CONTRADICTS]-(b) }}
 CREATE (a)-[:CONTRADICTS]->(b) SET a.reviewed = CASE WHEN b.reviewed THEN false ELSE a.reviewed END RETURN id(a)"""
 _ABSORB: Final = f"""\
-{_PAIR} SET b.status = 'archived', a.pinned = coalesce(a.pinned, b.pinned) MERGE (a)-[:SUPERSEDES]->(b)"""
+{_PAIR} SET b.status = 'archived', a.pinned = coalesce(a.pinned, b.pinned),
+  a.sources = row[2], b.sources = CASE WHEN row[2] IS NOT NULL THEN [] END, b.removed = null
+MERGE (a)-[:SUPERSEDES]->(b)"""
 _SPELLED: Final = """\
 UNWIND $ids AS id MATCH (n)-[r:ABOUT]-() WHERE id(n) = id WITH startNode(r) AS m, endNode(r) AS e
 WHERE e:Entity AND m.subject <> e.name RETURN DISTINCT id(m), m.subject, e.name"""
@@ -188,13 +192,21 @@ class Repairs:
         """Of two current memories, archive the second if it says the same, and else dispute them."""
         rows: list[Any] = []
         for a, b in pairs:
-            if a.values.get("status") not in CURRENT or b.values.get("status") not in CURRENT:
+            kept, spare = a, b
+            if _are_one_item(a.values, b.values):
+                if _standing(b.values) > _standing(a.values):
+                    kept, spare = b, a
+            elif a.values.get("status") not in CURRENT or b.values.get("status") not in CURRENT:
                 continue
-            if _text(a.values) != _text(b.values):
+            elif _text(a.values) != _text(b.values):
                 self._dispute(a.id, b.id)
-            elif not (b.values.get("locked") or b.values.get("held")):
-                b.values["status"] = "archived"  # later pairs must see it
-                rows.append([a.id, b.id])
+                continue
+            if not (spare.values.get("locked") or spare.values.get("held")):
+                entries = {*entries_of(kept.values), *(() if is_removed(spare.values) else entries_of(spare.values))}
+                # Later pairs must see these.
+                kept.values["sources"] = sorted(entries) or None
+                spare.values |= {"status": "archived", "removed": None}
+                rows.append([kept.id, spare.id, kept.values["sources"]])
                 self.changed.update((a.id, b.id))
         if rows:
             self._call.rows(_ABSORB, rows=rows)
@@ -214,6 +226,21 @@ class Repairs:
 
     def _dispute(self, a: int, b: int) -> None:
         self._disputes.add((max(a, b), min(a, b)))
+
+
+def _are_one_item(a: Mapping[str, Any], b: Mapping[str, Any]) -> bool:
+    """Return whether two machines have imported one item, and at most one of them has corrected it."""
+    if a.get("key") != b.get("key") or not str(a.get("key")).startswith(KEY_PREFIX) or "copy_of" in {*a, *b}:
+        return False
+    for memory in (a, b):
+        if memory.get("ended_by") or not (memory.get("status") in (*CURRENT, "ended") or is_removed(memory)):
+            return False
+    return _text(a) == _text(b) or bool(a.get("revision")) != bool(b.get("revision"))
+
+
+def _standing(memory: Mapping[str, Any]) -> tuple[bool, ...]:
+    """Rank the copies of an item: a correction first, then one that its source has lost, and a removed one last."""
+    return bool(memory.get("revision")), memory.get("status") == "ended", not is_removed(memory)
 
 
 def _retraction_from(source: Mapping[str, Any], target: Mapping[str, Any]) -> dict[str, Any]:

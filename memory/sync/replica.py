@@ -19,11 +19,12 @@ from ..call import Call
 from ..erasing.choosing import DELETED, RENEWABLE, Choice
 from ..erasing.past import Past
 from ..erasing.removing import remove
-from ..graph.erased import Erased, Mark, by_id
+from ..graph.erased import Erased, Mark, by_id, ids_in
 from ..provenance.deriving import derive, surroundings
 from . import records, state
 from .conflicts import DEFAULT_RANK, Repairs, copies, rank_of, respell
 from .edits import edited
+from .erased_items import erased_among
 from .nodes import KINDS, NAMED, Nodes, claim_of, parts
 from .records import BORN, CLAIM, EMPTY, Cell, Entry, Name, Record, Vector, covers, winners
 from .segments import Segment, in_order
@@ -296,6 +297,7 @@ class _Round:
     def finish(self, allow_deleting: bool) -> None:
         """Write the merged records and all that follows from them."""
         self.has_written |= bool(self._changed or self._marks)
+        self._refuse_erased()
         self._copy_losers()
         if not allow_deleting:
             self._check_deleting()
@@ -322,6 +324,18 @@ class _Round:
         self._changed = {}
         self.number_edits(None if has_purged else dict.fromkeys(changed, self._now_us))
         self._nodes.save(self._changed)
+
+    def _refuse_erased(self) -> None:
+        """Drop the arriving copies of items that were erased here, and mark their ids, so that their senders follow."""
+        if not self._erased:
+            return
+        new = (name for name in sorted(self.received) if parts(name).label == "Memory" and not self._nodes.record(name))
+        arrived = {name: self._record(name) for name in new if self._record(name)}
+        for name in erased_among(self._call, self._erased, arrived):
+            _, id, space = parts(name)
+            self._marks |= dict.fromkeys((by_id(id), (ids_in(space), id)))
+            self._put(name, EMPTY, is_edit=False)
+            self._needs_base = True
 
     def _edits_to_derive(self) -> list[Name]:
         """Return the nodes edited here that need deriving: plain MemQL derives nothing, and the other stores will."""

@@ -1,5 +1,7 @@
 """Memories from and for other stores.
 
 - ``importing`` stores what other tools exported, and ``restoring`` what MemoraDB exported.
+- ``held`` finds the memories of an import's items, and ``rereading`` makes them follow corrected options.
+- ``enlisting`` ties them to their source, and ``sources`` lists, reads and removes that.
 - ``reference_graph`` maps the graph of MCP's reference memory server to memories.
 """

@@ -16,36 +16,36 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Iterable, Sequence
 from pathlib import PurePath
-from typing import Any, Final, TypeAlias
+from typing import Any, Final
 from zlib import crc32
-
-from memoradb.core.errors import ArgumentError
 
 from ..call import Call
 from ..editing.changes import link_names
 from ..editing.stored_memory import StoredMemory
 from ..graph.erased import PLACEHOLDER, Erased, source_of
 from ..graph.facts import hold
+from ..graph.membership import IS_UNTOUCHED, entries_of, entry_of
 from ..graph.projects import placed
 from ..graph.spaces import around, stored, written
 from ..inputs import Item
 from ..model.changing import Edit
-from ..operations.transfer import Adopted, Imported
+from ..operations.transfer import Adopted, Imported, Origin
 from ..schema import CURRENT, FORGOTTEN, TRUST
 from ..storing.items import store_items
 from ..text.normalising import fold
+from .enlisting import add_entries, bring_back, record_source
+from .held import Held, Key, held_under, key_of
+from .ordering import number_items
+from .rereading import earlier_form, move_earlier, reread
 
 DOCUMENT_INDEX: Final = "CREATE INDEX memory_document IF NOT EXISTS FOR (d:ImportedDocument) ON (d.id)"
 _DOCUMENTS: Final = "UNWIND $ids AS id MATCH (d:ImportedDocument {id: id}) RETURN id, properties(d), id(d)"
 _RECORD: Final = "UNWIND $rows AS row CREATE (d:ImportedDocument) SET d = row"
 _REVISE: Final = "UNWIND $rows AS row MATCH (d) WHERE id(d) = row.node SET d = row.values"
-_HELD: Final = """\
-UNWIND $keys AS key MATCH (m:Memory {key: key})
-RETURN key, m.space, m.id, m.status,
-  m.checked_at IS NULL AND m.ended_by IS NULL AND coalesce(m.locked, m.held) IS NULL"""
-_EDITED: Final = """\
-UNWIND $rows AS row MATCH (m:Memory {key: row[0]}) WHERE coalesce(m.space, '') = coalesce(row[1], '')
-WITH row, collect(m.content <> row[2] AND m.status IN $wanted AND m.checked_at IS NULL AND m.locked IS NULL) AS each
+_EDITED: Final = f"""\
+UNWIND $rows AS row MATCH (m:Memory {{key: row[0]}}) WHERE coalesce(m.space, '') = coalesce(row[1], '')
+  AND (m.status <> 'archived' OR m.ended_by IS NULL)
+WITH row, collect(m.content <> row[2] AND m.status IN $wanted AND {IS_UNTOUCHED}) AS each
 WHERE NOT false IN each RETURN row[0], row[1]"""
 _OWN: Final = """\
 UNWIND $ids AS id MATCH (m:Memory {id: id}) WHERE m.source = 'external_tool' AND m.trust = $low
@@ -58,23 +58,25 @@ _ADOPTED: Final = f"""\
 {_IN_SPACE} WITH d, d.keys[0] AS key
 OPTIONAL MATCH (m:Memory {{key: key}})-[:IN_SESSION]->(s:Session) RETURN d.id, d.path, max(s.id)"""
 _EMPTY: Final = "UNWIND $nodes AS node MATCH (d) WHERE id(d) = node SET d.keys = []"
-_FROM_FILE: Final = "UNWIND $rows AS row MATCH (m:Memory {id: row[0]}) SET m.imported_from = row[1]"
+_SET: Final = "UNWIND $rows AS row MATCH (m:Memory {id: row[0]}) SET m += row[1]"
 _TITLE: Final = """\
 UNWIND $rows AS row MATCH (s:Session {id: row[0]}) WHERE coalesce(s.space, '') = row[1] SET s.title = row[2]"""
 
-_Key: TypeAlias = tuple[str, str | None]
-"""A memory's key and space."""
 
-
-def adopt_documents(call: Call, documents: Sequence[Any]) -> Imported:
+def adopt_documents(call: Call, documents: Sequence[Any], source: Origin | None) -> Imported:
     """Apply ``Document``s in the caller's transaction."""
     for item in (item for document in documents for item in document["items"]):
         item["space"] = written(call, item.get("space"))
+    moved = move_earlier(call, documents)
     revisions = _Revisions(call, [document for document in documents if document["id"]])
-    _leave_out_erased(call, documents, revisions)
+    with_erased = source is not None and source["with_erased"] and not call.is_by_model
+    if not with_erased:
+        _leave_out_erased(call, documents, revisions, source)
     accepted = [document for document in documents if not document["id"] or revisions.accept(document)]
-    items = {_key(item): item for one in accepted for item in one["items"] if item["key"] != PLACEHOLDER}
-    held = _held(call, (*items, *revisions.dropped, *revisions.former))
+    items = {key_of(item): item for one in accepted for item in one["items"] if item["key"] != PLACEHOLDER}
+    held = held_under(call, (*items, *revisions.dropped, *revisions.former))
+    if returned := _bring_back(call, items, held, revisions.former):
+        held = held_under(call, held)
     staying, left_out = _staying(revisions.former, held)
     revisions.keep(staying)
     forgotten = sum(is_forgotten for key, is_forgotten in left_out.items() if key in items and key not in held)
@@ -82,17 +84,22 @@ def adopt_documents(call: Call, documents: Sequence[Any]) -> Imported:
     dropped = (revisions.dropped | revisions.former.keys()) - staying.keys() - left_out.keys()
 
     edits = (item for one in accepted if one["revised"] and not one["id"] for item in one["items"])
-    if rows := [[*_key(item), item["content"]] for item in edits if _key(item) in held]:
+    if rows := [[*key_of(item), item["content"]] for item in edits if key_of(item) in held]:
         for key, space in call.rows(_EDITED, rows=rows, wanted=[*CURRENT, "ended"]):
             held.pop((key, space), None)
-    _credit_user(call, [one[0][0] for key, one in held.items() if items.get(key, {}).get("source") == "user_input"])
+    _credit_user(call, [held[key][0]["id"] for key in held if items.get(key, {}).get("source") == "user_input"])
 
     new = [item for key, item in items.items() if key not in held]
     counts, changed, retagged = Imported(added=len(new), forgotten=forgotten), dict[str, Any](), dict[str, Item]()
     for key, memories in held.items():
-        id, status, is_untouched = max(memories)
-        counts.forgotten += key in items and status in FORGOTTEN
-        if len(memories) > 1 or not is_untouched:
+        id, status = memories[-1]["id"], memories[-1]["status"]
+        if key in items and status in FORGOTTEN:
+            counts.forgotten += 1
+        elif key in items and not (status == "ended" and _is_untouched(memories)):
+            counts.added += key in returned
+            counts.moved += key in moved and key not in returned
+            counts.differing += key not in moved and memories[-1]["content"] != items[key]["content"]
+        if not _is_untouched(memories):
             continue
         if key in items and status == "ended":
             changed[id] = {"status": "active"}
@@ -104,25 +111,58 @@ def adopt_documents(call: Call, documents: Sequence[Any]) -> Imported:
             retagged[id] = items[key]
     keys = [item["key"] for document in documents for item in document["items"]]
     counts.erased = keys.count(PLACEHOLDER)
-    counts.known = len(keys) - counts.added - counts.forgotten - counts.erased
+    counts.known = len(keys) - counts.added - counts.forgotten - counts.erased - counts.moved
 
+    entries = _entries(accepted, source)
     if new:
         results = store_items(call, [placed(call, item) for item in new], with_similar=False)
         rejected = sum(one.status == "rejected" for one in results)
-        files = {_key(item): file for one in accepted if (file := _file_of(one)) for item in one["items"]}
-        created = ((item, one.id) for item, one in zip(new, results, strict=True) if one.status != "rejected")
-        unplaced = ((item, id) for item, id in created if not (item.get("at") or item.get("session")))
-        if rows := [[id, files[_key(item)]] for item, id in unplaced if _key(item) in files]:
-            call.rows(_FROM_FILE, rows=rows)
+        files = {key_of(item): file for one in accepted if (file := _file_of(one)) for item in one["items"]}
+        origins: list[Any] = []
+        for item, result in zip(new, results, strict=True):
+            file = None if item.get("at") or item.get("session") else files.get(key_of(item))
+            values = {"imported_from": file, "sources": sorted(entries[key_of(item)]), "readmitted": with_erased}
+            if result.status != "rejected" and any(values.values()):
+                origins.append([result.id, {name: value for name, value in values.items() if value}])
+        call.rows(_SET, rows=origins)
         counts.added, counts.forgotten = counts.added - rejected, counts.forgotten + rejected
-        grown = (one for one in accepted if one["title"] and any(_key(item) not in held for item in one["items"]))
+        grown = (one for one in accepted if one["title"] and any(key_of(item) not in held for item in one["items"]))
         firsts = ((one["items"][0], one["title"]) for one in grown)
         call.rows(_TITLE, rows=[[item.get("session"), around(call, item["space"]), title] for item, title in firsts])
     hold(call, changed)
     for id, item in retagged.items():
         link_names(call, StoredMemory(call, id), {"concepts": list(item.get("concepts") or ())})
     revisions.write()
+    number_items(call, accepted)
+    if source and items:
+        record_source(call, source, next(iter(items.values()))["space"])
+        add_entries(call, [(memory, entries[key]) for key in items for memory in _imported(held.get(key, []))])
     return counts
+
+
+def _imported(memories: list[Any]) -> list[Any]:
+    """Return the memories of one key without those that a person has put in their place."""
+    return memories[:1] + [memory for memory in memories[1:] if memory["sources"] is not None]
+
+
+def _entries(documents: Sequence[Any], source: Origin | None) -> defaultdict[Key, set[str]]:
+    """Return the entries that each item gets."""
+    entries = defaultdict[Key, set[str]](set)
+    if source:
+        for document in documents:
+            for item in document["items"]:
+                entries[key_of(item)].add(entry_of(source["id"], document.get("part")))
+    return entries
+
+
+def _bring_back(call: Call, items: dict[Key, Any], held: Held, former: Iterable[Key]) -> set[Key]:
+    """Let removed memories return as they are read now. A ``former`` one returns so that its items can replace it."""
+    memories: list[Any] = []
+    for key in dict.fromkeys((*items, *former)):
+        memories += held.get(key, ())
+    returned = bring_back(call, memories)
+    reread(call, [(memory, items[key_of(memory)]) for memory in returned if key_of(memory) in items])
+    return set(map(key_of, returned))
 
 
 def _file_of(document: Any) -> str | None:
@@ -131,21 +171,38 @@ def _file_of(document: Any) -> str | None:
     return source_of(PurePath(path).name).rpartition(".")[2] if path else None
 
 
-def _leave_out_erased(call: Call, documents: Sequence[Any], revisions: _Revisions) -> None:
+def _leave_out_erased(call: Call, documents: Sequence[Any], revisions: _Revisions, source: Origin | None) -> None:
     """Replace the keys of erased items with ``PLACEHOLDER``, and drop their documents' titles, which may quote them."""
     if not (erased := Erased(call)):
         return
-    held = _held(call, (_key(item) for document in documents for item in document["items"]))
+    held = held_under(call, (key_of(item) for document in documents for item in document["items"]))
     for document in documents:
         before = revisions.keys(document["id"])
+        names = _names_of(document, held, source)
         for place, item in enumerate(document["items"]):
-            if _key(item) in held:
+            if key_of(item) in held:
                 continue
             is_edited_in_place = len(before) == len(document["items"]) and before[place] == PLACEHOLDER
-            if is_edited_in_place or erased.has(item, _file_of(document), document["id"]):
+            forms = filter(None, (item, earlier_form(call, document, item)))
+            is_marked = any(erased.has(form, _file_of(document)) or erased.has_in(form, names) for form in forms)
+            if is_edited_in_place or is_marked:
                 if document.get("former"):  # these keys are hashes of texts too
                     document["former"] = {old: new for old, new in document["former"].items() if item["key"] not in new}
                 item["key"], document["title"] = PLACEHOLDER, None
+
+
+def _names_of(document: Any, held: Held, source: Origin | None) -> set[str | None]:
+    """Return the names that a document which can change has had. The items that the store still has tell them."""
+    if not document["id"]:
+        return set()
+    names = {document["id"]}
+    if source and document.get("part"):
+        names.add(entry_of(source["id"], document["part"]))
+    for item in document["items"]:
+        for memory in held.get(key_of(item), ()):
+            names.add(item.get("session"))
+            names.update(entry for entry in entries_of(memory) if "/" in entry)
+    return names
 
 
 def _credit_user(call: Call, ids: list[str]) -> None:
@@ -169,57 +226,43 @@ def end_deleted(call: Call, ids: list[str], keys: Iterable[str], missing: Iterab
     for id, others in call.rows(f"{_IN_SPACE} RETURN d.id, d.keys", space=space) if own else ():
         own.difference_update(() if id in gone else others)
     wanted = {(key, space or None) for key in (*own, *keys)}
-    found = (memories for key, memories in _held(call, wanted).items() if key in wanted)
-    ended = [memories[0][0] for memories in found if _is_untouched(memories) and memories[0][1] in CURRENT]
+    found = held_under(call, wanted).values()
+    ended = [memories[0]["id"] for memories in found if _is_untouched(memories) and memories[0]["status"] in CURRENT]
     hold(call, {id: {"status": "ended", "valid_to": call.now} for id in ended})
     call.rows(_EMPTY, nodes=list(recorded))
     return Imported(ended=len(ended))
 
 
-def _held(call: Call, keys: Iterable[_Key]) -> dict[_Key, list[list[Any]]]:
-    """Return the id and status of each memory with one of these keys, and whether it was never updated."""
-    held: dict[_Key, list[list[Any]]] = {}
-    for key, space, *memory in call.rows(_HELD, keys=sorted({key for key, _ in keys})):
-        held.setdefault((key, space or None), []).append(memory)
-    return held
+def _is_untouched(memories: list[Any]) -> bool:
+    memory = memories[0]
+    is_alone = len(memories) == 1 and memory["ended_by"] is None
+    return is_alone and memory["is_untouched"] and memory["status"] in (*CURRENT, "ended")
 
 
-def _is_untouched(memories: list[list[Any]]) -> bool:
-    return len(memories) == 1 and memories[0][2] and memories[0][1] in (*CURRENT, "ended")
-
-
-def _is_settled(memories: list[list[Any]] | None) -> bool:
+def _is_settled(memories: list[Any] | None) -> bool:
     """Return whether importing this key neither adds nor resumes a memory."""
-    return memories is not None and max(memories)[1] != "ended"
+    return memories is not None and memories[-1]["status"] != "ended"
 
 
-def _staying(
-    former: dict[_Key, set[_Key]], held: dict[_Key, list[list[Any]]]
-) -> tuple[dict[_Key, bool], dict[_Key, bool]]:
+def _staying(former: dict[Key, set[Key]], held: Held) -> tuple[dict[Key, bool], dict[Key, bool]]:
     """Return the former memories that stay, and the items that stay out.
 
     With each of the first comes whether it was touched, and with each of the second whether it was forgotten. An
     untouched memory stays if one of its items must stay out, since ending it would lose that text.
     """
-    current: dict[_Key, list[_Key]] = defaultdict(list)
+    current: dict[Key, list[Key]] = defaultdict(list)
     for key in former.keys() & held.keys():
-        for item in former[key] if max(held[key])[1] in CURRENT else ():
+        for item in former[key] if held[key][-1]["status"] in CURRENT else ():
             current[item].append(key)
     staying = {key: True for key in former if key in held and not _is_untouched(held[key])}
-    waiting, left_out = list(staying), dict[_Key, bool]()
+    waiting, left_out = list(staying), dict[Key, bool]()
     for key in waiting:
         for item in former[key]:
-            left_out[item] = left_out.get(item, False) or max(held[key])[1] in FORGOTTEN
+            left_out[item] = left_out.get(item, False) or held[key][-1]["status"] in FORGOTTEN
             others = [other for other in current.pop(item, ()) if other not in staying]
             staying |= dict.fromkeys(others, False)
             waiting += others
     return staying, left_out
-
-
-def _key(item: Item) -> _Key:
-    if not (key := item.get("key")):
-        raise ArgumentError("Each item of `memory.adopt` needs a `key`.")
-    return key, item.get("space") or None
 
 
 class _Revisions:
@@ -235,10 +278,10 @@ class _Revisions:
         self._stored: dict[str, Any] = {id: record for id, record, _ in rows}
         self._nodes: dict[str, int] = {id: node for id, _, node in rows}
         self._latest = dict(self._stored)
-        self.dropped: set[_Key] = set()
-        self.retagged: set[_Key] = set()
+        self.dropped: set[Key] = set()
+        self.retagged: set[Key] = set()
         """The items of documents whose concepts have changed."""
-        self.former: dict[_Key, set[_Key]] = {}
+        self.former: dict[Key, set[Key]] = {}
         """The items that replace each former memory."""
         self._pairs: dict[str, dict[str, set[str]]] = {}
         """The same by document, without spaces."""
@@ -252,7 +295,7 @@ class _Revisions:
         last, revised = self._latest.get(document["id"], {}), document["revised"]
         if revised and "revised" in last and revised.utc_ns() < last["revised"].utc_ns():
             return False
-        keys = list(map(_key, document["items"]))
+        keys = list(map(key_of, document["items"]))
         if not last and {key for key, _ in keys} <= {PLACEHOLDER}:  # it is empty, or was erased with its path and space
             return False
         concepts = crc32(ascii([item.get("concepts") for item in document["items"]]).encode())
@@ -284,7 +327,7 @@ class _Revisions:
                     pairs[old] |= by_line[line]
         return pairs
 
-    def keep(self, staying: dict[_Key, bool]) -> None:
+    def keep(self, staying: dict[Key, bool]) -> None:
         """Record the former memories that stay: untouched ones as keys of their documents, others with their items."""
         for id, pairs in self._pairs.items():
             record = self._latest[id]

@@ -15,18 +15,20 @@ from ..call import Call
 from ..graph.erased import Erased, by_id
 from ..graph.facts import KEY_PREFIX, Topic, hold
 from ..graph.predicates import spellings
+from ..graph.said import said
 from ..graph.separating import make_schema_of_spaces, separate
 from ..graph.spaces import written
 from ..model.changing import settle
-from ..operations.transfer import IDENTITY, Imported, Links, Node, identity
+from ..operations.transfer import IDENTITY, Imported, Links, Node, Origin, identity
 from ..schema import CURRENT, FORGOTTEN, RESTS_ON, make_schema
 from ..storing.rejection import Rejections
+from .enlisting import add_entries, bring_back, record_source
 from .importing import DOCUMENT_INDEX
 from .revising import revise
 
 _FIND: Final = """\
 MATCH (n:{0}) WHERE n.{1} IN $values
-RETURN n.{1}, n {{.status, .locked, .space, node: id(n), version: coalesce(n.version, 1)}}"""
+RETURN n.{1}, n {{.status, .removed, .sources, .locked, .space, node: id(n), version: coalesce(n.version, 1)}}"""
 _BY_KEY: Final = (
     "UNWIND $keys AS key MATCH (m:Memory {key: key}) RETURN key, m {.id, .space, .project, .content, .status}"
 )
@@ -42,10 +44,11 @@ _FACTS: Final = """\
 UNWIND $nodes AS node MATCH (n:Memory) WHERE id(n) = node AND n.subject IS NOT NULL WITH DISTINCT n.subject AS subject
 MATCH (m:Memory {subject: subject}) WHERE m.predicate IS NOT NULL AND m.status <> 'retracted'
 RETURN subject, m.predicate, m.space, m.project, m.ended_by"""
+_WHOLE: Final = "UNWIND $nodes AS node MATCH (n) WHERE id(n) = node RETURN node, labels(n), properties(n)"
 _WITH_LINKS: Final = "UNWIND $ids AS id MATCH (m:Memory {id: id})-[:ABOUT|SUPERSEDES]->() RETURN DISTINCT id"
 
 
-def restore_nodes(call: Call, nodes: Sequence[Node], links: Sequence[Links]) -> Imported:
+def restore_nodes(call: Call, nodes: Sequence[Node], links: Sequence[Links], source: Origin | None) -> Imported:
     """Create the missing nodes, and count the memories among ``nodes``."""
     given, nodes = len(nodes), _not_erased(call, nodes, links)
     spaces = {space for node in nodes if isinstance(space := node["properties"].get("space"), str)}
@@ -54,6 +57,7 @@ def restore_nodes(call: Call, nodes: Sequence[Node], links: Sequence[Links]) -> 
         written(call, space)
     named = {_name(node): node for node in nodes}
     found = _find(call, named)
+    returned = _enlist(call, source, named, found) if source else set()
     revised = revise(call, {name[1]: node for name, node in named.items() if name[0] == "Memory" and name in found})
     if revised:
         found = _find(call, named)
@@ -65,6 +69,7 @@ def restore_nodes(call: Call, nodes: Sequence[Node], links: Sequence[Links]) -> 
     rejections = Rejections(call, [node["properties"] for node in nodes])
     counts, ended, sessions = Imported(erased=0 if links else given - len(nodes)), dict[str, Any](), list[Any]()
     new: dict[tuple[str, ...], list[Any]] = defaultdict(list)
+    known: dict[int, Node] = {}
     for (label, value), node in named.items():
         theirs, ours = node["properties"], found.get((label, value))
         if ours and ours["status"] in CURRENT and not ours["locked"] and str(theirs.get("ended_by")) in arriving:
@@ -72,16 +77,26 @@ def restore_nodes(call: Call, nodes: Sequence[Node], links: Sequence[Links]) -> 
             counts.ended += 1
         elif label == "Memory" and value in revised:
             setattr(counts, revised[value], getattr(counts, revised[value]) + 1)
+        elif ours and ours["node"] in returned:
+            counts.added += 1
         elif label == "Memory" and (same := ours or _duplicate(node, by_key[str(theirs.get("key"))])):
             counts.forgotten += same["status"] in FORGOTTEN
             counts.known += same["status"] not in FORGOTTEN
+            if ours and ours["status"] not in FORGOTTEN:
+                known[ours["node"]] = node
         elif label == "Memory" and dict(rejections.of(_as_told(theirs))).keys() - {*node["same_key"]}:
             counts.forgotten += 1
         elif ours is None:
-            new[tuple(node["labels"])].append(theirs)
+            entries = {"sources": [source["id"]]} if source and label == "Memory" else {}
+            new[tuple(node["labels"])].append(theirs | entries)
             counts.added += label == "Memory"
         elif label == "Session":
             sessions.append({"node": ours["node"], "last": theirs.get("last")})
+    compared: list[Any] = call.rows(_WHOLE, nodes=list(known))
+    counts.differing = sum(_differs(known[id], labels, values) for id, labels, values in compared)
+    if source and counts.added:
+        first = next(node for (label, _), node in named.items() if label == "Memory")
+        record_source(call, source, first["properties"].get("space"))
     hold(call, ended)
     call.rows(_EXTEND, rows=sessions)
     for labels, rows in new.items():
@@ -89,6 +104,21 @@ def restore_nodes(call: Call, nodes: Sequence[Node], links: Sequence[Links]) -> 
             call.rows(DOCUMENT_INDEX)
         call.rows(_CREATE, labels=list(labels), rows=rows)
     return counts
+
+
+def _enlist(call: Call, source: Origin, named: dict[Any, Node], found: dict[Any, Any]) -> set[int]:
+    """Bring back the removed memories that are in use in the export, and return their nodes.
+
+    The store's other memories do not become the export's, so removing it takes back only what it has added.
+    """
+    wanted = [ours for name, ours in found.items() if name in named and not named[name]["properties"].get("removed")]
+    returned = bring_back(call, wanted)
+    add_entries(call, [(memory, {source["id"]}) for memory in returned])
+    return {memory["node"] for memory in returned}
+
+
+def _differs(theirs: Node, labels: list[str], ours: dict[str, Any]) -> bool:
+    return said(labels, ours | {"sources": None}) != said(theirs["labels"], theirs["properties"])
 
 
 def _not_erased(call: Call, nodes: Sequence[Node], links: Sequence[Links]) -> Sequence[Node]:

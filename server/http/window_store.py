@@ -34,6 +34,7 @@ UNTAGGED_MAX: Final = 2_000
 WORDS_MAX: Final = 40
 NAME_BYTES_MAX: Final = 200
 
+_YES: Final = ("1", "true")
 _SPEAKERS: Final = (
     "UNWIND $ids AS id MATCH (m:Memory {id: id}) WHERE m.speaker IS NOT NULL RETURN id, toString(m.speaker)"
 )
@@ -107,9 +108,8 @@ class ImportHandler(WindowHandler):
 
     async def post(self) -> None:
         self.session.authorize(Action.WRITE, Request())
-        given = {
-            name: self.get_query_argument(name, "") for name in ("name", "modified", "space", "project", "me", "dates")
-        }
+        names = ("name", "modified", "space", "project", "me", "dates", "source", "erased", "dry_run")
+        given = {name: self.get_query_argument(name, "") for name in names}
         # Each statement has the server's time limit. All of them together may take longer.
         await self.send_json(await self.session.perform(partial(_import, self.upload(), given), is_capped=False))
 
@@ -118,6 +118,8 @@ def _import(upload: Any, given: dict[str, str], access: Access) -> dict[str, Any
     from memoradb.exchange import formats, importing, note_files, sealed
     from memoradb.exchange.formats.documents import Reading
     from memoradb.exchange.formats.written_times import ORDERS
+    from memoradb.exchange.origin import read_again
+    from memoradb.exchange.previewing import Preview
 
     name, content = PureWindowsPath(given["name"]).name, upload.take()
     if not name.strip(".") or "\0" in name or len(name.encode()) > NAME_BYTES_MAX:
@@ -129,9 +131,12 @@ def _import(upload: Any, given: dict[str, str], access: Access) -> dict[str, Any
         project=given["project"] or None,
         me=(given["me"],) if given["me"] else (),
         dates=given["dates"] or None,
-        # With its content in the path, a file never counts as a revision of another one of the same name.
+        again=given["source"] or None,
+        erased=given["erased"] in _YES,
+        # With its content in the path, a file is a revision of another one of its name only if they share their items.
         uploaded_as=f"/upload/{blake2b(content, digest_size=6).hexdigest()}/{name}",
     )
+    preview = Preview(reading) if given["dry_run"] in _YES else None
     with TemporaryDirectory(prefix="memoradb-") as folder:
         path = Path(folder, name)
         path.write_bytes(content)
@@ -139,8 +144,14 @@ def _import(upload: Any, given: dict[str, str], access: Access) -> dict[str, Any
             os.utime(path, (int(given["modified"]), int(given["modified"])))
         if sealed.is_sealed(path):
             raise ArgumentError("This export is encrypted. Import it with `memoradb memory import --key-file`.")
-        importing.Import(access, reading, lambda *_: None).run(path)
+        if reading.again:
+            read_again(access, reading, path)
+        if preview:
+            preview.run(path, lambda *_: None)
+        else:
+            importing.Import(access, reading, lambda *_: None).run(path)
     for unmet in {*reading.me} - reading.met:
         reading.report.warnings.add("names of yours that no speaker has", unmet)
-    report = json.loads(json.dumps(vars(reading.report), default=msgspec.structs.asdict))
+    shown = vars(reading.report) | ({"preview": preview.summary} if preview else {})
+    report = json.loads(json.dumps(shown, default=msgspec.to_builtins))
     return report | {"formats": [*formats.NAMES, *note_files.FORMAT_NAMES]}

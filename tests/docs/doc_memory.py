@@ -199,6 +199,12 @@ RETURN status, size(sources) AS quoted""",
 CALL memory.store('Run the tests with make check', {project: 'example.org/ada/ledger'}) YIELD id
 CALL memory.briefing({current_project: 'example.org/ada/ledger'}) YIELD ids
 RETURN id IN ids AS given""",
+    "sources": """\
+CALL memory.store('Oak floats.', {session: 'captured:monday'}) YIELD status
+CALL memory.sources() YIELD name, memories
+RETURN name, memories""",
+    "readSource": "CALL memory.readSource('captured:monday') YIELD content, status",
+    "removeSource": "CALL memory.removeSource('captured:monday') YIELD removed, kept",
     "projects": "CALL memory.projects() YIELD name, memories",
     "renameProject": "CALL memory.renameProject('example.org/ada/ledger', 'ledger') YIELD project, moved",
     "share": """\

@@ -60,6 +60,11 @@ MEMORY_SECTIONS: Final = {
         "store-all": "Remember several texts in one transaction.",
         "summarise": "Propose a summary of a session or topic.",
     },
+    "Imports": {
+        "sources": "List what was imported.",
+        "read-source": "Read the memories of one import.",
+        "remove-source": "Take an import back.",
+    },
     "Look around": {
         "get": "Read one memory. Also: show.",
         "inspect": "Read a memory with its conversation and neighbours.",

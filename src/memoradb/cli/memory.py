@@ -73,6 +73,7 @@ def command_of(operation: Operation[..., Any]) -> click.Command:
 
     def run(data: str | None, url: str | None, token: str | None, form: str, **given: Any) -> None:
         from .memory_output import LISTS, VIEWS, say_undo, show_memories
+        from .memory_sources import SOURCE_VIEWS
         from .outline import show_outline
         from .output import show, show_notes
         from .target import opened
@@ -88,6 +89,8 @@ def command_of(operation: Operation[..., Any]) -> click.Command:
                 return
             if operation.name in LISTS:
                 show_memories(operation.answer(result.to_dicts()), inputs.get("space"), database.execute)
+            elif operation.name in SOURCE_VIEWS:
+                SOURCE_VIEWS[operation.name](operation.answer(result.to_dicts()), inputs)
             elif operation.name in VIEWS:
                 VIEWS[operation.name](operation.answer(result.to_dicts()))
             else:

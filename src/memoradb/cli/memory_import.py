@@ -14,6 +14,7 @@ from memoradb.backup.keys import read_key
 from memoradb.exchange import formats, history, importing, note_files, recognising, sealed
 from memoradb.exchange.formats.documents import Reading
 from memoradb.exchange.formats.written_times import ORDERS
+from memoradb.exchange.origin import read_again
 from memoradb.exchange.previewing import Preview
 from memoradb.exchange.report import EXAMPLES_MAX, Report
 
@@ -26,6 +27,7 @@ from .target import opened
 _OUTCOMES: Final = {
     "added": "added",
     "known": "already there",
+    "moved": "moved from an earlier reading to their right time, space or project",
     "corrected": "corrected",
     "retracted": "retracted",
     "disputed": "corrected on both sides (see `memoradb memory review`)",
@@ -46,6 +48,8 @@ def _encoding(ctx: click.Context, param: click.Parameter, name: str | None) -> s
 @click.argument("paths", metavar="[PATH]...", nargs=-1, type=click.Path(exists=True, path_type=Path))
 @click.option("--assistants", is_flag=True, help="Import the sessions and memory files in your home folder.")
 @click.option("--dry-run", is_flag=True, help="Show how PATH would be read, with samples, and store nothing.")
+@click.option("--again", metavar="SOURCE", help="Read a source again, by default at its path and with its options.")
+@click.option("--erased", is_flag=True, help="Also import what was erased from this store.")
 @click.option("--space", help="The space to store the memories in.")
 @click.option("--project", help="The project of memories whose source tells none; `.` is that of this folder.")
 @click.option("--encoding", callback=_encoding, help="The encoding of files that are not Unicode, such as cp1251.")
@@ -78,12 +82,18 @@ def command(
 
     The exit status is 0 if everything was read, 3 if only a part was, and 1 if nothing was or the import stopped.
     """
-    if not (paths := (*paths, *(history.found() if assistants else ()))):
+    paths = (*paths, *(history.found() if assistants else ()))
+    if options["again"] and len(paths) > 1:
+        raise click.UsageError("--again takes at most one PATH.")
+    if not (paths or options["again"]):
         missing = "No assistant has sessions or memory files in your home folder."
         raise click.UsageError(missing if assistants else "Give a PATH, or --assistants.")
     options["project"] = project_named(options["project"])
     reading = Reading(**options)
     reading.mem0_users.paths += paths
+    if reading.again:
+        with opened(data, url, token, creates=False) as db:
+            paths = (read_again(db, reading, paths[0] if paths else None),)
     preview = Preview(reading) if dry_run else None
     with nullcontext(preview) if preview else opened(data, url, token) as target:
         try:
@@ -92,7 +102,7 @@ def command(
                     if isinstance(target, Preview):
                         target.run(plain, advance)
                     else:
-                        importing.Import(target, reading, advance).run(plain)
+                        importing.Import(target, reading, advance).run(plain, path)
             for name in sorted({*reading.me} - reading.met):
                 reading.report.warnings.add("names of --me that no speaker has", name)
         except OSError as error:
@@ -134,6 +144,10 @@ def _show(report: Report, form: str, preview: Preview | None) -> None:
                 say(example, "    ")
             if remark.count > len(remark.examples) == EXAMPLES_MAX:
                 say("...", "    ")
+    for id in report.sources[:EXAMPLES_MAX] if report.memories["added"] or report.memories["moved"] else ():
+        say(f"To take it back: memoradb memory remove-source {id}")
+    if len(report.sources) > EXAMPLES_MAX:
+        say(f"`memoradb memory sources` lists all {len(report.sources):,} sources.")
     if known:
         say("Known formats, also in zip and tar archives:", bold=True)
     for name in known:

@@ -78,15 +78,16 @@ class _Entry(NamedTuple):
 
 def find_erased(database: HasMemory, items: list[dict[str, Any]]) -> Among:
     """Run ``erased_among``. An earlier release, which lacks it, has erased nothing."""
-    return _run(database, erased_among, {"items": items}, Among([], False))
+    return run_if_known(database, erased_among, {"items": items}, Among([], False))
 
 
 def hide_stored(database: HasMemory, keys: list[str], space: str | None, **options: Any) -> None:
     """Run ``leave_out``. A holder or server of an earlier release cannot hide what it has."""
-    _run(database, leave_out, {"keys": keys, "space": space, **options}, LeftOut(0))
+    run_if_known(database, leave_out, {"keys": keys, "space": space, **options}, LeftOut(0))
 
 
-def _run(database: HasMemory, operation: Operation[..., T], given: dict[str, Any], if_missing: T) -> T:
+def run_if_known(database: HasMemory, operation: Operation[..., T], given: dict[str, Any], if_missing: T) -> T:
+    """Run an operation that the holder or server may lack, if it is of an earlier release."""
     try:
         return database.memory.run(operation, given)
     except MemQLError as error:
@@ -121,6 +122,10 @@ class Capture:
         self._redaction = Redaction(database.execute(HIDDEN, {"space": space}).rows)
         self.masked = 0
         """Number of secrets left out of the new messages. They are masked here, not by the store."""
+        self.with_erased = False
+        """Whether a person asks for the erased messages too."""
+        self.items: list[dict[str, Any]] = []
+        """The messages that are worth keeping, with the keys that they have in the store."""
         self.left_out = 0
         """Number of messages of turns that are off the record."""
         rows = database.execute(_PROGRESS, {"session": self._session}).rows
@@ -142,7 +147,7 @@ class Capture:
     def kept_out(self, others: Iterable[str] = (), since: datetime | None = None) -> str | None:
         """Run ``kept_out`` for this session and some that it comes from."""
         given = {"sessions": [self._name, *filter(None, others)], "since": since, "space": self._space}
-        return _run(self._database, kept_out, given, Exclusion(None)).extent
+        return run_if_known(self._database, kept_out, given, Exclusion(None)).extent
 
     def store(self, turns: Iterable[Turn], ended: datetime | None = None) -> Captured:
         """Store what is new, in batches. ``ended`` is when the last turn ended, if it has just done so."""
@@ -218,6 +223,9 @@ class Capture:
         every = [entry for _, entries in prepared for entry in entries]
         keys = [key for entry in every for key in entry.keys]
         known = set(self._database.execute(_KNOWN, {"keys": keys}).rows[0][0]) if keys else set()
+        for entry in every:
+            key = next((key for key in entry.keys if key in known), entry.keys[0])
+            self.items.append({"key": key, "content": entry.text, "space": self._space, "session": self._session})
         openings = [entries[0] for _, entries in prepared if entries and known.isdisjoint(entries[0].keys)]
         recurring = Recurring(self._database, self._session, self._space, (entry.text for entry in openings))
         if openings and (self._continued or openings[0] is every[0]):
@@ -251,7 +259,7 @@ class Capture:
 
     def _not_erased(self, entries: list[_Entry]) -> list[_Entry]:
         items = [entry.item | {"session": self._session, "space": self._space} for entry in entries]
-        erased = set(find_erased(self._database, items).places if items else ())
+        erased = set(find_erased(self._database, items).places if items and not self.with_erased else ())
         return [entry for place, entry in enumerate(entries) if place not in erased]
 
     def _write(self, batch: list[_Entry], last: Turn) -> int:

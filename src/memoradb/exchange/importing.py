@@ -5,6 +5,7 @@ Each batch is a transaction, so an interrupted import keeps its work and the nex
 
 from __future__ import annotations
 
+import os
 import re
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, suppress
@@ -20,13 +21,26 @@ from memoradb.core.errors import ArgumentError, ArithmeticOverflow, ConstraintEr
 from memoradb.core.heap import give_back_freed_memory
 from memoradb.memory.attribute import HasMemory
 from memoradb.memory.model.masking import mask_inputs
-from memoradb.memory.operations.transfer import IDENTITY, Document, Links, Node, adopt, identity, restore
+from memoradb.memory.operations.transfer import (
+    IDENTITY,
+    Document,
+    Imported,
+    Links,
+    Node,
+    adopt,
+    enlist,
+    identity,
+    restore,
+)
 
 from . import json_lines
 from .capturing import Capture, find_erased, hide_stored
 from .files import File
 from .formats.documents import Reading
+from .formats.written_times import ORDERS
+from .origin import SourceOfImport, read_again
 from .recognising import OFF_RECORD, PathReader
+from .report import Report
 from .transcripts import Turn
 
 BATCH_MEMORIES: Final = 1_000
@@ -35,8 +49,32 @@ BATCH_CHARACTERS: Final = 1 << 20
 _MASKED: Final = "secrets replaced by [secret]; if they are none, import with --keep-secrets"
 _MASKED_SESSIONS: Final = "secrets replaced by [secret] in assistants' sessions"
 _ERASED: Final = "things that were erased from this store"
+_DIFFERING: Final = (
+    "memories that differ from the source, and stay as they are here; `memoradb sync` keeps stores equal"
+)
 _REFUSED: Final = "records that the store refused"
+_RESTORE_WITHOUT_OPTIONS: Final = "CALL memory.restore($nodes, $links)"
+"""The form that a holder or server of an earlier release takes."""
 _REFUSALS: Final = (ArgumentError, ArithmeticOverflow, TypeMismatch, ConstraintError, LimitError)
+
+
+def import_source(db: HasMemory, path: str | os.PathLike[str] | None = None, **options: Any) -> Report:
+    """Import a file, folder or archive, with the options of ``memoradb memory import``.
+
+    With ``again``, the id or name of a source, the path and options default to those of its last import.
+    """
+    if isinstance(options.get("me"), str):
+        options["me"] = (options["me"],)
+    reading = Reading(**options)
+    if reading.dates not in (None, *ORDERS):
+        raise ArgumentError(f"`dates` is one of {', '.join(ORDERS)}.")
+    found = None if path is None else Path(path)
+    if reading.again:
+        found = read_again(db, reading, found)
+    if found is None or not found.exists():
+        raise ArgumentError(f"There is nothing at {found}." if found else "Give a `path`, or a source in `again`.")
+    Import(db, reading, lambda *_: None).run(found)
+    return reading.report
 
 
 class Import:
@@ -44,12 +82,14 @@ class Import:
 
     def __init__(self, db: HasMemory, reading: Reading, progress: Callable[[str, float], None]) -> None:
         self._reading, self._report, self._progress = reading, reading.report, progress
-        self._db, self._batch = db, _Batch(db, reading, self._ends_of)
+        self._db = db
         self._names: dict[bytes, tuple[Node, bool]] = {}
         """The sessions, entities and concepts of an export that are held back, and whether links lead to each."""
 
-    def run(self, path: Path) -> None:
-        """Import everything at a path."""
+    def run(self, path: Path, original: Path | None = None) -> None:
+        """Import everything at a path, which may be a decrypted copy of ``original``."""
+        self._source = SourceOfImport(self._db, self._reading, path, original or path)
+        self._batch = _Batch(self._db, self._reading, self._source, self._ends_of)
         with ExitStack() as stack:
             reader = PathReader(path, stack, self._reading, self, self._progress)
             reader.run()
@@ -58,13 +98,20 @@ class Import:
                 self._batch.add("nodes", node, str(path), 1, 0)
         self._batch.flush()
         reader.notes.finish(self._db)
+        self._source.finish()
 
     def add_session(self, name: str, turns: Iterator[Turn], file: File) -> None:
         """Store the turns of an assistant's session."""
         report = self._report
         try:
             capture = Capture(self._db, name, space=self._reading.space, is_here=not self._reading.uploaded_as)
+            capture.with_erased = self._reading.erased
             report.memories.update(capture.store(turns)._asdict())
+            if capture.items and (given := self._source.inputs([{"items": capture.items}])):
+                given |= {"keys": [item["key"] for item in capture.items], "space": self._reading.space}
+                returned = self._db.memory.run(enlist, given).added
+                report.memories.update(added=returned, known=-returned)
+                self._source.stored([], has_memories=True)
             report.warnings.add(_MASKED_SESSIONS, str(file.name), capture.masked)
             report.skipped.add(OFF_RECORD, count=capture.left_out)
         except _REFUSALS as error:
@@ -112,10 +159,16 @@ class Import:
             with suppress(*_REFUSALS):  # such a record was never stored
                 hide_stored(self._db, [item["key"] for item in left_out], space)
         if items := document["items"]:  # an emptied document, like a missing one, ends nothing
+            self._source.place(document)
             if not document["id"]:
                 document.setdefault("path", self._reading.origin)
             characters = sum(len(item["content"]) for item in items)
             self._batch.add("documents", document, place, len(items), characters)
+
+
+def _is_keyed_memory(node: Node) -> bool:
+    values = node["properties"]
+    return all(isinstance(value, str) for value in (values.get("key"), values.get("content"), values.get("space", "")))
 
 
 def _spelled(name: Any) -> bytes:
@@ -126,8 +179,10 @@ def _spelled(name: Any) -> bytes:
 class _Batch:
     """Collects values for one argument of ``adopt`` or ``restore``, each with its place in the input."""
 
-    def __init__(self, db: HasMemory, reading: Reading, ends_of: Callable[[list[Links]], list[Node]]) -> None:
-        self._ends_of = ends_of
+    def __init__(
+        self, db: HasMemory, reading: Reading, source: SourceOfImport, ends_of: Callable[[list[Links]], list[Node]]
+    ) -> None:
+        self._source, self._ends_of = source, ends_of
         self._db, self._report, self._keeps_secrets = db, reading.report, reading.keep_secrets
         self._argument = ""
         self._waiting: list[tuple[Any, str]] = []
@@ -149,15 +204,27 @@ class _Batch:
             give_back_freed_memory()  # the checkpoints of a long import leave gaps in the heap
         self._waiting, self._memories, self._characters = [], 0, 0
 
+    def _run(self, values: list[Any]) -> Imported:
+        if self._argument == "documents":
+            given = {"documents": values, "keep_secrets": self._keeps_secrets}
+            return self._db.memory.run(adopt, given | self._source.inputs(values))
+        if self._argument == "links":
+            given = {"nodes": self._ends_of(values), "links": values}
+        else:
+            memories = [node["properties"] for node in values if _is_keyed_memory(node)]
+            given = {"nodes": values, "links": [], **self._source.inputs([{"items": memories}])}
+        if self._source.is_supported:
+            return self._db.memory.run(restore, given)
+        return restore.answer(self._db.execute(_RESTORE_WITHOUT_OPTIONS, given).to_dicts())
+
     def _store(self, some: list[tuple[Any, str]]) -> None:
         """Store values in one transaction. If it is refused, bisect to find the values at fault."""
-        operation, others = restore, {"nodes": [], "links": []}
-        if self._argument == "links":
-            others["nodes"] = self._ends_of([value for value, _ in some])
-        elif self._argument == "documents":
-            operation, others = adopt, {"keep_secrets": self._keeps_secrets}
+        values = [value for value, _ in some]
+        documents = values if self._argument == "documents" else []
         try:
-            counts = asdict(self._db.memory.run(operation, others | {self._argument: [value for value, _ in some]}))
+            counts = asdict(self._run(values))
+            self._source.stored(documents, bool(counts["added"] or counts["moved"] or (documents and counts["known"])))
+            self._report.warnings.add(_DIFFERING, count=counts.pop("differing"))
             for value, place in some if counts.pop("masked") else ():  # the store gives only the sum
                 self._report.warnings.add(_MASKED, place, sum(mask_inputs({"documents": [deepcopy(value)]})))
             self._report.skipped.add(_ERASED, count=counts.pop("erased"))

@@ -40,7 +40,7 @@ _LINKS: Final = """\
 UNWIND $ids AS id MATCH (n)-[r]->(other) WHERE id(n) = id
 RETURN id, coalesce(n.version, 1), collect([type(r), id(other), properties(r)]) ORDER BY id"""
 _COMPUTED: Final = frozenset(("embedding", "embedder", "next_embedding", "next_embedder"))
-_OF_SYNC: Final = ("synced", "received_from")
+_OF_THIS_STORE: Final = ("synced", "received_from", "sources")
 
 
 def write(snapshot: HasMemory, file: IO[bytes], skipped: Remarks, is_whole: bool = True) -> int:
@@ -84,7 +84,7 @@ def _lines(snapshot: HasMemory, names: dict[int, tuple[str, Any]], skipped: Rema
     for labels, properties in paged(_NODES):
         if "embedder" in properties or "next_embedder" in properties:
             properties = {name: value for name, value in properties.items() if name not in _COMPUTED}
-        properties = {name: value for name, value in properties.items() if name not in _OF_SYNC}
+        properties = {name: value for name, value in properties.items() if name not in _OF_THIS_STORE}
         line = {"memoradb": "node", "labels": sorted(labels), "properties": _tagged(properties)}
         same_key = "Memory" in labels and shared.get(properties.get("id"))
         if retracted and "Memory" in labels:  # or the import would reject what was told again on purpose

@@ -37,6 +37,8 @@ class Report:
         self.read = Counter[str]()
         """Records by format."""
         self.memories = Counter[str](added=0, known=0, forgotten=0, ended=0)
+        self.sources: list[str] = []
+        """The ids of the sources that have memories."""
         self.skipped = Remarks()
         self.warnings = Remarks()
         self.failed = Remarks()

@@ -62,6 +62,10 @@ class Reading(Struct):
     mem0_users: Users = field(default_factory=Users)
     uploaded_as: str = ""
     """The path to record for an upload. The folders that it names are not this machine's, and are never read."""
+    again: str | None = None
+    """The source that this reading replaces, even in another space or project."""
+    erased: bool = False
+    """Whether to import the items that were erased."""
 
     def is_me(self, *names: str | None) -> bool:
         """Return whether one of a speaker's names is the user's."""
