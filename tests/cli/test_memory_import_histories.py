@@ -281,7 +281,7 @@ def test_the_manifest_of_claude_names_what_to_download(db):
     ("name", "text", "advice"),
     [
         ("a.txt", "[10:01] <ada> Tea?\n[10:02] <bo> Yes\n" * 2, "WhatsApp"),
-        ("a.txt", "Thu, 21/03/2024\n" + "10:01\tAda\tTea?\n10:02\tBo\tYes\n" * 2, "WhatsApp"),
+        ("a.txt", "10:01\tAda\tTea?\n10:02\tBo\tYes\n" * 2, "WhatsApp"),
         ("a.txt", "Ada, [21.03.24 10:01]\nTea?\n\nBo, [21.03.24 10:02]\nYes\n\n" * 2, "WhatsApp"),
         ("a.txt", "User: Tea?\nAssistant: Yes\nand more\n" * 2, "WhatsApp"),
         ("a.org", "* Heading", "WhatsApp"),

@@ -3,6 +3,7 @@
 - Imports: ``recognising`` reads a path, for ``importing`` to store or ``previewing`` to show.
   ``files`` opens folders and archives, ``decoding`` reads their text,
   ``json_records`` streams JSON, ``formats/`` interprets it, and ``report`` counts the outcome.
+  ``layouts`` knows which files of an export are copies or trash.
 - Assistants' sessions: ``transcripts`` and ``typed_text`` read them, and ``capturing`` stores them.
   ``history`` finds them, and the assistants' memory files.
 - ``json_lines`` writes and reads the lossless export, and ``sealed`` encrypts it.

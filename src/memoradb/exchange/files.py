@@ -39,6 +39,7 @@ _FILE_BYTES_MIN: Final = 4096
 _TOO_MUCH: Final = f"over {UNPACKED_RATIO_MAX} times its size; if you trust it, unpack it first"
 _BOMBS: Final = f"files of an archive that unpacks to {_TOO_MUCH}"
 _CUT_OFF: Final = "archives that are cut off; download them again"
+_JANUARY_2_1980: Final = 315_619_200
 _TARS: Final = (".tar", ".tgz", ".tar.gz")
 _DOCUMENTS: Final = (".docx", ".xlsx", ".pptx", ".odt", ".ods", ".odp", ".epub")
 """Zip archives that are one document."""
@@ -77,8 +78,23 @@ def files_of(path: Path, stack: ExitStack, report: Report) -> list[File]:
     return [file]
 
 
+def start_of(chunks: Iterator[bytes], size_bytes: int) -> bytes:
+    """Take chunks until they have at least a size."""
+    start = bytearray()
+    while len(start) < size_bytes and (chunk := next(chunks, None)) is not None:
+        start += chunk
+    return bytes(start)
+
+
+def _known(modified: float | str | None) -> float | str | None:
+    """Drop the "no time" of zip and tar, the start of 1980 or 1970, which unpacked files keep in any zone."""
+    if isinstance(modified, str):
+        return modified if modified >= "1980-01-02" else None
+    return modified if modified and modified >= _JANUARY_2_1980 else None
+
+
 def _is_archive(file: File) -> bool:
-    return file.name.name.lower().endswith((".zip", *_TARS))
+    return file.name.name.lower().endswith((".zip", ".bear2bk", ".textpack", *_TARS))
 
 
 def _is_zip(path: Path) -> bool:
@@ -98,7 +114,7 @@ def _on_disk(path: Path, name: str, is_named: bool = False) -> File:
     stat = path.stat()
     chunks = partial(_chunks, partial(path.open, "rb"), stat.st_size)
     name = os.fsencode(name).decode(errors="surrogateescape")  # whatever the locale
-    return File(_name(name), str(path.resolve()), stat.st_size, stat.st_mtime, chunks, is_named)
+    return File(_name(name), str(path.resolve()), stat.st_size, _known(stat.st_mtime), chunks, is_named)
 
 
 def _walk(root: Path, report: Report) -> Iterator[File]:
@@ -177,7 +193,7 @@ class _Archives:
                     self._report.failed.add(_CUT_OFF, str(archive.name))
         above = "" if archive.is_named else f"{archive.name}/"
         for name, size, modified, chunks in _in_tar(path) if is_tar else self._in_zip(path, archive):
-            yield File(_name(above + name), f"{archive.origin}/{name}", size, modified, chunks)
+            yield File(_name(above + name), f"{archive.origin}/{name}", size, _known(modified), chunks)
 
     def _in_zip(self, path: Path, archive: File) -> Iterator[_Member]:
         try:

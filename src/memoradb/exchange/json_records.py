@@ -1,7 +1,8 @@
 """Stream the records of a JSON or JSON Lines file, keeping those that are whole if it is damaged.
 
 A record is a top-level object, an element of a top-level array, or an element of an array named in ``LISTS``. A chat
-of Telegram is a record too. It can have gigabytes, so its ``telegram_messages`` are an iterator over the file.
+of Telegram or Discord is a record too. It can have gigabytes, so its ``telegram_messages`` or ``discord_messages`` are
+an iterator over the file.
 """
 
 from __future__ import annotations
@@ -52,6 +53,15 @@ def _lines(pieces: Iterator[str]) -> Iterator[str]:
     yield "".join(started)
 
 
+def _streamed_as(first: Any) -> str | None:
+    """Return the member under which to stream the messages of a chat that starts with this one, if any."""
+    if not isinstance(first, dict) or "role" in first:
+        return None
+    if first.keys() >= {"type", "text"} and first.keys() & {"date", "date_unixtime"}:
+        return "telegram_messages"
+    return "discord_messages" if first.keys() >= {"id", "author", "timestamp", "isPinned"} else None
+
+
 class _Reader(JsonScanner):
     """Finds the records among the outer levels of JSON."""
 
@@ -72,7 +82,7 @@ class _Reader(JsonScanner):
             elif first == "{":
                 yield from self._object(self.unfinished)
                 whole, self.unfinished = self.unfinished, {}
-                if not any(whole.get(name) == [] for name in (*LISTS, "telegram_messages")):
+                if not any(whole.get(name) == [] for name in (*LISTS, "telegram_messages", "discord_messages")):
                     yield whole
             elif first == '"' and is_json(value := self.value()):  # some of Letta's files are encoded twice
                 yield from _Reader(iter([value]), 1).records()
@@ -105,12 +115,11 @@ class _Reader(JsonScanner):
                     yield from self._object(elements[-1])
                 else:
                     elements.append(value := self.value())
-                    if name == "messages" and isinstance(value, dict) and value.keys() >= {"type", "text"}:
-                        if len(elements) == 1 and value.keys() & {"date", "date_unixtime"} and "role" not in value:
-                            members["telegram_messages"] = []
-                            yield from self._chat(members, elements.pop(), places)
+                    if name == "messages" and len(elements) == 1 and (streamed := _streamed_as(value)):
+                        members[streamed] = []
+                        yield from self._chat(members, streamed, elements.pop(), places)
 
-    def _chat(self, members: dict[str, Any], first: Any, places: Iterator[None]) -> Iterator[Any]:
+    def _chat(self, members: dict[str, Any], streamed: str, first: Any, places: Iterator[None]) -> Iterator[Any]:
         """Yield a chat whose messages are read on demand. Damage ends them, and is raised afterwards."""
         damage: list[Exception] = []
 
@@ -120,7 +129,7 @@ class _Reader(JsonScanner):
             except (ValueError, RecursionError) as error:
                 damage.append(error)
 
-        yield members | {"user_id": self._user_id, "telegram_messages": (stream := messages())}
+        yield members | {"user_id": self._user_id, streamed: (stream := messages())}
         deque(stream, maxlen=0)
         if damage:
             raise damage[0]

@@ -18,14 +18,23 @@ from memoradb.memory.attribute import HasMemory
 from memoradb.memory.operations.transfer import Document, adopted, end_documents
 
 from . import history
-from .files import File
+from .files import READ_ERRORS, File
 from .formats import notes, pages
+from .formats.chats import is_chat
 from .formats.documents import Reading, digest
 from .formats.markup import NOTION_ID, PLACEHOLDER, with_code_marked
 from .formats.outlines import parts, pieces
+from .formats.rereading import replacing
 from .markdown import is_export
 
-FORMAT_NAMES: Final = ("Markdown, Obsidian, Logseq and Notion notes", "plain text", "PDF", "Word (.docx)", "HTML")
+FORMAT_NAMES: Final = (
+    "Markdown, Obsidian, Logseq and Notion notes",
+    "Evernote, Bear, Google Keep, Simplenote and Standard Notes",
+    "plain text",
+    "PDF",
+    "Word (.docx)",
+    "HTML",
+)
 TEXT_SUFFIXES: Final = notes.SUFFIXES
 """Files that are notes even if they start like JSON."""
 BINARY_SUFFIXES: Final = (".pdf", ".docx", ".html", ".htm")
@@ -40,7 +49,9 @@ _TEMPLATE_SETTINGS: Final = {
 }
 _OVERVIEWS: Final = {"chat.html": re.compile(r"^conversations.*\.json$"), "index.html": NOTION_ID}
 """Pages that only repeat the exports of ChatGPT and Notion, each with the names of the files beside it."""
-_NO_EXTRA: Final = "PDF, Word and HTML files, which need `pip install 'memoradb[documents]'`"
+NO_EXTRA: Final = (
+    "calendars, exports with HTML in them, and PDF, Word and HTML files, which need `pip install 'memoradb[documents]'`"
+)
 _SCANNED: Final = "without text, such as scans; run text recognition (OCR) on them first"
 
 
@@ -67,10 +78,10 @@ class Notes:
         """Return whether a file that was found in a folder or archive is a note or a document."""
         is_copy = file.name in self._overviews
         is_lock = file.name.name.startswith("~$")  # Word keeps one beside an open file
-        return file.name.suffix.lower() in (*TEXT_SUFFIXES, *BINARY_SUFFIXES) and not (is_copy or is_lock)
+        return file.name.suffix.lower() in (*TEXT_SUFFIXES, *BINARY_SUFFIXES, ".txt") and not (is_copy or is_lock)
 
-    def read(self, file: File, text: str) -> Iterator[Document]:
-        """Convert a whole Markdown or plain text file."""
+    def read(self, file: File, text: str, bundle: File | None = None) -> Iterator[Document]:
+        """Convert a whole Markdown or plain text file. ``bundle`` is the same file under its note's name."""
         if is_export(text):
             self._report.failed.add("Markdown exports, which `memoradb memory edit PATH` reads", str(file.name))
             return
@@ -82,6 +93,9 @@ class Notes:
         self._report.read["notes" if folder is None else "memory files"] += 1
         if folder is None:
             document = self._vault.read(file, text, is_template)
+            if bundle:
+                document = replacing(self._vault.read(bundle, text, is_template), document)
+            self._warn_of_chat(file, text)
             if not document["items"]:
                 self._report.skipped.add("templates and backups" if is_template else "empty notes", str(file.name))
                 self._former.update(document.get("former", ()))
@@ -102,7 +116,7 @@ class Notes:
         try:
             document = self._convert(file)
         except ImportError:
-            (self._report.failed if file.is_named else self._report.skipped).add(_NO_EXTRA, name)
+            (self._report.failed if file.is_named else self._report.skipped).add(NO_EXTRA, name)
         except pages.Unreadable as error:
             self._report.failed.add(str(error), name)
         except Exception as error:  # the parsers raise errors of all kinds for a damaged file
@@ -114,6 +128,15 @@ class Notes:
             self._report.failed.add(what, f"{name}: {error!s:.100}")
         else:
             self._report.read["documents"] += 1
+            yield document
+
+    def instead_of(self, page: File, documents: Iterator[Document]) -> Iterator[Document]:
+        """Let documents replace what earlier releases made of a web page with the same text."""
+        for document in documents:
+            with suppress(ImportError, RecursionError, pages.Unreadable, *READ_ERRORS):  # then they made nothing
+                earlier = self._convert(page)
+                document["id"], document["path"] = earlier["id"], notes.path_of(page.origin)
+                replacing(document, earlier)
             yield document
 
     def finish(self, db: HasMemory) -> None:
@@ -154,6 +177,7 @@ class Notes:
         suffix, name, vault = file.name.suffix.lower(), notes.name_of(file), self._vault
         content = _content(file, pages.PDF_BYTES_MAX if suffix in (".pdf", ".docx") else pages.MARKUP_BYTES_MAX)
         source, items, scanned = {"file": NOTION_ID.sub("", file.name.name)}, list[dict[str, Any]](), list[int]()
+        earlier = None
         if suffix == ".pdf":
             for number, page in enumerate(pages.pdf_pages(content), 1):
                 scanned += [number] * (page is None)
@@ -164,23 +188,30 @@ class Notes:
                     # A text that moves to another page stays the same memory.
                     items.append(item | {"key": self._reading.item("note", f"{name}\n{text}")["key"]})
         else:
-            is_word = suffix == ".docx"
-            title, text, url = (
-                ("", pages.word_text(content), None) if is_word else pages.html_text(content, self._reading.encoding)
-            )
-            source |= {"url": url} if url else {}
-            for piece in pieces(title or name, with_code_marked(text)):
-                for text in parts(piece.text) if piece.text else [""]:
-                    items.append(
-                        vault.item(file, f"{piece.path}\n{text}".strip(), None, [title or name], metadata=source)
-                    )
+            read = pages.word_text(content) if suffix == ".docx" else pages.html_text(content, self._reading.encoding)
+            source |= {"url": read.url} if read.url else {}
+            items = self._page_items(file, read.title or name, read.text, source)
+            if read.former_text != read.text:
+                earlier = self._reading.document(self._page_items(file, read.title or name, read.former_text, source))
+            self._warn_of_chat(file, re.sub(r"[*#]", "", read.text))
         if not items:
             raise pages.Unreadable(f"documents {_SCANNED}")
         for number in scanned:
             self._report.warnings.add(f"pages {_SCANNED}", f"{file.name}, page {number}")
         document = self._reading.document(items, id=file.origin)
         document["path"] = notes.path_of(file.origin)
-        return document
+        return replacing(document, earlier) if earlier else document
+
+    def _page_items(self, file: File, title: str, markdown: str, source: dict[str, str]) -> list[dict[str, Any]]:
+        items: list[dict[str, Any]] = []
+        for piece in pieces(title, with_code_marked(markdown)):
+            for text in parts(piece.text) if piece.text else [""]:
+                items.append(self._vault.item(file, f"{piece.path}\n{text}".strip(), None, [title], metadata=source))
+        return items
+
+    def _warn_of_chat(self, file: File, text: str) -> None:
+        if is_chat(text, needs_times=True):
+            self._report.warnings.add("notes that look like chats, read without speakers and times", str(file.name))
 
 
 def _content(file: File, bytes_max: int) -> bytes:

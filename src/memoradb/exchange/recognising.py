@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import ExitStack
-from itertools import chain, groupby, islice
+from itertools import chain, groupby
 from pathlib import Path
 from typing import Any, Final, Protocol
 
@@ -17,11 +17,27 @@ from memoradb.memory.operations.transfer import Document
 
 from . import history, json_lines
 from .decoding import decode
-from .files import READ_ERRORS, File, files_of
-from .formats import Format, chats, claude, mail, plain, recognise, slack, whatsapp
+from .files import READ_ERRORS, File, files_of, start_of
+from .formats import (
+    Format,
+    calendars,
+    chats,
+    claude,
+    discord,
+    evernote,
+    gemini,
+    mail,
+    plain,
+    recognise,
+    slack,
+    text_chats,
+    whatsapp,
+)
 from .formats.documents import Reading
+from .formats.pages import Unreadable
 from .json_records import Partial, is_json, records
-from .note_files import BINARY_SUFFIXES, ELSEWHERE, TEXT_SUFFIXES, Notes
+from .layouts import SPARE, Layout
+from .note_files import BINARY_SUFFIXES, ELSEWHERE, NO_EXTRA, TEXT_SUFFIXES, Notes
 from .off_record import Screen
 from .transcripts import Turn, turns
 
@@ -37,9 +53,15 @@ NOTHING: Final = "paths with nothing to import"
 
 _JSON_SUFFIXES: Final = (".json", ".jsonl", ".ndjson", ".af", ".json.gz", ".jsonl.gz")
 _TABLE_SUFFIXES: Final = (".csv", ".tsv", ".csv.gz", ".tsv.gz")
-_HISTORY_SUFFIXES: Final = (*_JSON_SUFFIXES, *_TABLE_SUFFIXES, ".txt", ".txt.gz")
-_CHAT_PAGE: Final = re.compile(rb'(class="(?:page_wrap|chatlog)")|var jsonData ?=|<title>ChatGPT Data Export')
-"""Marks a page of Telegram or Discord, or else the one in which ChatGPT's export repeats its conversations."""
+_HISTORY_SUFFIXES: Final = (*_JSON_SUFFIXES, *_TABLE_SUFFIXES, ".txt", ".txt.gz", ".enex", ".ics", ".ical")
+_CHAT_PAGE: Final = re.compile(
+    rb'(class="(?:page_wrap|chatlog|pam [^"]*uiBoxWhite noborder|[^"<>]{0,40}_a6-g)")'
+    rb"|var jsonData ?=|<title>ChatGPT Data Export"
+)
+"""Marks a page of Telegram, Discord or Meta, or else that in which ChatGPT's export repeats its conversations."""
+_TAKEOUT_INDEX: Final = re.compile(rb'\.service_tile_list\b|class="(?:service_tile_list|job-id hidden)"')
+_START_BYTES: Final = 1 << 19
+"""What is read to recognise a file. Google's pages begin with some hundred KB of styles."""
 _DAMAGED: Final = "damaged places; the whole records before them were read"
 _PAGES: Final = "chats as web pages; import the export in JSON instead"
 _LINKED: Final = "archives that Claude's manifest links to; download them into one folder, and import that"
@@ -78,6 +100,8 @@ class PathReader:
             root = str(path.resolve())
             self.files = [replace(file, origin=shown + file.origin.removeprefix(root)) for file in self.files]
         self.notes = Notes(path, self.files, reading, self._worked_in)
+        self._layout = Layout(self.files)
+        reading.names |= self._layout.channels
 
     def run(self) -> None:
         """Read every file into the sink."""
@@ -92,6 +116,10 @@ class PathReader:
                 self._file(file, errors)
             except ArgumentError as error:
                 report.failed.add("files that were not read", f"{file.name}: {error.message}")
+            except ImportError:
+                report.failed.add(NO_EXTRA, str(file.name))
+            except Unreadable as error:
+                report.failed.add(str(error), self._reading.place)
             for error in errors:
                 report.failed.add("unreadable files", f"{file.name}: {error}")
         for speaker in () if any(speakers.values()) else speakers:
@@ -105,6 +133,10 @@ class PathReader:
         for file in self.files:
             if not file.is_named and history.is_working_file(file.origin):
                 self._report.skipped.add(_WORKING)
+            elif reason := self._layout.reason_to_skip(file):
+                self._report.skipped.add(reason, str(file.name))
+                if reason != SPARE:
+                    self._sink.end_note(file)
             elif not (file.is_named or self.notes.wants(file) or _may_be_history(file)):
                 self._report.skipped.add(UNKNOWN, str(file.name))
             elif file.name.name != "memories.json" or file.name.with_suffix(".jsonl.gz") not in names:
@@ -113,11 +145,21 @@ class PathReader:
     def _file(self, file: File, errors: list[Exception]) -> None:
         reading, report, name, suffix = self._reading, self._report, str(file.name), file.name.suffix.lower()
         chunks = self._chunks(file, errors)
-        start = b"".join(islice(chunks, 2))
+        start = start_of(chunks, _START_BYTES)
         chunks = chain([start], chunks)
-        if suffix in (".html", ".htm") and (chat := _CHAT_PAGE.search(start)):
+        is_page = suffix in (".html", ".htm")
+        if is_page and (chat := _CHAT_PAGE.search(start)):
             is_spare = not chat[1] and len(self.files) > 1
             (report.skipped if is_spare else report.failed).add(_PAGES, name)
+        elif is_page and _TAKEOUT_INDEX.search(start):
+            report.skipped.add(SPARE, name)
+            self._sink.end_note(file)
+        elif is_page and (product := gemini.product_of(start.replace(b"\0", b"").decode(errors="replace"))):
+            if gemini.is_own(product):
+                self._add(gemini.page(decode(chunks, reading.encoding or "cp1252", name, report), reading))
+                self._sink.end_note(file)
+            else:
+                (report.failed if file.is_named else report.skipped).add(gemini.OTHER_PRODUCTS, name)
         elif suffix in BINARY_SUFFIXES:
             self._read_bytes += file.size_bytes - len(start)
             self._add(self.notes.read_binary(file))
@@ -146,6 +188,21 @@ class PathReader:
             report.read["WhatsApp chats"] += 1
             if file.is_named:
                 self._sink.end_note(file)
+        elif is_note and whatsapp.is_of_signal(head):
+            self._add(whatsapp.chat(_whole(head, pieces), reading, is_signal=True))
+            report.read["chats in Markdown"] += 1
+            self._sink.end_note(file)
+        elif not is_note and (app := text_chats.app_of(head)):
+            self._add(text_chats.chat(app, _whole(head, pieces), reading))
+            report.read[f"{app} chats"] += 1
+            self._sink.end_note(file)
+        elif not is_note and evernote.is_export(head):
+            self._add(evernote.notebook(chain([head], pieces), reading))
+        elif not is_note and calendars.is_calendar(head):
+            self._add(calendars.entries(_whole(head, pieces), reading))
+        elif not is_note and discord.is_table(head):
+            self._add(discord.table(_whole(head, pieces), reading))
+            report.read["Discord channels"] += 1
         elif name.lower().endswith(_TABLE_SUFFIXES) and plain.is_table(head):
             self._add(plain.table(_whole(head, pieces), reading))
             report.read["tables"] += 1
@@ -153,9 +210,10 @@ class PathReader:
             report.failed.add(UNKNOWN_CHATS, name)
         elif self.notes.wants(file) or (file.is_named and suffix in (".txt", "")):
             text = _whole(head, pieces)
-            self._add(() if errors else self.notes.read(file, text))  # the missing part of a note must not be ended
+            if not errors:  # the missing part of a note must not be ended
+                self._add(self.notes.read(file, text, self._layout.as_bundle(file)))
         else:
-            (report.failed if file.is_named else report.skipped).add(UNKNOWN, name)
+            (report.failed if file.is_named or suffix in (".enex", ".ics") else report.skipped).add(UNKNOWN, name)
 
     def _session(self, file: File, first: Any, rest: Iterator[Any]) -> None:
         report = self._report
@@ -215,7 +273,10 @@ class PathReader:
                         self._sink.restore(record)
                         report.read["MemoraDB lines"] += 1
                     elif format:
-                        self._add(format.read(record, reading))
+                        documents, page = format.read(record, reading), self._layout.keep_page(file)
+                        self._add(self.notes.instead_of(page, documents) if page else documents)
+                        if page and record.get("isTrashed"):
+                            self._sink.end_note(page)
                         report.read[format.name] += 1
                     elif type(record) is dict and "data_files" in record:
                         self._manifest(claude.downloads(record))

@@ -2,7 +2,8 @@
 
 ``documents`` builds these, ``conversations`` separates branches, and ``paragraphs`` splits Markdown. ``chats`` divides
 chats into sessions, and ``written_times`` reads their dates. ``notes``, ``whatsapp`` and ``mail`` read whole files, as
-``plain`` does for CSV; the readers of JSON records are listed in ``FORMATS``.
+``text_chats``, ``evernote`` and ``calendars`` do, and ``plain`` for CSV.
+The readers of JSON records are listed in ``FORMATS``.
 
 For notes, ``markup`` removes what is not text, ``outlines`` splits the rest into items, and ``days`` dates journal
 pages. ``pages`` extracts the text of PDF, Word and HTML files.
@@ -16,7 +17,20 @@ from typing import Any, Final, NamedTuple
 from memoradb.memory.operations.transfer import Document
 
 from ..json_records import Partial
-from . import chatgpt, claude, letta, mem0, mem0_users, plain, server_memory, slack, telegram
+from . import (
+    chatgpt,
+    claude,
+    discord,
+    gemini,
+    letta,
+    mem0,
+    mem0_users,
+    note_apps,
+    plain,
+    server_memory,
+    slack,
+    telegram,
+)
 from .documents import Reading
 
 
@@ -30,11 +44,26 @@ class Format(NamedTuple):
     reads_partial: bool = False
     reads_runs: bool = False
     """Whether ``read`` takes an iterator of consecutive records instead of one."""
+    confirms: Callable[[dict[str, Any]], bool] = lambda _: True
+    """A further test, where other records have the same marks."""
 
 
 NAMES: Final = (
-    *("sessions of Claude Code and Codex", "exports of ChatGPT, Claude, server-memory, mem0, Letta and MemoraDB"),
-    *("WhatsApp", "Telegram (JSON)", "Slack", "mbox and .eml", "JSON with `role` and `content`"),
+    *(
+        "sessions of Claude Code and Codex",
+        "exports of ChatGPT, Claude, Gemini, server-memory, mem0, Letta and MemoraDB",
+    ),
+    *(
+        "WhatsApp",
+        "Telegram (JSON)",
+        "Slack",
+        "Discord",
+        "LINE",
+        "Signal (signal-export)",
+        "iCalendar",
+        "mbox and .eml",
+        "JSON with `role` and `content`",
+    ),
     "JSON and CSV with `content` and other fields of `store`",
 )
 _RESULTS: Final = Format("mem0 results", [], mem0.results)
@@ -52,6 +81,18 @@ FORMATS: Final = (
     Format("mem0 memories", mem0_users.MARKS, mem0.memory),
     Format("mem0 relations", [{"source", "relationship"}], mem0.relation),
     Format("Telegram chats", [{"telegram_messages"}], telegram.chat),
+    Format("Discord channels", [{"discord_messages"}], discord.channel),
+    Format("Discord messages", [{"ID", "Timestamp", "Contents"}], discord.sent, reads_runs=True),
+    Format(
+        gemini.NAME,
+        [{"header", "title", "time"}],
+        gemini.activities,
+        reads_runs=True,
+        confirms=lambda record: gemini.is_own(record["header"]),
+    ),
+    Format("Keep notes", [note_apps.KEEP_MARKS], note_apps.keep),
+    Format("Simplenote exports", [{"activeNotes"}], note_apps.simplenote, reads_partial=True),
+    Format("Standard Notes backups", [{"items"}], note_apps.standard_notes, confirms=note_apps.is_standard_notes),
     Format("Slack messages", [{"type", "ts", one} for one in ("text", "subtype", "files")], slack.day, reads_runs=True),
     Format("Slack users", [{"id", "name", "profile"}], slack.name),
     Format("Slack channels", [{"id", "created", "members"}, {"id", "created", "is_archived"}], slack.name),
@@ -63,7 +104,7 @@ def recognise(record: Any, is_named: bool) -> Format | None:
     """Return the format that can read a record, if any. ``is_named`` says that the user named its file."""
     if isinstance(record, dict):
         for format in FORMATS:
-            if any(record.keys() >= marks for marks in format.marks):
+            if any(record.keys() >= marks for marks in format.marks) and format.confirms(record):
                 if format.read is plain.lines and not (is_named or plain.is_plain(record)):
                     return None  # such as the ratings in ChatGPT's export
                 return format if format.reads_partial or not isinstance(record, Partial) else None

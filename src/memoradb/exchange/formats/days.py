@@ -7,7 +7,7 @@ from contextlib import suppress
 from datetime import date
 from typing import Final
 
-_MONTHS: Final = "january february march april may june july august september october november december".split()
+MONTHS: Final = "january february march april may june july august september october november december".split()
 _YEAR: Final = r"(?P<year>(?:19|2\d)\d\d)"
 _NAME: Final = r"(?P<month>(?:jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec)[a-z]*)\.?"
 _DAY: Final = r"(?P<day>\d\d?)(?:st|nd|rd|th)?"
@@ -34,7 +34,7 @@ def day_in(name: str, is_day_first: bool | None = None) -> tuple[str, bool] | No
     for form in _FORMS:
         if found := form.search(name):
             month = found["month"].lower()
-            month = next((number for number, one in enumerate(_MONTHS, 1) if one.startswith(month)), month)
+            month = next((number for number, one in enumerate(MONTHS, 1) if one.startswith(month)), month)
             with suppress(ValueError):
                 return date(int(found["year"]), int(month), int(found["day"])).isoformat(), found[0] == name
     if found := YEAR_LAST.search(name):

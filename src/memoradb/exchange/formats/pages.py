@@ -9,7 +9,7 @@ import warnings
 import zipfile
 from collections import defaultdict
 from collections.abc import Iterator
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 from unicodedata import normalize
 
 PDF_BYTES_MAX: Final = 256 << 20
@@ -19,10 +19,34 @@ TAGS_MAX: Final = 400_000
 """Tags of an HTML or Word file. The parsers need about 1 KB for each."""
 
 _NOT_TEXT: Final = "head, script, style, noscript, template, svg, nav, footer, button, select, iframe, img, [hidden]"
+_SHIFTED: Final = "sup, sub, span[style*='vertical-align:super'], span[style*='vertical-align: super']"
+_RAISED: Final = str.maketrans("0123456789+-\u2212", "⁰¹²³⁴⁵⁶⁷⁸⁹⁺⁻⁻")
+_LOWERED: Final = str.maketrans("0123456789", "₀₁₂₃₄₅₆₇₈₉")
+_NO_POWER: Final = re.compile(r"st|nd|rd|th|er?|re|ème|[oºª]|TM|\[.*\]|\W*")
+"""Endings of ordinals, signs and references."""
+_BOXES: Final = (
+    "input[type=checkbox i], input[type=radio i], [role=checkbox], li[data-checked], .checkbox-on, .checkbox-off,"
+    " en-todo, li[style*='--en-checked']"
+)
+_TICKED: Final = (
+    "input[checked], [aria-checked=true], [data-checked=true], .checkbox-on, en-todo[checked=true],"
+    " [style*='--en-checked:true']"
+)
 _ENTRY: Final = re.compile(r"[•●▪◦\uf0b7]|(?:[-*]|\d{1,2}[.)]) ")
 _SECTION: Final = re.compile(r"(?:\d{1,2}|[A-Z])(?:\.\d{1,2})+\.? ")
 _EDGE: Final = 2
 """Lines at the top and at the bottom of a page that may be a running header or footer."""
+
+
+class Page(NamedTuple):
+    """A web page or a Word file."""
+
+    title: str
+    text: str
+    """Its main part as Markdown."""
+    former_text: str
+    """The same without powers and ticks, as earlier releases read it."""
+    url: str | None
 
 
 class Unreadable(Exception):
@@ -115,7 +139,7 @@ def _paragraphs(lines: list[str]) -> Iterator[str]:
             kept.clear()
 
 
-def word_text(content: bytes) -> str:
+def word_text(content: bytes) -> Page:
     """Convert a Word file to Markdown, without its comments and deleted text."""
     import mammoth
 
@@ -132,7 +156,7 @@ def word_text(content: bytes) -> str:
                 tags += part.count(b"<")
     _check_tags(tags)
     html = mammoth.convert_to_html(checked, convert_image=lambda _: [], include_embedded_style_map=False).value
-    return html_text(html)[1]
+    return html_text(html)
 
 
 def _check_tags(count: int) -> None:
@@ -140,14 +164,10 @@ def _check_tags(count: int) -> None:
         raise Unreadable(f"Word and HTML files with over {TAGS_MAX:,} tags; split them")
 
 
-def html_text(content: bytes | str, encoding: str | None = None) -> tuple[str, str, str | None]:
-    """Return a page's title, its main part as Markdown, and its address if it tells one."""
-    from bs4 import BeautifulSoup
-    from markdownify import MarkdownConverter
-
+def html_text(content: bytes | str, encoding: str | None = None) -> Page:
+    """Convert a web page."""
     _check_tags(content.count(b"<") if isinstance(content, bytes) else 0)
-    with warnings.catch_warnings(action="ignore"):  # of pages that look like XML or like a file's name
-        page: Any = BeautifulSoup(content, "lxml", from_encoding=encoding)
+    page = _parsed(content, encoding)
     if page.select_one(".page_body .history .message"):
         raise Unreadable("Telegram chats in HTML; export them as JSON")
     title, link = page.title.get_text(" ", strip=True) if page.title else "", page.select_one("link[rel=canonical]")
@@ -155,6 +175,73 @@ def html_text(content: bytes | str, encoding: str | None = None) -> tuple[str, s
         element.extract()
     articles = page.select("article")
     main = page.select_one("main, [role=main]") or (articles[0] if len(articles) == 1 else page)
-    options: Any = {"escape_asterisks": False, "escape_underscores": False, "table_infer_header": True}
-    converter = MarkdownConverter(heading_style="atx", bullets="-", strip=["a"], **options)
-    return " ".join(title.split()), converter.convert_soup(main), link.get("href") if link else None
+    text = former_text = _markdown(main, strip=["a"])
+    if main.select_one(f"{_SHIFTED}, {_BOXES}"):
+        _spell_out(main)
+        text = _markdown(main, strip=["a"])
+    return Page(" ".join(title.split()), text, former_text, link.get("href") if link else None)
+
+
+def markdown_of(markup: str) -> str:
+    """Convert the HTML of a note or message. Unlike on a web page, all of it counts, and links keep their targets."""
+    if len(markup) > MARKUP_BYTES_MAX:
+        raise Unreadable(f"notes and messages of over {MARKUP_BYTES_MAX >> 20} MB")
+    _check_tags(markup.count("<"))
+    page = _parsed(re.sub(r"<(en-\w+)([^<>]*)/>|<[?!](?:xml|DOCTYPE)[^<>]*>", _closed, markup), None)
+    for element in page.select("script, style, svg, img, en-crypt, [style*='--en-task-group']"):
+        element.extract()
+    _spell_out(page)
+    for link in page.select("a:not([href^=http])"):
+        link.unwrap()
+    for block in page.select("div[style*='-en-codeblock']"):
+        block.name, block.string = "pre", "\n".join(line.get_text() for line in block.children)
+    for nested in page.select(":is(ul, ol) > :is(ul, ol)"):  # editors put a list beside the entry that it belongs to
+        if entry := nested.find_previous_sibling("li"):
+            entry.append(nested)
+    try:
+        return _markdown(page)
+    except RecursionError:
+        raise Unreadable("notes and messages whose HTML nests too deeply") from None
+
+
+def _closed(found: re.Match[str]) -> str:
+    """Close an empty element of Evernote's XML as HTML needs it, and drop a declaration."""
+    return f"<{found[1]}{found[2]}></{found[1]}>" if found[1] else ""
+
+
+def _parsed(content: bytes | str, encoding: str | None) -> Any:
+    from bs4 import BeautifulSoup
+
+    with warnings.catch_warnings(action="ignore"):  # of pages that look like XML or like a file's name
+        return BeautifulSoup(content, "lxml", from_encoding=encoding)
+
+
+def _markdown(element: Any, **options: Any) -> str:
+    from markdownify import MarkdownConverter
+
+    options |= {"escape_asterisks": False, "escape_underscores": False, "table_infer_header": True}
+    return MarkdownConverter(heading_style="atx", bullets="-", **options).convert_soup(element)
+
+
+def _spell_out(page: Any) -> None:
+    """Write powers and ticks as text, since Markdown has no elements for them."""
+    for element in page.select(_SHIFTED):
+        text = element.get_text().strip()
+        if element.name == "sub":
+            if str(element.previous_sibling)[-1:].isdigit():  # H2O is clear, and found as it is
+                element.string = element.get_text().translate(_LOWERED)
+        elif re.fullmatch("[-+\u22120-9]+", text):
+            element.string = element.get_text().translate(_RAISED)
+        elif not _NO_POWER.fullmatch(text):
+            element.insert(0, "^" if text.isalnum() else "^(")
+            element.append("" if text.isalnum() else ")")
+    for box in page.select(_BOXES):
+        if box.select_one(":scope > input[type=checkbox], :scope > label > input[type=checkbox]"):
+            continue
+        tick = "[x]" if box.css.match(_TICKED) else "[ ]"
+        around = box if box.name == "li" else box.find_parent(["li", "td", "p", "div", "label"])
+        label = box.find_next(string=re.compile(r"\S"))
+        if label and any(parent is around for parent in label.parents):
+            label.replace_with(f"{tick} {label.lstrip()}")  # the label may be a block of its own
+        elif around is None or around.name == "td" or around.get_text().strip():
+            box.insert_after(f"{tick} ")

@@ -1,4 +1,7 @@
-"""Read the text that WhatsApp's "Export chat" writes on Android and iOS, in any language."""
+"""Read the text that WhatsApp's "Export chat" writes on Android and iOS, in any language.
+
+signal-export writes Signal's chats in the layout of iOS, as Markdown files.
+"""
 
 from __future__ import annotations
 
@@ -42,6 +45,17 @@ _NOTICE: Final = re.compile(
     r"|Se eliminó este mensaje|Eliminaste este mensaje|Ce message a été supprimé|Vous avez supprimé ce message"
     r"|Mensagem apagada|Questo messaggio è stato eliminato|Dit bericht is verwijderd|Pesan ini (?:telah )?dihapus)\.?"
 )
+_NOTICE_WORDS: Final = re.compile(
+    r"WhatsApp|end-to-end|\b(?:this|the) (?:group|message|contact|community)|disappearing messages|message timer"
+    r"|security code|Tap to|view once|\A(?:You|Du hast) .*(?:admin|pinned|blockiert)"
+    r"|\AYou (?:added|removed|left|created|joined|were)"
+    r"|\A(?:\w+ ){0,2}(?:voice|video) call|(?:Sprach|Video)anruf"
+    r"|llamada|appel (?:vocal|vidéo)|chiamata|(?:chamada|ligação) de"
+    r"|(?:omitted|weggelassen|omitid[oa]|omise?|absente?|omess[oa]|ocultad[oa]|weggelaten)\Z",
+    re.IGNORECASE,
+)
+_SIGNAL_EXTRAS: Final = re.compile(r"!?\[[^]\n]*\]\(\./media/[^)\n]*\)|^\(- .* -\)$|^>.*", re.MULTILINE)
+"""Attachments, reactions, and the words of others that a reply quotes."""
 _TITLE_LINES_MAX: Final = 3
 
 
@@ -65,12 +79,20 @@ def is_export(head: str) -> bool:
     return _layout(head) is not None
 
 
-def chat(text: str, reading: Reading) -> Iterator[Document]:
+def is_of_signal(head: str) -> bool:
+    """Return whether a Markdown file is a chat, and no diary: each of its times in brackets has a speaker."""
+    lines = _lines(head[:4096])
+    bodies = [line[found.end() :] for line in lines if (found := _STARTS[0].match(line))]
+    named = [body for body in bodies if _SPEAKER.match(body)]
+    return len(named) >= max(2, 0.9 * len(bodies)) and is_export(head)
+
+
+def chat(text: str, reading: Reading, is_signal: bool = False) -> Iterator[Document]:
     """Yield the messages. Raise ``ArgumentError`` before the first if their dates are ambiguous."""
     start, entries = _layout(text), list[tuple[re.Match[str], list[str]]]()
     assert start
     for line in _lines(text):
-        if found := start.match(line.lstrip(_MARK)) or start.match(line.replace(_MARK, "")):
+        if found := start.match(line, len(line) - len(line.lstrip(_MARK))) or start.match(line.replace(_MARK, "")):
             entries.append((found, [found.string[found.end() :].rstrip()]))
         elif entries:
             entries[-1][1].append(line.rstrip())
@@ -81,25 +103,55 @@ def chat(text: str, reading: Reading) -> Iterator[Document]:
     order = order_of([found["date"] for found, _ in entries], reading, is_chat=True)
     path = PurePath(reading.origin)
     title = re.sub(r"(?: \(\d+\))?(?:\.zip|\.txt)?$", "", path.parent.name if path.stem == "_chat" else path.name)
-    yield from sessions(reading, f"whatsapp/{title}", title, _messages(entries, order, reading))
+    if is_signal:
+        title = path.parent.name if path.stem in ("chat", "index") else path.stem
+        entries = [(found, [_SIGNAL_EXTRAS.sub("", line) for line in lines]) for found, lines in entries]
+    app = "signal" if is_signal else "whatsapp"
+    yield from sessions(reading, f"{app}/{title}", title, _messages(entries, order, reading))
 
 
 def _messages(entries: list[tuple[re.Match[str], list[str]]], order: str, reading: Reading) -> Iterator[Message]:
     seen = Counter[object]()
+    group = _group(entries)
     for found, lines in entries:
         if not (named := _SPEAKER.match(body := "\n".join(lines))):
             reading.report.skipped.add(NOTICES)
-        elif text := _text(body[named.end() :].strip(), found.string.startswith("["), reading):
+            continue
+        speaker, written = named[1].replace(_MARK, "").lstrip("~ ").strip(), body[named.end() :].strip()
+        is_ios, is_attachment = found.string.lstrip(_MARK).startswith("["), found.string.startswith(_MARK)
+        if is_ios and not is_attachment and named[1] != group and _is_typed_with_mark(written, speaker):
+            written = written.lstrip(_MARK)
+            reading.report.warnings.add("messages kept although they are marked like WhatsApp's notices", reading.place)
+        if text := _text(written, is_ios, reading):
             try:
                 at = time_of(found, order)
             except ArgumentError as error:
                 reading.report.failed.add("messages with an invalid time", f"{reading.place}: {error.message}")
                 continue
-            speaker = named[1].replace(_MARK, "").lstrip("~ ").strip()
             # Messages have no id, the chat has no stable name, and only iOS writes seconds.
             same = "whatsapp", f"{at:%Y-%m-%dT%H:%M}", speaker, text
             seen[same] += 1
             yield Message((same, seen[same]), speaker, at, text, reading.is_me(speaker))
+
+
+def _group(entries: list[tuple[re.Match[str], list[str]]]) -> str | None:
+    """Return the name of a group, under which iOS files the first notice and others, but no message."""
+    if not (named := _SPEAKER.match(entries[0][1][0])):
+        return None
+    texts = [lines[0][named.end() :] for _, lines in entries if lines[0].startswith(named[0])]
+    is_on_encryption = len(texts[0]) > 80 or "WhatsApp" in texts[0]
+    return named[1] if is_on_encryption and all(text.startswith(_MARK) for text in texts) else None
+
+
+def _is_typed_with_mark(written: str, speaker: str) -> bool:
+    """Return whether a text has the mark of a notice but nothing else of one. Keyboards and pasting add it too."""
+    text = written.lstrip(_MARK)
+    if text == written or _MARK in text or re.match(r"[^:\n]+:(?:\n| https?:)", text):
+        return False
+    if _MEDIA.search(text) or _NOTICE.fullmatch(text):
+        return False
+    is_about_speaker = re.search(rf"(?<!\w){re.escape(speaker)}(?!\w)", text)
+    return text.endswith(("?", "!")) or not (is_about_speaker or _NOTICE_WORDS.search(text))
 
 
 def _text(written: str, is_ios: bool, reading: Reading) -> str:

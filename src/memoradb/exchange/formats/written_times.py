@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Sequence
 from contextlib import suppress
-from datetime import date, datetime
+from datetime import date, datetime, timedelta, timezone
 from itertools import pairwise
 from typing import Final
 
@@ -28,6 +28,21 @@ _PERIODS: Final = {
 """Words for a part of the day, by the first of the twelve hours that they can mean."""
 _FIRST_HOURS: Final = {word: hour for hour, words in _PERIODS.items() for word in words.split("|")}
 _FILLERS: Final = ("", "klo", "kl", "à", "às", "um", "uhr", "h", "at", "t", "alle", "น", "ч")
+_MONTH_STARTS: Final = (
+    "jan|ene|gen", "f[eé][bv]", "m[aä]r|mrt|maa", "a[pbv]r", "ma[yigj]|mei", "jun|juin|giu", "jul|juil|lug",
+    "aug|ag[ou]|aoû", "se[pt]", "o[ckut]t", "nov", "d[eéi]c|de[zs]",
+)  # fmt: skip
+"""How the months' names start in the Germanic and Romance languages."""
+_NAMED_DATES: Final = (
+    re.compile(r"\b(?P<day>\d\d?)\.?[ -](?:de )?(?P<month>[^\W\d]{3,10})\.?,?[ -](?:de )?(?P<year>\d{4}|\d\d)\b(?!:)"),
+    re.compile(r"\b(?P<month>[^\W\d]{3,10})\.? (?P<day>\d\d?), (?P<year>\d{4})\b"),
+)
+_ZONES: Final = {
+    -10: "HST", -9: "AKST", -8: "PST AKDT", -7: "PDT MST", -6: "MDT", -5: "EST CDT COT", -4: "EDT", -3: "BRT ART ADT",
+    0: "UTC GMT WET", 1: "CET MEZ BST WEST WAT", 2: "CEST MESZ EET SAST", 3: "EEST MSK TRT EAT", 5: "PKT", 7: "WIB ICT",
+    8: "SGT HKT AWST", 9: "JST KST", 10: "AEST", 11: "AEDT", 12: "NZST", 13: "NZDT",
+}  # fmt: skip
+"""Abbreviations by their hours ahead of UTC."""
 _BUDDHIST_YEARS: Final = 543
 """Thai phones count this many years more."""
 
@@ -82,3 +97,27 @@ def time_of(found: re.Match[str], order: str) -> datetime:
         if day := _day(found["date"], order):
             return datetime(day.year, day.month, day.day, hour, minute, second)
     raise ArgumentError(f"{found[0].strip()!r} is not a time with its date {order}")
+
+
+def with_numeric_date(text: str) -> str:
+    """Rewrite a date with a named month so that ``DATE`` matches it, and make all spaces plain.
+
+    >>> with_numeric_date("10 de mai. de 2026, 03:46"), with_numeric_date("25-Mar-21 07:29 PM")
+    ('2026-5-10, 03:46', '2021-3-25 07:29 PM')
+    """
+    text = re.sub(r"(\d{4})[年년] ?(\d\d?)[月월] ?(\d\d?)[日일]", r"\1-\2-\3", " ".join(text.split()))
+    for form in _NAMED_DATES:
+        if found := form.search(text):
+            for number, starts in enumerate(_MONTH_STARTS, 1):
+                if re.match(starts, found["month"], re.IGNORECASE):
+                    year = found["year"] if len(found["year"]) == 4 else f"20{found['year']}"
+                    return f"{text[: found.start()]}{year}-{number}-{found['day']}{text[found.end() :]}"
+    return text
+
+
+def zone_of(name: str) -> timezone | None:
+    """Convert "GMT+05:30" or an abbreviation. Return None for one with several meanings, such as IST and CST."""
+    if found := re.fullmatch(r"(?:GMT|UTC)([+-])([01]?\d):?([0-5]\d)?", name):
+        offset = timedelta(hours=int(found[2]), minutes=int(found[3] or 0))
+        return timezone(-offset if found[1] == "-" else offset)
+    return next((timezone(timedelta(hours=hours)) for hours, names in _ZONES.items() if name in names.split()), None)
