@@ -52,6 +52,14 @@ def by_length(item: Mapping[str, Any], source: object) -> Mark:
     return source_of(source, item.get("space") or "", item.get("speaker")), str(len(str(item["content"])))
 
 
+def marks_of(item: Mapping[str, Any], places: Iterable[object]) -> list[Mark]:
+    """Return the marks of an item at its time, and in some sessions, files or documents."""
+    marks = [by_length(item, place) for place in places]
+    if isinstance(at := item.get("at"), DateTime):
+        marks.append(by_time(item, at))
+    return marks
+
+
 def in_log(log: str, position: str) -> Mark:
     """Return the mark of a message of ``add``, for the machines that have its chat but not its ``MessageLog``."""
     return source_of("messages", log), position
@@ -92,6 +100,10 @@ class Erased:
         """Return whether an item was erased from a session, file or document that has one of these names."""
         marked = [place for place in places if place and self.positions(by_length(item, place)[0])]
         return any(by_length(form, place) in self for place in marked for form in _forms(item))
+
+    def has_length(self, item: Mapping[str, Any], places: Iterable[str | None], length: object) -> bool:
+        """Return whether an item was erased from one of these places while its text had another length."""
+        return any(str(length) in self.positions(by_length(item, place)[0]) for place in places if place)
 
     def has_said(self, space: str, after_ns: int, before_ns: int) -> bool:
         """Return whether a message of a space that was said between two times was erased."""

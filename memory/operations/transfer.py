@@ -42,6 +42,7 @@ class _File(TypedDict, total=False):
     former: Annotated[
         dict[str, Any], "For each key that earlier releases gave its text, the keys of the items that replace it."
     ]
+    former_lengths: Annotated[dict[str, Any], "By an item's key: the lengths of the texts that it was misread as."]
     part: Annotated[str | None, "The place of a document with an `id` in its source, which is the same everywhere."]
     earlier: Annotated[dict[str, Any], "By an item's key: the key, space, time and session that other options gave it."]
     moved_from: Annotated[str | None, "The space in which earlier releases stored its items; empty for the default."]
@@ -55,6 +56,7 @@ class Origin(TypedDict):
     path: Annotated[str | None, "Its path; none for an upload."]
     options: Annotated[dict[str, Any], "The options that it is read with."]
     removals: Annotated[int, "How often it had been removed when the import began."]
+    has_new_options: Annotated[bool, "Whether an option was corrected, so that known memories follow it."]
     with_erased: Annotated[bool, "Whether a person asks for its erased items too."]
 
 
@@ -106,7 +108,7 @@ class Imported(Struct):
     ended: Annotated[int, "No longer current in their source."] = 0
     masked: Masked = None
     erased: Annotated[int, "Erased from the store, and left out."] = 0
-    corrected: Annotated[int, "Corrected as in the export."] = 0
+    corrected: Annotated[int, "Corrected as in the export, or as a corrected option reads them."] = 0
     retracted: Annotated[int, "Retracted or hidden as in the export."] = 0
     disputed: Annotated[int, "Corrected on both sides; the export's text waits in the review."] = 0
     moved: Annotated[int, "Moved from where an earlier reading had put them."] = 0

@@ -22,7 +22,7 @@ from zlib import crc32
 from ..call import Call
 from ..editing.changes import link_names
 from ..editing.stored_memory import StoredMemory
-from ..graph.erased import PLACEHOLDER, Erased, source_of
+from ..graph.erased import PLACEHOLDER, Erased, Mark, marks_of, source_of
 from ..graph.facts import hold
 from ..graph.membership import IS_UNTOUCHED, entries_of, entry_of
 from ..graph.projects import placed
@@ -36,7 +36,7 @@ from ..text.normalising import fold
 from .enlisting import add_entries, bring_back, record_source
 from .held import Held, Key, held_under, key_of
 from .ordering import number_items
-from .rereading import earlier_form, move_earlier, reread
+from .rereading import earlier_form, move_earlier, refresh, reread
 
 DOCUMENT_INDEX: Final = "CREATE INDEX memory_document IF NOT EXISTS FOR (d:ImportedDocument) ON (d.id)"
 _DOCUMENTS: Final = "UNWIND $ids AS id MATCH (d:ImportedDocument {id: id}) RETURN id, properties(d), id(d)"
@@ -75,7 +75,9 @@ def adopt_documents(call: Call, documents: Sequence[Any], source: Origin | None)
     accepted = [document for document in documents if not document["id"] or revisions.accept(document)]
     items = {key_of(item): item for one in accepted for item in one["items"] if item["key"] != PLACEHOLDER}
     held = held_under(call, (*items, *revisions.dropped, *revisions.former))
-    if returned := _bring_back(call, items, held, revisions.former):
+    returned = _bring_back(call, items, held, revisions.former)
+    refreshed = refresh(call, items, held, source is not None and source["has_new_options"])
+    if returned or refreshed:
         held = held_under(call, held)
     staying, left_out = _staying(revisions.former, held)
     revisions.keep(staying)
@@ -98,6 +100,7 @@ def adopt_documents(call: Call, documents: Sequence[Any], source: Origin | None)
         elif key in items and not (status == "ended" and _is_untouched(memories)):
             counts.added += key in returned
             counts.moved += key in moved and key not in returned
+            counts.corrected += key in refreshed and key not in moved and key not in returned
             counts.differing += key not in moved and memories[-1]["content"] != items[key]["content"]
         if not _is_untouched(memories):
             continue
@@ -111,7 +114,7 @@ def adopt_documents(call: Call, documents: Sequence[Any], source: Origin | None)
             retagged[id] = items[key]
     keys = [item["key"] for document in documents for item in document["items"]]
     counts.erased = keys.count(PLACEHOLDER)
-    counts.known = len(keys) - counts.added - counts.forgotten - counts.erased - counts.moved
+    counts.known = len(keys) - counts.added - counts.forgotten - counts.erased - counts.moved - counts.corrected
 
     entries = _entries(accepted, source)
     if new:
@@ -176,6 +179,7 @@ def _leave_out_erased(call: Call, documents: Sequence[Any], revisions: _Revision
     if not (erased := Erased(call)):
         return
     held = held_under(call, (key_of(item) for document in documents for item in document["items"]))
+    carried: list[Mark] = []
     for document in documents:
         before = revisions.keys(document["id"])
         names = _names_of(document, held, source)
@@ -183,12 +187,20 @@ def _leave_out_erased(call: Call, documents: Sequence[Any], revisions: _Revision
             if key_of(item) in held:
                 continue
             is_edited_in_place = len(before) == len(document["items"]) and before[place] == PLACEHOLDER
-            forms = filter(None, (item, earlier_form(call, document, item)))
-            is_marked = any(erased.has(form, _file_of(document)) or erased.has_in(form, names) for form in forms)
+            file = _file_of(document)
+            is_marked = erased.has(item, file) or erased.has_in(item, names)
+            earlier = None if is_marked else earlier_form(call, document, item)
+            if earlier and (erased.has(earlier, file) or erased.has_in(earlier, names)):
+                is_marked = True
+                carried += marks_of(item, sorted(filter(None, {item.get("session"), file, *names})))
+            lengths = (document.get("former_lengths") or {}).get(item["key"])
+            for length in lengths if isinstance(lengths, list | tuple) else ():
+                is_marked = is_marked or erased.has_length(item, names, length)
             if is_edited_in_place or is_marked:
                 if document.get("former"):  # these keys are hashes of texts too
                     document["former"] = {old: new for old, new in document["former"].items() if item["key"] not in new}
                 item["key"], document["title"] = PLACEHOLDER, None
+    erased.add(carried)  # the next import will not know of the earlier reading
 
 
 def _names_of(document: Any, held: Held, source: Origin | None) -> set[str | None]:

@@ -117,13 +117,15 @@ def test_html_keeps_powers_and_ticks_and_what_was_retracted_without_them_stays_o
 
 
 @pytest.mark.parametrize("name", ["bear", "keep"])
-@pytest.mark.parametrize("is_retracted", [False, True])
-def test_a_right_reading_replaces_that_of_earlier_releases(db, monkeypatch, name, is_retracted):
+@pytest.mark.parametrize("removal", [None, "forget", "erase"])
+def test_a_right_reading_replaces_that_of_earlier_releases(db, monkeypatch, name, removal):
     files, texts = APP_EXPORTS[name]
     with monkeypatch.context() as earlier:
         earlier.setattr(Layout, "as_bundle", lambda *_: None)
         bring(archive({name: text for name, text in files.items() if not name.endswith((".json", ".txt"))}))
-    if is_retracted:
+    if removal == "erase":
+        db.memory.erase(text=texts[0].split()[-1])
+    elif removal:
         db.memory.forget(next(id for text, id in current(db).items() if "Oa" in text))
     bring(archive(files))
-    assert list(current(db)) == ([] if is_retracted else texts)
+    assert list(current(db)) == ([] if removal else texts)

@@ -97,7 +97,7 @@ APP_EXPORTS = {
     ),
     "discord-text": (
         {
-            "general.txt": f"{_RULE}\nGuild: Club\nChannel: general\n{_RULE}\n\n[21-Mar-24 09:14 AM] Ada#0001\nCafé?\n\n"
+            "general.txt": f"{_RULE}\nGuild: C\nChannel: general\n{_RULE}\n\n[21-Mar-24 09:14 AM] Ada#0001\nCafé?\n\n"
             f"{{Reactions}}\nx\n\n[21-Mar-24 09:15 AM] Bo (pinned)\nYes\n\n{_RULE}\nExported 2 message(s)\n{_RULE}\n"
         },
         ["Café?", "Yes"],

@@ -23,8 +23,8 @@ from .formats import notes, pages
 from .formats.chats import is_chat
 from .formats.documents import Reading, digest
 from .formats.markup import NOTION_ID, PLACEHOLDER, with_code_marked
+from .formats.misreadings import replacing
 from .formats.outlines import parts, pieces
-from .formats.rereading import replacing
 from .markdown import is_export
 
 FORMAT_NAMES: Final = (

@@ -12,7 +12,7 @@ from memoradb.memory.attribute import HasMemory
 from memoradb.memory.graph.membership import short_id
 from memoradb.memory.operations.transfer import Document, Match, Origin, finish_source, match_sources
 
-from .capturing import run_if_known
+from .capturing import find_erased, run_if_known
 from .earlier_reading import Form, Forms
 from .formats.documents import Reading
 from .formats.written_times import ORDERS
@@ -24,6 +24,10 @@ SAMPLE_MAX: Final = 1_000
 
 _SCOPES: Final = ("space", "project")
 """Another value of these makes another source, unless the caller names the one to read again."""
+_LASTING: Final = ("me", "branches")
+"""The options whose effect stays if a later import omits them."""
+_REREAD: Final = ("me", "encoding", "keep_secrets")
+"""The options that can change an item without changing its key."""
 _HELD: Final = "UNWIND $keys AS key MATCH (:Memory {key: key}) RETURN count(DISTINCT key)"
 _ANY: Final = "MATCH (:Memory) RETURN 1 LIMIT 1"
 _COPY: Final = "earlier imports of this path into another space or project, which stay until you remove them"
@@ -40,6 +44,8 @@ class SourceOfImport:
         self._path = None if reading.uploaded_as else _valid(str(shown.resolve()))
         self._is_folder = path.is_dir()
         self._options = {name: getattr(reading, name) for name in OPTIONS if getattr(reading, name)}
+        if reading.me:
+            self._options["me"] = sorted(reading.me)
         self._origin: Origin | None = None
         self._aliases: list[str] = []
         self._was_known = False
@@ -61,10 +67,15 @@ class SourceOfImport:
 
     def _earlier_forms(self, path: Path, known: list[Match]) -> dict[str, Form]:
         """Return what the store has of these items under other keys, because it read them with other options."""
-        rivals: list[dict[str, Any]] = []
-        for match in filter(self._is_named, known):
-            rivals.append({name: (match.options or {}).get(name) for name in (*_SCOPES, "encoding", "dates")})
-        if not rivals and self._reading.encoding:
+        recorded: list[dict[str, Any]] = []
+        for match in known:
+            if self._is_named(match) and match.options is not None:
+                recorded.append({name: match.options.get(name) for name in (*_SCOPES, "encoding", "dates")})
+        rivals = list(recorded)
+        if self._reading.again and not recorded:  # of another machine or release
+            spaces = {source.space for source in self._db.memory.sources() if source.id == self._reading.again}
+            rivals += ({"space": space, "project": None} for space in spaces)
+        if not recorded and self._reading.encoding:
             rivals.append({"encoding": None})
         if self._reading.dates:  # an upload, another machine or an earlier release may have used any order
             rivals += ({"dates": order} for order in ORDERS)
@@ -72,12 +83,17 @@ class SourceOfImport:
         if not rivals or not self._db.execute(_ANY).rows:
             return {}
         present = self._forms(path, {})
+        gone: dict[str, Form] = {}
         for rival in rivals:
             earlier = present.replacing(self._forms(path, rival))
             keys = [form.key for form in islice(earlier.values(), SAMPLE_MAX)]
-            if keys and 2 * self._db.execute(_HELD, {"keys": keys}).rows[0][0] >= len(keys):
+            ((held,),) = self._db.execute(_HELD, {"keys": keys}).rows
+            # Under guessed options a few keys meet by chance, as a greeting on 2 March and one on 3 February do.
+            if held and (2 * held >= len(keys) or rival in recorded):
                 return earlier
-        return {}
+            if not held:
+                gone = gone or earlier
+        return gone if find_erased(self._db, []).has_erased else {}  # the marks may be those of that reading
 
     def _forms(self, path: Path, options: dict[str, Any]) -> Forms:
         reading = Reading(**self._options | options)
@@ -88,6 +104,7 @@ class SourceOfImport:
         """Give a document of the file that is being read its place in the source, and its items' earlier forms."""
         if not self.is_supported:
             document.pop("moved_from", None)
+            document.pop("former_lengths", None)
             return
         items: list[Any] = document["items"]
         if document["id"] and document.get("path"):  # its id is that of a path on this machine
@@ -119,9 +136,11 @@ class SourceOfImport:
             if self._path and match.path == self._path and match not in same and not self._has_same_scope(match):
                 self._reading.report.warnings.add(_COPY, match.id)
         name, path = self._name, self._path
+        before: dict[str, Any] = {}
         if same:  # all machines choose the least id
             first, *others = sorted(same, key=lambda match: match.id)
             id, removals = first.id, first.removals
+            before = next((match.options for match in same if match.options), {})
             self._aliases, self._was_known = [match.id for match in others], True
             if first.path and self._is_elsewhere(first) and not self._reading.again:  # a copy of it
                 name, path = PurePath(first.path).name, first.path
@@ -134,10 +153,14 @@ class SourceOfImport:
             id=id,
             name=name,
             path=path,
-            options=self._options,
+            options={name: before[name] for name in _LASTING if name in before} | self._options,
+            has_new_options=bool(same) and any(self._corrects(name, before) for name in _REREAD),
             removals=removals,
             with_erased=self._reading.erased,
         )
+
+    def _corrects(self, option: str, before: dict[str, Any]) -> bool:
+        return option in self._options and self._options[option] != before.get(option)
 
     def _is_same(self, match: Match, sample: list[Any]) -> bool:
         if self._is_named(match):  # another chat may have been saved over the first

@@ -19,7 +19,6 @@ from memoradb.memory.operations.transfer import Document
 
 from .calendar_words import listed, rule_in_words, span_in_words
 from .documents import Reading
-from .notes import path_of
 from .outlines import parts
 from .pages import Unreadable, markdown_of
 
@@ -91,11 +90,7 @@ class _Calendar:
         same = uid or heading, len(uid) < _UID_LENGTH_MIN and self._name, str(self._time(entry, "RECURRENCE-ID"))
         self._seen[same] += 1
         revised = self._time(entry, "LAST-MODIFIED")
-        document = reading.document(
-            items, id=("calendar", same, self._seen[same]), revised=revised and revised.isoformat()
-        )
-        document["path"] = path_of(reading.origin)
-        return document
+        return reading.document(items, id=("calendar", same, self._seen[same]), revised=revised and revised.isoformat())
 
     def _heading(self, entry: Any) -> str:
         start, end = self._time(entry, "DTSTART"), self._time(entry, "DTEND")

@@ -145,6 +145,7 @@ def _conversations(entries: list[_Entry], reading: Reading) -> Iterator[Document
         if not (is_prompt or answer):
             reading.report.skipped.add("Gemini activities that are no prompts, such as feedback and canvases")
             continue
+        reading.report.skipped.add(NOT_TEXT, count=entry.answer_html.count("<img"))
         if not is_prompt:
             reading.report.warnings.add(
                 "prompts that keep Google's word for them, in an unknown language", reading.place

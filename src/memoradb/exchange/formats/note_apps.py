@@ -17,7 +17,7 @@ from memoradb.memory.operations.transfer import Document
 from ..files import File
 from .conversations import NOT_TEXT
 from .documents import Reading, digest
-from .notes import Vault, path_of
+from .notes import Vault
 from .outlines import PARENT_MAX
 from .pages import markdown_of
 
@@ -49,9 +49,7 @@ def note(
     names = json.dumps(["".join(filter(str.isprintable, tag)) for tag in tags], ensure_ascii=False)
     items: list[Any] = Vault((), reading).read(file, f"---\ntags: {names}\n---\n{text}")["items"]
     reading.report.skipped.add("empty notes", count=not items)
-    document = reading.document(items, id=id, revised=updated)
-    document["path"] = path_of(reading.origin)
-    return document
+    return reading.document(items, id=id, revised=updated)
 
 
 class _KeepPart(Struct, rename="camel"):
@@ -87,7 +85,7 @@ def keep(record: Any, reading: Reading) -> Iterator[Document]:
     lines += [f"\n{link.url}" for link in found.annotations if link.url not in found.text_content]
     created, updated = found.created_timestamp_usec / 1e6, found.user_edited_timestamp_usec / 1e6
     labels = [label.name for label in found.labels]
-    id = ("keep", created, found.title) if created else (reading.origin, reading.place)
+    id = ("keep", created, found.title) if created else ("keep", updated, found.title)
     yield note(reading, "Keep", id, found.title, "\n".join(lines), created, updated, labels)
 
 

@@ -8,6 +8,7 @@ from typing import Any
 from unicodedata import normalize
 
 from memoradb.memory.operations.transfer import Document
+from memoradb.memory.text.secrets import stored_forms
 
 
 def replacing(document: Document, earlier: Document) -> Document:
@@ -28,6 +29,11 @@ def replacing(document: Document, earlier: Document) -> Document:
             successors[item["key"]].add(items[place]["key"])
         else:
             successors[item["key"]].update(*(by_line[line] for line in _lines(item)))
+    lengths = defaultdict[str, list[int]](list)  # all that a store keeps of an erased text
+    for item in old_items:
+        for key in successors.get(item["key"], ()):
+            lengths[key] += map(len, stored_forms(item["content"]))
+    document["former_lengths"] = dict(lengths)
     for oldest, keys in earlier.get("former", {}).items():
         successors[oldest].update(*(successors.get(key, {key}) for key in keys))
     document["former"] = {key: sorted(keys) for key, keys in successors.items()}
