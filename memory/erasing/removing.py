@@ -7,12 +7,11 @@ erased too, and created again with its present relationships and without those v
 from __future__ import annotations
 
 from collections.abc import Iterator
+from itertools import product
 from typing import Any, Final
 
-from memoradb.core.temporal import DateTime
-
 from ..call import Call
-from ..graph.erased import PLACEHOLDER, Erased, Mark, by_id, by_length, by_time, ids_in, in_log, source_of
+from ..graph.erased import PLACEHOLDER, Erased, Mark, by_id, by_length, ids_in, in_log, marks_of, source_of
 from ..graph.names import key_of
 from ..model.changing import settle
 from ..schema import RESTS_ON
@@ -101,10 +100,10 @@ def _marks_of_item(node: Node) -> Iterator[Mark]:
         if "revision" not in node.values:
             forms.append({key: node.last(key) for key in forms[0]})
         forms.append(forms[0] | {"space": node.space})
-        times = node.values.get("at", ())
+        times = node.values.get("at", times)
     for form in forms:
-        yield from (by_time(form, at) for at in times if isinstance(at, DateTime))
-        yield from (by_length(form, place) for place in places)
+        for at in times:
+            yield from marks_of(form | {"at": at}, places)
 
 
 def _aliases(choice: Choice) -> Iterator[tuple[Node, dict[str, Any]]]:
@@ -117,7 +116,16 @@ def _aliases(choice: Choice) -> Iterator[tuple[Node, dict[str, Any]]]:
 
 
 def _by_key(choice: Choice) -> dict[tuple[str, str], Node]:
-    return {(key, node.space): node for node in choice.memories() for key in node.texts("key")}
+    """Return the chosen memories by each key and space that they have had."""
+    found: dict[tuple[str, str], Node] = {}
+    for node in choice.memories():
+        # An import may have moved it, and then its earlier session tells from where.
+        spaces = {
+            node.space,
+            *(end.space for end in node.ends("IN_SESSION", outgoing=True) if "sources" in node.values),
+        }
+        found |= dict.fromkeys(product(node.texts("key"), spaces), node)
+    return found
 
 
 def _documents(choice: Choice, marks: list[Mark]) -> Iterator[tuple[Node, dict[str, Any]]]:

@@ -59,6 +59,8 @@ def record_source(call: Call, source: Origin, space: str | None) -> None:
     """Write a source's node. Raise ``Cancelled`` if the source was removed since its import began."""
     record = records(call).get(source["id"])
     values = {"name": source["name"], "path": source["path"], "options": json.dumps(source["options"], sort_keys=True)}
+    if record and source["options"].get("space"):  # it follows its memories
+        values["space"] = written(call, space)
     if record is None:
         call.rows(_CREATE, values=values | {"id": source["id"], "at": call.now, "space": written(call, space)})
     elif record.get("removals", 0) > source["removals"]:

@@ -20,7 +20,7 @@ Held: TypeAlias = dict[Key, list[Any]]
 _HELD: Final = f"""\
 UNWIND $keys AS key MATCH (m:Memory {{key: key}})
 RETURN key, m {{node: id(m), .id, .key, .space, .content, .status, .ended_by, .locked, .sources, .removed,
-  is_untouched: {IS_UNTOUCHED}}} ORDER BY m.id"""
+  .metadata, is_untouched: {IS_UNTOUCHED}}} ORDER BY m.id"""
 
 
 def key_of(item: Item) -> Key:

@@ -23,8 +23,9 @@ from ..model.changing import Edit
 from ..model.cues import with_stale_vectors
 from ..provenance.deriving import chain
 from ..provenance.sources import basis_of
+from ..schema import CURRENT
 from .enlisting import key_in
-from .held import Key, held_under, key_of
+from .held import Held, Key, held_under, key_of
 
 _EACH: Final = "UNWIND $nodes AS node MATCH (m) WHERE id(m) = node"
 _READ: Final = f"""\
@@ -81,10 +82,24 @@ def move_earlier(call: Call, documents: Sequence[Any]) -> set[Key]:
     return {key_of(item) for _, item in pairs}
 
 
-def reread(call: Call, pairs: Sequence[tuple[Any, Any]]) -> None:
-    """Make held memories what their items say. An item without a text only names a key and a space."""
+def refresh(call: Call, items: dict[Key, Any], held: Held, has_new_options: bool) -> set[Key]:
+    """Apply options that leave keys alone, and add the metadata that earlier releases dropped. Return the changed."""
+    pairs: list[tuple[Any, Any]] = []
+    for key, (memory, *others) in held.items():
+        if key not in items or others or not memory["is_untouched"] or memory["status"] not in CURRENT:
+            continue
+        item = items[key]
+        if has_new_options:
+            pairs.append((memory, item))
+        elif item.get("metadata") and not memory["metadata"]:
+            pairs.append((memory, {name: item[name] for name in ("key", "space", "metadata")}))
+    return reread(call, pairs)
+
+
+def reread(call: Call, pairs: Sequence[tuple[Any, Any]]) -> set[Key]:
+    """Make held memories what their items say, and return the keys of those that change. An item may lack its text."""
     if not pairs:
-        return
+        return set()
     if any(item["space"] for _, item in pairs):
         make_schema_of_spaces(call)
     rows: list[Any] = call.rows(_READ, nodes=[memory["node"] for memory, _ in pairs])
@@ -109,15 +124,16 @@ def reread(call: Call, pairs: Sequence[tuple[Any, Any]]) -> None:
         if "content" in changes.get(memory["node"], ()):
             names = {kind: list(item.get(kind) or ()) for kind in ("about", "concepts")}
             link_names(call, StoredMemory(call, memory["id"]), names)
+    return {key_of(item) for memory, item in pairs if memory["node"] in changes}
 
 
 def _differences(call: Call, old: Any, item: Any, is_original: bool, is_untouched: bool) -> dict[str, Any]:
     values = {"key": item["key"], "space": item["space"] or None}
+    if item.get("metadata") and not old["metadata"]:
+        values["metadata"] = members_of(item["metadata"])[0] or None
     if "content" in item:
         if item["key"] != old["key"] and item.get("project"):
             values["project"] = placed(call, item).get("project")
-        if item.get("metadata") and not old["metadata"]:
-            values["metadata"], _ = members_of(item["metadata"])
         if is_original and item.get("at") and (is_untouched or item["key"] != old["key"]):
             values["at"] = item["at"]
         if is_original and is_untouched:
@@ -140,8 +156,12 @@ def _change_sessions(call: Call, items: dict[int, Any], stored: dict[int, Any]) 
         session = writes.node("Session", item["session"], item["space"])
         if not writes.find(session):
             writes.create("Session", {"id": item["session"], "title": stored[node]["title"]}, item["space"])
-        writes.last[session] = stored[node]["id"]
-        writes.link("IN_SESSION", ("Memory", stored[node]["id"]), session)
+    writes.write()
+    writes = Writes(call)
+    for node, item in items.items():
+        writes.link(
+            "IN_SESSION", ("Memory", stored[node]["id"]), writes.node("Session", item["session"], item["space"])
+        )
     writes.write()
     sessions += call.rows(_SESSIONS, nodes=nodes)
     chain(call, {session for (session,) in sessions})

@@ -42,11 +42,15 @@ def current(db):
     return dict(db.execute("MATCH (m:Memory {status: 'active'}) RETURN m.content, m.id ORDER BY m.id").rows)
 
 
-def graph(db):
-    def shown(element):
-        return sorted(getattr(element, "labels", None) or [element.type]), sorted(element.properties.items())
+def graph(db, with_sources=True):
+    """An export becomes the source of what it brings, so its copy differs in that."""
 
-    rows = db.execute("MATCH (a) OPTIONAL MATCH (a)-[r]->(b) RETURN a, r, b").rows
+    def shown(element):
+        values = {name: value for name, value in element.properties.items() if with_sources or name != "sources"}
+        return sorted(getattr(element, "labels", None) or [element.type]), sorted(values.items())
+
+    nodes = "a" if with_sources else "a:!MemorySource"
+    rows = db.execute(f"MATCH ({nodes}) OPTIONAL MATCH (a)-[r]->(b) RETURN a, r, b").rows
     return sorted(repr([shown(one) for one in row if one is not None]) for row in rows)
 
 
@@ -185,7 +189,7 @@ def test_an_export_is_lossless_even_if_it_first_arrives_cut(db, monkeypatch):
     with open_database("copy", durability="relaxed") as copy:
         bring(write("e", b"\n".join(whole.split(b"\n")[:-9])), to=("--data", "copy"), status=3)
         bring(write("e", whole), to=("--data", "copy"))
-        assert graph(copy) == graph(db)
+        assert graph(copy, with_sources=False) == graph(db, with_sources=False)
         assert [m.id for m in copy.memory.recall("Malmö")] == [m.id for m in db.memory.recall("Malmö")]
 
 
@@ -218,11 +222,11 @@ def test_import_and_export_work_on_a_server(db):
         for scheme, port in ports.items():
             url = ("--url", f"{scheme}://127.0.0.1:{port}")
             assert "2 added" in bring(write("c.json", [chat(scheme, "One", "Two")]), to=url)
-            before = graph(db)
+            before = graph(db, with_sources=False)
             memoradb("memory", "export", scheme, *url)
             db.execute("MATCH (n) DETACH DELETE n")
             bring(scheme, to=url)
-            assert graph(db) == before
+            assert graph(db, with_sources=False) == before
 
 
 LINKED = {
