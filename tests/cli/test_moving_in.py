@@ -81,4 +81,4 @@ def test_observations_and_relations_of_basic_memory_keep_their_meaning(db):
         ("goes_with", "Cake"),
         ("requires", "Grinder"),
     ]
-    assert "Pour over" in db.memory.recall(concepts=["method"])[0].content
+    assert "Pour over" in db.execute("MATCH (m:Memory)--(:Concept {name: 'method'}) RETURN m.content").rows[0][0]
