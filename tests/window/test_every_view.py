@@ -8,7 +8,7 @@ from tests.window.browser import settle, violations
 pytestmark = pytest.mark.slow
 
 MARKUP = "<img src=x onerror=alert(1)>"
-VIEWS = "memories review stale briefing facts timeline concepts activity insight console".split()
+VIEWS = "memories sources review stale briefing facts timeline concepts activity insight console".split()
 OVERFLOWING = (
     "[...document.querySelectorAll('html, main, dialog[open]')].filter(e => e.scrollWidth > e.clientWidth).length"
 )

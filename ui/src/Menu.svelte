@@ -106,7 +106,7 @@
     }
     ul {
       display: grid;
-      grid-template-columns: repeat(5, 1fr);
+      grid-template-columns: repeat(6, 1fr);
     }
     a {
       gap: 1px;

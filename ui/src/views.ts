@@ -1,6 +1,7 @@
 /** The pages of the menu. `name` is the first part of the address, and `key` follows G. */
 export const views = [
   { name: 'memories', label: 'Memories', key: 'm', load: () => import('./views/memories/Memories.svelte') },
+  { name: 'sources', label: 'Sources', key: 'u', load: () => import('./views/sources/Sources.svelte') },
   { name: 'review', label: 'Review', key: 'r', load: () => import('./views/review/Review.svelte') },
   { name: 'stale', label: 'Stale', key: 's', load: () => import('./views/provenance/Stale.svelte') },
   { name: 'briefing', label: 'Briefing', key: 'b', load: () => import('./views/briefing/Briefing.svelte') },

@@ -1,6 +1,7 @@
 <script lang="ts" module>
   const paths = {
     memories: 'M3 4h10M3 8h10M3 12h6',
+    sources: 'M2 3.5h4L7.5 5H14v7.5H2z',
     review: 'M2.5 8.5l3.5 3.5 7.5-8',
     stale: 'M8 2.5l6 11H2zM8 7v2.5M8 11.5v.1',
     facts: 'M2 4h5M6 8h5M10 12h4',

@@ -86,6 +86,7 @@ export interface Answers {
       version: number;
       project?: string;
       hidden: boolean;
+      heading?: string;
     }[];
     total: number;
     counts?: Record<string, any>;
@@ -321,6 +322,7 @@ export interface Answers {
       version: number;
       project?: string;
       hidden: boolean;
+      heading?: string;
     };
     text: string;
     session?: string;
@@ -343,6 +345,7 @@ export interface Answers {
       version: number;
       project?: string;
       hidden: boolean;
+      heading?: string;
     }[];
     neighbours?: {
       memory: {
@@ -361,6 +364,7 @@ export interface Answers {
         version: number;
         project?: string;
         hidden: boolean;
+        heading?: string;
       };
       relation?: string;
       incoming: boolean;
@@ -453,6 +457,17 @@ export interface Answers {
       place?: number;
     }[];
   };
+  readSource: {
+    memories: {
+      id: string;
+      content: string;
+      status: string;
+      at?: string;
+      speaker?: string;
+      session?: string;
+      heading?: string;
+    }[];
+  };
   recall: {
     memories: {
       id: string;
@@ -488,6 +503,19 @@ export interface Answers {
       };
       cues?: string;
       followed_by?: string;
+      heading?: string;
+      section?: {
+        heading: string;
+        items?: {
+          id: string;
+          content: string;
+          number: number;
+          heading?: string;
+          trust?: number;
+          outdated_by?: string;
+        }[];
+        left_out: number;
+      };
     }[];
   };
   recent: {
@@ -532,6 +560,14 @@ export interface Answers {
     transaction?: number;
     recording: boolean;
   };
+  removeSource: {
+    transaction?: number;
+    name: string;
+    removed: number;
+    kept: number;
+    shared: number;
+    resting: number;
+  };
   renameProject: {
     transaction?: number;
     project?: string;
@@ -557,6 +593,7 @@ export interface Answers {
         version: number;
         project?: string;
         hidden: boolean;
+        heading?: string;
       }[];
       why?: string;
     }[];
@@ -599,6 +636,19 @@ export interface Answers {
       why: string;
       source?: string;
       trust?: number;
+    }[];
+  };
+  sources: {
+    sources: {
+      id: string;
+      name: string;
+      path?: string;
+      space?: string;
+      options?: Record<string, any>;
+      at?: string;
+      memories: number;
+      removed: number;
+      others: number;
     }[];
   };
   split: {

@@ -1,7 +1,7 @@
 <!-- @component A memory among those stored just before and after it in its conversation. -->
 <script lang="ts">
   import { address, route } from '../../lib/route.svelte';
-  import { isCurrent, STATES, who, type Inspected } from './memory';
+  import { isCurrent, ownText, STATES, who, type Inspected } from './memory';
 
   let { found }: { found: Inspected } = $props();
 </script>
@@ -11,15 +11,15 @@
     <p>
       <b dir="auto">{found.title ?? found.session}</b>
       <a href={address('memories', '', { session: found.session, order: 'oldest', state: 'all' })}>
-        The whole conversation
+        The whole {found.memory.heading ? 'note' : 'conversation'}
       </a>
     </p>
     <dl>
       {#each found.conversation as turn}
-        <dt><bdi>{turn.speaker ?? turn.role ?? who(turn.client)}</bdi></dt>
+        <dt><bdi>{turn.heading?.split(' > ').at(-1) ?? turn.speaker ?? turn.role ?? who(turn.client)}</bdi></dt>
         <dd dir="auto">
-          {#if turn.id === found.memory.id}<mark class="said">{turn.content}</mark>
-          {:else}<a class="said" href={address('memories', turn.id, route.params)}>{turn.content}</a>{/if}
+          {#if turn.id === found.memory.id}<mark class="said">{ownText(turn)}</mark>
+          {:else}<a class="said" href={address('memories', turn.id, route.params)}>{ownText(turn)}</a>{/if}
           {#if !isCurrent(turn)}<span class="tag">{STATES[turn.status]}</span>{/if}
         </dd>
       {/each}

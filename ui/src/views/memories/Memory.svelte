@@ -1,5 +1,6 @@
 <!-- @component One memory: its text, what can be done with it, and the evidence around it. -->
 <script lang="ts">
+  import Caption from '../../lib/Caption.svelte';
   import Speaker from '../../lib/Speaker.svelte';
   import { call } from '../../lib/api';
   import Icon from '../../lib/Icon.svelte';
@@ -32,6 +33,7 @@
     togglePin,
     TRUST,
     who,
+    ownText,
   } from './memory';
   import type { Listed } from './memory';
   import Neighbours from './Neighbours.svelte';
@@ -134,7 +136,10 @@
         <Editor {found} bind:draft={drafts[id]} />
       {:else}
         <p class={['text', { long: text.length >= 300, wrong: memory.status === 'retracted' }]}>
-          <Speaker name={memory.speaker} /><Stored {text} limit={1000} />
+          <Caption heading={memory.heading} /><Speaker name={memory.speaker} /><Stored
+            text={ownText({ ...memory, content: text })}
+            limit={1000}
+          />
         </p>
       {/if}
       <p class="lead">

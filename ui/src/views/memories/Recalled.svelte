@@ -4,10 +4,12 @@
   import { load } from '../../lib/load.svelte';
   import Loading from '../../lib/Loading.svelte';
   import { address, route } from '../../lib/route.svelte';
+  import Caption from '../../lib/Caption.svelte';
   import Speaker from '../../lib/Speaker.svelte';
   import { chosen } from '../../lib/store.svelte';
   import Stored from '../../lib/Stored.svelte';
   import { when } from '../../lib/words';
+  import { ownText } from './memory';
 
   const FIT_MIN = 0.3;
   const recalled = load(() =>
@@ -19,6 +21,8 @@
     }),
   );
   const found = $derived(recalled.value?.memories ?? []);
+  const inSections = $derived(new Set(found.flatMap(({ section }) => section?.items ?? []).map(({ id }) => id)));
+  const given = $derived(found.filter(({ id, section }) => section || !inSections.has(id)));
 </script>
 
 {#if recalled.error?.status}<p class="error" role="alert">{recalled.error.message}</p>
@@ -28,12 +32,19 @@
     {#if found[0].fit < FIT_MIN}An assistant gets these too, but is told to doubt them.{/if}
   </p>
   <ol aria-label="What an assistant would get">
-    {#each found as { id, content, why, at, speaker }}
+    {#each given as { id, content, why, at, speaker, heading, section }}
       <li class={{ on: id === route.id }}>
-        <a href={address('memories', id, route.params)}>
-          <Speaker name={speaker} /><Stored text={content} limit={Infinity} />
-        </a>
+        <Caption heading={section?.heading ?? heading} />
+        {#each section?.items ?? [{ id, content: ownText({ content, heading }), heading: undefined }] as item}
+          <Caption heading={item.heading} />
+          <p>
+            <a href={address('memories', item.id, route.params)}>
+              <Speaker name={speaker} /><Stored text={item.content} limit={Infinity} />
+            </a>
+          </p>
+        {/each}
         <p class="lead">
+          {#if section?.left_out}Partial: {section.left_out} more ·{/if}
           {when(at)}{#if why}{' · '}<bdi>{why}</bdi>{/if}
         </p>
       </li>

@@ -1,11 +1,12 @@
 <!-- @component A memory in the list: one line if the list is wide, else the text above its details. -->
 <script lang="ts">
+  import Caption from '../../lib/Caption.svelte';
   import Speaker from '../../lib/Speaker.svelte';
   import Icon from '../../lib/Icon.svelte';
   import { address, route } from '../../lib/route.svelte';
   import { exact, when } from '../../lib/words';
   import { drafts } from './drafts.svelte';
-  import { isCurrent, isWaiting, sourceWords, stateWords, TRUST, who, type Listed } from './memory';
+  import { isCurrent, isWaiting, ownText, sourceWords, stateWords, TRUST, who, type Listed } from './memory';
   import Trust from './Trust.svelte';
   import { isNew } from './visit';
 
@@ -15,7 +16,7 @@
   const words = $derived(route.params.q?.match(/[\p{L}\p{M}\p{N}]{3,}/gu));
   /** The text, with the searched words at the odd places. */
   const parts = $derived(
-    words ? memory.content.split(new RegExp(`(?<!\\p{L})(${words.join('|')})`, 'iu')) : [memory.content],
+    words ? ownText(memory).split(new RegExp(`(?<!\\p{L})(${words.join('|')})`, 'iu')) : [ownText(memory)],
   );
 </script>
 
@@ -29,6 +30,7 @@
     />
   </label>
   <a id="row-{memory.id}" href={address('memories', memory.id, route.params)} aria-current={isOpen}>
+    <Caption heading={memory.heading} />
     <span class="first">
       <span class="said" dir="auto">
         {#if isNew(memory)}<span class="new" role="img" title="New"></span>{/if}<Speaker
@@ -87,7 +89,7 @@
     min-width: 0;
     display: grid;
     grid-template-columns: var(--columns);
-    gap: 16px;
+    gap: 0 16px;
     align-items: baseline;
     padding: 9px var(--side) 9px 0;
     font-size: 13px;

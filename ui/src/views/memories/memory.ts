@@ -20,7 +20,7 @@ const SOURCES: Record<string, [short: string, long: string]> = {
   external_tool: ['Somebody else’s text', 'The assistant read it in a text that somebody else wrote.'],
   external_api: ['From a service', 'The assistant got it from another service.'],
   computed: ['Computed', 'It was computed from other data.'],
-  memory_transfer: ['Imported', 'It was imported from another memory.'],
+  memory_transfer: ['Imported', 'It was imported.'],
   human_curation: ['You wrote it', 'You wrote it yourself.'],
 };
 export const STATES: Record<string, string> = {
@@ -46,6 +46,12 @@ export const stateWords = ({ hidden, status }: Listed) => (hidden ? STATES.hidde
 export const who = (client?: string) => (client === 'window' ? 'You' : client || 'A program');
 export const isWaiting = ({ status }: { status: string }) => status === 'proposed' || status === 'conflict';
 export const isCurrent = (memory: { status: string }) => memory.status === 'active' || isWaiting(memory);
+
+/** The text of a note's item without its heading path, which is shown as a caption. */
+export function ownText({ content, heading }: { content: string; heading?: string }): string {
+  const path = heading && [`${heading}\n`, `${heading} > `].find((start) => content.startsWith(start));
+  return content.slice(path?.length);
+}
 
 /** A sentence on the decisions and conclusions that rest on a memory which has just changed, if there are any. */
 export async function affected({ id, space }: Listed): Promise<string> {

@@ -1,0 +1,50 @@
+"""Sources: an upload is previewed, read, imported again and removed."""
+
+import pytest
+from playwright.sync_api import expect
+
+pytestmark = pytest.mark.slow
+
+NOTE = "## Recipe\n- feldspar\n- silica &lt;b&gt;\n## Firing\n- cone six\n"
+CHAT = "02/11/2020, 09:14 - Ana: The boat is ready\n02/11/2020, 09:15 - Bo: Bring the oars\n"
+
+
+def upload(page, name, text, button):
+    page.get_by_label("File", exact=True).set_input_files({"name": name, "mimeType": "", "buffer": text.encode()})
+    page.get_by_role("dialog").get_by_role("button", name=button).click()
+
+
+def test_a_note_is_previewed_read_removed_and_brought_back(db, window, axe) -> None:
+    page = window("sources")
+    main = page.get_by_role("main")
+    main.get_by_role("button", name="Import a file").click()
+    upload(page, "Glaze.md", NOTE, "Preview")
+    expect(page.get_by_role("list", name="Samples")).to_contain_text("feldspar")
+    assert db.memory.browse().total == 0
+    upload(page, "Glaze.md", NOTE, "Import")
+    page.get_by_role("link", name="Read it, or take it back").click()
+    expect(main.get_by_role("heading")).to_have_text(["Glaze.md", "Glaze", "Recipe", "Firing"])
+    main.get_by_role("button", name="Remove…").click()
+    expect(main).to_contain_text("This takes back 3 memories.")
+    axe(page)
+    main.get_by_role("button", name="Remove", exact=True).click()
+    expect(main).to_contain_text("3 removed")
+    assert db.memory.recall("feldspar") == []
+    page.keyboard.press("z")
+    expect(main).to_contain_text("3 memories in use")
+    page.get_by_role("link", name="Memories", exact=True).click()
+    row = main.get_by_role("link", name="cone six")
+    expect(row.get_by_title("Glaze > Firing")).to_be_visible()
+    expect(row.locator(".said")).to_have_text("cone six")
+
+
+def test_importing_again_corrects_the_order_of_dates(db, window) -> None:
+    page = window("sources")
+    main = page.get_by_role("main")
+    for button, order, day in (("Import a file", "month-first", "11 February"), ("again", "day-first", "2 November")):
+        main.get_by_role("button", name=button).click()
+        page.get_by_label("Order of dates").select_option(order)
+        upload(page, "chat.txt", CHAT, "Import")
+        page.get_by_role("link", name="Read it, or take it back").click()
+        expect(main.get_by_role("heading", name=day)).to_be_visible()
+    assert db.memory.browse().total == 2
