@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Callable, Iterator
-from contextlib import ExitStack
+from contextlib import ExitStack, suppress
 from datetime import datetime
 from itertools import pairwise
 from pathlib import Path
@@ -95,7 +95,10 @@ class Preview:
             summary.speakers[str(speaker)] += 1
         if space := item.get("space"):
             summary.spaces[str(space)] += 1
-        if isinstance(at := item.get("at"), datetime):
+        if isinstance(at := item.get("at"), str):  # a note states its date without a zone
+            with suppress(ValueError):
+                at = datetime.fromisoformat(at)
+        if isinstance(at, datetime):
             summary.first = min(summary.first or at, at, key=_as_written)
             summary.last = max(summary.last or at, at, key=_as_written)
         else:
