@@ -23,6 +23,7 @@ from ..graph.membership import IS_UNTOUCHED, LABEL, entries_of, is_removed, remo
 from ..local_time import local
 from ..model.changing import Edit
 from ..model.headings import heading_of
+from ..model.status import has_lapsed, status_of
 from ..operations.sources import ImportedSource, RemovedSource, SourceItem
 from ..schema import CAPTURED, CURRENT, IS_MEMORY, RESTS_ON
 
@@ -36,14 +37,13 @@ WITH m, toStringOrNull(s.id) AS session
 WHERE m.sources IS NOT NULL OR session STARTS WITH '{CAPTURED}:' OR m.imported_from IS NOT NULL
   OR (m.key STARTS WITH '{KEY_PREFIX}' AND (m.source = 'memory_transfer' OR NOT m.key STARTS WITH '{GRAPH_PREFIX}')
     AND NOT EXISTS {{ (m)-[:SUPERSEDES]->(old) WHERE old.sources IS NOT NULL }})
-RETURN m.sources, coalesce(session, ''), toStringOrNull(m.space), m.imported_from, m.status, m.removed,
-  collect(id(m))"""
+RETURN m.sources, coalesce(session, ''), toStringOrNull(m.space), m.imported_from, m.status, m.removed"""
 _FILES: Final = """\
 MATCH (d:ImportedDocument) WHERE d.path >= '' UNWIND d.keys AS key MATCH (m:Memory {key: key})
 WHERE m.sources IS NULL AND coalesce(m.space, '') = coalesce(d.space, '') RETURN id(m), d.path"""
 _EACH: Final = "UNWIND $nodes AS node MATCH (m:Memory) WHERE id(m) = node"
 _ITEMS: Final = f"""\
-{_EACH} RETURN m {{.id, .key, .content, .status, .removed, .at, .speaker, .heading}}
+{_EACH} RETURN m {{node: node, .id, .key, .content, .status, .removed, .at, .speaker, .heading}}
 ORDER BY m.position, m.id SKIP $skip LIMIT $limit"""
 _STATES: Final = f"""\
 {_EACH} RETURN m {{node: node, .key, .space, .at, .sources, .status, .valid_to, .own_valid_to, .ended_by,
@@ -91,11 +91,12 @@ def states(call: Call, nodes: Sequence[int]) -> Iterator[list[Any]]:
 def _all(call: Call) -> list[_Source]:
     """Return the sources that have memories, newest first."""
     recorded = records(call)
-    groups: list[Any] = call.rows(_GROUPS)
+    groups: list[Any] = call.rows(f"{_GROUPS}, {has_lapsed(call)} AS lapsed, collect(id(m))")
     files: list[Any] = call.rows(_FILES) if any(entries is None for entries, *_ in groups) else []
     file_of = dict(files)
     found: dict[str, _Source] = {}
-    for entries, session, space, file, status, removed, nodes in checked(sorted(groups, key=lambda row: min(row[-1]))):
+    groups = sorted(groups, key=lambda row: min(row[-1]))
+    for entries, session, space, file, status, removed, lapsed, nodes in checked(groups):
         own_session = session.removeprefix(f"{space}/") if space else session
         name = _name_of(own_session)
         shares = [(id, None, nodes) for id in sorted(set(map(source_in, entries_of({"sources": entries}))))]
@@ -106,7 +107,7 @@ def _all(call: Call) -> list[_Source]:
             if id not in found:
                 guessed = {"name": PurePath(path).name if path else name, "options": "{}"}
                 found[id] = _Source(_shown(call, id, recorded.get(id, guessed)))
-            found[id].add(part, session, space, {"status": status, "removed": removed})
+            found[id].add(part, session, space, {"status": "ended" if lapsed else status, "removed": removed})
     return list(reversed(found.values()))
 
 
@@ -175,7 +176,7 @@ def items_of(call: Call, id: str, skip: int, limit: int) -> list[SourceItem]:
         skip = max(0, skip - len(nodes))
         for (memory,) in rows:
             content = str(memory["content"])
-            status = "removed" if is_removed(memory) else str(memory["status"])
+            status = "removed" if is_removed(memory) else status_of(call, memory["node"])
             at = local(memory["at"], call.zone)
             heading = heading_of(content, session, memory["key"], memory["heading"])
             items.append(SourceItem(memory["id"], content, status, at, memory["speaker"], session or None, heading))

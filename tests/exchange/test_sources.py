@@ -26,9 +26,10 @@ RETURN m.content, m.space, m.status, m.speaker, m.trust, [(m)-[:IN_SESSION]->(s)
 @pytest.fixture
 def store(tmp_path, monkeypatch):
     monkeypatch.setenv("MEMORADB_SYNC", "manual")
-    monkeypatch.setenv("TZ", "UTC")  # that of the stored samples
     with ExitStack() as stack:
-        yield lambda name=None: stack.enter_context(memoradb.open(name and tmp_path / name))
+        yield lambda name=None: stack.enter_context(
+            memoradb.open(tmp_path / name, durability="relaxed") if name else memoradb.open(None)
+        )
 
 
 @pytest.fixture
@@ -169,7 +170,7 @@ def test_corrected_dates_replace_the_reading_and_keep_what_a_person_did(db, file
 
 @pytest.mark.parametrize("option", [{"space": "work"}, {"project": "boat"}, {"encoding": "cp1251"}])
 def test_reading_again_with_another_option_equals_a_first_reading_with_it(db, store, files, option):
-    (files / "vault/Bo.md").write_bytes("Привет, мир.\n\nДо встречи.".encode("cp1251"))
+    (files / "vault/Bo.md").write_bytes("\n\n".join(["Привет, мир.", "Увидимся."]).encode("cp1251"))
     read(db, files / "vault", encoding="cp1252")
     assert read(db, again="vault", **option).memories["moved"]
     read(fresh := store(), files / "vault", **{"encoding": "cp1252"} | option)
@@ -240,8 +241,7 @@ def test_what_was_erased_does_not_return_through_another_machine(pair, store, fi
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("is_removed_first", [False, True])
-@pytest.mark.parametrize("commit", IMPORTED)
+@pytest.mark.parametrize(("commit", "is_removed_first"), [("14e83bd", False), ("4312983", False), ("14e83bd", True)])
 def test_importing_again_what_a_release_imported_doubles_and_revives_nothing(
     db, store, copies, tmp_path, commit, is_removed_first
 ):

@@ -154,9 +154,8 @@ def test_methods_are_in_snake_case_and_keep_their_earlier_names():
     for name, declared in OPERATIONS.items():
         assert declared.method.islower()
         assert getattr(Memory, declared.method) is declared
-        assert (
-            name in ("renameProject", "joinNames", "splitName", "undoRun") or getattr(Memory, name) is declared
-        )  # newer ones
+        newer = ("renameProject", "joinNames", "splitName", "undoRun", "readSource", "removeSource")
+        assert name in newer or getattr(Memory, name) is declared
 
 
 def test_a_write_also_runs_on_a_release_whose_procedure_has_fewer_columns():

@@ -49,6 +49,8 @@ class SourceOfImport:
         self._origin: Origin | None = None
         self._aliases: list[str] = []
         self._was_known = False
+        self._is_moving = False
+        """Whether the store has the items under the keys of an earlier reading."""
         self._parts: dict[str, Any] = {}
         """The time of the revision of each stored document that can change."""
         self._keys: set[str] = set()
@@ -90,6 +92,7 @@ class SourceOfImport:
             ((held,),) = self._db.execute(_HELD, {"keys": keys}).rows
             # Under guessed options a few keys meet by chance, as a greeting on 2 March and one on 3 February do.
             if held and (2 * held >= len(keys) or rival in recorded):
+                self._is_moving = True
                 return earlier
             if not held:
                 gone = gone or earlier
@@ -126,7 +129,7 @@ class SourceOfImport:
         outline: list[Any] = []
         for document in documents:
             for item in document["items"][: SAMPLE_MAX - len(sample)]:
-                earlier = self._earlier.get(item["key"])
+                earlier = self._earlier.get(item["key"]) if self._is_moving else None
                 key, space = (earlier.key, earlier.space) if earlier else (item["key"], item.get("space"))
                 sample.append([key, space, document.get("part")])
                 outline.append((document.get("part") or item.get("session") or self._name, len(item["content"])))

@@ -44,6 +44,7 @@ def fill(db):
     memory.forget(retracted)
     statuses = {expired: "ended", summary: "ended", old: "ended", archived: "archived", retracted: "retracted"}
     statuses |= dict.fromkeys((live, quoted, new), "active") | {store("boat", proposed=True): "proposed"}
+    db.execute("MATCH (m:Memory) SET m.sources = [$id]", {"id": live})  # so that one of the ids names a source too
     everything = {"statuses": list(Status.NAMES), "limit": 50}
     db.execute("CALL memory.recent($all)", {"all": everything}, options=Options(origin=Origin("assistant")))
     return statuses
