@@ -39,7 +39,7 @@ UNWIND $rows AS row MATCH (d:ImportedDocument {id: row.id}) WHERE coalesce(d.spa
 SET d.space = row.new RETURN d.keys, row.old, row.new"""
 
 
-def earlier_form(call: Call, document: Any, item: Any) -> dict[str, Any] | None:
+def earlier_form(call: Call, document: Any, item: Any) -> Any:
     """Return an item as an earlier reading gave it, if that differs and the caller may change it."""
     earlier = (document.get("earlier") or {}).get(item["key"])
     if earlier is None and document.get("moved_from") is not None:
@@ -109,8 +109,9 @@ def reread(call: Call, pairs: Sequence[tuple[Any, Any]]) -> set[Key]:
     leaving: dict[int, Any] = {}
     for memory, item in pairs:
         node = memory["node"]
-        is_original = not (memory["ended_by"] or memory["id"] in successors or memory["status"] == "retracted")
-        if values := _differences(call, stored[node], item, is_original, memory["is_untouched"]):
+        is_original = not (memory["ended_by"] or memory["id"] in successors)
+        is_untouched = memory["is_untouched"] and memory["status"] != "retracted"
+        if values := _differences(call, stored[node], item, is_original, is_untouched):
             changes[node] = values
         if item.get("session") not in (None, stored[node]["session"]):
             leaving[node] = item
@@ -122,7 +123,7 @@ def reread(call: Call, pairs: Sequence[tuple[Any, Any]]) -> set[Key]:
         separate(call)
     for memory, item in pairs:
         if "content" in changes.get(memory["node"], ()):
-            names = {kind: list(item.get(kind) or ()) for kind in ("about", "concepts")}
+            names: dict[str, list[str]] = {kind: list(item.get(kind) or ()) for kind in ("about", "concepts")}
             link_names(call, StoredMemory(call, memory["id"]), names)
     return {key_of(item) for memory, item in pairs if memory["node"] in changes}
 

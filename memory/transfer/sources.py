@@ -112,7 +112,7 @@ def _all(call: Call) -> list[_Source]:
 
 
 def _shown(call: Call, id: str, record: dict[str, Any]) -> ImportedSource:
-    at = local(record.get("at"), call.zone)
+    at = local(record["at"], call.zone) if "at" in record else None
     return ImportedSource(
         id, record.get("name", id), record.get("path"), None, json.loads(record["options"]), at, 0, 0, 0
     )

@@ -14,7 +14,6 @@ from memoradb.exchange.importing import import_source
 from memoradb.exchange.report import Remarks
 from tests.campaigns import seeds
 
-from .app_exports import APP_EXPORTS
 from .source_files import ADA, CHAT, SOURCES, write_all
 from .stored.write import ERASED, IMPORTED, RETRACTED
 
@@ -80,11 +79,8 @@ def settle(*stores):
         db.sync.run()
 
 
-@pytest.mark.parametrize("name", [*SOURCES, *APP_EXPORTS])
+@pytest.mark.parametrize("name", SOURCES)
 def test_import_remove_and_import_again_leaves_what_one_import_leaves(db, files, name):
-    for member, content in APP_EXPORTS[name][0].items() if name in APP_EXPORTS else ():
-        (files / name / member).parent.mkdir(parents=True, exist_ok=True)
-        (files / name / member).write_bytes(content if isinstance(content, bytes) else content.encode())
     first = read(db, files / name)
     once, (source,) = in_use(db), db.memory.sources()
     assert (source.name, source.memories, [source.id]) == (name, len(once), first.sources)

@@ -48,6 +48,7 @@ MATCH (s:Session {id: $session}) SET s.turn = $turn, s.turn_offset = $offset"""
 _Keys: TypeAlias = list[str]
 """A message's key, and the one that it has if it was stored without the id of its turn."""
 T = TypeVar("T")
+U = TypeVar("U")
 
 
 class Captured(NamedTuple):
@@ -86,7 +87,7 @@ def hide_stored(database: HasMemory, keys: list[str], space: str | None, **optio
     run_if_known(database, leave_out, {"keys": keys, "space": space, **options}, LeftOut(0))
 
 
-def run_if_known(database: HasMemory, operation: Operation[..., T], given: dict[str, Any], if_missing: T) -> T:
+def run_if_known(database: HasMemory, operation: Operation[..., T], given: dict[str, Any], if_missing: U) -> T | U:
     """Run an operation that the holder or server may lack, if it is of an earlier release."""
     try:
         return database.memory.run(operation, given)
