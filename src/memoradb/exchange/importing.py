@@ -38,6 +38,8 @@ from .capturing import Capture, find_erased, hide_stored
 from .files import File
 from .formats.documents import Reading
 from .formats.written_times import ORDERS
+from .misread_chats import MisreadChats
+from .note_files import entry_path
 from .origin import SourceOfImport, read_again
 from .recognising import OFF_RECORD, PathReader
 from .report import Report
@@ -83,6 +85,8 @@ class Import:
     def __init__(self, db: HasMemory, reading: Reading, progress: Callable[[str, float], None]) -> None:
         self._reading, self._report, self._progress = reading, reading.report, progress
         self._db = db
+        self._entries: set[str] = set()
+        """The ids of the documents that were read from ``Reading.collections``."""
         self._names: dict[bytes, tuple[Node, bool]] = {}
         """The sessions, entities and concepts of an export that are held back, and whether links lead to each."""
 
@@ -91,13 +95,13 @@ class Import:
         self._source = SourceOfImport(self._db, self._reading, path, original or path)
         self._batch = _Batch(self._db, self._reading, self._source, self._ends_of)
         with ExitStack() as stack:
-            reader = PathReader(path, stack, self._reading, self, self._progress)
+            reader = PathReader(path, stack, self._reading, self, self._progress, MisreadChats(self._db, self._reading))
             reader.run()
         for node, is_linked in self._names.values():
             if not is_linked:
                 self._batch.add("nodes", node, str(path), 1, 0)
         self._batch.flush()
-        reader.notes.finish(self._db)
+        reader.notes.finish(self._db, self._entries)
         self._source.finish()
 
     def add_session(self, name: str, turns: Iterator[Turn], file: File) -> None:
@@ -162,6 +166,9 @@ class Import:
             self._source.place(document)
             if not document["id"]:
                 document.setdefault("path", self._reading.origin)
+            elif self._reading.origin in self._reading.collections:
+                document.setdefault("path", entry_path(self._reading.origin))
+                self._entries.add(document["id"])
             characters = sum(len(item["content"]) for item in items)
             self._batch.add("documents", document, place, len(items), characters)
 

@@ -52,6 +52,8 @@ _OVERVIEWS: Final = {"chat.html": re.compile(r"^conversations.*\.json$"), "index
 NO_EXTRA: Final = (
     "calendars, exports with HTML in them, and PDF, Word and HTML files, which need `pip install 'memoradb[documents]'`"
 )
+_ENTRY: Final = "#"
+"""Ends the recorded path of a document that is one of many in its file. In a file's name it is quoted."""
 _SCANNED: Final = "without text, such as scans; run text recognition (OCR) on them first"
 
 
@@ -110,11 +112,11 @@ class Notes:
             project = place_of(folder).project if os.path.isdir(folder) else folder
             yield self._vault.read_rules(file, text, project=project, type="preference" if is_personal else None)
 
-    def read_binary(self, file: File) -> Iterator[Document]:
+    def read_binary(self, file: File, as_formerly: bool = False) -> Iterator[Document]:
         """Convert a file with one of ``BINARY_SUFFIXES``, or report why that is impossible."""
         name = str(file.name)
         try:
-            document = self._convert(file)
+            document = self._convert(file, as_formerly)
         except ImportError:
             (self._report.failed if file.is_named else self._report.skipped).add(NO_EXTRA, name)
         except pages.Unreadable as error:
@@ -139,11 +141,19 @@ class Notes:
                 replacing(document, earlier)
             yield document
 
-    def finish(self, db: HasMemory) -> None:
-        """End what was stored of templates, and on request of deleted and emptied notes. Store the rest first."""
+    def finish(self, db: HasMemory, entries: Collection[str]) -> None:
+        """End what was stored of templates, and on request of deleted and emptied notes. Store the rest first.
+
+        ``entries`` has the ids of the notes and events that their exports still have.
+        """
         ids, keys = list(self._emptied), sorted(self._former - self._keys)
         space, missing, origins = self._reading.space, list[str](), {file.origin for file in self._files}
         for one in db.memory.run(adopted, {"space": space}) if self._reading.end_deleted else ():
+            if one.path and one.path.endswith(_ENTRY):
+                export = unquote(one.path.removesuffix(_ENTRY), errors="surrogateescape")
+                if one.id not in entries and self._knows_all_of(export, origins):
+                    ids.append(one.id)
+                continue
             # Earlier releases kept no path, but a hash of it, and a session named by its end.
             path = (
                 unquote(one.path, errors="surrogateescape")
@@ -157,6 +167,14 @@ class Notes:
         if ids or keys:
             inputs = {"ids": ids, "keys": keys, "missing": missing, "space": space}
             self._report.memories["ended"] += db.memory.run(end_documents, inputs).ended
+
+    def _knows_all_of(self, export: str, origins: Collection[str]) -> bool:
+        """Return whether a file of entries at this path was read whole, or is gone."""
+        if self._report.failed:
+            return False
+        if export in origins:
+            return export in self._reading.collections
+        return Path(export).is_relative_to(self._root) and _is_gone(export, is_in_whole_archive=True)
 
     def _is_template(self, file: File, text: str) -> bool:
         if file.is_named:
@@ -173,7 +191,8 @@ class Notes:
         named = (one for folder in path.parents for one in self._templates_at(folder))
         return any(path.with_suffix("").is_relative_to(one) and not self._root.is_relative_to(one) for one in named)
 
-    def _convert(self, file: File) -> Document:
+    def _convert(self, file: File, as_formerly: bool = False) -> Document:
+        """Convert a document. With ``as_formerly``, a page has the text that earlier releases gave it."""
         suffix, name, vault = file.name.suffix.lower(), notes.name_of(file), self._vault
         content = _content(file, pages.PDF_BYTES_MAX if suffix in (".pdf", ".docx") else pages.MARKUP_BYTES_MAX)
         source, items, scanned = {"file": NOTION_ID.sub("", file.name.name)}, list[dict[str, Any]](), list[int]()
@@ -190,8 +209,8 @@ class Notes:
         else:
             read = pages.word_text(content) if suffix == ".docx" else pages.html_text(content, self._reading.encoding)
             source |= {"url": read.url} if read.url else {}
-            items = self._page_items(file, read.title or name, read.text, source)
-            if read.former_text != read.text:
+            items = self._page_items(file, read.title or name, read.former_text if as_formerly else read.text, source)
+            if read.former_text != read.text and not as_formerly:
                 earlier = self._reading.document(self._page_items(file, read.title or name, read.former_text, source))
             self._warn_of_chat(file, re.sub(r"[*#]", "", read.text))
         if not items:
@@ -212,6 +231,19 @@ class Notes:
     def _warn_of_chat(self, file: File, text: str) -> None:
         if is_chat(text, needs_times=True):
             self._report.warnings.add("notes that look like chats, read without speakers and times", str(file.name))
+
+
+def entry_path(origin: str) -> str:
+    """Return the path to record for a note or an event that is one of many in its file."""
+    return notes.path_of(origin) + _ENTRY
+
+
+def as_note(file: File, text: str | None, reading: Reading) -> Document | None:
+    """Read a text, or else a web page, as a note without reporting on it. Return None if that is impossible."""
+    quiet = Reading(space=reading.space, project=reading.project, encoding=reading.encoding)
+    if text is not None:
+        return notes.Vault([file], quiet).read(file, text)
+    return next(Notes(Path(file.origin), [file], quiet, ()).read_binary(file, as_formerly=True), None)
 
 
 def _content(file: File, bytes_max: int) -> bytes:

@@ -37,7 +37,8 @@ from .formats.documents import Reading
 from .formats.pages import Unreadable
 from .json_records import Partial, is_json, records
 from .layouts import SPARE, Layout
-from .note_files import BINARY_SUFFIXES, ELSEWHERE, NO_EXTRA, TEXT_SUFFIXES, Notes
+from .misread_chats import KEPT_OUT, MisreadChats
+from .note_files import BINARY_SUFFIXES, ELSEWHERE, NO_EXTRA, TEXT_SUFFIXES, Notes, as_note
 from .off_record import Screen
 from .transcripts import Turn, turns
 
@@ -88,8 +89,15 @@ class PathReader:
     """Reads the ``files`` at a path, which last until ``stack`` closes."""
 
     def __init__(
-        self, path: Path, stack: ExitStack, reading: Reading, sink: Sink, progress: Callable[[str, float], None]
+        self,
+        path: Path,
+        stack: ExitStack,
+        reading: Reading,
+        sink: Sink,
+        progress: Callable[[str, float], None],
+        misread: MisreadChats | None = None,
     ) -> None:
+        self._misread = misread
         self._path, self._sink, self._progress = path, sink, progress
         self._reading, self._report = reading, reading.report
         self._read_bytes, self._total_bytes = 0, 1
@@ -156,7 +164,9 @@ class PathReader:
             self._sink.end_note(file)
         elif is_page and (product := gemini.product_of(start.replace(b"\0", b"").decode(errors="replace"))):
             if gemini.is_own(product):
-                self._add(gemini.page(decode(chunks, reading.encoding or "cp1252", name, report), reading))
+                self._add_chat(
+                    file, None, gemini.page(decode(chunks, reading.encoding or "cp1252", name, report), reading)
+                )
                 self._sink.end_note(file)
             else:
                 (report.failed if file.is_named else report.skipped).add(gemini.OTHER_PRODUCTS, name)
@@ -184,21 +194,26 @@ class PathReader:
         if not is_note and (is_json(head) or name.lower().endswith(_JSON_SUFFIXES)):
             self._records(file, records(head, pieces, lambda where: report.failed.add(_DAMAGED, f"{name}, {where}")))
         elif not is_note and whatsapp.is_export(head):
-            self._add(whatsapp.chat(_whole(head, pieces), reading))
+            text = _whole(head, pieces)
+            self._add_chat(file, text, whatsapp.chat(text, reading))
             report.read["WhatsApp chats"] += 1
             if file.is_named:
                 self._sink.end_note(file)
         elif is_note and whatsapp.is_of_signal(head):
-            self._add(whatsapp.chat(_whole(head, pieces), reading, is_signal=True))
+            text = _whole(head, pieces)
+            self._add_chat(file, text, whatsapp.chat(text, reading, is_signal=True))
             report.read["chats in Markdown"] += 1
             self._sink.end_note(file)
         elif not is_note and (app := text_chats.app_of(head)):
-            self._add(text_chats.chat(app, _whole(head, pieces), reading))
+            text = _whole(head, pieces)
+            self._add_chat(file, text, text_chats.chat(app, text, reading))
             report.read[f"{app} chats"] += 1
             self._sink.end_note(file)
         elif not is_note and evernote.is_export(head):
+            reading.collections.add(file.origin)
             self._add(evernote.notebook(chain([head], pieces), reading))
         elif not is_note and calendars.is_calendar(head):
+            reading.collections.add(file.origin)
             self._add(calendars.entries(_whole(head, pieces), reading))
         elif not is_note and discord.is_table(head):
             self._add(discord.table(_whole(head, pieces), reading))
@@ -309,8 +324,20 @@ class PathReader:
         option = "space" if self._reading.space else self._reading.project and "project"
         return option and f"MemoraDB exports, which keep their {option}s; leave out --{option}"
 
-    def _add(self, documents: Iterable[Document]) -> None:
-        screen = Screen(self._sink.add_document)
+    def _add_chat(self, file: File, text: str | None, messages: Iterable[Document]) -> None:
+        """Add a chat that earlier releases may have stored as a note. A web page has no ``text``."""
+        is_out = self._misread and self._misread.test_for(lambda: as_note(file, text, self._reading))
+        self._add(messages, is_out)
+
+    def _add(self, documents: Iterable[Document], is_out: Callable[[str], bool] | None = None) -> None:
+        def deliver(document: Document, place: str, left_out: list[Any]) -> None:
+            # Only after the screen, which needs a private prompt to leave out its answer.
+            if is_out and any(is_out(item["content"]) for item in document["items"]):
+                self._report.warnings.add(KEPT_OUT, place)
+            else:
+                self._sink.add_document(document, place, left_out)
+
+        screen = Screen(deliver)
         try:
             for document in documents:
                 screen.add(document, self._reading.place)

@@ -53,6 +53,8 @@ class Reading(Struct):
     """The file and record being read."""
     origin: str = ""
     """The absolute path of that file."""
+    collections: set[str] = set()
+    """The files that were read as all of a calendar's or an app's entries, so that one they lack was deleted."""
     names: dict[str, str] = {}
     """The names of Slack's users and channels, by id."""
     speakers: dict[str, bool] = {}

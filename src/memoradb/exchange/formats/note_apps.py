@@ -75,6 +75,7 @@ class _Keep(Struct, rename="camel"):
 
 def keep(record: Any, reading: Reading) -> Iterator[Document]:
     """Yield a note of Google Keep."""
+    reading.collections.add(reading.origin)
     found = convert(record, _Keep, strict=False)
     if found.is_trashed:
         reading.report.skipped.add(TRASH, reading.place)
@@ -99,6 +100,7 @@ class _Simple(Struct, rename="camel"):
 
 def simplenote(record: Any, reading: Reading) -> Iterator[Document]:
     """Yield the notes of Simplenote's ``notes.json``. The first line of each is its title."""
+    reading.collections.add(reading.origin)
     reading.report.skipped.add(TRASH, count=len(convert(record.get("trashedNotes") or [], list[Any])))
     for value in convert(record["activeNotes"], list[Any]):
         if found := reading.part(value, _Simple):
@@ -139,6 +141,7 @@ def is_standard_notes(record: dict[str, Any]) -> bool:
 
 def standard_notes(record: Any, reading: Reading) -> Iterator[Document]:
     """Yield the notes of a backup. Its other items are settings and keys."""
+    reading.collections.add(reading.origin)
     items: list[_Standard] = []
     tags = defaultdict[str, list[str]](list)
     for value in convert(record["items"], list[dict[str, Any]]):
