@@ -19,7 +19,8 @@ timeline | undo-session talk | undo-since {last} | undo-span 2000-01-01 | split 
 decide {a} keep | keep-all {c} | policy | set-policy --proposed | topics | why {a} | impact {a} | stale
 mark-checked {a} | recipients {a} | expire {a} --days 3 | hold {a} | lifecycle {a} | summarise --session talk
 briefing | projects | rename-project books novels | move {a} --everywhere
-join-names Flo Florence | split-name Flo | get {a} | add tea | distilling | undo-run earlier | share {a} team"""
+join-names Flo Florence | split-name Flo | get {a} | add tea | distilling | undo-run earlier | share {a} team
+sources | read-source captured:other | remove-source captured:other"""
 LINES = [line.strip() for line in SHORTEST.replace("\n", "|").split("|")]
 
 
@@ -30,7 +31,7 @@ class Store:
         self.ids = {name: memory.store(text, session="talk", concepts="tea").id for name, text in texts.items()}
         memory.store("Di runs!")
         db.execute("CREATE (:Distillation {id: 'earlier', at: datetime(), task: 'facts'})")
-        memory.store("Flo reads", session="other", project="books", about="Flo")
+        memory.store("Flo reads", session="captured:other", project="books", about="Flo")
         self.ids["last"] = memory.forget(self.ids["gone"], "archive")[0].transaction
         token = PROGRAM.set("a client")
         memory.recall("tea")
@@ -119,7 +120,7 @@ def test_an_imported_id_of_any_form_is_an_id(store):
         ("approve {a} {b}", "give it with --content"),
         ("keep-all {a} {b}", "is a second one"),
         ("undo {last} 1", "takes one NUMBER"),
-        ("undo-session talk other", "takes one SESSION"),
+        ("undo-session talk captured:other", "takes one SESSION"),
         ("mark-checked {a} {b} still true", "Too many words from 'still' on"),
         ("update {a} two words", "Quote a text"),
         ("forget {a} 'it is wrong'", "is not one of 'retract', 'archive'"),

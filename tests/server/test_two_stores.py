@@ -109,6 +109,12 @@ class Pair:
         db.execute(f"MATCH (n) WHERE NOT coalesce(n.space, '') IN ['ada', 'team'] AND id(n) % 3 = 0 {change}")
         return ids
 
+    def make_sources(self):
+        """Let each id also name a source that has all memories, the hidden ones too, except the read-only ones."""
+        statement = "MATCH (m:Memory) WHERE coalesce(m.space, '') <> 'team' SET m.sources = $ids"
+        for served in self.served:
+            served.database.execute(statement, {"ids": self.ids})
+
     def value(self, name, schema, shapes=None):
         """Make a value of a JSON Schema."""
         choice = self.chance.choice
@@ -176,6 +182,7 @@ def pair(tmp_path):
 
 
 def test_every_memory_operation(pair):
+    pair.make_sources()
     reads = [one for one in OPERATIONS.values() if not one.writes]
     for operation in (*reads, *(one for one in OPERATIONS.values() if one.writes), *reads):
         for _ in range(TRIES):

@@ -92,6 +92,7 @@ def pair(tmp_path):
 
 
 def test_every_memory_operation(pair):
+    pair.make_sources()
     for operation in sorted(OPERATIONS.values(), key=lambda operation: (operation.writes, operation.name in LAST)):
         for inputs in pair.inputs(operation.input_schema()):
             pair.compare(operation.name, pair.execute, operation.statement, operation.statement_parameters(inputs))
