@@ -16,7 +16,7 @@ fourth root of the question's weight. The weights were chosen on half of the ben
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from typing import TYPE_CHECKING, Final
 
 import numpy as np
@@ -107,6 +107,15 @@ class Clues:
         # One common word is a topic only in a question about nothing else, such as "What is my name?"
         is_enough: BoolArray = (self._kinds @ (table > 0) > COMMON_WEIGHT) | (np.count_nonzero(self._kinds) == 1)
         return is_enough * (self._weights @ table) / self._total
+
+    def are_title(self, title: Collection[str]) -> bool:
+        """Return whether the terms of a note's title are all asked for, and are at least half of the question.
+
+        That is a clear match. Every item of a note repeats its title, so those words seem too common to give one.
+        """
+        topic = without_filler(self._asked.words, self._asked.text)
+        is_telling = len(title) > 1 or (len(topic) <= 2 and not COMMON_TERMS.issuperset(title))
+        return is_telling and self._asked.words.keys() >= set(title) and 2 * len(title) >= len(topic)
 
     def raised(self, shares: FloatArray, further: FloatArray) -> FloatArray:
         """Return shares as if the question had also named the other words that each passage has, of this weight."""

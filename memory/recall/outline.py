@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from functools import partial
 from typing import Any, Final, NamedTuple
 
 import numpy as np
@@ -64,6 +65,15 @@ def outline(call: Call, space: Space, filters: list[Filter], session: int, sourc
         if path:
             entries.append(Entry(slot, id, path, own_text(content, heading)))
     return entries
+
+
+def title_of(space: Space, slot: int, session: int) -> str:
+    """Return the title of the note that a memory is an item of, or else an empty text."""
+    item = partial(space.view.item, Element.NODE)
+    if session < 0 or not (key := item(slot, "key")):
+        return ""
+    heading = heading_of(item(slot, "content"), item(session, "id"), key, item(slot, "heading"))
+    return (heading or "").partition(SEPARATOR)[0]
 
 
 def _in_order(space: Space, members: IntArray) -> IntArray:

@@ -55,7 +55,7 @@ from memoradb.storage.text.tokens import tokens
 
 from ..graph.projects import present_names
 from ..model.visibility import are_admitted
-from ..schema import CURRENT
+from ..schema import CLEAR_FIT, CURRENT
 from ..selection import selected_project, spaces_of
 from .candidates import candidates
 from .chance import Searched
@@ -70,6 +70,7 @@ from .links import CHOICE, Links
 from .listing import in_listed_order
 from .meaning import Meaning, say_only_words
 from .off_record import off_record
+from .outline import title_of
 from .own_session import outside_own_session
 from .patterns import STANDING_TERMS, is_standing, names_time
 from .question import QUESTION_MAX, Question, understand, written
@@ -430,7 +431,16 @@ class Ranking:
             hits = [hit for hit in hits if is_met[rows.searchsorted(self.rows[hit.slot])] or "exact" in hit.parts]
         if hits and self._turns and self.meaning is None and not self.asked.dates:  # nor is a mere neighbour
             hits = [hit for hit in hits if "captured" not in hit.parts or not hit.parts.keys().isdisjoint(_MATCHES)]
-        return None if hits is None else Recalled(float(matches.max()), hits)
+        if hits is None:
+            return None
+        hits = [replace(hit, match=CLEAR_FIT) if self._is_named_by_title(hit) else hit for hit in hits]
+        return Recalled(max([float(matches.max()), *(hit.match for hit in hits)]), hits)
+
+    def _is_named_by_title(self, hit: Hit) -> bool:
+        if hit.match >= CLEAR_FIT or self.asked.dates or "\n" not in hit.passage.text:
+            return False
+        title = title_of(self._space, hit.slot, hit.session)
+        return bool(title) and self._clues.are_title(written(tokens(title), self._space))
 
     def _matches(self, holds: dict[str, FloatArray], further: FloatArray, parts: dict[str, Any]) -> FloatArray:
         """Return the ``fit`` of each passage alone. ``further`` sums the rarities of the other words in it."""

@@ -126,3 +126,9 @@ def test_a_section_of_5_000_items_is_bounded_and_can_be_read_on(db):
     for text in texts(db, "What is in the attic inventory?"):
         assert len(text) < 15_000 and re.search("of 5,?000 items", text) and '"cut"' not in text
     assert items(db, None, id=id_of(db, "crate 700"))[:2] == ["crate 700", "crate 701"]
+
+
+def test_the_hook_gives_a_note_whose_title_is_asked_for_among_unknown_words(db):
+    import_recipe()
+    assert "all 14 items" in db.memory.run(remind, {"prompt": "Give me my quince galette recipe"}).text
+    assert not db.memory.run(remind, {"prompt": "Give me a leek galette recipe"}).text
