@@ -43,7 +43,7 @@ def test_each_user_of_mem0_gets_a_space(db, shape):
     assert "a space" in bring(*files)
     assert spaces(db) == [("ada", ADA["memory"]), ("bo", BO["memory"])]
     (found,) = db.restricted("ada").memory.recall("allergic", session="monday", metadata={"agent_id": "chef"})
-    assert found.metadata == {"ticket": 7, "agent_id": "chef"}
+    assert found.metadata == {"ticket": 7, "agent_id": "chef", "mem0_id": "1"}
     assert "0 added" in bring(*files)
 
 
@@ -82,3 +82,9 @@ def test_observations_and_relations_of_basic_memory_keep_their_meaning(db):
         ("requires", "Grinder"),
     ]
     assert "Pour over" in db.execute("MATCH (m:Memory)--(:Concept {name: 'method'}) RETURN m.content").rows[0][0]
+
+
+def test_an_assistants_words_in_mem0_are_not_the_users(db):
+    bring(write("a.json", [ADA | {"memory": "I suggest oolong", "role": "assistant"}]))
+    (found,) = db.memory.recall("oolong")
+    assert (found.speaker, found.source) == ("assistant", "llm_inference")

@@ -144,7 +144,7 @@ def _show(report: Report, form: str, preview: Preview | None) -> None:
                 say(example, "    ")
             if remark.count > len(remark.examples) == EXAMPLES_MAX:
                 say("...", "    ")
-    for id in report.sources[:EXAMPLES_MAX] if report.memories["added"] or report.memories["moved"] else ():
+    for id in report.sources[:EXAMPLES_MAX] if report.memories["added"] else ():
         say(f"To take it back: memoradb memory remove-source {id}")
     if len(report.sources) > EXAMPLES_MAX:
         say(f"`memoradb memory sources` lists all {len(report.sources):,} sources.")

@@ -32,6 +32,7 @@ class _Memory(Struct):
     app_id: str | None = None
     actor_id: str | None = None
     expiration_date: Any = None
+    role: str | None = None
     run_id: str | None = None
     categories: list[str] | None = None
     metadata: Any = None
@@ -69,6 +70,9 @@ def memory(record: Any, reading: Reading) -> Iterator[Document]:
     metadata = found.metadata if isinstance(found.metadata, dict) else {"metadata": found.metadata}
     metadata = metadata | {name: getattr(found, name) for name in _IDS if getattr(found, name)}
     options: dict[str, Any] = {"speaker": owner, "about": [owner], "concepts": found.categories}
+    if found.role == "assistant":
+        options |= {"speaker": "assistant", "role": "assistant", "source": "llm_inference", "about": []}
+    metadata["mem0_id"] = found.id
     options["metadata"] = {name: value for name, value in metadata.items() if value is not None}
     options["session"] = session_in(found.run_id, space) if found.run_id and space else session
     if (last_day := reading.time(found.expiration_date)) and last_day.year < MAXYEAR:
