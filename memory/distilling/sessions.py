@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from functools import partial
 from itertools import chain, zip_longest
@@ -37,16 +37,18 @@ KNOWN_SHARE: Final = 0.25
 _SEARCHES_MAX: Final = 24
 _KNOWN_CHARACTERS_MAX: Final = 400
 
-_IS_MESSAGE: Final = """\
-m:Observation AND coalesce(m.role, m.speaker) IS NOT NULL AND m.at >= datetime($since)
-  AND m.received_from IS NULL"""
-"""Only the store that captured a message distils it; the facts then reach the others by sync."""
+_IS_MESSAGE: Final = "m:Observation AND coalesce(m.role, m.speaker) IS NOT NULL AND m.at >= datetime($since)"
 _FIELDS: Final = """\
 m {.id, .content, .speaker, .role, .at, .project, .source, .trust, .metadata, .pinned, .locked, .held, .reviewed,
   .received_from}"""
 _SESSIONS: Final = f"""\
 MATCH (m:Memory)-[:IN_SESSION]->(s:Session) WHERE {_IS_MESSAGE} AND $given
-RETURN s.id, m.space, max(m.id), max(m.at) AS last ORDER BY last, s.id"""
+RETURN s.id, m.space, m.received_from, max(m.id), max(m.at) AS last ORDER BY last, s.id"""
+_READ_IN_GROUP: Final = """\
+MATCH (m:Memory {distilled_up_to: true})-[:IN_SESSION]->(s:Session) WHERE $session IS NULL OR s.id = $session
+RETURN s.id, m.space, m.received_from, max(m.id)"""
+_TELL_GROUP: Final = "MATCH (m:Memory {id: $id}) SET m.distilled_up_to = true"
+"""Runs stay on their machine. This mark travels, so that a machine that takes a session over reads on from there."""
 _READ: Final = f"""\
 MATCH (r:{LABEL}) WHERE r.last IS NOT NULL
 WITH r.job AS job, max(r.last) AS last, max(CASE WHEN r.offset IS NULL THEN r.last END) AS whole
@@ -57,7 +59,7 @@ RETURN r.last, r.offset ORDER BY r.last DESC, r.offset DESC LIMIT 1"""
 _MESSAGES: Final = f"""\
 MATCH (:Session {{id: $session}})<-[:IN_SESSION]-(m:Memory)
 WHERE coalesce(m.space, '') = coalesce($space, '') AND (m.id > $last OR m.id = $last AND $offset > 0) AND {_IS_MESSAGE}
-  AND $given
+  AND coalesce(m.received_from, '') = coalesce($machine, '') AND $given
 WITH m ORDER BY m.id LIMIT {MESSAGES_MAX} RETURN {_FIELDS}"""
 _EACH: Final = f"UNWIND $ids AS id MATCH (m:Memory {{id: id}}) WHERE $given RETURN id, {_FIELDS}"
 _MARK: Final = """\
@@ -74,17 +76,55 @@ class Shown(NamedTuple):
     text: str
 
 
+class _Messages(NamedTuple):
+    """The messages that one machine has stored in a session. Only within these do ids follow the order of arrival."""
+
+    session: str
+    space: str | None
+    machine: str | None
+    """None for this one."""
+
+    @property
+    def key(self) -> str:
+        return key_of(*self) if self.machine else key_of(self.session, self.space)
+
+
 def waiting(call: Call, settings: Settings) -> list[Job]:
-    """Return a job for each session with messages that were not read yet."""
-    read: dict[Any, Any] = {job: (last, is_whole) for job, last, is_whole in call.rows(_READ)}
+    """Return a job for each session with unread messages of this machine, or of one that it has taken on."""
     quiet = first_id_at(max(call.context.now_ns - QUIET_NS, asked_ns(call)) + 1_000_000)
     recent, older, since = list[Job](), list[Job](), settings.since or ALWAYS
-    for session, space, last, at in given_rows(call, _SESSIONS, since=since):
-        key = key_of(session, space)
-        if isinstance(session, str) and isinstance(last, str) and (last, True) > read.get(key, ("", True)):
-            job = Job(key, "facts", space, partial(_request, key, session, space, since), session, last < quiet)
+    for part, last, at in _unread(call, since):
+        if part.machine is None or part.machine in settings.machines:
+            job = Job(part.key, "facts", part.space, partial(_request, part, since), part.session, last < quiet)
             (recent if at.utc_ns() > call.context.now_ns - RECENT_NS else older).append(job)
     return recent + older
+
+
+def left_to_others(call: Call, settings: Settings) -> list[str]:
+    """Return the other machines that have unread messages, and that this one has not taken on."""
+    if "received_from" not in call.context.view.property_keys():
+        return []
+    machines = {str(part.machine) for part, _, _ in _unread(call, settings.since or ALWAYS) if part.machine}
+    return sorted(machines.difference(settings.machines))
+
+
+def _unread(call: Call, since: str) -> Iterator[tuple[_Messages, str, DateTime]]:
+    """Yield what no model has read to its end, with the id and the time of its last message."""
+    read: dict[Any, Any] = {job: (last, is_whole) for job, last, is_whole in call.rows(_READ)}
+    in_group = _read_in_group(call, None)
+    for session, space, machine, last, at in given_rows(call, _SESSIONS, since=since):
+        if isinstance(session, str) and isinstance(last, str):
+            part = _Messages(session, space, machine)
+            if (last, True) > read.get(part.key, ("", True)) and last > in_group.get(part.key, ""):
+                yield part, last, at
+
+
+def _read_in_group(call: Call, session: str | None) -> dict[str, str]:
+    """Return by job the id of the last message that any machine's model has read."""
+    if "distilled_up_to" not in call.context.view.property_keys():
+        return {}
+    rows: list[Any] = call.rows(_READ_IN_GROUP, session=session)
+    return {_Messages(*part).key: str(last) for *part, last in rows}
 
 
 def given_rows(call: Call, statement: str, **parameters: Any) -> list[Any]:
@@ -130,14 +170,18 @@ def unchanged(call: Call, shown: Mapping[Any, Shown]) -> dict[Any, Shown]:
     return {name: one for name, one in again.items() if one.memory.get("content") == shown[name].memory["content"]}
 
 
-def _place(call: Call, key: str) -> tuple[Any, Any]:
+def _place(call: Call, part: _Messages) -> tuple[Any, Any]:
     """Return the id of the last message that was read, and how many of its characters if not all."""
-    return next(((last, offset) for last, offset in call.rows(_PLACE, job=key)), ("", None))
+    rows: list[Any] = call.rows(_PLACE, job=part.key)
+    last, offset = rows[0] if rows else ("", None)
+    in_group = _read_in_group(call, part.session).get(part.key, "")
+    return (in_group, None) if in_group >= last else (last, offset)
 
 
-def _request(key: str, session: str, space: str | None, since: str, call: Call, size_bytes: int) -> Request | None:
-    start = last, offset = _place(call, key)
-    rows = given_rows(call, _MESSAGES, session=session, space=space, last=last, offset=offset, since=since)
+def _request(part: _Messages, since: str, call: Call, size_bytes: int) -> Request | None:
+    space = part.space
+    start = last, offset = _place(call, part)
+    rows = given_rows(call, _MESSAGES, **part._asdict(), last=last, offset=offset, since=since)
     messages: dict[int, Shown] = {}
     room, end = int(size_bytes * (1 - KNOWN_SHARE)), start
     for memory, text in redacted(call, space, (row[0] for row in rows)):
@@ -159,9 +203,11 @@ def _request(key: str, session: str, space: str | None, since: str, call: Call, 
     lines = ([line_of(call, name, one) for name, one in shown.items()] for shown in (messages, known))
 
     def finish(call: Call, answer: str, run: str) -> dict[str, Any]:
-        if _place(call, key) != start:  # another leader has read this part meanwhile
+        if _place(call, part) != start:  # another leader or machine has read this part meanwhile
             return {}
         counts = _store(call, answer, run, space, unchanged(call, messages), unchanged(call, known)) if messages else {}
+        if end[1] is None and "synced" in call.context.view.property_keys():
+            call.rows(_TELL_GROUP, id=end[0])
         return {"last": end[0], "offset": end[1], "messages": len(messages), **counts}
 
     return Request(prompts.for_facts(*lines) if messages else None, finish)

@@ -44,6 +44,8 @@ class Settings(msgspec.Struct, frozen=True):
     tasks: list[str]
     since: str | None
     chosen_ns: int
+    machines: list[str] = []
+    """The other machines of a sync group whose sessions this store distils too."""
 
     @property
     def name(self) -> str:

@@ -60,6 +60,7 @@ class Distilling(msgspec.Struct):
     tokens_out: Annotated[int, "The tokens of the answers."]
     error: Annotated[str | None, "Why the last request got no answer."]
     runs: Annotated[list[Run], "The latest runs, newest first."]
+    other_machines: Annotated[list[str], "Machines with sessions that nobody has distilled or taken on here."] = []
 
 
 class ModelSet(msgspec.Struct):
@@ -87,13 +88,14 @@ def model(
     requests: Annotated[int, "The most requests a day.", Range(0)] = 100,
     tasks: Annotated[list[Task] | list[str] | str | None, "Only these tasks."] = None,
     since: Annotated[Moment | None, "Leave earlier messages and memories alone."] = None,
+    machines: Annotated[list[str] | str | None, "Also distil the sessions of these machines, which sync."] = None,
 ) -> ModelSet:
     """Choose the language model that distils sessions in the background. Clients of a server may not."""
     settings = None
     if name != "none" or endpoint or command:
         settings = new_settings(name, endpoint, command, context)
         given = {"requests": requests, "tasks": [*map(str, tasks or Task.NAMES)], "since": since and str(since)}
-        settings = msgspec.structs.replace(settings, **given, chosen_ns=call.context.now_ns)
+        settings = msgspec.structs.replace(settings, **given, machines=[*(machines or ())], chosen_ns=call.context.now_ns)
     call.context.writer.put_note(MODEL, settings and msgspec.json.encode(settings).decode())
     return _woken(call, settings)
 
@@ -132,7 +134,7 @@ def _woken(call: Call, settings: Settings | None) -> ModelSet:
 @operation()
 def distilling(call: Call, *, limit: Limit = 10) -> Distilling:
     """Report what waits for the language model, what it has cost, and its latest runs."""
-    from ..distilling import jobs
+    from ..distilling import jobs, sessions
 
     settings, usage = settings_of(call), Usage.read(call)
     if call.context.caller.is_restricted:  # the model's costs, errors and address concern all spaces
@@ -146,6 +148,7 @@ def distilling(call: Call, *, limit: Limit = 10) -> Distilling:
         settings and settings.name,
         busy=bool(due and settings and not usage.error and (usage.is_asking or usage.today < settings.requests)),
         waiting=due,
+        other_machines=sessions.left_to_others(call, settings) if settings else [],
         unfinished=sum(not job.is_due and job.task == "facts" for job in alive),
         set_aside=len(queue) - len(alive),
         today=usage.today,

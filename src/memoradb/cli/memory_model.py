@@ -55,6 +55,7 @@ def _words(ctx: click.Context, param: click.Parameter, text: str | None) -> list
 @click.option("--context", type=int, metavar="TOKENS", help="By default 4096 at a local address, and else 32000.")
 @click.option("--task", "tasks", type=click.Choice(Task.NAMES), multiple=True, help="Only this task; may be repeated.")
 @click.option("--since", metavar="TIME", help="Leave earlier messages alone; such as `now` or 2026-03-01.")
+@click.option("--machine", "machines", multiple=True, help="Also distil this syncing machine's sessions; repeatable.")
 @_format
 @target_options
 def model(model: str, form: str, data: str | None, url: str | None, token: str | None, **given: Any) -> None:

@@ -254,6 +254,8 @@ def show_distilling(status: Distilling) -> None:
         say(f"Waiting: {status.waiting:,}.")
         if status.unfinished:
             say(f"Sessions that follow later, as a message was stored in the last ten minutes: {status.unfinished:,}.")
+        for machine in status.other_machines:
+            say(f"Sessions of {machine} are left to it. If it has no model, choose yours again with --machine.")
         used_up = " The rest waits for tomorrow." if status.waiting and status.today >= status.budget else ""
         say(f"Requests today: {status.today:,} of {status.budget:,}.{used_up}")
     if status.requests:
