@@ -95,7 +95,9 @@ def model(
     if name != "none" or endpoint or command:
         settings = new_settings(name, endpoint, command, context)
         given = {"requests": requests, "tasks": [*map(str, tasks or Task.NAMES)], "since": since and str(since)}
-        settings = msgspec.structs.replace(settings, **given, machines=[*(machines or ())], chosen_ns=call.context.now_ns)
+        settings = msgspec.structs.replace(
+            settings, **given, machines=[*(machines or ())], chosen_ns=call.context.now_ns
+        )
     call.context.writer.put_note(MODEL, settings and msgspec.json.encode(settings).decode())
     return _woken(call, settings)
 

@@ -24,7 +24,16 @@ _AROUND_MAX: Final = 20
 """Maximum topics, and linked memories, of one memory."""
 _CHANGE_MAX: Final = 3_000
 """Maximum characters of a text in a revision."""
-_HIDDEN: Final = BOOKKEEPING | {"key", "sources", "readmitted", "revision", "own_trust", "own_valid_to", *KEYS}
+_HIDDEN: Final = BOOKKEEPING | {
+    "key",
+    "sources",
+    "readmitted",
+    "distilled_up_to",
+    "revision",
+    "own_trust",
+    "own_valid_to",
+    *KEYS,
+}
 _DETAILS: Final = (
     *(name for name in named(Use.STORE | Use.SHOW) if name not in (*Listed.__struct_fields__, "metadata")),
     *("ended_by", "distilled", "received_from"),

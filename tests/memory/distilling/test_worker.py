@@ -49,6 +49,30 @@ def distilled(db, status="active"):
     return [text for (text,) in db.execute(found, {"status": status}).rows]
 
 
+def test_a_machine_takes_on_the_sessions_of_another_and_hands_them_back(model, monkeypatch, tmp_path):
+    monkeypatch.setattr(Distiller, "start", lambda self: None)
+    model.answers = [[LISBON], [], []]
+    clock = ManualClock(1_773_144_000 * 10**9)
+    with memoradb.open(tmp_path / "a", clock=clock) as desktop, memoradb.open(tmp_path / "b", clock=clock) as laptop:
+        said(laptop, MOVED)
+        laptop.sync.init(tmp_path / "folder", machine="laptop")
+        desktop.sync.join(tmp_path / "folder", machine="desktop")
+        desktop.memory.model("small", endpoint=model.url, tasks="facts")
+        assert desktop.memory.distilling().other_machines == ["laptop"]
+        desktop.memory.model("small", endpoint=model.url, tasks="facts", machines="laptop")
+        work(desktop), work(desktop)
+        desktop.sync.run(), laptop.sync.run()
+        assert distilled(laptop) == ["The user lives in Lisbon"]
+
+        laptop.memory.model("small", endpoint=model.url, tasks="facts")
+        said(laptop, "I bought a bicycle")
+        work(laptop)
+        laptop.sync.run(), desktop.sync.run()
+        work(desktop)
+    read = [line["text"] for request in model.requests for line in lines_of(request) if "number" in line]
+    assert read == [MOVED, "I bought a bicycle"]
+
+
 def test_what_another_machine_captured_is_left_to_that_machine(db, model):
     said(db, MOVED, "My flat has a balcony")
     db.memory.summarise(session="s")
