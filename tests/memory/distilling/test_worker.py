@@ -55,8 +55,8 @@ def test_a_machine_takes_on_the_sessions_of_another_and_hands_them_back(model, m
     clock = ManualClock(1_773_144_000 * 10**9)
     with memoradb.open(tmp_path / "a", clock=clock) as desktop, memoradb.open(tmp_path / "b", clock=clock) as laptop:
         said(laptop, MOVED)
-        laptop.sync.init(tmp_path / "folder", machine="laptop")
-        desktop.sync.join(tmp_path / "folder", machine="desktop")
+        laptop.sync.init(tmp_path / "folder", name="laptop")
+        desktop.sync.join(tmp_path / "folder", name="desktop")
         desktop.memory.model("small", endpoint=model.url, tasks="facts")
         assert desktop.memory.distilling().other_machines == ["laptop"]
         desktop.memory.model("small", endpoint=model.url, tasks="facts", machines="laptop")
