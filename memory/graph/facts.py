@@ -10,6 +10,7 @@ from __future__ import annotations
 
 from bisect import bisect_right
 from collections.abc import Iterable, Iterator, Mapping, Sequence
+from functools import cached_property
 from math import inf
 from typing import Any, Final, TypeAlias, cast
 
@@ -55,6 +56,9 @@ UNION
 {_TOPIC} AND m.valid_from >= $end
 WITH m ORDER BY m.valid_from, m.id LIMIT 1
 {_SHOWN}"""
+_AHEAD: Final = """\
+MATCH (m:Memory) WHERE m.at > $now AND m.valid_from = m.at AND m.predicate IS NOT NULL
+RETURN m.subject, m.predicate, m.space, m.at"""
 _SUBJECTS: Final = "MATCH (m:Memory) WHERE m.predicate IN $predicates RETURN DISTINCT m.subject, m.space, m.project"
 _ABOUT: Final = f"""\
 MATCH (m:Memory) WHERE {IS_OF_SUBJECT} AND m.predicate IS NOT NULL RETURN DISTINCT m.predicate, m.space, m.project"""
@@ -235,6 +239,16 @@ def _by_speaker(call: Call, topics: Iterable[Topic]) -> Iterator[Topic]:
             yield topic
 
 
+def said_ahead(call: Call) -> dict[tuple[str, str, str], list[DateTime]]:
+    """Return when a machine with a faster clock said facts, by subject, predicate and space, if that is after now."""
+    times: dict[tuple[str, str, str], list[DateTime]] = {}
+    if "synced" in call.context.view.property_keys():
+        for subject, predicate, space, at in call.rows(_AHEAD, now=call.now):
+            assert isinstance(at, DateTime)
+            times.setdefault((key_of(str(subject)), spellings(str(predicate))[0], str(space or "")), []).append(at)
+    return times
+
+
 class Settled(msgspec.Struct):
     """The effect of new facts on their topic."""
 
@@ -257,6 +271,17 @@ class Told:
         """The new facts that are not settled yet."""
         self.superseded: set[str] = set()
         """Ids of the memories that this call has replaced."""
+
+    @cached_property
+    def _ahead(self) -> dict[tuple[str, str, str], list[DateTime]]:
+        return said_ahead(self._call)
+
+    def now(self, subject: str, predicate: str, space: str | None) -> DateTime:
+        """Return the time of a fact that is said now: after all that were said before, whatever their clocks."""
+        times: list[DateTime] = []
+        for name in {subject, *self._names(space).same(subject)} if self._ahead else ():
+            times += self._ahead.get((key_of(name), spellings(predicate)[0], space or ""), ())
+        return at_instant(max(time.utc_ns() for time in times) + 1, 0) if times else self._call.now
 
     def tell(self, fact: Fact, topic: Topic, declared: bool | None, key: str) -> Settled | None:
         """Add a fact, and settle its topic if it is small. ``declared`` is whether the caller calls it functional."""

@@ -12,7 +12,7 @@ from memoradb.core.temporal import DateTime, at_instant
 
 from ..call import Call, time_of_id
 from ..fields import Choice
-from ..graph.facts import topics_of
+from ..graph.facts import said_ahead, topics_of
 from ..graph.names import IS_OF_SUBJECT, Names
 from ..graph.predicates import Predicate, predicate_name, spellings
 from ..graph.spaces import Further, Searched, searched
@@ -40,6 +40,13 @@ _WHICH: Final = {
     "all": ("true", "coalesce(m.valid_from, m.valid_to)"),
 }
 """The condition and the sort key of each ``Which``."""
+_WAS_SAID: Final = "coalesce(m.valid_from = m.at, false)"
+_WAS_ENDED: Final = f"({_IS_OVER} OR m.status = 'ended' AND m.ended_by IS NOT NULL AND m.valid_to IN $said)"
+_WHICH_WITH_FAST_CLOCK: Final = {
+    "holding": f"(m.valid_from IS NULL OR m.valid_from < $after OR {_WAS_SAID}) AND NOT {_WAS_ENDED}",
+    "ended": _WAS_ENDED,
+}
+"""What another machine has said holds already, even if by its clock that was in our future."""
 _SHOWN: Final = """\
 RETURN m.id, m.content, m.subject, m.predicate, m.object, m.valid_from, m.valid_to, m.ended_by, m.status, m.source,
   m.trust, m.project"""
@@ -84,6 +91,7 @@ def facts(
     skip: Skip = 0,
 ) -> list[DatedFact]:
     """List the facts that are true now, were true at a time, or were believed at a time, latest first."""
+    ahead = {} if at or believed else said_ahead(call)
     now = believed or call.now
     at = at or now
     assert isinstance(now, DateTime) and isinstance(at, DateTime)
@@ -91,6 +99,8 @@ def facts(
     subjects = {} if subject is None else _subjects(call, subject, within or [""])
     needs_past = believed and not (subject and _is_unchanged(call, subjects, now))
     condition, order = _WHICH[which]
+    if ahead:
+        condition = _WHICH_WITH_FAST_CLOCK.get(which, condition)
     lines = [
         ("AS OF $believed " if needs_past else "") + (_OF_ALL if subject is None else _OF_SUBJECT),
         f"  AND m.status IN {_BELIEVED} AND {condition_of(within)}"
@@ -100,6 +110,7 @@ def facts(
         _SHOWN,
     ]
     given: dict[str, Any] = {**subjects, "believed": believed, "spaces": within, "skip": skip, "limit": limit}
+    given["said"] = [time for times in ahead.values() for time in times]
     given["predicates"] = list(spellings(predicate_name(predicate or "")))
     try:
         rows = call.rows("\n".join(lines), **given, after=bound(at_instant(at.utc_ns() + 1, 0)))

@@ -32,6 +32,7 @@ from ..reminding import CAPTURED
 from ..schema import CURRENT, IS_MEMORY
 from ..search.similar import TEXT_MAX
 from ..storing.withholding import policy_of
+from ..sync import undecided
 from ..text.secrets import Masked
 from .curate import Reason, merge, read_current
 from .listing import LISTED, Listed, listed, with_values
@@ -77,7 +78,7 @@ RETURN CASE WHEN m.status = 'conflict' OR id(m) IN $disputed THEN 'conflict' WHE
   WHEN m.reviewed = false THEN 'changed' ELSE 'new' END AS kind,
   {LISTED}"""
 _FIRST: Final = f"WITH m ORDER BY coalesce({_URGENT}, false) DESC, id(m) DESC LIMIT $limit\n{_SHOWN}"
-_HIDDEN: Final = f"MATCH (m:Memory) WHERE m.hidden = true AND {IS_MEMORY}"
+_HIDDEN: Final = f"MATCH (m:Memory) WHERE m.hidden = true AND m.{undecided.PROPERTY} IS NULL AND {IS_MEMORY}"
 _FIRST_HIDDEN: Final = (
     f"{_HIDDEN}\nWITH m ORDER BY coalesce(m.id = $id, false) DESC, id(m) DESC LIMIT $limit RETURN {LISTED}"
 )
@@ -98,9 +99,10 @@ class Case(Struct):
     """One decision to make."""
 
     kind: Annotated[
-        str, "hidden, conflict, pending, contradiction, outdated, proposal, due, duplicate, changed, new or faded."
+        str,
+        "deleted, hidden, conflict, pending, contradiction, outdated, proposal, due, duplicate, changed, new or faded.",
     ]
-    memories: Annotated[list[Listed], "The memory, or both of a pair, older first."]
+    memories: Annotated[list[Listed], "The memory, or both of a pair, older first. For `deleted`, an example."]
     why: Annotated[str | None, "The evidence, or what keeping it would do."] = None
 
 
@@ -149,6 +151,9 @@ def review(
     if not expired and "hidden" in call.context.view.property_keys():
         ((hidden,),) = call.rows(f"{_HIDDEN}\nRETURN count(*)")
         cases[:0] = (Case("hidden", [listed(call, row)]) for row in call.rows(_FIRST_HIDDEN, id=including, limit=limit))
+        if removed := undecided.memories(call):
+            hidden += len(removed)
+            cases.insert(0, _removed_elsewhere(call, removed))
     taken = {memory.id for case in cases for memory in case.memories}
     if limit and not expired and (len(cases) < limit or (including and including not in taken)):
         cases += _faded(call, taken)
@@ -162,6 +167,16 @@ def review(
         with_values(f"{match}\n{_FIRST}", parameters),
         call.rows(f"{_EXPIRED}\nRETURN count(*)", **parameters)[0][0],
     )
+
+
+def _removed_elsewhere(call: Call, removed: list[undecided.Waiting]) -> Case:
+    is_erased = any(memory.before.is_erased for memory in removed)
+    why = (
+        f"Another machine has {'erased' if is_erased else 'deleted'} {len(removed):,} memories, such as this one. "
+        "They are hidden here. Keeping them brings all back, on every machine. "
+        f"Removing them {'cannot be undone' if is_erased else 'keeps their history'}."
+    )
+    return Case("deleted", [_read(call, removed[-1].values["id"])], why)
 
 
 def _first_node_since(call: Call, time_ns: int) -> int:
@@ -308,9 +323,13 @@ def decide(
     """Decide a case of `review`. Proposed and pending memories that are kept become active, as do conflicting facts.
 
     Of two memories that are kept together, neither is taken to outdate the other again.
+    In a case of the kind `deleted`, `keep` restores all that another machine has removed, and `retract` removes it.
     """
     if not ids or len(set(ids)) < len(ids):
         raise ArgumentError("`memory.decide` needs one or more different `ids`.")
+    if {memory.values["id"] for memory in undecided.memories(call)}.issuperset(ids):
+        _decide_removal(call, verdict)
+        return Decided(list(ids))
     memories = read_current(call, list(ids), expected, pending=True)
     if verdict in ("supersede", "prefer") and len({stored.values.get("space") for stored in memories}) > 1:
         raise ArgumentError("A memory cannot supersede one of another space, or be preferred to it.")
@@ -331,6 +350,17 @@ def decide(
         if verdict == "keep" and len(ids) == 2:
             _let_both_hold(edit, *sorted(memories, key=lambda stored: stored.id))
     return Decided(list(ids))
+
+
+def _decide_removal(call: Call, verdict: Verdict | str) -> None:
+    if call.is_by_model or verdict not in ("keep", "retract"):
+        raise ArgumentError(
+            "Another machine has removed this memory with many more. A person can `keep` or `retract` all."
+        )
+    if verdict == "keep":
+        undecided.restore(call, undecided.waiting(call))
+    else:
+        undecided.follow(call)
 
 
 def _let_both_hold(edit: Edit, earlier: StoredMemory, later: StoredMemory) -> None:

@@ -413,6 +413,8 @@ class _Storing:
         properties |= {"subject": subject, "predicate": predicate, "object": value}
         if not properties["valid_from"] and has_passed(properties["valid_to"], properties["at"].utc_ns()):
             return  # it was over when it was said, so its start is unknown
+        if not (item.get("at") or properties["valid_from"] or properties["valid_to"]):
+            properties["at"] = self._facts.now(subject, predicate, item.get("space"))
         start = properties["valid_from"] = properties["valid_from"] or properties["at"]
         if stored.status == "pending":
             return

@@ -6,6 +6,9 @@
 - ``nodes`` reads and writes nodes with their records.
 - ``edits`` finds the nodes that were changed here.
 - ``conflicts`` makes concurrent edits safe, or shows them to a person.
+- ``versions`` tells a copy's old value from a concurrent edit, and ``earlier`` reads such values from the history.
+- ``deletions`` remembers what was deleted, and not erased.
+- ``removals`` erases and deletes as other stores did, and ``undecided`` keeps that back if it is most of a store.
 - ``erased_items`` keeps out what was erased here, and imported elsewhere.
 - ``replica`` runs a round in one transaction.
 """

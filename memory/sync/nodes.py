@@ -6,7 +6,7 @@ A stored record names the ends of relationships by their local ids: a name would
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterable, Mapping
+from collections.abc import Container, Iterable, Mapping
 from typing import Any, Final, NamedTuple
 
 import msgspec
@@ -22,8 +22,10 @@ from ..graph.said import DERIVED, said, stored
 from ..graph.separating import make_schema_of_spaces
 from ..model.cues import make_cue_index, with_stale_vectors
 from ..schema import BOOKKEEPING, REQUIRED, make_schema
+from . import undecided
 from .records import BORN, CLAIM, EMPTY, Cell, Entry, Name, Record, winners
 from .state import State
+from .versions import Replaced
 
 NAMED: Final = ("Session", "Entity", "Concept", "Predicate", "MemoryProject")
 """The labels whose nodes any store can create again, since a name identifies them."""
@@ -32,6 +34,7 @@ KINDS: Final = {label: REQUIRED[label] for label in ("Memory", "Episode", "Trace
 
 _ANY: Final = "|".join(KINDS)
 _ALL: Final = f"MATCH (n:{_ANY}) RETURN collect(id(n))"
+_RECORDS: Final = f"MATCH (n:{_ANY}) WHERE n.synced IS NOT NULL RETURN id(n), n.synced"
 _COUNT: Final = f"""\
 MATCH (n:{_ANY}) WHERE n.synced IS NOT NULL AND (coalesce(n.space, '') IN $spaces) = $listed RETURN count(n)"""
 _FIND: Final = "MATCH (n:{}) WHERE n.{} IN $values RETURN collect(id(n))"
@@ -60,12 +63,13 @@ class _StoredEntry(msgspec.Struct, array_like=True, forbid_unknown_fields=True, 
     value: bytes
 
 
-class _StoredRecord(msgspec.Struct, array_like=True, forbid_unknown_fields=True):
+class _StoredRecord(msgspec.Struct, array_like=True, omit_defaults=True, forbid_unknown_fields=True):
     """The property ``synced``. The order of the fields is the stored format."""
 
     member: str
     name: Name
     entries: list[_StoredEntry]
+    replaced: dict[int, int] = {}
 
 
 _NO_RECORD: Final = _StoredRecord("", b"", [])
@@ -73,14 +77,14 @@ _DECODER: Final = msgspec.msgpack.Decoder(_StoredRecord)
 
 
 def _read_record(value: Any, member: str) -> _StoredRecord:
-    """Decode the property ``synced``, unless another group wrote it."""
+    """Decode the property ``synced``. If another group wrote it, only its replaced values count."""
     if not isinstance(value, bytes):
         return _NO_RECORD
     try:
         record = _DECODER.decode(value)
     except msgspec.DecodeError:  # plain MemQL can write anything there
         return _NO_RECORD
-    return record if record.member == member else _NO_RECORD
+    return record if record.member == member else _StoredRecord("", b"", [], record.replaced)
 
 
 class NameParts(NamedTuple):
@@ -122,6 +126,29 @@ def count_records(call: Call, state: State) -> int:
     return _value(call.rows(_COUNT, spaces=state.spaces if is_listed else state.excluded, listed=is_listed))
 
 
+class Survey:
+    """The stored records of a group without their nodes, which is far less to read."""
+
+    def __init__(self, call: Call, state: State) -> None:
+        rows: list[Any] = call.rows(_RECORDS)
+        self._stored = {id: _read_record(value, state.member) for id, value in checked(rows)}
+        self.names = {id: record.name for id, record in self._stored.items() if record.name}
+
+    def differing(self, records: Mapping[Name, list[Entry]]) -> set[Name]:
+        """Return the nodes whose records are not those of a base."""
+        names = set(records)
+        for id, name in checked(self.names.items()):
+            entries = [
+                (e.field, self.names.get(e.end_id, b""), e.rank, e.time_us, e.store, e.number, e.value)
+                for e in self._stored[id].entries
+            ]
+            if entries == records.get(name):
+                names.discard(name)
+            else:
+                names.add(name)
+        return names
+
+
 def _value(rows: list[Any]) -> Any:
     return rows[0][0]
 
@@ -149,6 +176,7 @@ class Node(msgspec.Struct):
     recorded: Name
     """The name in its record; empty if it has none of this group."""
     stored: list[_StoredEntry]
+    replaced: Replaced = {}
     record: Record = EMPTY
     links: dict[Cell, list[_Link]] = {}
     """Its relationships to nodes that travel."""
@@ -260,8 +288,8 @@ class Nodes:
         for slot, id, values in zip(slots.tolist(), existing, checked(_properties(view, slots)), strict=True):
             labels = view.node_labels(slot)
             record = _read_record(values.pop("synced", None), self._state.member)
-            name = self._name(labels, values, is_recorded=bool(record.name))
-            self._heads[id] = Node(id, labels, values, name, record.name, record.entries)
+            name = b"" if undecided.is_waiting(values) else self._name(labels, values, is_recorded=bool(record.name))
+            self._heads[id] = Node(id, labels, values, name, record.name, record.entries, record.replaced)
         return [self._heads[id] for id in wanted if id in self._heads]
 
     def _name(self, labels: tuple[str, ...], values: dict[str, Any], is_recorded: bool) -> Name:
@@ -320,6 +348,12 @@ class Nodes:
         machine, _ = machines.get(birth.store, (birth.store, 0))
         return {"received_from": machine}
 
+    def waiting_among(self, names: Container[Name]) -> list[undecided.Waiting]:
+        """Return the undecided nodes that would have one of these names."""
+        waiting = {node.node: node for node in undecided.waiting(self._call)}
+        nodes = self._read_heads(waiting)
+        return [waiting[node.id] for node in nodes if self._name(node.labels, node.values, is_recorded=True) in names]
+
     def _adopt_sessions(self, names: set[Name]) -> None:
         """Find sessions that have lost all their memories, and so look like those of another program."""
         sessions = [value for label, value, _ in map(parts, names) if label == "Session"]
@@ -375,13 +409,14 @@ class Nodes:
             ends.extend(entry.end for entry in record if entry.end)
         self.find(ends)
 
-    def save(self, records: Mapping[Name, Record]) -> None:
+    def save(self, records: Mapping[Name, Record], replaced: Mapping[Name, Replaced]) -> None:
         """Store records with their nodes, and remove the stale ones."""
         rows: list[Any] = [[id, None] for id in self.stale if not self._heads[id].name]
         self.find_ends(records.values())
         for name, record in checked(records.items()):
             entries = [self._with_id(entry) for entry in sorted(record)]
-            encoded = msgspec.msgpack.encode(_StoredRecord(self._state.member, name, entries))
+            counts = dict(replaced.get(name, self.named[name].replaced))
+            encoded = msgspec.msgpack.encode(_StoredRecord(self._state.member, name, entries, counts))
             rows.append([self.named[name].id, encoded])
         if rows:
             self._call.rows(f"{_NODE} SET n.synced = row[1]", rows=rows)

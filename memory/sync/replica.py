@@ -11,33 +11,30 @@ from typing import Any, Final
 
 import msgspec
 
-from memoradb.core.errors import ArgumentError, ConfigurationError
+from memoradb.core.errors import ConfigurationError
 from memoradb.core.pieces import checked
 from memoradb.core.serde import encode
+from memoradb.storage.erasure.receipts import latest
 
 from ..call import Call
-from ..erasing.choosing import DELETED, RENEWABLE, Choice
-from ..erasing.past import Past
-from ..erasing.removing import remove
 from ..graph.erased import Erased, Mark, by_id, ids_in
 from ..provenance.deriving import derive, surroundings
-from . import records, state
+from . import records, state, undecided, versions
 from .conflicts import DEFAULT_RANK, Repairs, copies, rank_of, respell
+from .deletions import Deletions
+from .earlier import Earlier
 from .edits import edited
 from .erased_items import erased_among
-from .nodes import KINDS, NAMED, Nodes, claim_of, parts
+from .nodes import KINDS, NAMED, Nodes, Survey, claim_of, count_records, parts
 from .records import BORN, CLAIM, EMPTY, Cell, Entry, Name, Record, Vector, covers, winners
+from .removals import Removal
 from .segments import Segment, in_order
 from .state import State, leave, start
+from .versions import Replaced
 
-__all__ = ["MostWouldGo", "Outcome", "exchange", "leave", "start"]
+__all__ = ["Outcome", "exchange", "leave", "start"]
 
-DELETED_UNASKED_MAX: Final = 10
-"""A round may always delete this many memories, even if they are all."""
-
-
-class MostWouldGo(ArgumentError):
-    """Another store has deleted most of the memories. Nothing was changed."""
+_LINKING: Final = "UNWIND $nodes AS node MATCH (start)-->(n) WHERE id(n) = node RETURN DISTINCT id(start)"
 
 
 class Outcome(msgspec.Struct):
@@ -73,7 +70,7 @@ def exchange(
         repairs: whether segments with a number that was seen are rivals of those, from a store that was set back.
         new_store: the id under which a copied or restored store goes on.
         settings: replaces those of the state.
-        allow_deleting: whether to go on if most memories would go, instead of raising ``MostWouldGo``.
+        allow_deleting: whether to remove most memories if another store has, instead of leaving them ``undecided``.
     """
     before = state.read(call, group)
     current = state.read(call, group)
@@ -93,7 +90,7 @@ def exchange(
             current.position = None
 
     round = _Round(call, current)
-    round.number_edits(edited(call, current))  # first, since these edits have seen nothing new
+    round.begin()  # first, since these edits have seen nothing new
     for segment in ready + rivals:
         round.receive(segment)
     round.finish(allow_deleting)
@@ -112,6 +109,13 @@ def exchange(
 
 def _count_memories(names: Iterable[Name]) -> int:
     return sum(parts(name).label == "Memory" for name in names)
+
+
+def _erasing(segment: Segment) -> Vector:
+    """Return the segments that have followed an erasure. Any base of a release that does not tell may have."""
+    if segment.erasing is not None:
+        return segment.erasing
+    return {segment.store: segment.number} if segment.is_base else {}
 
 
 def _is_deleted(record: Record, joined: Record) -> bool:
@@ -137,7 +141,14 @@ class _Round:
         self._changed: dict[Name, Record] = {}
         """The records that are not stored yet. An empty one stands for a node that goes."""
         self._purged: set[Name] = set()
-        """The nodes that another store has deleted. Those that it has created again lose only their history."""
+        """The nodes that another store may have erased. Those that it has created again lose only their history."""
+        self._deleted: set[Name] = set()
+        """The nodes that another store has deleted."""
+        self._deletions = Deletions(call)
+        self._replaced: dict[Name, Replaced] = {}
+        """The counts of ``versions`` that have changed."""
+        self._is_entering = current.store not in current.seen
+        """Whether the store is new in the group, or a copy of one. What it seems to have edited may just be old."""
         self._marks: dict[Mark, None] = {}
         """The marks of erasures that are new to this store, in their order."""
         self._arrived: dict[tuple[Name, Cell], Vector] = {}
@@ -164,6 +175,11 @@ class _Round:
             self.edited.add(name)
             self._take_number()
 
+    def _replaced_of(self, name: Name) -> Replaced:
+        if name in self._replaced or name not in self._nodes.named:
+            return self._replaced.get(name, {})
+        return self._nodes.named[name].replaced
+
     def _take_number(self) -> None:
         self._state.seen = self._state.seen | {self._state.store: self._number}
 
@@ -176,6 +192,37 @@ class _Round:
         return entries
 
     # --- the edits made here
+
+    def begin(self) -> None:
+        """Record what has happened here since the last round."""
+        current = self._state
+        is_new = current.position is None
+        times = edited(self._call, current)
+        if times != {} and undecided.restore_used(self._call, times):
+            times = None
+        self.number_edits(times)
+        if is_new or self._has_deleted:
+            self._read_history()
+        erasure = latest(self._call.layer.engine.storage.store.notes)
+        if erasure > current.erasure:  # even if no node is gone: it may have been deleted before
+            current.erasure = erasure
+            current.erasing = current.erasing | {current.store: self._number}
+            self._needs_base = True
+        self._needs_base |= is_new and bool(self._erased or self._deletions.counts)
+
+    def _read_history(self) -> None:
+        """Learn which nodes were deleted, and what the memories without a record said before. All nodes were read."""
+        earlier = Earlier(self._call)
+        named = self._nodes.named
+        for name in sorted(earlier.lost_names):
+            if name in named:
+                self._deletions.note_return(name)
+            elif self._state.has(parts(name).space):
+                self._deletions.note(name, is_gone=True)
+        names = {node.id: name for name, node in named.items()}
+        for name, node in named.items():
+            if not node.record and (replaced := earlier.replaced(node.id, names)):
+                self._replaced[name] = versions.merged(node.replaced, replaced)
 
     def number_edits(self, times: Mapping[int, int] | None) -> None:
         """Record how nodes differ from their records: those in ``times``, by id, or else all."""
@@ -191,6 +238,10 @@ class _Round:
             old = self._record(name)
             new = records.edit(old, self._entries(nodes.named[name].cells(), time_us))
             if new != old:
+                if not old:
+                    self._deletions.note(name, is_gone=False)
+                elif "Memory" in nodes.named[name].labels:
+                    self._replaced[name] = versions.after_edit(self._replaced_of(name), old, new)
                 self._put(name, new, is_edit=True)
                 newly_linked.update(entry.end for entry in new - old if entry.end)
         self._renew(newly_linked)
@@ -223,13 +274,17 @@ class _Round:
         current = self._state
         is_rival = segment.is_in(current.seen)
         self._marks |= dict.fromkeys(self._erased.new(segment.erased, current.spaces))
+        self._deletions.merge(segment.deletions)
         names = set(segment.records)
         if segment.is_base:  # it also speaks of the nodes that it lacks
-            self._nodes.read_all()
-            names.update(self._nodes.named, self._changed)
-        self._nodes.find(segment.records)
+            survey = Survey(self._call, current)
+            names = {*names, *survey.names.values()} if is_rival else survey.differing(segment.records)
+            names.update(self._changed)
+            self._nodes.read(id for id, name in survey.names.items() if name in names)
+        self._nodes.find(names)
         for name in checked(sorted(names)):
             self._merge(name, segment, is_rival)
+        current.erasing = records.merged(current.erasing, _erasing(segment))
         current.seen = records.merged(current.seen, segment.seen)
         for store, (machine, time_us) in segment.machines.items():
             _, known_us = current.machines.get(store, (machine, time_us))
@@ -253,20 +308,50 @@ class _Round:
         elif segment.is_repair:
             renewed = records.doubtful(ours, self._state.seen, theirs, segment.seen)
         joined |= {entry._replace(store=self._state.store, number=self._number) for entry in renewed}
-        if not self._lives(label, value, joined):
+        if segment.erasing is None and any(entry.cell == BORN for entry in joined - ours):
+            self._deletions.note(name, is_gone=False)  # that release creates a node again without saying so
+        if self._deletions.is_gone(name) or not self._lives(label, value, joined):
             joined = EMPTY
 
         is_edit = bool(renewed and joined)
         if not is_edit:
             if _is_deleted(ours, joined):
-                self._purged.add(name)
+                is_plain = self._deletions.explains(name) or covers(self._state.seen, _erasing(segment))
+                (self._deleted if is_plain else self._purged).add(name)
                 self._needs_base |= not covers(segment.seen, self._state.seen)  # later files may have its text
             self._needs_base |= _is_deleted(theirs, joined)
+        replaced = segment.replaced.get(name, {})
+        if ours and theirs and joined and label not in NAMED and not renewed:
+            current = self._without_old_versions(name, joined, theirs, replaced)
+            is_edit = current != joined
+            joined = current
+        if replaced:
+            self._replaced[name] = versions.merged(self._replaced_of(name), replaced)
         if joined != ours:
             self._put(name, joined, is_edit=is_edit)
             self.received.add(name)
             if label == "Memory":
                 self._note_arrivals(name, ours, joined, segment.seen)
+
+    def _without_old_versions(self, name: Name, joined: Record, theirs: Record, their_counts: Replaced) -> Record:
+        """Drop what only seems concurrent, because both stores had the node before they had a common record of it."""
+        if not self._is_entering and len(records.entries(joined, BORN)) < 2:
+            return joined
+        our_counts = self._replaced_of(name)
+        dropped = versions.outdated(joined - theirs, our_counts, their_counts)
+        dropped |= versions.outdated(joined - self._record(name), their_counts, our_counts)
+        current = versions.without(joined, dropped)
+        unsent = frozenset(filter(self._is_unsent, current))
+        if self._is_entering:  # else they would be concurrent with what the others edit meanwhile
+            current -= versions.repeated(unsent, current - unsent)
+        if any(entry.cell == CLAIM and not self._is_unsent(entry) for entry in joined - current - theirs):
+            # A store that knows other counts may drop the other claim, and a node without any is gone.
+            claim = winners(current)[CLAIM]
+            current |= {claim._replace(rank=DEFAULT_RANK, store=self._state.store, number=self._number)}
+        return current
+
+    def _is_unsent(self, entry: Entry) -> bool:
+        return entry.store == self._state.store and entry.number == self._number
 
     def _lives(self, label: str, value: str, record: Record) -> bool:
         """Return whether a merged record describes a node that was neither deleted nor erased."""
@@ -299,31 +384,44 @@ class _Round:
         self.has_written |= bool(self._changed or self._marks)
         self._refuse_erased()
         self._copy_losers()
-        if not allow_deleting:
-            self._check_deleting()
         edited_here = self._edits_to_derive()
         if not (self.received or self._marks or edited_here):
-            self._nodes.save(self._changed)
+            self._save(self._changed)
             return
 
         around = surroundings(self._call, self._nodes.ids(self.received))  # before their links change
-        has_purged = self._purge()
-        if has_purged:
-            self._nodes = Nodes(self._call, self._state)
-            self._nodes.read_all()
+        affected = self._remove(asks=not allow_deleting)
+        self._restore_arrived()
         kept = self._without_dangling_links()
         written = self._nodes.write({name: kept[name] for name in self.received if name in kept}, self._state.machines)
-        self._nodes.save(kept)
+        self._save(kept)
 
+        self._nodes.find(edited_here)
         changed = respell(self._call, written)
-        changed |= derive(self._call, [*around, *written, *changed, *self._nodes.ids(edited_here)])
+        changed |= derive(self._call, [*around, *(affected or ()), *written, *changed, *self._nodes.ids(edited_here)])
         changed |= self._repair(kept)
 
         # What this store has just changed travels like any other edit.
         self._nodes = Nodes(self._call, self._state)
         self._changed = {}
-        self.number_edits(None if has_purged else dict.fromkeys(changed, self._now_us))
-        self._nodes.save(self._changed)
+        self.number_edits(None if affected is None else dict.fromkeys(changed | affected, self._now_us))
+        self._save(self._changed)
+
+    def _save(self, changed: Mapping[Name, Record]) -> None:
+        self._nodes.save(changed, self._replaced)
+        self._deletions.save()
+
+    def _read_again(self) -> None:
+        """Forget what was read before nodes came or went."""
+        self._nodes = Nodes(self._call, self._state)
+        self._nodes.find(self._changed)
+
+    def _restore_arrived(self) -> None:
+        """Bring back the undecided nodes that another store has kept, or uses again."""
+        new = {name for name in self.received if self._record(name) and name not in self._nodes.named}
+        if new and (waiting := self._nodes.waiting_among(new)):
+            undecided.restore(self._call, waiting)
+            self._read_again()
 
     def _refuse_erased(self) -> None:
         """Drop the arriving copies of items that were erased here, and mark their ids, so that their senders follow."""
@@ -374,57 +472,52 @@ class _Round:
                 new.update(copies(name, self._record(name), machines))
         self._nodes.find(new)
         for name, cells in new.items():
-            if not self._record(name) and not self._is_erased(parts(name).value):
+            if not (self._record(name) or self._is_erased(parts(name).value) or self._deletions.is_gone(name)):
                 entries = self._entries(cells, self._now_us, DEFAULT_RANK)
                 self._put(name, frozenset(entries.values()), is_edit=True)
                 self.received.add(name)
                 self.conflicts += 1
 
-    def _check_deleting(self) -> None:
-        going = _count_memories(name for name in self._purged if name in self._nodes.named and not self._record(name))
-        if going <= DELETED_UNASKED_MAX:
-            return
-        total = _count_memories(self._nodes.named)
-        if 2 * going > total:
-            raise MostWouldGo(f"Another machine has deleted {going:,} of the {total:,} memories that sync here.")
-
-    def _purge(self) -> bool:
-        """Erase what another store has erased or deleted, since either may be meant to leave no trace."""
-        purged = self._purged & self._nodes.named.keys()
-        if not (purged or self._marks):
-            return False
-        self._nodes.read_all()
-        names = {node.id: name for name, node in self._nodes.named.items()}
-        choice = Choice(Past(self._call), None, is_unseen=True)
-        ours = [node for node in choice.past.of(*KINDS) if self._state.has(node.space)]
-        choice.take(node for node in ours if node.kind not in NAMED and self._has_new_mark(node.texts("id")))
-        still_linked = self._ends_of_changed(without={names.get(node.id) for node in choice.going})
-        choice.take_unused({id for id, name in names.items() if name in still_linked})
-        for node in ours:
-            name = names.get(node.id)
-            if name and node in choice.going and self._record(name):  # the others may still have it
-                self._put(name, EMPTY, is_edit=False)
+    def _remove(self, asks: bool) -> set[int] | None:
+        """Remove what other stores have removed. Return the nodes that this may have changed, or None for all."""
+        nodes = self._nodes
+        lost = (self._deleted | self._purged) & nodes.named.keys()
+        if not (lost or self._marks):
+            return set()
+        gone = {name for name in lost if not self._record(name)}
+        living = {parts(name)[:2] for name in self.received if self._record(name)}
+        moved = {name for name in gone if parts(name).label not in NAMED and parts(name)[:2] in living}
+        purged = {nodes.named[name].id: name not in gone for name in (self._purged & lost) - moved}
+        removal = Removal(self._call, self._state, set(nodes.ids(gone)), set(nodes.ids(moved)))
+        if purged or self._marks:
+            removal.choose_marked(self._marks)
+            still_linked = self._ends_of_changed(without={node.name for node in nodes.read(removal.erased)})
+            nodes.find(still_linked)
+            removal.choose_unmarked(purged, needed=set(nodes.ids(still_linked)))
+        for node in nodes.read(removal.erased):
+            gone.add(node.name)
+            if self._record(node.name):  # the others may still have it
+                self._put(node.name, EMPTY, is_edit=False)
+                self._state.erasing = self._state.erasing | {self._state.store: self._number}
                 self._needs_base = True
-            elif name in purged and node not in choice.going:
-                if self._record(name):  # it was created again
-                    choice.stripped[node] = list(RENEWABLE.get(node.kind, ()))
-                else:
-                    choice.going[node] = DELETED
-        has_chosen = bool(choice.going or choice.stripped)
-        if has_chosen:
-            remove(self._call, choice, "as on another machine", self._erased)
+        linking: list[Any] = self._call.rows(_LINKING, nodes=nodes.ids(gone))
+        for node in nodes.read(id for (id,) in linking):  # so that they lose these links
+            self._changed.setdefault(node.name, self._record(node.name))
+
+        remaining = count_records(self._call, self._state) - sum(bool(nodes.record(name)) for name in gone)
+        has_removed = removal.run(self._erased, asks)
         self._erased.add(self._marks)
-        return has_chosen
+        if has_removed:
+            self._read_again()
+        is_renewed = count_records(self._call, self._state) != remaining  # see `erasing.removing`
+        return None if is_renewed or nodes.stale else removal.affected
 
-    def _has_new_mark(self, ids: Iterable[str]) -> bool:
-        return any(by_id(id) in self._marks for id in ids)
-
-    def _ends_of_changed(self, without: set[Name | None]) -> set[Name]:
+    def _ends_of_changed(self, without: set[Name]) -> set[Name]:
         """Return the nodes that the unstored records link to, which the graph does not show yet."""
         ends: set[Name] = set()
         for name, record in self._changed.items():
             if name not in without:
-                ends.update(entry.end for entry in record)
+                ends.update(entry.end for entry in record if entry.end)
         return ends
 
     # --- what to send
@@ -457,6 +550,11 @@ class _Round:
             is_base=is_base,
             is_repair=is_repair,
             erased=self._erased.of_spaces(current.spaces) if is_base else {},
+            replaced={
+                name: dict(counts) for name in names if self._record(name) and (counts := self._replaced_of(name))
+            },
+            deletions=self._deletions.counts if is_base else self._deletions.changed,
+            erasing=current.erasing,
         )
 
 

@@ -37,6 +37,12 @@ class Segment(msgspec.Struct, frozen=True, omit_defaults=True):
     """Whether it is the base of a store that differs from another with its vector. What it lacks is not deleted."""
     erased: dict[str, list[str]] = {}
     """In a base, the marks of ``graph.erased`` by source."""
+    replaced: dict[Name, dict[int, int]] = {}
+    """The counts of ``versions`` for its records."""
+    deletions: dict[str, int] = {}
+    """The counts of ``deletions``: all in a base, and else the new ones."""
+    erasing: dict[str, int] | None = None
+    """The author's ``State.erasing``. None if its release does not tell a deletion from an erasure."""
 
     def is_in(self, seen: Vector) -> bool:
         """Return whether a store with this vector has seen a segment of this author and number."""

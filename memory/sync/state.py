@@ -38,6 +38,12 @@ class State(msgspec.Struct):
     """The target and its options, which ``memoradb.sync`` keeps here."""
     has_left: bool = False
     """The state outlasts leaving, so that a store that returns brings back nothing that was deleted meanwhile."""
+    erasure: int = 0
+    """The last of this store's erasures that a round has dealt with."""
+    erasing: dict[str, int] = {}
+    """For each store, the number of its last segment that followed an erasure."""
+    abandoned: list[str] = []
+    """The groups that the store has left for this one. Their files may be in the same target."""
 
     def has(self, space: str) -> bool:
         """Return whether a space travels in this group."""
@@ -103,6 +109,7 @@ def _divide_spaces(call: Call, new: State, other: State) -> None:
     if named is not None and not shared:
         return
     if other.has_left:  # the new group will replace its records
+        new.abandoned = [*new.abandoned, *other.abandoned, other.group]
         call.context.writer.put_note(PREFIX + other.group, None)
     elif shared and new.spaces is None:
         new.exclude(shared)
@@ -113,6 +120,13 @@ def _divide_spaces(call: Call, new: State, other: State) -> None:
     else:
         what = f"The space `{shared[0]}`" if shared else "This store"
         raise ArgumentError(f"{what} already syncs with another target.", hint="`memoradb sync leave` ends that.")
+
+
+def change_settings(call: Call, group: str, settings: dict[str, Any]) -> State:
+    """Replace the settings of a group, and return its state."""
+    state = msgspec.structs.replace(read(call, group), settings=settings)
+    write(call, state)
+    return state
 
 
 def leave(call: Call, group: str) -> None:

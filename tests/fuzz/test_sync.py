@@ -32,7 +32,9 @@ PLANTED = {
     "text lost": ("memory.sync.replica.copies", lambda *_: ()),
     "stores differ": ("memory.sync.replica.derive", lambda *_: set()),
     "retracted text in use": ("memory.sync.nodes.said", without_retractions),
-    "removed memory present": ("memory.sync.replica._Round._purge", lambda *_: False),
+    "removed memory present": ("memory.sync.removals.Removal.run", lambda *_: False),
+    "old text returned": ("memory.sync.versions.outdated", lambda *_: frozenset()),
+    "given to a model": ("memory.sync.undecided._HIDING", {}),
     "erased text in the target": ("sync.files.Files.delete", lambda *_: None),
     "not quiet": ("sync.syncer._lacks", lambda *_: True),
 }

@@ -365,8 +365,7 @@ def test_a_round_asks_before_it_deletes_most_memories(store, folder, tmp_path):
     b.sync.join(folder)
     a.execute("MATCH (m:Memory) DETACH DELETE m")
     a.sync.run(allow_deleting=True)
-    with pytest.raises(ArgumentError, match="--allow-deleting"):
-        b.sync.run()
+    assert "--allow-deleting" in command("sync", "--data", tmp_path / "b").output
     for answer, left in (("n", 30), ("y", 0)):
         with patch("memoradb.cli.sync.sys"):  # a terminal
             assert "Delete them here too?" in command("sync", "--data", tmp_path / "b", stdin=answer).output

@@ -31,7 +31,8 @@ _OF_RIVALS: Final = {
 }
 _OF_DUPLICATES: Final = _OF_RIVALS | dict.fromkeys("12", ("remains", "merge"))
 _OF_OUTDATED: Final = {"r": ("yes, 2 replaces 1", "supersede"), "b": ("no, both hold", "keep")}
-_BY_KIND: Final = {"hidden": _OF_HIDDEN, "duplicate": _OF_DUPLICATES, "outdated": _OF_OUTDATED}
+_OF_DELETED: Final = {"x": ("remove all here too", "retract"), "k": ("keep all", "keep")}
+_BY_KIND: Final = {"deleted": _OF_DELETED, "hidden": _OF_HIDDEN, "duplicate": _OF_DUPLICATES, "outdated": _OF_OUTDATED}
 
 
 def _run(data: str | None, url: str | None, token: str | None, form: str, ask: bool | None, **given: Any) -> None:
@@ -65,7 +66,9 @@ def _ask(database: HasMemory, given: dict[str, Any]) -> None:
             ordered = case.memories[:: -1 if key in "2r" else 1]
             ids, versions = [one.id for one in ordered], [one.version for one in ordered]
             try:
-                if case.kind != "hidden":
+                if case.kind == "deleted":
+                    memory.decide(ids, answers[key][1], reason=_REASON)
+                elif case.kind != "hidden":
                     say_undo(memory.decide(ids, answers[key][1], expected=versions, reason=_REASON).transaction or 0)
                 elif key == "r":
                     say_undo(memory.revive(ids, reason=_REASON).transaction or 0)

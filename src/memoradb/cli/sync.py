@@ -9,7 +9,6 @@ from typing import TYPE_CHECKING, Any
 import click
 import msgspec
 
-from memoradb.core.errors import ArgumentError
 from memoradb.core.printable import printable
 
 from .options import json_option, store_option
@@ -17,6 +16,8 @@ from .target import opened
 
 if TYPE_CHECKING:
     from memoradb.sync.api import Round, Sync
+
+_HAS_UNDECIDED = "MATCH (m:Memory) WHERE m.undecided IS NOT NULL RETURN count(*) > 0"
 
 
 class _RunByDefault(click.Group):
@@ -76,7 +77,7 @@ def join(target: str, data: str | None, as_json: bool, **options: Any) -> None:
 
 @sync.command()
 @store_option()
-@click.option("--allow-deleting", is_flag=True, help="Do not ask before a round deletes most memories.")
+@click.option("--allow-deleting", is_flag=True, help="Follow another machine even if it has removed most memories.")
 @json_option
 def run(data: str | None, allow_deleting: bool, as_json: bool) -> None:
     """Run a round with each target now. A process that keeps the store open does so by itself."""
@@ -87,8 +88,20 @@ def run(data: str | None, allow_deleting: bool, as_json: bool) -> None:
 @store_option()
 @json_option
 def repair(data: str | None, as_json: bool) -> None:
-    """Read every file of each target, and replace the damaged ones."""
+    """Read every file of each target, replace the damaged ones, and fill an emptied target again."""
     _round(data, as_json, lambda sync: sync.repair())
+
+
+@sync.command()
+@click.argument("target")
+@click.option("--key-file", metavar="FILE", required=True, help="A file with the new key. Keep it there.")
+@store_option()
+@json_option
+def rekey(target: str, key_file: str, data: str | None, as_json: bool) -> None:
+    """Add a key to TARGET, or change it. All files are written anew, and the old key opens none of them."""
+    _round(data, as_json, lambda sync: sync.rekey(target, key_file))
+    if not as_json:
+        click.echo("On each other machine, run `memoradb sync join` on this target with the new --key-file.")
 
 
 @sync.command()
@@ -121,17 +134,18 @@ def leave(target: str, data: str | None) -> None:
 
 
 def _round(data: str | None, as_json: bool, work: Callable[[Sync], Round], creates: bool = False) -> None:
-    from memoradb.sync.api import ALLOW_DELETING
-
     with opened(data, None, None, creates=creates) as database:
-        try:
-            done = work(database.sync)
-        except ArgumentError as error:
-            if error.hint != ALLOW_DELETING or not sys.stdin.isatty():
-                raise
-            click.confirm(f"{printable(error.message)} Delete them here too?", abort=True, err=True)
-            done = database.sync.run(allow_deleting=True)
+        done = work(database.sync)
+        cases = database.memory.review(limit=1).cases if database.execute(_HAS_UNDECIDED).value() else []
+        question = next((case.why for case in cases if case.kind == "deleted"), None)
+        if question and sys.stdin.isatty() and click.confirm(f"{question} Delete them here too?", err=True):
+            done += database.sync.run(allow_deleting=True)
+            question = None
     text = f"Changes: {done.sent:,} sent, {done.received:,} received."
+    if question:
+        text += (
+            f"\n{question}\nDecide in `memoradb memory review`, or remove them with `memoradb sync --allow-deleting`."
+        )
     if done.conflicts:
         text += f"\nConflicts: {done.conflicts:,}. `memoradb memory review` shows them."
     if done.waiting:

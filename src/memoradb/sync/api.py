@@ -5,7 +5,7 @@ from __future__ import annotations
 import os
 from collections.abc import Sequence
 from datetime import datetime
-from typing import TYPE_CHECKING, Any, Final, TypeAlias
+from typing import TYPE_CHECKING, Any, TypeAlias
 
 import msgspec
 from msgspec import Struct
@@ -14,9 +14,6 @@ if TYPE_CHECKING:
     from memoradb.backup.target import Target
 
 Place: TypeAlias = "str | os.PathLike[str] | Target"
-
-ALLOW_DELETING: Final = "If that is meant, run `memoradb sync --allow-deleting`. `memoradb sync leave` keeps them."
-"""The hint of the error by which a round refuses to delete most memories."""
 
 
 class Round(Struct, frozen=True):
@@ -94,12 +91,16 @@ class Sync:
         return self._enter("join", target, spaces, key_file, name=name, plain=plain, receive_only=receive_only)
 
     def run(self, *, allow_deleting: bool = False) -> Round:
-        """Run a round with each target. One that would delete most memories raises ``ArgumentError`` unless allowed."""
+        """Run a round with each target. If most memories would go, they wait hidden in the review, unless allowed."""
         return Round(**self._call("run", {"allow_deleting": allow_deleting})[0])
 
     def repair(self) -> Round:
-        """Run a round that reads every file, and replaces the damaged ones."""
+        """Run a round that reads every file, replaces the damaged ones, and fills an emptied target again."""
         return Round(**self._call("repair")[0])
+
+    def rekey(self, target: Place, key_file: str | os.PathLike[str]) -> Round:
+        """Replace all files of a target by ones with a new key, or a first one. The others then ``join`` again."""
+        return Round(**self._call("rekey", self._address(target), os.path.abspath(os.path.expanduser(key_file)))[0])
 
     def status(self) -> list[Status]:
         """Describe the targets, without touching them."""

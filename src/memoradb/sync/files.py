@@ -21,13 +21,14 @@ from msgspec import Struct
 
 from memoradb.backup.encryption import Encrypted, unlock
 from memoradb.backup.repository import Damaged, Overtaken
-from memoradb.backup.target import Target
+from memoradb.backup.target import Stat, Target
 from memoradb.core.codec import ZSTD_MAGIC
 from memoradb.core.errors import BackupError, ConfigurationError, CorruptionError, ForeignDirectory, TargetUnavailable
 from memoradb.memory.sync.segments import Segment, decode, encode
 
 FORMAT: Final = 1
 _GROUP: Final = "group/group"
+_KEY_HINT: Final = "Run `memoradb sync join` with the --key-file that `sync init` or `sync rekey` was given, or none."
 _SEGMENT: Final = re.compile(r"segments/.*?([0-9a-f]{8})-([0-9a-f]{16})-(\d{8})(.*)")
 
 
@@ -71,9 +72,12 @@ class Files:
             ConfigurationError: the key is wrong, or the format is newer.
         """
         self._plain, self._stamps = target, _stamps(target)
+        self._foreign: dict[str, str] = {}
+        """The segments of other groups in the last listing, each with the start of its group's id."""
         absent = TargetUnavailable(
             f"There is no sync group in {target.location}, or its files have not all arrived.",
-            hint="Is the drive mounted, and has the file service finished? Only the first machine runs `sync init`.",
+            hint="Is the drive mounted, and has the file service finished? If the target was emptied, run "
+            "`memoradb sync repair` on one machine of the group. Only the first machine runs `sync init`.",
         )
         if not all(self._stamps):
             raise absent
@@ -89,19 +93,37 @@ class Files:
             raise ConfigurationError(f"A newer version made the group in {target.location}.", hint="Upgrade MemoraDB.")
 
     @staticmethod
-    def create(target: Target, key: bytes | None, group: Group) -> Files:
-        """Begin a group in an unused target, or raise ``ForeignDirectory``."""
+    def create(target: Target, key: bytes | None, group: Group, *, is_own: bool = False) -> Files:
+        """Begin a group in an unused target, or raise ``ForeignDirectory``. Its own folder may have other files too."""
         place = target.location
         taken = ForeignDirectory(f"{place} holds a sync group already.", hint="`memoradb sync join` joins it.")
         if target.list("group") or target.list("segments"):
             raise taken
         is_folder = os.path.isabs(place) and os.path.exists(place)
-        if target.list("manifests") or (is_folder and not _is_empty(place)):
+        if target.list("manifests") or (is_folder and not is_own and not _is_empty(place)):
             raise ForeignDirectory(f"{place} is in use for something else.", hint="Sync needs an empty folder.")
         with _reworded():
             if not unlock(target, key, create=True).create(_GROUP, msgspec.json.encode(group)):
                 raise taken
         return Files(target, key)
+
+    @staticmethod
+    def is_emptied(target: Target) -> bool:
+        """Return whether a target is there, but has no group. An absent folder may only be unplugged."""
+        is_absent = os.path.isabs(target.location) and not os.path.isdir(target.location)
+        return not (is_absent or target.list("group") or target.list("segments") or target.list("manifests"))
+
+    @staticmethod
+    def empty(target: Target) -> None:
+        """Delete all files of a group. In this order, what an interruption leaves is a group or ``is_emptied``."""
+        for folder in ("segments", "group", "keys"):
+            if names := target.list(folder):
+                target.delete(names)
+
+    @property
+    def stamp(self) -> str:
+        """Changes with the key slot, after which files that were read before may be unreadable."""
+        return repr(sorted(self._stamps[0].items()))
 
     def is_current(self) -> bool:
         """Return whether the key slot and the group's file are still those that were read."""
@@ -110,11 +132,20 @@ class Files:
     def list(self) -> list[File]:
         """Return the group's segments. Files with other names are ignored."""
         found: list[File] = []
+        self._foreign = {}
         for name, stat in sorted(self._target.stat("segments").items()):
             if (match := _SEGMENT.fullmatch(name)) and self.group.id.startswith(match[1]):
                 store, number = match[2], int(match[3])
                 found.append(File(name, self._name(store, number, ".base" in match[4]), store, number, repr(stat)))
+            elif match:
+                self._foreign[name] = match[1]
         return found
+
+    def delete_foreign(self, groups: Iterable[str] | None) -> None:
+        """Remove the segments of some other groups, or of all. They stay behind if two machines run ``init``."""
+        starts = None if groups is None else {group[:8] for group in groups}
+        if names := [name for name, start in self._foreign.items() if starts is None or start in starts]:
+            self._target.delete(names)
 
     def read(self, file: File) -> Segment | None:
         """Return a segment, or None if it is gone, damaged or has arrived only in part."""
@@ -144,13 +175,13 @@ class Files:
         return f"segments/{self.group.id[:8]}-{store}-{number:08}.{'base' if is_base else 'segment'}"
 
 
-def _stamps(target: Target) -> tuple[object, object]:
+def _stamps(target: Target) -> tuple[dict[str, Stat], dict[str, Stat]]:
     return target.stat("keys"), target.stat("group")
 
 
 def _is_empty(path: str) -> bool:
     """Return whether a folder has only hidden files, and what an interrupted ``create`` leaves."""
-    ignored = ("keys", "group", "lost+found", "desktop.ini")
+    ignored = ("keys", "group", "segments", "lost+found", "desktop.ini")
     return os.path.isdir(path) and all(name[0] == "." or name in ignored for name in os.listdir(path))
 
 
@@ -164,5 +195,5 @@ def _reworded() -> Iterator[None]:
         if message == error.message:
             raise
         is_key = isinstance(error, ConfigurationError)
-        hint = "Every store needs the --key-file that `sync init` was given, or none." if is_key else error.hint
+        hint = _KEY_HINT if is_key else error.hint
         raise ConfigurationError(message, hint=hint) from None

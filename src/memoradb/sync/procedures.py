@@ -72,6 +72,10 @@ def procedures(background: Background) -> Iterator[Procedure]:
         allowed = _options(given, _RunOptions).allow_deleting
         yield msgspec.structs.asdict(syncer.run(allow_deleting=allowed, reads_all=reads_all))
 
+    def rekey(context: Context, target: str, key_file: str) -> Rows:
+        _check_alone(context)
+        yield msgspec.structs.asdict(syncer.rekey(address(target), os.path.abspath(key_file)))
+
     def status(_: Context) -> Rows:
         return map(msgspec.to_builtins, syncer.status())
 
@@ -88,9 +92,11 @@ def procedures(background: Background) -> Iterator[Procedure]:
     text = "Join a sync group. Options: those of `sync.init`, and `receive_only`."
     yield choose("sync.join", inputs, _ROUND, partial(enter, _JoinOptions), description=text, optional=1)
     yield choose("sync.leave", [target], [target], leave, description="Stop syncing with a target. The memories stay.")
+    text = "Replace all files of a target by ones with a new key, or a first one."
+    yield choose("sync.rekey", [target, ("key_file", "STRING")], _ROUND, rekey, description=text)
     text = "Run a round with each target. Option: `allow_deleting`."
     yield make("sync.run", [options], _ROUND, run, description=text, optional=1)
-    text = "Read every file of each target, and replace the damaged ones."
+    text = "Read every file of each target, replace the damaged ones, and fill an emptied target again."
     yield make("sync.repair", [], _ROUND, partial(run, reads_all=True), description=text)
     yield make("sync.status", [], _STATUS, status, description="List the targets, and the machines heard there.")
 

@@ -21,19 +21,19 @@ from msgspec import Struct
 
 from memoradb.backup.target import Target
 from memoradb.core.errors import ArgumentError, ConfigurationError, MemoraDBError, StorageError, WriteConflict
-from memoradb.core.keys import KeySource
+from memoradb.core.keys import KeySource, seal
 from memoradb.core.origin import Origin
 from memoradb.memory.call import Call
-from memoradb.memory.sync import replica
+from memoradb.memory.sync import replica, undecided
 from memoradb.memory.sync.records import covers
 from memoradb.memory.sync.segments import Segment, is_ready
-from memoradb.memory.sync.state import State, groups
+from memoradb.memory.sync.state import State, change_settings, groups
 from memoradb.memql.options import Options
 from memoradb.memql.procedures.registry import make_procedure
 from memoradb.storage.erasure.receipts import latest
 from memoradb.storage.opening.directory import IDENTITY, read_seat, refuse_inside
 
-from .api import ALLOW_DELETING, Round, Status
+from .api import Round, Status
 from .files import FORMAT, File, Files, Group
 from .targets import open_target
 
@@ -73,6 +73,8 @@ class _Progress(Struct):
     erasure: int = 0
     """The last erasure that the target has followed."""
     error: str | None = None
+    key_slot: str = ""
+    """The ``Files.stamp`` under which the files were read."""
 
 
 class _Round:
@@ -85,6 +87,7 @@ class _Round:
         self.settings = settings
         self.sends = not settings.receive_only
         self.done = Round()
+        reads_all |= before.key_slot != files.stamp
         self.listed = files.list()
         self.known: list[File] = []
         """The files whose contents the store has."""
@@ -158,7 +161,7 @@ class _Round:
             for file in obsolete:
                 stamps.pop(file.name, None)
                 bases.pop(file.name, None)
-        return _Progress(stamps, bases, erasure)
+        return _Progress(stamps, bases, erasure, key_slot=self.files.stamp)
 
 
 class Syncer:
@@ -201,8 +204,12 @@ class Syncer:
                 if state.group == group.id and files:
                     self._files[group.id] = files
                     return self._rounds(state.group, msgspec.structs.replace(settings, anchor=known.anchor))
+                if known.target == settings.target and not (target.list("group") or target.list("segments")):
+                    settings = msgspec.structs.replace(known, key_file=settings.key_file or known.key_file)
+                    self._begin_again(state.group, settings)
+                    return self._rounds(state.group, settings)
                 if known.target == settings.target:
-                    hint = "`memoradb sync` runs a round, and `memoradb sync leave` ends that."
+                    hint = "`memoradb sync` runs a round, `sync rekey` changes the key, and `sync leave` ends that."
                     raise ConfigurationError(f"This store syncs with a group in {known.target} already.", hint=hint)
             machine = name or platform.node().partition(".")[0] or "unnamed"
             store = self._new_id()
@@ -216,6 +223,44 @@ class Syncer:
             self._transact(start)
             self._files[group.id] = files
             return self._rounds(group.id, settings)
+
+    def rekey(self, address: str, key_file: str) -> Round:
+        """Write a target anew, under another key. The group stays, so the others go on from what they had seen."""
+        self._refuse_member()
+        with self._lock:
+            state, settings = self._group_at(address)
+            if settings.receive_only:
+                raise ConfigurationError(f"This store only receives from {address}.", hint="Use a machine that sends.")
+            done = Round()
+            if not Files.is_emptied(self._open(address)):  # take in all that it has, and send nothing under the old key
+                files = self._connect(state.group, settings)
+                round = _Round(files, state, settings, self._progress_of(state.group), reads_all=False)
+                round.sends = False
+                exchange = partial(self._exchange, round, yields=False)
+                exchange(round.segments(), is_twin=round.is_behind())
+                _resolve_copies(round, exchange)
+                done, settings = round.done, round.settings
+            settings = msgspec.structs.replace(settings, key_file=key_file)
+            self._begin_again(state.group, settings)
+            return done + self._rounds(state.group, settings)
+
+    def _begin_again(self, group: str, settings: Settings) -> None:
+        """Leave a target with only a new key slot and the group's file. The next round then sends a base."""
+        key = KeySource(file=settings.key_file).read()
+        target = self._open(settings.target)
+        if target.list("manifests"):
+            raise ConfigurationError(f"{settings.target} now holds a backup.", hint="Sync needs an empty folder.")
+        if key is not None:
+            seal(bytes(32), "", b"")  # fails if encryption is not installed, while the files are still there
+        Files.empty(target)
+        state = self._transact(partial(change_settings, group=group, settings=msgspec.to_builtins(settings)))
+        self._files[group] = Files.create(target, key, Group(FORMAT, group, state.spaces), is_own=True)
+
+    def _group_at(self, address: str) -> tuple[State, Settings]:
+        for state, settings in self.groups():
+            if settings.target == address:
+                return state, settings
+        raise ArgumentError(f"This store does not sync with {address}.", hint="See `memoradb sync status`.")
 
     def _check(self, settings: Settings) -> None:
         self._refuse_member()
@@ -236,7 +281,7 @@ class Syncer:
             return None
         return (
             f"This store is encrypted, and {settings.target} would get its memories unencrypted. Allow that with "
-            "`memoradb sync join TARGET --plain`, or `memoradb sync leave TARGET` and begin a group with --key-file."
+            "`memoradb sync join TARGET --plain`, or add a key with `memoradb sync rekey TARGET --key-file FILE`."
         )
 
     def _refuse_member(self) -> None:
@@ -246,9 +291,7 @@ class Syncer:
     def leave(self, address: str) -> None:
         """Stop syncing with a target. The memories and the target's files stay."""
         with self._lock:
-            group = next((state.group for state, settings in self.groups() if settings.target == address), None)
-            if group is None:
-                raise ArgumentError(f"This store does not sync with {address}.", hint="See `memoradb sync status`.")
+            group = self._group_at(address)[0].group
             self._transact(lambda call: replica.leave(call, group))
             self._files.pop(group, None)
             self._keep(group, _Progress())
@@ -289,6 +332,8 @@ class Syncer:
         done = Round()
         errors: list[MemoraDBError] = []
         with self._lock:
+            if options.get("allow_deleting"):
+                self._transact(undecided.follow)
             for state, settings in self.groups():
                 try:
                     done += self._rounds(state.group, settings, **options)
@@ -322,6 +367,8 @@ class Syncer:
         yields: bool = False,
     ) -> Round:
         """Run one round. With ``yields``, other writers do not wait for it."""
+        if reads_all and not settings.receive_only and Files.is_emptied(self._open(settings.target)):
+            self._begin_again(group, settings)
         files = self._connect(group, settings)
         before = self._progress_of(group)
         erasure = latest(self._storage.snapshot().notes)
@@ -331,6 +378,8 @@ class Syncer:
 
         exchange(round.segments(), is_twin=round.is_behind(), wants_base=round.sends and round.needs_base())
         _resolve_copies(round, exchange)
+        if round.sends:  # an unknown group's files may be its last copy, so only an erasure takes them
+            files.delete_foreign(None if round.state.erasing else round.state.abandoned)
         waiting = round.waiting()
         followed = before.erasure if waiting else erasure  # a file that waits may hold what was erased
         self._keep(group, round.clean_up(waiting, followed))
@@ -356,10 +405,7 @@ class Syncer:
             settings=None if settings == round.state.settings else settings,
             **options,
         )
-        try:
-            outcome = self._transact(work, OPTIMISTIC_ATTEMPTS if yields else 0)
-        except replica.MostWouldGo as error:
-            raise ArgumentError(error.message, hint=ALLOW_DELETING) from None
+        outcome = self._transact(work, OPTIMISTIC_ATTEMPTS if yields else 0)
         round.send(outcome)
 
     def _connect(self, group: str, settings: Settings) -> Files:

@@ -208,10 +208,10 @@ def test_it_asks_before_most_memories_go(pair):
     settle(a, b)
     a.db.execute("MATCH (m:Memory) DETACH DELETE m")
     a.sync()
-    with pytest.raises(replica.MostWouldGo, match="12 of the 12"):
-        b.sync()
-    assert len(b.texts()) == 12
-    b.sync(allow_deleting=True)
+    b.sync()
+    (case,) = b.memory.review().cases
+    assert "deleted 12 memories" in case.why and len(b.texts()) == 12 and not b.memory.recall("Note")
+    b.memory.decide([case.memories[0].id], "retract")
     assert not b.texts()
 
 
