@@ -113,7 +113,7 @@ def settle(facts: Sequence[Fact], now_ns: float = inf, *, is_part: bool = False)
     before = [msgspec.structs.astuple(fact) for fact in facts]
     ordered = sorted(facts, key=lambda fact: (fact.start.utc_ns(), fact.id))
     stored_at = time_of_id(max((str(fact.id) for fact in facts), default=""))
-    if stored_at and stored_at.utc_ns() > now_ns:  # by a faster clock; its statuses must not differ from ours
+    if stored_at and stored_at.utc_ns() >= now_ns:  # by a faster clock; its statuses must not differ from ours
         now_ns = stored_at.utc_ns() + _ID_PRECISION_NS
     starts, current = [fact.start.utc_ns() for fact in ordered] + [inf], list[Fact]()
     for fact, start in zip(checked(ordered), starts, strict=False):

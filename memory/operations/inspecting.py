@@ -28,6 +28,7 @@ _HIDDEN: Final = BOOKKEEPING | {
     "key",
     "sources",
     "readmitted",
+    "undecided",
     "distilled_up_to",
     "revision",
     "own_trust",

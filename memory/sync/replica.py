@@ -25,6 +25,7 @@ from .deletions import Deletions
 from .earlier import Earlier
 from .edits import edited
 from .erased_items import erased_among
+from .moves import follow_moves
 from .nodes import KINDS, NAMED, Nodes, Survey, claim_of, count_records, parts
 from .records import BORN, CLAIM, EMPTY, Cell, Entry, Name, Record, Vector, covers, winners
 from .removals import Removal
@@ -144,6 +145,8 @@ class _Round:
         """The nodes that another store may have erased. Those that it has created again lose only their history."""
         self._deleted: set[Name] = set()
         """The nodes that another store has deleted."""
+        self._orphans: dict[str, dict[str, Any]] = {}
+        """The claims that were written while another store deleted or moved their memory, by its id."""
         self._deletions = Deletions(call)
         self._replaced: dict[Name, Replaced] = {}
         """The counts of ``versions`` that have changed."""
@@ -310,6 +313,8 @@ class _Round:
         joined |= {entry._replace(store=self._state.store, number=self._number) for entry in renewed}
         if segment.erasing is None and any(entry.cell == BORN for entry in joined - ours):
             self._deletions.note(name, is_gone=False)  # that release creates a node again without saying so
+        if label == "Memory" and self._deletions.is_gone(name) and winners(joined).keys() & {CLAIM, BORN} == {CLAIM}:
+            self._orphans[value] = claim_of(joined)
         if self._deletions.is_gone(name) or not self._lives(label, value, joined):
             joined = EMPTY
 
@@ -385,7 +390,7 @@ class _Round:
         self._refuse_erased()
         self._copy_losers()
         edited_here = self._edits_to_derive()
-        if not (self.received or self._marks or edited_here):
+        if not (self.received or self._marks or self._orphans or edited_here):
             self._save(self._changed)
             return
 
@@ -397,7 +402,7 @@ class _Round:
         self._save(kept)
 
         self._nodes.find(edited_here)
-        changed = respell(self._call, written)
+        changed = respell(self._call, written) | follow_moves(self._call, self._orphans)
         changed |= derive(self._call, [*around, *(affected or ()), *written, *changed, *self._nodes.ids(edited_here)])
         changed |= self._repair(kept)
 

@@ -204,7 +204,7 @@ class Syncer:
                 if state.group == group.id and files:
                     self._files[group.id] = files
                     return self._rounds(state.group, msgspec.structs.replace(settings, anchor=known.anchor))
-                if known.target == settings.target and not (target.list("group") or target.list("segments")):
+                if known.target == settings.target and not (files or target.list("group") or target.list("segments")):
                     settings = msgspec.structs.replace(known, key_file=settings.key_file or known.key_file)
                     self._begin_again(state.group, settings)
                     return self._rounds(state.group, settings)

@@ -1,0 +1,92 @@
+"""A store of today in a group with one of the last release, whose code comes from git's history."""
+
+import io
+import json
+import os
+import subprocess
+import sys
+import tarfile
+
+import pytest
+
+import memoradb
+from tests.cli.command import memoradb as command
+from tests.docs.doc_runner import ROOT
+
+RELEASE = "4312983"
+SERVE = """
+import json, sys, memoradb
+with memoradb.open("old") as db:
+    for line in sys.stdin:
+        print(json.dumps(eval(line), default=str), flush=True)
+"""
+MEMORIES = "MATCH (m:Memory) RETURN m {.id, .content, .status, .cues, .sources, .position} AS m ORDER BY m.id"
+
+
+@pytest.fixture
+def old(tmp_path, monkeypatch):
+    """Evaluates an expression in a process of the release, which has its store as ``db``."""
+    monkeypatch.setenv("MEMORADB_SYNC", "manual")
+    monkeypatch.chdir(tmp_path)
+    done = subprocess.run(["git", "archive", RELEASE], cwd=ROOT, capture_output=True, check=False)
+    if done.returncode or sys.platform == "win32":
+        pytest.skip(f"needs a clone with the commit {RELEASE}, and symbolic links")
+    with tarfile.open(fileobj=io.BytesIO(done.stdout)) as archive:
+        archive.extractall("release", filter="data")
+    environment = os.environ | {"PYTHONPATH": str(tmp_path / "release" / "src")}
+    pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE, "text": True}
+    with subprocess.Popen([sys.executable, "-c", SERVE], env=environment, **pipes) as process:
+
+        def evaluate(expression):
+            print(expression, file=process.stdin, flush=True)
+            return json.loads(process.stdout.readline())
+
+        assert evaluate("memoradb.__file__").startswith(environment["PYTHONPATH"])
+        yield evaluate
+
+
+def settle(new, old):
+    """Return the memories on which both come to rest, by their text."""
+    for _ in range(3):
+        new.sync.run()
+        old("db.sync.run()")
+    files = sorted(os.listdir("target/segments"))
+    new.sync.run()
+    old("db.sync.run()")
+    assert sorted(os.listdir("target/segments")) == files
+    memories = new.execute(MEMORIES).column("m")
+    assert old(f"db.execute({MEMORIES!r}).column('m')") == memories
+    return {memory["content"]: memory for memory in memories}
+
+
+@pytest.mark.slow
+def test_both_converge_and_new_fields_pass_through_the_old_one(old, tmp_path):
+    (tmp_path / "notes.md").write_text("# Ada\n\nAda lives in Lisbon.\n\n# Bo\n\nBo plays the oboe.\n")
+    (tmp_path / "key").write_text("a new key")
+    with memoradb.open("new") as new, memoradb.open() as third:
+        assert command("memory", "import", "notes.md", "--data", "new").exit_code == 0
+        cued = new.memory.store("Cy cannot eat cashews", cues="nuts, allergy").id
+        old("[db.memory.store(f'Quokka {n}') for n in range(4)], db.sync.init('target')")
+        new.sync.join("target")
+        first = settle(new, old)
+        imported = [memory for memory in first.values() if memory["sources"]]
+        assert any(memory["position"] is not None for memory in imported)
+
+        old(f"db.memory.update({cued!r}, 'Cy cannot eat walnuts'), db.memory.erase(text='Quokka 0')")
+        old(f"db.memory.update({imported[0]['id']!r}, importance=5)")
+        old(f"db.memory.update({first['Quokka 3']['id']!r}, 'By the old one')")
+        new.memory.update(first["Quokka 3"]["id"], "By the new one")
+        new.memory.erase(text="Quokka 1")
+        new.execute("MATCH (m:Memory {content: 'Quokka 2'}) DETACH DELETE m")
+        second = settle(new, old)
+        assert len(second) == len(imported) + 3 and all(memory in second.values() for memory in imported)
+        assert second["Cy cannot eat walnuts"]["cues"] == "nuts, allergy"
+        assert not new.memory.erase(text="Quokka 0", dry_run=True).total
+        assert not old("db.memory.erase(text='Quokka 1', dry_run=True).total")
+
+        new.sync.rekey("target", "key")
+        for file in (tmp_path / "target" / "segments").iterdir():
+            file.unlink()  # so that the third gets all from the old one
+        old("db.sync.join('target', key_file='key')")
+        third.sync.join("target", key_file="key")
+        assert settle(third, old) == settle(new, old) == second
