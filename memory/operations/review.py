@@ -14,6 +14,7 @@ from typing import Annotated, Any, Final
 
 from msgspec import Struct
 
+from memoradb.core.caller import Action
 from memoradb.core.errors import ArgumentError
 from memoradb.core.pieces import checked, paced
 from memoradb.core.temporal import at_instant
@@ -357,6 +358,8 @@ def _decide_removal(call: Call, verdict: Verdict | str) -> None:
         raise ArgumentError(
             "Another machine has removed this memory with many more. A person can `keep` or `retract` all."
         )
+    if undecided.holds_erased(call) and (refusal := call.context.refusal(Action.ERASE)):
+        raise refusal
     if verdict == "keep":
         undecided.restore(call, undecided.waiting(call))
     else:

@@ -34,7 +34,7 @@ KINDS: Final = {label: REQUIRED[label] for label in ("Memory", "Episode", "Trace
 
 _ANY: Final = "|".join(KINDS)
 _ALL: Final = f"MATCH (n:{_ANY}) RETURN collect(id(n))"
-_RECORDS: Final = f"MATCH (n:{_ANY}) WHERE n.synced IS NOT NULL RETURN id(n), n.synced"
+_RECORDS: Final = f"MATCH (n:{_ANY}) WHERE n.synced IS NOT NULL RETURN collect(id(n)), collect(n.synced)"
 _COUNT: Final = f"""\
 MATCH (n:{_ANY}) WHERE n.synced IS NOT NULL AND (coalesce(n.space, '') IN $spaces) = $listed RETURN count(n)"""
 _FIND: Final = "MATCH (n:{}) WHERE n.{} IN $values RETURN collect(id(n))"
@@ -131,8 +131,10 @@ class Survey:
 
     def __init__(self, call: Call, state: State) -> None:
         rows: list[Any] = call.rows(_RECORDS)
-        self._stored = {id: _read_record(value, state.member) for id, value in checked(rows)}
-        self.names = {id: record.name for id, record in self._stored.items() if record.name}
+        self._member = state.member
+        self._stored = dict(zip(*rows[0], strict=True))  # kept encoded: so many objects would wake the collector
+        names = {id: _read_record(value, state.member).name for id, value in checked(self._stored.items())}
+        self.names = {id: name for id, name in names.items() if name}
 
     def differing(self, records: Mapping[Name, list[Entry]]) -> set[Name]:
         """Return the nodes whose records are not those of a base."""
@@ -140,7 +142,7 @@ class Survey:
         for id, name in checked(self.names.items()):
             entries = [
                 (e.field, self.names.get(e.end_id, b""), e.rank, e.time_us, e.store, e.number, e.value)
-                for e in self._stored[id].entries
+                for e in _read_record(self._stored[id], self._member).entries
             ]
             if entries == records.get(name):
                 names.discard(name)

@@ -415,6 +415,8 @@ class _Round:
     def _save(self, changed: Mapping[Name, Record]) -> None:
         self._nodes.save(changed, self._replaced)
         self._deletions.save()
+        if self._needs_base:  # if this round sends nothing, the next one finds that number missing
+            self._take_number()
 
     def _read_again(self) -> None:
         """Forget what was read before nodes came or went."""

@@ -114,10 +114,11 @@ def test_a_mass_removal_hides_and_asks_while_all_else_travels(pair, folder, is_e
 
 def test_a_key_is_added_and_changed_while_another_machine_erases(pair, folder, key, tmp_path):
     a, b = pair
+    a.memory.erase(text="Lisbon")
     before = listing(folder / "segments")
     with pytest.raises(ConfigurationError):
         a.sync.rekey(folder, tmp_path / "absent")
-    assert listing(folder / "segments") == before
+    assert listing(folder / "segments") == before and not settle(a, b)
     (tmp_path / "second").write_text("another key")
     for new in (key, tmp_path / "second"):
         send(b, folder, f"{SECRET} {new.name}")
