@@ -568,6 +568,8 @@ class PropertyColumn(ReadLater):
         state = self.__dict__.get("state")
         if state is None or state.form is Form.EMPTY:
             return
+        if self._head(name).metadata["form"] == Form.EMPTY:  # its first value came while the checkpoint was written
+            return
         if state.form is Form.LIST:
             data, chunks = state.data, list(self._sections.values())
             if isinstance(data, PiecedList):
