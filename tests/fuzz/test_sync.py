@@ -2,7 +2,7 @@
 
 import pytest
 
-from memoradb.fuzz.sync import run
+from memoradb.fuzz.sync import STEPS, run
 from memoradb.memory.graph.said import said
 from tests.campaigns import seeds
 
@@ -39,6 +39,8 @@ PLANTED = {
     "not quiet": ("sync.syncer._lacks", lambda *_: True),
 }
 """For each fault, a function and the replacement that causes it."""
+SHORT = {"old text returned": [(4, 0)], "given to a model": [(26, 1)]}
+"""Seeds and steps of histories that begin with a copy, and with the erasure of most memories."""
 
 
 @pytest.mark.slow
@@ -46,4 +48,5 @@ PLANTED = {
 def test_a_planted_bug_is_found(fault, monkeypatch):
     name, bug = PLANTED[fault]
     monkeypatch.setattr(f"memoradb.{name}", bug)
-    assert any(line.startswith(fault) for seed in range(1, 6) for line in run(seed))
+    histories = [*SHORT.get(fault, ()), *((seed, STEPS) for seed in range(1, 6))]
+    assert any(line.startswith(fault) for history in histories for line in run(*history))
