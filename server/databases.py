@@ -23,6 +23,7 @@ from memoradb.core.errors import ConfigurationError, DatabaseClosed, DatabaseNot
 from memoradb.database import Database
 from memoradb.memql.administration.statements import ALIAS
 from memoradb.storage.disk.vfs import RealVfs, translate
+from memoradb.storage.erasure.register import Register
 from memoradb.storage.memory_limit import MemoryTotal
 from memoradb.storage.opening.directory import read_identity
 
@@ -118,7 +119,12 @@ class Subfolders:
         database.close()
 
     def drop(self, name: str) -> None:
-        _delete(self._folder / name)
+        path = self._folder / name
+        copies = Register(RealVfs(), str(path)).copies() if (path / "metadata").is_dir() else []
+        _delete(path)
+        if copies:
+            titles = ", ".join(copy.title for copy in copies)
+            logging.getLogger("memoradb.server").warning("`%s` is dropped. Its copies remain: %s.", name, titles)
 
 
 @dataclass(slots=True)

@@ -8,8 +8,9 @@ from typing import Final
 import msgspec
 
 from memoradb.core.errors import StorageError
-from memoradb.storage.disk.backup_targets import known_targets, pending_targets
+from memoradb.storage.disk.backup_targets import known_targets
 from memoradb.storage.disk.vfs import Vfs
+from memoradb.storage.erasure.register import Copy, Kind, backups
 
 from ..replica import Replica
 from .status import Copies, Status
@@ -26,7 +27,7 @@ class Followers:
         self._reachable: set[int] = set()
         with suppress(StorageError, ValueError):
             self._known = msgspec.json.decode(vfs.read(f"{path}/{_FILE}"), type=dict[int, Copies])
-        replica.engine.purger.copies[:] = [self.pending]
+        replica.engine.purger.register.sources |= {Kind.MEMBER: self._members, Kind.BACKUP: self._backups}
 
     def own(self) -> Copies:
         """Return what this member reports."""
@@ -43,13 +44,24 @@ class Followers:
             with suppress(StorageError):
                 self._vfs.write_atomically(f"{self._path}/{_FILE}", msgspec.json.encode(known))
 
-    def pending(self, erasure: int) -> list[str]:
-        """Name the members and backups that have not followed an erasure, unless ``Purger.waiting_for`` does."""
-        me, known = self._replica.id, self._known
-        members = self._replica.status.membership.configuration.members or known
-        found = {number: known.get(number, Copies()) for number in members} | {me: self.own()}
-        return [
-            f"member {number}{'' if number == me or number in self._reachable else ': unreachable'}"
-            for number, copies in sorted(found.items())
-            if copies.purged < erasure and not (number == me and self._replica.engine.purger.purged < erasure)
-        ] + pending_targets((target for copies in found.values() for target in copies.targets), erasure)
+    def _reports(self) -> dict[int, Copies]:
+        members = self._replica.status.membership.configuration.members or self._known
+        return {number: self._known.get(number, Copies()) for number in members} | {self._replica.id: self.own()}
+
+    def _members(self) -> list[Copy]:
+        """List the other members, and this one if it has files that its purger does not know yet."""
+        copies: list[Copy] = []
+        reports = self._reports()
+        for number, report in self._known.items():
+            if number not in reports:  # it was removed, and its directory may still exist
+                copies.append(Copy(Kind.MEMBER, str(number), report.purged, is_given_up=True))
+        for number, report in reports.items():
+            if number != self._replica.id:
+                problem = "" if number in self._reachable else "unreachable"
+                copies.append(Copy(Kind.MEMBER, str(number), report.purged, problem=problem))
+            elif report.purged < self._replica.engine.purger.purged:
+                copies.append(Copy(Kind.MEMBER, str(number), report.purged))
+        return copies
+
+    def _backups(self) -> list[Copy]:
+        return backups([target for report in self._reports().values() for target in report.targets])

@@ -19,7 +19,7 @@ from memoradb.storage.erasure.receipts import latest
 from ..call import Call
 from ..graph.erased import Erased, Mark, by_id, ids_in
 from ..provenance.deriving import derive, surroundings
-from . import records, state, undecided, versions
+from . import confirmations, records, state, undecided, versions
 from .conflicts import DEFAULT_RANK, Repairs, copies, rank_of, respell
 from .deletions import Deletions
 from .earlier import Earlier
@@ -90,6 +90,8 @@ def exchange(
         if segment.is_repair:  # the fault may be in this store's digest, which a full pass computes anew
             current.position = None
 
+    confirms = sends and confirmations.confirm(call, current)
+    confirmations.hear(current, ready)
     round = _Round(call, current)
     round.begin()  # first, since these edits have seen nothing new
     for segment in ready + rivals:
@@ -98,7 +100,7 @@ def exchange(
 
     # Stores that have seen the same segments must have the same records.
     differs = any(segment.seen == current.seen and segment.digest != current.digest for segment in ready)
-    outgoing = round.segment(wants_base, differs) if sends else None
+    outgoing = round.segment(wants_base, differs, confirms) if sends else None
     if current != before or round.has_written:
         current.position = call.context.position
         state.write(call, current)
@@ -529,13 +531,13 @@ class _Round:
 
     # --- what to send
 
-    def segment(self, wants_base: bool, differs: bool) -> Segment | None:
+    def segment(self, wants_base: bool, differs: bool, confirms: bool) -> Segment | None:
         """Return what the others must hear, if anything."""
         current = self._state
         is_repair = differs and not self._needs_base  # a deletion that is not sent yet explains the difference
         is_base = wants_base or self._needs_base or is_repair
         is_first = current.store not in current.machines
-        if not (is_base or is_first or self.edited):
+        if not (is_base or is_first or confirms or self.edited):
             return None
         self._take_number()
         if is_first:
@@ -562,6 +564,7 @@ class _Round:
             },
             deletions=self._deletions.counts if is_base else self._deletions.changed,
             erasing=current.erasing,
+            confirmed=current.confirmed,
         )
 
 

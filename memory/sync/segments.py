@@ -43,6 +43,8 @@ class Segment(msgspec.Struct, frozen=True, omit_defaults=True):
     """The counts of ``deletions``: all in a base, and else the new ones."""
     erasing: dict[str, int] | None = None
     """The author's ``State.erasing``. None if its release does not tell a deletion from an erasure."""
+    confirmed: dict[str, dict[str, int]] = {}
+    """The author's ``State.confirmed``."""
 
     def is_in(self, seen: Vector) -> bool:
         """Return whether a store with this vector has seen a segment of this author and number."""

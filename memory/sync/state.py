@@ -14,6 +14,8 @@ from ..call import Call
 from ..graph.validity import guess_given_ends
 
 PREFIX: Final = "memory.sync."
+RENAMED: Final = "renamed"
+"""In a store's entry of ``State.confirmed``, its last segment before it joined again under another id."""
 
 
 class State(msgspec.Struct):
@@ -42,6 +44,8 @@ class State(msgspec.Struct):
     """The last of this store's erasures that a round has dealt with."""
     erasing: dict[str, int] = {}
     """For each store, the number of its last segment that followed an erasure."""
+    confirmed: dict[str, dict[str, int]] = {}
+    """For each store, the ``erasing`` that it has purged from its files."""
     abandoned: list[str] = []
     """The groups that the store has left for this one. Their files may be in the same target."""
 
@@ -93,6 +97,7 @@ def start(call: Call, group: str, store: str, machine: str, spaces: list[str] | 
             new = msgspec.structs.replace(
                 old, store=store, machine=machine, settings=settings, has_left=False, position=None
             )
+            new.confirmed.setdefault(old.store, {})[RENAMED] = old.seen.get(old.store, 0)
     for other in states:
         if other.group != group:
             _divide_spaces(call, new, other)

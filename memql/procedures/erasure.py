@@ -11,7 +11,7 @@ from memoradb.core.columns import IntArray
 from memoradb.core.errors import ArgumentError, ConfigurationError, DeadlineExceeded
 from memoradb.core.origin import Origin
 from memoradb.core.spaces import ALL, Spaces
-from memoradb.storage.erasure import receipts
+from memoradb.storage.erasure import receipts, register
 from memoradb.storage.view import Element
 
 from ..changes import element_id
@@ -99,16 +99,19 @@ def _visible(context: Context) -> list[receipts.Erasure]:
         ("elements", "LIST"),
         ("state", "STRING"),
         ("waiting_for", "LIST"),
+        ("given_up", "LIST"),
     ],
 )
 def erasures(context: Context) -> Rows:
     """List the receipts of all erasures, oldest first.
 
     `state` is `pending` while `waiting_for` names copies that still hold the elements, and then `purged`.
+    `given_up` names those that may hold them, but no longer count.
     """
     past = past_of(context)
+    known = past.purger.register.copies()
     for one in _visible(context):
-        waiting = past.purger.waiting_for(one.number)
+        waiting = past.purger.waiting_for(one.number, known)
         ids = (Element.NODE, one.nodes), (Element.RELATIONSHIP, one.relationships)
         yield {
             "erasure": one.number,
@@ -118,12 +121,46 @@ def erasures(context: Context) -> Rows:
             "elements": [element_id(element, id, past.uuid) for element, some in ids for id in some.tolist()],
             "state": "pending" if waiting else "purged",
             "waiting_for": [*waiting],
+            "given_up": [*register.given_up(known, one.number)],
         }
+
+
+@procedure(
+    "db.copies",
+    outputs=[
+        ("kind", "STRING"),
+        ("name", "STRING"),
+        ("state", "STRING"),
+        ("followed", "DATETIME?"),
+        ("problem", "STRING?"),
+    ],
+    action=Action.ADMINISTER,
+)
+def copies(context: Context) -> Rows:
+    """List the known copies of the database, and when each last followed it.
+
+    `state` is `ok`, `pending` if it may hold erased data, `stopped` if it has a `problem`, or `given up`.
+    """
+    past = past_of(context)
+    erasure = receipts.latest(past.snapshot().notes)
+    for copy in past.purger.register.copies():
+        yield {**copy.row(erasure), "followed": time_of(copy.followed_us) if copy.followed_us else None}
+
+
+@procedure("db.giveUpCopy", inputs=[("name", "STRING")], outputs=[("copy", "STRING")], action=Action.ADMINISTER)
+def give_up_copy(context: Context, name: str) -> Rows:
+    """Stop receipts from waiting for a copy that is gone for good. They list it as given up. Nothing is deleted."""
+    known = past_of(context).purger.register
+    is_backup = any(name in (copy.name, copy.title) for copy in known.copies([register.Kind.BACKUP]))
+    if is_backup and (error := context.refusal(Action.CHOOSE_BACKUP)):
+        raise error
+    for copy in known.give_up(name):
+        yield {"copy": copy.title}
 
 
 @procedure("db.awaitErasures", inputs=[("timeOutSeconds", "NUMBER?"), ("backupSeconds", "NUMBER?")], optional=2)
 def await_erasures(context: Context, seconds: float | None = None, for_backups: float | None = None) -> Rows:
-    """Wait until no member or backup holds erased elements. The default timeout is 300 seconds.
+    """Wait until no member, backup or sync target holds erased elements. The default timeout is 300 seconds.
 
     `backupSeconds` is a shorter timeout for when only backups are left, which follow only when they next run.
     """

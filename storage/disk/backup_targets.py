@@ -6,7 +6,6 @@ Any process may run a backup, so each target has a file of its own: ``metadata/b
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable
 from contextlib import suppress
 from typing import Final
 
@@ -28,6 +27,8 @@ class KnownTarget(msgspec.Struct, frozen=True):
     """The last erasure followed, by ``Catalog.begun_ns``. Disks that take turns at one path are several backups."""
     problem: str = ""
     """Why the latest backup failed, or empty."""
+    followed_us: int = 0
+    """When a backup last succeeded, to the minute."""
 
 
 def _file(path: str, location: str) -> str:
@@ -71,17 +72,3 @@ def forget_target(vfs: Vfs, path: str, location: str) -> bool:
         vfs.remove(file)
         vfs.sync_directory(f"{path}/metadata")
     return is_known
-
-
-def pending_targets(targets: Iterable[KnownTarget], erasure: int) -> list[str]:
-    """Describe the backups that may hold what an erasure has erased. The records may come from several members."""
-    backups = [(target, begun, purged) for target in targets for begun, purged in target.purged.items()]
-    followed = {begun for _, begun, purged in backups if begun and purged >= erasure}
-    found: dict[str, str] = {}
-    for target, begun, purged in backups:
-        if purged < erasure and begun not in followed:
-            reason = "no backup has run since the purge"
-            if max(target.purged.values()) >= erasure:
-                reason = "an earlier backup at this place is away"
-            found[target.location] = f"backup {target.location}: {target.problem or reason}"
-    return sorted(found.values())

@@ -2,5 +2,5 @@
 
 An erasure is an ordinary commit that deletes elements and records their ids (``receipts``). Each copy of the database
 then cleans its own files: ``purger`` schedules that, ``scrub`` rebuilds checkpoints, and ``redaction`` rewrites the
-log.
+log. ``register`` knows the copies, and how far each has followed.
 """

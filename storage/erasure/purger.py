@@ -25,6 +25,7 @@ from ..checkpoint.beginning import PAST, UNPURGED
 from ..checkpoint.manifest import manifest_numbers
 from ..disk.purged import forget_purged, read_purged, write_purged
 from .receipts import Erased, latest
+from .register import AWAITED, Copy, Register, pending
 
 if TYPE_CHECKING:
     from ..engine import Engine
@@ -84,8 +85,7 @@ class Purger:
         """Called when the files are clean, to drop what was cached from them."""
         self.afterwards: Callable[[], None] = lambda: None
         """Called when a purge is recorded, to send the clean files to another copy."""
-        self.copies: list[Callable[[int], list[str]]] = [self._backups]
-        """Each is given the number of an erasure, and names the members or backups that still hold its elements."""
+        self.register = Register(engine.vfs, engine.path)
 
     @property
     def purged(self) -> int:
@@ -105,16 +105,10 @@ class Purger:
         number = latest(self._engine.store.snapshot().notes)
         return number > 0 and number > self.purged
 
-    def waiting_for(self, number: int) -> list[str]:
-        """Name the copies that still hold the elements of an erasure."""
+    def waiting_for(self, number: int, copies: list[Copy] | None = None) -> list[str]:
+        """Name what still holds the elements of an erasure: this store, and ``copies`` or else the awaited ones."""
         here = [f"this store: {self.failure}" if self.failure else "this store"] if number > self.purged else []
-        return here + [name for copy in self.copies for name in copy(number)]
-
-    def _backups(self, number: int) -> list[str]:
-        from ..disk.backup_targets import known_targets, pending_targets
-
-        path = self._engine.path
-        return [] if path is None else pending_targets(known_targets(self._engine.vfs, path), number)
+        return here + pending(self.register.copies(AWAITED) if copies is None else copies, number)
 
     def start(self) -> None:
         """Purge in the background from now on."""

@@ -12,7 +12,8 @@ from memoradb.backup.sender import back_up
 from memoradb.backup.verify import verify
 from memoradb.core.errors import BackupError, MemoraDBError, StorageError, TargetUnavailable
 from memoradb.memql.session import QueryEngine
-from memoradb.storage.disk.backup_targets import known_targets, pending_targets
+from memoradb.storage.disk.backup_targets import known_targets
+from memoradb.storage.erasure import register
 from memoradb.storage.log import rewrite
 from tests.backup.sites import Site, Store
 from tests.traces import readings, traces
@@ -44,7 +45,7 @@ def holds(store):
 
 
 def pending(site):
-    return pending_targets(known_targets(site.vfs, "/d"), 1)
+    return register.pending(register.backups(known_targets(site.vfs, "/d")), 1)
 
 
 def check_followed(site, root):

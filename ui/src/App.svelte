@@ -1,5 +1,6 @@
 <script lang="ts">
   import { untrack } from 'svelte';
+  import Copies from './Copies.svelte';
   import Help from './Help.svelte';
   import Menu from './Menu.svelte';
   import Palette from './Palette.svelte';
@@ -65,6 +66,7 @@
     {:else if live.connection === 'refused'}
       <p role="alert"><b>This browser is not signed in.</b> Open the link that <code>memoradb window</code> prints.</p>
     {/if}
+    <Copies />
     <Place />
   </header>
   <Menu current={view.name} onhelp={() => help.open()} />

@@ -13,8 +13,9 @@ import msgspec
 from memoradb.core.clock import SystemClock
 from memoradb.core.errors import BackupError, ForeignDirectory, MemoraDBError, TargetUnavailable
 from memoradb.memql.past import time_of
-from memoradb.storage.disk.backup_targets import forget_target, record_problem
+from memoradb.storage.disk.backup_targets import known_target, record_problem
 from memoradb.storage.disk.vfs import RealVfs
+from memoradb.storage.erasure.register import Kind, Register
 from memoradb.storage.opening.directory import IDENTITY, refuse_inside
 
 from .encryption import change_key, unlock
@@ -110,10 +111,11 @@ class Backup:
 
     def forget(self, directory: PathLike | None) -> None:
         """Stop a database's erasures from waiting for this target, until its next backup. The target is not touched."""
-        if not forget_target(RealVfs(), on_disk(directory), self.location):
+        if not known_target(RealVfs(), on_disk(directory), self.location).purged:
             raise BackupError(
                 f"This database knows no backup at {self.location}.", hint="`db.erasures` names the pending targets."
             )
+        Register(RealVfs(), on_disk(directory)).give_up(f"{Kind.BACKUP} {self.location}")
 
     def restore(
         self,

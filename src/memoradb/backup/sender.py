@@ -19,6 +19,7 @@ from memoradb.storage.checkpoint.packed import PackedBytes, cold_cache
 from memoradb.storage.disk.backup_targets import KnownTarget, known_target, record_problem, record_target
 from memoradb.storage.disk.cipher import FILE_MAGIC, check_sealed
 from memoradb.storage.disk.vfs import RealVfs, Vfs
+from memoradb.storage.erasure.register import PRECISION_US
 from memoradb.storage.log.boundaries import Boundary, uncompressed
 
 from .catalog import Catalog, File, Piece, path_of
@@ -164,7 +165,7 @@ class Sender:
         """Make erasures wait for this target, before anything is sent to it."""
         known, catalog = self._known(), self.repository.catalog
         purged = {catalog.begun_ns: 0 if catalog.stretches else source.purged} | known.purged
-        record_target(self._vfs, self._path, KnownTarget(known.location, purged, known.problem))
+        record_target(self._vfs, self._path, KnownTarget(known.location, purged, known.problem, known.followed_us))
 
     def _confirm(self) -> None:
         """Record the erasure that the backup has followed, once all older objects are gone."""
@@ -178,7 +179,8 @@ class Sender:
                     hint="New commits were sent. Lift the target's lock against deletion, and back up again.",
                 )
         others = {other: last for other, last in known.purged.items() if other}  # 0 stood for this first backup
-        record_target(self._vfs, self._path, KnownTarget(known.location, others | {begun: purged}))
+        minute_us = self._scrub.clock.now_ns() // 1000 // PRECISION_US * PRECISION_US
+        record_target(self._vfs, self._path, KnownTarget(known.location, others | {begun: purged}, "", minute_us))
 
     def _refresh(self, depth: Depth) -> Boundary | None:
         """Read the catalog. If a repair has to go back to an earlier one, return how far the backup had come."""

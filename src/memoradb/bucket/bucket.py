@@ -15,6 +15,7 @@ import shutil
 import tempfile
 from collections.abc import Mapping
 from contextlib import suppress
+from functools import partial
 from typing import Any, Final, NamedTuple
 
 from memoradb.backup.catalog import Catalog
@@ -31,9 +32,11 @@ from memoradb.core.values import Value
 from memoradb.storage.checkpoint.retention import Retention
 from memoradb.storage.disk.holds import Hold
 from memoradb.storage.engine import Engine
+from memoradb.storage.erasure.register import Kind
 from memoradb.storage.log.writer import LogWriter
 from memoradb.storage.opening.recovery import recover
 
+from .caches import Caches
 from .owner import Owner
 from .places import CacheVfs, below
 
@@ -72,7 +75,11 @@ class Bucket:
         self._readers: dict[str, Repository] = {}
         self._watched: dict[str, Repository] = {}
         """The repositories of ``catalog``. Those of ``notes`` must not be refreshed by others."""
+        self._caches = Caches(root, self._cache)
+        left = os.listdir(self._copies) if os.path.isdir(self._copies) else []
         shutil.rmtree(self._copies, ignore_errors=True)
+        for name in left:
+            self._caches.leave(name)
 
     def area(self, folder: str) -> Target:
         """Return a folder of the store for other uses, encrypted like the databases."""
@@ -177,6 +184,7 @@ class Bucket:
             return self._opened(name, repository, options | {"create": create, "durability": "relaxed", "vfs": _vfs})
         except BaseException as error:
             self._discard(name)
+            self._caches.leave(name)
             if not isinstance(error, Overtaken):
                 raise
         if create and self.exists(name):
@@ -195,6 +203,7 @@ class Bucket:
 
         started_ns = clock.monotonic_ns()
         self._discard(name)
+        self._caches.enter(name, repository.catalog.purged, clock.now_ns() // 1000)
         if repository.catalog.stretches:
             try:
                 copy_latest(repository, path, _vfs)
@@ -221,7 +230,11 @@ class Bucket:
         def send_purged() -> None:
             with suppress(ProposalDropped):  # the next owner purges again
                 owner.send()
+                with suppress(MemoraDBError):  # the older record only claims less
+                    self._caches.enter(name, engine.purger.purged, clock.now_ns() // 1000)
 
+        engine.purger.register.sources[Kind.CACHE] = partial(self._caches.others, name)
+        engine.purger.register.writers[Kind.CACHE] = partial(self._caches.write, name)
         engine.purger.afterwards = send_purged
         return Claimed(engine, owner)
 
@@ -232,6 +245,7 @@ class Bucket:
             shutil.copytree(self.directory(name), kept, dirs_exist_ok=True)
             _log.error("%s The last copy of `%s` is kept in %s.", owner.failure.message, name, kept)
         self._discard(name)
+        self._caches.leave(name)
 
     def _discard(self, name: str) -> None:
         if os.name == "nt":

@@ -180,6 +180,8 @@ class Exports:
             import_extra(module, "tables", "An export of tables")
         from memoradb.backup.location import locate
         from memoradb.core.spaces import Spaces
+        from memoradb.storage.erasure.receipts import latest
+        from memoradb.storage.erasure.register import Copy, Kind
 
         from .open_tables.export import export_tables
 
@@ -187,7 +189,16 @@ class Exports:
             self._outside(location)
         scope = None if spaces is None else Spaces.of(spaces)
         now_ms = cast("Any", self).backend.clock.now_ns() // 1_000_000
-        return export_tables(self.storage.snapshot(), location, scope, progress, now_ms)
+        view = self.storage.snapshot()
+        register = self.storage.purger.register
+        copy = Copy(Kind.TABLES, location, latest(view.notes), now_ms * 1000)
+
+        def announce() -> None:  # an export that is interrupted leaves files too
+            register.record(register.get(copy))
+
+        exported = export_tables(view, location, scope, progress, now_ms, before_writing=announce)
+        register.record(copy)
+        return exported
 
     def _outside(self, target: PathLike, replace: bool = True) -> str:
         """Return the target path after checking that it is outside the database directory and may be written."""

@@ -11,6 +11,9 @@ import click
 from memoradb.assistants.doctor import Doctor, Health, Problem
 from memoradb.assistants.install.files import shown
 from memoradb.core.printable import printable
+from memoradb.sharing.store import directory
+
+from .copies import copies_of, is_stopped_sync, line_of
 
 
 def run_as_json() -> bool:
@@ -19,7 +22,7 @@ def run_as_json() -> bool:
     with Doctor() as doctor:
         for name in doctor.known:
             try:
-                found = (health := doctor.check(name)) and health._asdict() | {"problem": None}
+                found = (health := doctor.check(name)) and health._asdict() | {"problem": _stopped_sync(health.store)}
             except Problem as problem:
                 found = {"problem": str(problem)}
             if found:
@@ -32,11 +35,13 @@ def run() -> bool:
     """Check every assistant. Return whether some are set up, and none has a problem."""
     works, absent = list[bool](), list[str]()
     advice: dict[str, None] = {}  # assistants that share a store get it once
+    stores: set[str] = set()
     with Doctor() as doctor:
         for name, client in doctor.known.items():
             try:
                 if health := doctor.check(name):
                     works.append(True)
+                    stores.add(health.store)
                     where = health.store if "://" in health.store else shown(Path(health.store))
                     click.echo(printable(f"{name}: works, with {where}\n{_details(health)}"))
                     if health.advice:
@@ -53,7 +58,21 @@ def run() -> bool:
     if absent or not works:
         which = f"Not set up: {', '.join(absent)}." if absent else "No assistant is set up."
         click.echo(f"{which} Run `memoradb install`, unless you use a plugin.")
+    for store in sorted(stores or [directory(None, make=False)]):
+        if stopped := _stopped_sync(store):
+            works.append(False)
+            click.secho(printable(stopped), fg="red")
+        for copy in copies_of(store):
+            if copy["state"] in ("pending", "stopped") and not is_stopped_sync(copy):
+                click.echo(printable(line_of(copy)))
     return bool(works) and all(works)
+
+
+def _stopped_sync(store: str) -> str | None:
+    lines = [line_of(copy) for copy in copies_of(store) if is_stopped_sync(copy)]
+    return (
+        "\n  ".join(["Sync has stopped. `memoradb sync` tries again, and says what to do.", *lines]) if lines else None
+    )
 
 
 def _details(health: Health) -> str:

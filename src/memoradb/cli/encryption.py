@@ -52,11 +52,15 @@ def encrypt(data: str | None, key_file: str | None, key_command: str | None, key
     from memoradb.storage.disk.vfs import RealVfs
     from memoradb.storage.opening import encrypting
 
+    from .copies import copies_of
+
     path = _closed_store(data)
     source = _new_source(key_file, key_command, keyring)
     if encrypting.encrypt(RealVfs(), path, source):
         click.echo(printable(f"{path} is encrypted. Keep a copy of the key elsewhere: nothing can be read without it."))
         click.echo("Exports, backups that are not continued, and freed blocks of the disk may still hold plain text.")
+        for copy in copies_of(path):
+            click.echo(printable(f"This copy stays as it is: {copy['kind']} {copy['name']}"))
     else:
         click.echo(printable(f"{path} is already encrypted with this key."))
     _ask_about_sync(path, source)

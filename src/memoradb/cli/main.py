@@ -303,12 +303,16 @@ def calibrate(data: str | None, out: str | None) -> None:
 @commands.command()
 @store_option()
 @json_option
-def status(data: str | None, as_json: bool) -> None:
-    """Show which process has a store open, and how many have joined it."""
+@click.option("--give-up", metavar="NAME", help="Stop receipts of erasures from waiting for a copy that is gone.")
+def status(data: str | None, as_json: bool, give_up: str | None) -> None:
+    """Show which process has a store open, and when each of its copies last followed."""
     from memoradb.sharing.store import directory
 
+    from . import copies
     from .status import show
 
+    if give_up is not None:
+        copies.give_up(directory(data, make=False), give_up)
     show(directory(data, make=False), as_json)
 
 

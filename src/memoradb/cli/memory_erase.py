@@ -3,13 +3,15 @@
 from __future__ import annotations
 
 import sys
+from contextlib import suppress
 from typing import Any, Final
 
 import click
 
-from memoradb.core.errors import DeadlineExceeded
+from memoradb.core.errors import DeadlineExceeded, MemQLError
 from memoradb.memory.attribute import HasMemory
 from memoradb.memory.operations.erasing import Affected, Erasure, erase
+from memoradb.storage.erasure.register import Kind
 
 from .memory import command_of
 from .memory_output import say, say_memory
@@ -19,7 +21,15 @@ from .target import opened
 WAIT_SECONDS: Final = 20.0
 QUESTION: Final = "Erase this for good? It cannot be undone."
 _AWAIT: Final = "CALL db.awaitErasures($seconds, 3)"
-_STATE: Final = "CALL db.erasures() YIELD erasure, state, waiting_for WHERE erasure = $number RETURN state, waiting_for"
+_STATE: Final = "CALL db.erasures() YIELD erasure, {0} WHERE erasure = $number RETURN {0}"
+_HOW_TO_FOLLOW: Final = {
+    Kind.BACKUP: "A backup follows when it next runs: `memoradb backup TARGET`.",
+    Kind.TARGET: "A sync target follows with the next complete round: `memoradb sync`.",
+    Kind.MACHINE: "A machine confirms when it next syncs, if it has this release. Give up one that is gone: "
+    "`memoradb status --give-up NAME`.",
+    Kind.CACHE: "A cache is emptied when its server restarts. Give up one that is gone: `CALL db.giveUpCopy(NAME)`.",
+    Kind.TABLES: "Tables follow when you export to the same place again.",
+}
 
 
 def _run(data: str | None, url: str | None, token: str | None, form: str, yes: bool, wait: float, **given: Any) -> None:
@@ -74,23 +84,26 @@ def _has_waited(database: HasMemory, seconds: float) -> bool:
 
 
 def erase_and_wait(database: HasMemory, given: dict[str, Any], seconds: float = WAIT_SECONDS) -> bool:
-    """Erase a selection and print the outcome. Return whether no copy is pending."""
+    """Erase a selection and print the outcome. Return whether the awaited copies have followed."""
     number = database.memory.erase(**given).erasure
     if number is None:
         say("The recorded questions have lost their texts.")
         return True
     say(f"Erasure {number}: the memories are gone. Waiting up to {seconds:g} seconds for the files and backups...")
-    _has_waited(database, seconds)
-    ((state, waiting),) = database.execute(_STATE, {"number": number}).rows
+    has_waited = _has_waited(database, seconds)
+    ((state, waiting),) = database.execute(_STATE.format("state, waiting_for"), {"number": number}).rows
     if state == "purged":
         say("The files are purged.")
     else:
         say(f"Still pending: {'; '.join(waiting) or 'this store'}. `CALL db.erasures()` shows when that ends.")
-        if any(name.startswith("backup ") for name in waiting):
-            say("A backup follows when it next runs: `memoradb backup TARGET`.")
-        if any(name.startswith("sync ") for name in waiting):
-            say("A sync target follows with the next complete round: `memoradb sync`.")
-    return state == "purged"
+        for kind, advice in _HOW_TO_FOLLOW.items():
+            if any(name.startswith(f"{kind} ") for name in waiting):
+                say(advice)
+    with suppress(MemQLError):  # a server of an earlier release lacks the column
+        ((given_up,),) = database.execute(_STATE.format("given_up"), {"number": number}).rows
+        if given_up:
+            say(f"Given up, and may still hold it: {'; '.join(given_up)}.")
+    return has_waited or state == "purged"
 
 
 command = command_of(erase)

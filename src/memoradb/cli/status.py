@@ -1,4 +1,4 @@
-"""``memoradb status``: show which process has a store open."""
+"""``memoradb status``: show which process has a store open, and its copies."""
 
 from __future__ import annotations
 
@@ -10,6 +10,8 @@ from typing import Any
 from memoradb.core.errors import StorageError
 from memoradb.core.printable import printable
 from memoradb.sharing.holder import Holder, holder_of
+
+from .copies import copies_of, line_of
 
 
 def status_of(directory: str) -> dict[str, Any]:
@@ -75,9 +77,13 @@ def text_of(status: dict[str, Any]) -> str:
 def show(directory: str, as_json: bool) -> None:
     """Print a directory's status as text or JSON."""
     status = status_of(directory)
+    if copies := copies_of(directory):
+        status["copies"] = copies
     if as_json:
         import json
 
         sys.stdout.write(printable(json.dumps(status, indent=2, ensure_ascii=False)) + "\n")
     else:
         print(printable(text_of(status)))
+        if copies:
+            print(printable("\n  ".join(["Copies", *map(line_of, copies)])))

@@ -8,9 +8,11 @@ import threading
 import time
 from collections.abc import Callable
 from contextlib import suppress
+from functools import partial
 from typing import TYPE_CHECKING, Final
 
 from memoradb.core.errors import DatabaseClosed, MemoraDBError
+from memoradb.storage.erasure.register import Copy, Kind
 
 if TYPE_CHECKING:
     from memoradb.memory.layer import MemoryLayer
@@ -55,12 +57,19 @@ class Background:
             if self._is_started:
                 return
             self._is_started = True
-        self._storage.purger.copies.append(lambda erasure: self.syncer.pending(erasure))
+        self._storage.purger.register.sources |= {
+            kind: partial(self._copies, kind) for kind in (Kind.TARGET, Kind.MACHINE)
+        }
         self._storage.purger.listeners.append(self._wake.set)
         is_manual = os.environ.get("MEMORADB_SYNC") == "manual" or (self._syncer and self._syncer.given)
         if self._storage.store.builder is not None and not is_manual:  # without a builder, the engine runs no threads
             self._thread = threading.Thread(target=self._run, name="memoradb-sync", daemon=True)
             self._thread.start()
+
+    def _copies(self, kind: Kind) -> list[Copy]:
+        from .copies import of_groups
+
+        return [copy for copy in of_groups(self._storage) if copy.kind is kind]
 
     def finish(self) -> None:
         """Send what was written since the last round, so that a session's last memory does not stay behind."""

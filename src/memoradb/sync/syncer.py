@@ -24,7 +24,7 @@ from memoradb.core.errors import ArgumentError, ConfigurationError, MemoraDBErro
 from memoradb.core.keys import KeySource, seal
 from memoradb.core.origin import Origin
 from memoradb.memory.call import Call
-from memoradb.memory.sync import replica, undecided
+from memoradb.memory.sync import confirmations, replica, undecided
 from memoradb.memory.sync.records import covers
 from memoradb.memory.sync.segments import Segment, is_ready
 from memoradb.memory.sync.state import State, change_settings, groups
@@ -33,6 +33,7 @@ from memoradb.memql.procedures.registry import make_procedure
 from memoradb.storage.erasure.receipts import latest
 from memoradb.storage.opening.directory import IDENTITY, read_seat, refuse_inside
 
+from . import copies
 from .api import Round, Status
 from .files import FORMAT, File, Files, Group
 from .targets import open_target
@@ -70,9 +71,6 @@ class _Progress(Struct):
     """The intact files whose contents the store has, by name."""
     bases: dict[str, dict[str, int]] = {}
     """What the bases among them cover."""
-    erasure: int = 0
-    """The last erasure that the target has followed."""
-    error: str | None = None
     key_slot: str = ""
     """The ``Files.stamp`` under which the files were read."""
 
@@ -142,7 +140,7 @@ class _Round:
         unresolved = {file for file in self.read if file.is_copy and file not in self.resolved}
         return [file for file in self.listed if not file.is_in(self.state.seen) or file in unresolved]
 
-    def clean_up(self, waiting: list[File], erasure: int) -> _Progress:
+    def clean_up(self, waiting: list[File]) -> _Progress:
         """Delete the files that nobody needs any more, and return what the next round should know."""
         bases = {name: seen for name, seen in self.bases.items() if covers(self.state.seen, seen)}
         present = self.files.list() if self.written else self.listed
@@ -161,7 +159,7 @@ class _Round:
             for file in obsolete:
                 stamps.pop(file.name, None)
                 bases.pop(file.name, None)
-        return _Progress(stamps, bases, erasure, key_slot=self.files.stamp)
+        return _Progress(stamps, bases, key_slot=self.files.stamp)
 
 
 class Syncer:
@@ -170,6 +168,7 @@ class Syncer:
     def __init__(self, layer: MemoryLayer) -> None:
         self._layer = layer
         self._storage = layer.engine.storage
+        self._register = self._storage.purger.register
         self._lock = threading.RLock()
         self._files: dict[str, Files] = {}
         self._progress: dict[str, _Progress] = {}
@@ -291,10 +290,12 @@ class Syncer:
     def leave(self, address: str) -> None:
         """Stop syncing with a target. The memories and the target's files stay."""
         with self._lock:
-            group = self._group_at(address)[0].group
+            state, _ = self._group_at(address)
+            group = state.group
             self._transact(lambda call: replica.leave(call, group))
             self._files.pop(group, None)
             self._keep(group, _Progress())
+            copies.record_leaving(self._register, state)
 
     # --- reports
 
@@ -308,21 +309,13 @@ class Syncer:
                 settings.receive_only,
                 settings.key_file is not None,
                 _last_heard(state),
-                self._refusal(settings) or self._progress_of(state.group).error,
+                self._refusal(settings) or self._register.get(copies.target(state)).problem or None,
             )
             for state, settings in self.groups()
         ]
 
-    def pending(self, erasure: int) -> list[str]:
-        """Name the targets that may still hold what an erasure has erased, and that this store can change."""
-        targets: list[str] = []
-        for state, settings in self.groups():
-            if settings.receive_only:
-                continue
-            progress = self._progress_of(state.group)
-            if progress.erasure < erasure:
-                targets.append(f"sync target {settings.target}: {progress.error or 'no complete round has run since'}")
-        return targets
+    def _state(self, group: str) -> State:
+        return next(state for state, _ in self.groups() if state.group == group)
 
     # --- rounds
 
@@ -350,12 +343,16 @@ class Syncer:
                 raise ConfigurationError(refusal)
             erasure = latest(self._storage.snapshot().notes)
             done = self._round(group, settings, **options)
-            if latest(self._storage.snapshot().notes) > erasure:
+            state = self._state(group)
+            must_confirm = not (settings.receive_only or confirmations.has_confirmed(state, state.store))
+            if must_confirm and not options.get("yields"):  # in the background, the end of the purge starts a round
+                self._storage.purger.attempt()
+            if must_confirm or latest(self._storage.snapshot().notes) > erasure:
                 done = msgspec.structs.replace(done, waiting=0) + self._round(group, settings, **options)
             return done
         except MemoraDBError as error:
             self._storage.snapshot()  # raises if the database was closed, and its directory may have a new holder
-            self._keep(group, msgspec.structs.replace(self._progress_of(group), error=error.message))
+            copies.record_failure(self._register, self._state(group), error.message)
             raise
 
     def _round(
@@ -372,7 +369,7 @@ class Syncer:
         files = self._connect(group, settings)
         before = self._progress_of(group)
         erasure = latest(self._storage.snapshot().notes)
-        state = next(state for state, _ in self.groups() if state.group == group)
+        state = self._state(group)
         round = _Round(files, state, settings, before, reads_all)
         exchange = partial(self._exchange, round, allow_deleting=allow_deleting, yields=yields)
 
@@ -381,8 +378,9 @@ class Syncer:
         if round.sends:  # an unknown group's files may be its last copy, so only an erasure takes them
             files.delete_foreign(None if round.state.erasing else round.state.abandoned)
         waiting = round.waiting()
-        followed = before.erasure if waiting else erasure  # a file that waits may hold what was erased
-        self._keep(group, round.clean_up(waiting, followed))
+        followed = 0 if waiting else erasure  # a file that waits may hold what was erased
+        self._keep(group, round.clean_up(waiting))
+        copies.record_round(self._register, round.state, followed, self._layer.engine.clock.now_ns() // 1000)
         return round.done + Round(waiting=len(waiting))
 
     def _exchange(

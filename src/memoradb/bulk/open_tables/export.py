@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import hashlib
 import re
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from dataclasses import dataclass, field
 from typing import Any, Final
 
@@ -100,7 +100,13 @@ class _Table:
 
 
 def export_tables(
-    view: Snapshot, location: str, spaces: Spaces | None, report: Report, now_ms: int, with_iceberg: bool = True
+    view: Snapshot,
+    location: str,
+    spaces: Spaces | None,
+    report: Report,
+    now_ms: int,
+    with_iceberg: bool = True,
+    before_writing: Callable[[], None] = lambda: None,
 ) -> Exported:
     """Run ``Database.export_tables``. ``location`` is an absolute path or a URL.
 
@@ -108,13 +114,16 @@ def export_tables(
     """
     place, view = place_at(location), view.guarded(spaces)
     try:
-        return _Export(view, place, report).run(spaces and tuple(sorted(spaces.read.names)), now_ms, with_iceberg)
+        return _Export(view, place, report, before_writing).run(
+            spaces and tuple(sorted(spaces.read.names)), now_ms, with_iceberg
+        )
     except Overtaken:  # another export has removed a temporary file
         raise overtaken(place) from None
 
 
 class _Export:
-    def __init__(self, view: Snapshot, place: Target, report: Report) -> None:
+    def __init__(self, view: Snapshot, place: Target, report: Report, before_writing: Callable[[], None]) -> None:
+        self._before_writing = before_writing
         self._view, self._place, self._report = view, place, report
         self._total, self._done = max(1, 2 * (view.node_count() + view.relationship_count())), 0
         self._sizes: dict[str, int] = {}
@@ -123,6 +132,7 @@ class _Export:
     def run(self, spaces: tuple[str, ...] | None, now_ms: int, with_iceberg: bool) -> Exported:
         view, place, uuid = self._view, self._place, str(self._view.store.uuid)
         last = previous(place, origin_of(uuid, spaces))
+        self._before_writing()
         number, present = last.number + 1 if last else 1, place.stat("")
         intact = {
             path.rpartition("-")[0]: (path, size)

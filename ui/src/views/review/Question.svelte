@@ -17,13 +17,20 @@
   const [first, second] = $derived(memories);
   const isEditing = $derived(memories.some(({ id }) => drafts[id]));
   const isTwice = $derived(kind === 'duplicate');
-  const [main, others] = $derived(kind === 'hidden' ? ['xr', 's'] : kind === 'faded' ? ['ya', 'ens'] : ['yn', 'eas']);
+  const isFinal = $derived(kind === 'hidden' || kind === 'deleted');
+  const [main, others] = $derived(isFinal ? ['xr', 's'] : kind === 'faded' ? ['ya', 'ens'] : ['yn', 'eas']);
 
   const answers = $derived.by((): Bindings => {
     if (kind === 'hidden')
       return {
         x: ['Erase it', () => askToErase({ ids: [first.id] })],
         r: ['Restore it', () => revive(memories)],
+        s: ['Later', skip],
+      };
+    if (kind === 'deleted')
+      return {
+        x: ['Remove them all', () => confirm('Remove them all? It cannot be undone.') && decide('retract', memories)],
+        r: ['Bring them all back', () => decide('keep', memories)],
         s: ['Later', skip],
       };
     if (!second)
@@ -75,7 +82,8 @@
 {@render buttons(second ? 'rbns' : others)}
 <p class="none">
   {#if second}If you choose one, the other is {isTwice ? 'merged into it' : 'marked wrong'}.{/if}
-  {kind === 'hidden' ? 'Erasing first shows what will go. It cannot be undone.' : 'You can undo every decision.'}
+  {#if kind === 'hidden'}Erasing first shows what will go.{/if}
+  {isFinal ? 'It cannot be undone.' : 'You can undo every decision.'}
 </p>
 
 <style>

@@ -14,6 +14,11 @@ export const KINDS = {
     question: 'Erase this for good?',
     why: 'No assistant is given this memory, but it is still on the disk. Others may say the same: Erase lists them.',
   },
+  deleted: {
+    label: 'Removed elsewhere',
+    question: 'Remove them here too?',
+    why: 'Another machine removed most memories, such as this one. No assistant is given them.',
+  },
   conflict: {
     label: 'Contradiction',
     question: 'Which one is true?',

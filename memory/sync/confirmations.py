@@ -1,0 +1,38 @@
+"""How the stores of a group tell each other which erasures they have purged.
+
+A store confirms its ``State.erasing`` once its files are clean. Each segment repeats all confirmations that its author
+knows, because a base replaces the files in which they came.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+
+from ..call import Call
+from . import undecided
+from .records import covers, merged
+from .segments import Segment
+from .state import RENAMED, State
+
+
+def has_confirmed(state: State, store: str) -> bool:
+    """Return whether a store has purged all erasures of the others."""
+    needed = {author: number for author, number in state.erasing.items() if author != store}
+    confirmed = state.confirmed.get(store, {})
+    is_renamed = confirmed.get(RENAMED) == state.seen.get(store, 0) and store != state.store
+    return is_renamed or covers(confirmed, needed)
+
+
+def confirm(call: Call, state: State) -> bool:
+    """Confirm what earlier rounds have brought, if it is purged. Return whether the others must hear of it."""
+    if has_confirmed(state, state.store) or call.layer.engine.storage.purger.is_due or undecided.holds_erased(call):
+        return False
+    state.confirmed[state.store] = dict(state.erasing)
+    return True
+
+
+def hear(state: State, segments: Iterable[Segment]) -> None:
+    """Take the confirmations that segments carry."""
+    for segment in segments:
+        for store, purged in segment.confirmed.items():
+            state.confirmed[store] = merged(state.confirmed.get(store, {}), purged)

@@ -1,0 +1,61 @@
+"""Enters a group's target and machines in the register of copies."""
+
+from __future__ import annotations
+
+from msgspec.structs import replace
+
+from memoradb.memory.sync.confirmations import has_confirmed
+from memoradb.memory.sync.state import State, groups
+from memoradb.storage.engine import Engine
+from memoradb.storage.erasure.register import PRECISION_US, Copy, Kind, Register
+
+_ALL_ERASURES = 2**53
+"""What a target has followed to which this store sends nothing."""
+
+
+def target(state: State) -> Copy:
+    """Return a group's target, as it is before any round."""
+    return Copy(Kind.TARGET, state.settings["target"], _ALL_ERASURES if state.settings.get("receive_only") else 0)
+
+
+def _machines(state: State) -> list[Copy]:
+    if state.settings.get("receive_only"):
+        return []
+    return [
+        Copy(Kind.MACHINE, name, followed_us=time_us, id=store)
+        for store, (name, time_us) in state.machines.items()
+        if store != state.store
+    ]
+
+
+def of_groups(storage: Engine) -> list[Copy]:
+    """List the copies of all groups. A store that was just restored or upgraded has no records of them."""
+    return [copy for state in groups(storage.snapshot().notes) for copy in (target(state), *_machines(state))]
+
+
+def _known_target(register: Register, state: State) -> Copy:
+    new = target(state)
+    known = register.get(new)
+    return replace(known, erasure=new.erasure) if _ALL_ERASURES in (new.erasure, known.erasure) else known
+
+
+def record_round(register: Register, state: State, erasure: int, now_us: int) -> None:
+    """Record a round that has succeeded, and has left nothing of ``erasure`` in the target."""
+    known = _known_target(register, state)
+    register.record(Copy(Kind.TARGET, known.name, max(erasure, known.erasure), now_us))
+    for machine in _machines(state):
+        known = register.get(machine)
+        followed = state.erasure if has_confirmed(state, machine.id) else known.erasure
+        is_given_up = known.is_given_up and machine.followed_us - known.followed_us < PRECISION_US
+        register.record(replace(machine, erasure=followed, is_given_up=is_given_up))
+
+
+def record_failure(register: Register, state: State, problem: str) -> None:
+    """Record why sync has stopped."""
+    register.record(replace(_known_target(register, state), problem=problem))
+
+
+def record_leaving(register: Register, state: State) -> None:
+    """Give up a group's copies, which later erasures cannot reach."""
+    for copy in (target(state), *_machines(state)):
+        register.record(replace(register.get(copy), problem="", is_given_up=True))
