@@ -60,7 +60,8 @@ def encrypt(data: str | None, key_file: str | None, key_command: str | None, key
         click.echo(printable(f"{path} is encrypted. Keep a copy of the key elsewhere: nothing can be read without it."))
         click.echo("Exports, backups that are not continued, and freed blocks of the disk may still hold plain text.")
         for copy in copies_of(path):
-            click.echo(printable(f"This copy stays as it is: {copy['kind']} {copy['name']}"))
+            if copy["kind"] != "sync target":  # those without a key are named below
+                click.echo(printable(f"This copy stays as it is: {copy['kind']} {copy['name']}"))
     else:
         click.echo(printable(f"{path} is already encrypted with this key."))
     _ask_about_sync(path, source)

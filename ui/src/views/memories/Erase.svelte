@@ -14,6 +14,7 @@
   let plan = $state.raw<Erasure>();
   let step: 'asking' | 'erasing' | 'purging' | 'pending' | 'purged' = $state('asking');
   let problem = $state('');
+  let givenUp = $state('');
   let waiting: string[] = $state.raw([]);
   const others = $derived(Object.entries(plan?.others ?? {}).map(([kind, number]) => `${kind} (${figure(number)})`));
   const fail = (error: Failure) => (problem = error.message);
@@ -21,7 +22,7 @@
   $effect(() => {
     const { selected } = erasing;
     if (!selected) return;
-    [plan, step, problem] = [undefined, 'asking', ''];
+    [plan, step, problem, givenUp] = [undefined, 'asking', '', ''];
     if (!dialog.open) dialog.showModal();
     const show = (found: Erasure) => erasing.selected === selected && (plan = found);
     call('erase', { ...selected, dry_run: true }).then(show, fail);
@@ -38,11 +39,11 @@
     if (!erasure) return;
     const run = async (text: string) => JSON.parse(await post('console/run', JSON.stringify({ text })));
     await run(`CALL db.awaitErasures(${WAIT_SECONDS}, 3)`); // if the time runs out, the receipt says why
-    const text = `CALL db.erasures() YIELD erasure, state, waiting_for WHERE erasure = ${erasure}
-      UNWIND [state] + waiting_for AS line RETURN line`;
+    const text = `CALL db.erasures() YIELD erasure, state, waiting_for, given_up WHERE erasure = ${erasure}
+      UNWIND [state, reduce(names = '', name IN given_up | names + '; ' + name)] + waiting_for AS line RETURN line`;
     const { results, problems } = await run(text);
     if (erasing.selected !== selected) return;
-    if (results[0]) [step, ...waiting] = results[0].rows.flat();
+    if (results[0]) [step, givenUp, ...waiting] = results[0].rows.flat();
     else problem = problems[0].message;
   }
 
@@ -74,8 +75,9 @@
       <p role="status">
         {#if step === 'purged'}The files are purged.
         {:else if step === 'pending'}Still pending: {waiting.join('; ') || 'this store'}. A backup follows when you next
-          run <code>memoradb backup</code> with its target; the others follow by themselves.
+          run <code>memoradb backup</code> with its target, tables when you export them again, and a machine when it syncs.
         {:else if !problem}Purging the files…{/if}
+        {#if givenUp}Given up, and may still hold it: {givenUp.slice(2)}.{/if}
       </p>
     {:else if plan.total || plan.others}
       <h2>Erase {count(plan.total, 'memory', 'memories')} for good?</h2>
