@@ -5,7 +5,7 @@ Only the first store that meets two edits finds them concurrent. What it does ab
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Collection, Iterator, Mapping
 from hashlib import blake2b
 from itertools import product
 from typing import Any, Final
@@ -52,6 +52,9 @@ MERGE (a)-[:SUPERSEDES]->(b)"""
 _SPELLED: Final = """\
 UNWIND $ids AS id MATCH (n)-[r:ABOUT]-() WHERE id(n) = id WITH startNode(r) AS m, endNode(r) AS e
 WHERE e:Entity AND m.subject <> e.name RETURN DISTINCT id(m), m.subject, e.name"""
+_COPIES: Final = """\
+MATCH (m:Memory) WHERE m.copy_of IS NOT NULL AND m.synced IS NOT NULL
+RETURN m {node: id(m), .id, .copy_of, .status, .hidden, .content, .subject, .predicate, .object}"""
 _SET: Final = "UNWIND $rows AS row MATCH (m) WHERE id(m) = row[0] SET m += row[1]"
 
 
@@ -108,6 +111,24 @@ def respell(call: Call, ids: list[int]) -> set[int]:
     if rows:
         call.rows(_SET, rows=rows)
     return {id for id, _ in rows}
+
+
+def withhold_copies(call: Call, claims: Mapping[str, Mapping[str, Any]], late: Collection[str]) -> set[int]:
+    """Take conflict copies out of use if a retraction may have gone with their deleted original.
+
+    ``claims`` are the last ones of such originals. Nothing is known of the originals of the ``late`` copies.
+    """
+    found: list[Any] = call.rows(_COPIES) if claims or late else []
+    rows: list[Any] = []
+    for (copy,) in found:
+        changes = _behind(claims.get(copy["copy_of"], {}), copy, copy["status"])
+        if not changes and copy["id"] in late and copy["status"] in CURRENT:
+            changes = dict(WAITING)
+        if changes:
+            rows.append([copy["node"], changes])
+    if rows:
+        call.rows(_SET, rows=rows)
+    return {node for node, _ in rows}
 
 
 def _text(memory: Mapping[str, Any]) -> tuple[Any, Any]:

@@ -20,13 +20,13 @@ from ..call import Call
 from ..graph.erased import Erased, Mark, by_id, ids_in
 from ..provenance.deriving import derive, surroundings
 from . import confirmations, records, state, undecided, versions
-from .conflicts import DEFAULT_RANK, Repairs, copies, rank_of, respell
+from .conflicts import DEFAULT_RANK, Repairs, copies, rank_of, respell, withhold_copies
 from .deletions import Deletions
 from .earlier import Earlier
 from .edits import edited
 from .erased_items import erased_among
 from .moves import follow_moves
-from .nodes import KINDS, NAMED, Nodes, Survey, claim_of, count_records, parts
+from .nodes import KINDS, NAMED, Nodes, Survey, claim_of, count_records, name_of, parts
 from .records import BORN, CLAIM, EMPTY, Cell, Entry, Name, Record, Vector, covers, winners
 from .removals import Removal
 from .segments import Segment, in_order
@@ -149,6 +149,8 @@ class _Round:
         """The nodes that another store has deleted."""
         self._orphans: dict[str, dict[str, Any]] = {}
         """The claims that were written while another store deleted or moved their memory, by its id."""
+        self._late_copies: set[str] = set()
+        """The conflict copies that have arrived after their original was deleted."""
         self._deletions = Deletions(call)
         self._replaced: dict[Name, Replaced] = {}
         """The counts of ``versions`` that have changed."""
@@ -279,7 +281,6 @@ class _Round:
         current = self._state
         is_rival = segment.is_in(current.seen)
         self._marks |= dict.fromkeys(self._erased.new(segment.erased, current.spaces))
-        self._deletions.merge(segment.deletions)
         names = set(segment.records)
         if segment.is_base:  # it also speaks of the nodes that it lacks
             survey = Survey(self._call, current)
@@ -287,6 +288,8 @@ class _Round:
             names.update(self._changed)
             self._nodes.read(id for id, name in survey.names.items() if name in names)
         self._nodes.find(names)
+        self._note_late_copies(segment, names)
+        self._deletions.merge(segment.deletions)
         for name in checked(sorted(names)):
             self._merge(name, segment, is_rival)
         current.erasing = records.merged(current.erasing, _erasing(segment))
@@ -295,6 +298,15 @@ class _Round:
             _, known_us = current.machines.get(store, (machine, time_us))
             if time_us >= known_us:
                 current.machines[store] = (machine, time_us)
+
+    def _note_late_copies(self, segment: Segment, names: Iterable[Name]) -> None:
+        for name in names if self._deletions.counts else ():
+            theirs = segment.records.get(name, ())
+            if not self._record(name) and any(entry.field == "edited_on" for entry in theirs):
+                label, id, space = parts(name)
+                original = claim_of(frozenset(theirs)).get("copy_of")
+                if original and self._deletions.is_gone(name_of(label, original, space)):
+                    self._late_copies.add(id)
 
     def _merge(self, name: Name, segment: Segment, is_rival: bool) -> None:
         """Merge what a segment says about one node."""
@@ -405,6 +417,7 @@ class _Round:
 
         self._nodes.find(edited_here)
         changed = respell(self._call, written) | follow_moves(self._call, self._orphans)
+        changed |= withhold_copies(self._call, self._orphans, self._late_copies)
         changed |= derive(self._call, [*around, *(affected or ()), *written, *changed, *self._nodes.ids(edited_here)])
         changed |= self._repair(kept)
 

@@ -147,6 +147,22 @@ def test_a_retraction_wins_over_concurrent_edits_and_a_restore_travels(make, mod
     assert c.texts()["Ada lives in Porto"] == "active"
 
 
+@pytest.mark.parametrize("is_copy_late", [False, True])
+def test_a_deletion_does_not_leave_a_retracted_text_in_a_conflict_copy(make, is_copy_late):
+    a, b, c = map(make, "abc")
+    id = shared((a, b, c))
+    a.memory.update(id, content="Ada lives in Braga", mode="correct")
+    settle(a, b)
+    c.memory.update(id, content="Ada lives in Faro", mode="correct")
+    assert c.sync().conflicts == 1
+    b.memory.forget([id])
+    if not is_copy_late:
+        a.sync()
+    (b if is_copy_late else a).db.execute("MATCH (m:Memory {id: $id}) DETACH DELETE m", {"id": id})
+    settle(a, b, c)
+    assert list(c.texts().values()) == ["pending"]
+
+
 def test_a_text_that_is_learned_twice_counts_once_and_a_retraction_reaches_it(pair):
     a, b = pair
     for one in pair:
