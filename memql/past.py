@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
-from typing import Final, Protocol
+from typing import TYPE_CHECKING, Final, Protocol
 
 from memoradb.core.clock import Clock
 from memoradb.core.errors import HistoryUnavailable, TypeMismatch
@@ -15,6 +15,9 @@ from memoradb.core.temporal_parse import parse_datetime
 from memoradb.core.values import Value
 from memoradb.storage.changeset import Changeset
 from memoradb.storage.view import Element, GraphView
+
+if TYPE_CHECKING:
+    from memoradb.storage.erasure.register import Copy, Register
 
 SETTLED_MAX: Final = 10_000
 """Maximum number of cached AS OF lookups; the cache is cleared when it is full."""
@@ -85,12 +88,27 @@ class Present(GraphView, Protocol):
     def guarded(self, spaces: Spaces) -> GraphView: ...
 
 
+class Arrivals(Protocol):
+    """Changes from other machines that a statement should see; implemented by ``sync.arrivals``."""
+
+    def wait(self, statement: str, timeout_ms: float | None) -> None: ...
+
+    @property
+    def is_behind(self) -> bool: ...
+
+    def notice(self) -> str | None: ...
+
+
 class Purger(Protocol):
     """Removes erased elements from the files; implemented by ``storage.erasure``."""
 
     listeners: list[Callable[[], None]]
+    register: Register
 
-    def waiting_for(self, number: int) -> list[str]: ...
+    @property
+    def purged(self) -> int: ...
+
+    def waiting_for(self, number: int, copies: list[Copy] | None = None) -> list[str]: ...
     def pause(self, seconds: float) -> None: ...
 
 
