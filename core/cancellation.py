@@ -32,6 +32,11 @@ class Cancellation:
         self._deadline_ns = deadline_ns if self._deadline_ns is None else min(self._deadline_ns, deadline_ns)
 
     @property
+    def left_ms(self) -> int | None:
+        """The time until the deadline, if there is one."""
+        return self._deadline_ns and max(0, (self._deadline_ns - self._clock.monotonic_ns()) // 1_000_000 + 1)
+
+    @property
     def is_contended(self) -> bool:
         """Whether other clients are waiting for this statement's checks, so that it should take smaller steps."""
         return bool(self._others) and any(other.is_contended for other in self._others)

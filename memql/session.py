@@ -66,7 +66,7 @@ from .optimize.feedback import SLOW_NS
 from .optimize.planner import PhysicalPlan
 from .options import PLAIN_OPTIONS, Options
 from .parameters import normalise, normalise_parameters
-from .past import Moments
+from .past import Arrivals, Moments
 from .preparation import Preparation, Prepared
 from .procedures.registry import Procedure, ProcedureRegistry
 from .result import Shown, StatementResult, Summary
@@ -107,6 +107,8 @@ class QueryEngine:
     """The name of the database. A server with several sets it."""
     run_read: Callable[[Statement, Prepared, Mapping[str, Value], GraphView, Options], StatementResult] | None = None
     """Replaces ``run`` for auto-commit reads, so that a server can move long ones to other processes."""
+    arrivals: Arrivals | None = field(default=None, init=False)
+    """Set if the store syncs."""
     before_guard: Callable[[], None] = lambda: None
     """Runs before a restricted caller takes a snapshot, for migrations that need the whole database."""
     preparation: Preparation = field(init=False)
@@ -167,6 +169,8 @@ class QueryEngine:
         spaces: Spaces | None = None,
     ) -> Transaction | NestedTransaction:
         """Begin an explicit transaction. Inside a procedure, it is nested in the calling statement."""
+        if self.arrivals is not None and self.running.context is None:
+            self.arrivals.wait("", timeout_ms)
         caller = self.running.context
         if caller is None:
             if spaces is not None and spaces.is_partial:
@@ -212,6 +216,9 @@ class QueryEngine:
         started = self.clock.monotonic_ns()
         if transaction is None:
             caller = caller or self.running.context
+            if caller is None and self.arrivals is not None:
+                left_ms = options.cancellation.left_ms if options.cancellation else None
+                self.arrivals.wait(text, options.timeout_ms or left_ms)
             if caller is None and options.caller.spaces is not None and options.caller.is_restricted:
                 self.before_guard()
         elif isinstance(transaction, NestedTransaction):

@@ -47,7 +47,8 @@ class LocalRoute:
         if request.options.bookmark and self._commits == "wait":
             await self.freshen(request.options, task)
         if name is None:
-            if request.as_of is None and request.text in core.short:
+            # The loop must not wait for a sync folder.
+            if request.as_of is None and request.text in core.short and self._engine.arrivals is None:
                 task.check_stopped()
                 if shown := self._on_loop(caller, request, task, present):
                     task.was_on_loop = True

@@ -103,11 +103,6 @@ class Task(Cancellation):
         return task
 
     @property
-    def left_ms(self) -> int | None:
-        """The time until the deadline, if there is one."""
-        return self._deadline_ns and max(0, (self._deadline_ns - self._clock.monotonic_ns()) // 1_000_000 + 1)
-
-    @property
     def is_stopped(self) -> bool:
         """Whether ``check_stopped`` would raise."""
         return not self.is_shielded and (self._cancelled or self.left_ms == 0)

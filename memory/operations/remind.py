@@ -61,6 +61,8 @@ def briefing(
         call.given = []  # a later holder reads the compaction from the record
     if conversation.is_briefed or not budget:
         return Briefing("", [])
+    if notice := _postponed(call):
+        return Briefing(notice, [])
     offer = Offer(call, conversation)
     _brief(call, *_located(call, setting), offer, budget, setting)
     return Briefing(*_handed_over(offer, conversation, is_briefed=True))
@@ -89,17 +91,31 @@ def remind(
     from ..reminding.reminders import add_reminders  # loads NumPy
 
     if command or files or output:
+        if _postponed(call):
+            return Reminder("", [], 0.0)
         return _for_action(call, setting, command or "", files or [], output or "")
     prompt, conversation = without_private(prompt), _conversation(call, setting)
     conversation.prompted = Prompted(call.context.now_ns, call.client or "", setting.get("current_project") or ())
     if not conversation.is_new(hash((setting.get("space"), prompt)), turn, call.context.now_ns):
         return Reminder("", [], 0.0)
+    if notice := _postponed(call):
+        return Reminder(notice, [], 0.0)
     offer, (space, situation) = Offer(call, conversation), _located(call, setting)
     if brief and not conversation.is_briefed:
         _brief(call, space, situation, offer, BRIEFING_BYTES, setting)
     fit = add_reminders(call, space, situation, offer, prompt, min_fit, is_first=not conversation.prompts)
     conversation.prompts += 1
     return Reminder(*_handed_over(offer, conversation, is_briefed=brief), round(fit, 3))
+
+
+def _postponed(call: Call) -> str:
+    """Return the notice that replaces all memories while arrived changes, which may retract any, are being applied."""
+    arrivals = call.layer.engine.arrivals
+    if arrivals is None or not arrivals.is_behind:
+        return ""
+    offer = Offer(call, Conversation())
+    offer.remark("that changes from another machine are being applied; memories follow with the next prompt")
+    return offer.hand_over()[0]
 
 
 def _for_action(call: Call, setting: Any, command: str, files: list[str], output: str) -> Reminder:

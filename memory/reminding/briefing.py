@@ -50,6 +50,9 @@ class _Line(NamedTuple):
 
 def brief(call: Call, space: Space, situation: Situation, offer: Offer, budget_bytes: int) -> None:
     """Add the briefing to an offer."""
+    arrivals = call.layer.engine.arrivals
+    if budget_bytes > 4 * _REMARK_BYTES and arrivals and (notice := arrivals.notice()):
+        offer.remark(f"that {notice}")
     if budget_bytes > 4 * _REMARK_BYTES and (hidden := count_hidden(call, situation.spaces)):
         offer.remark(f"that hidden memories ({hidden}) wait for the user to erase or restore them: {_REVIEW}")
     stopped = list(islice(Notes(call, space, situation).on_branch(), NOTES_MAX))

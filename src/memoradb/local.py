@@ -82,7 +82,7 @@ class LocalBackend:
             _backup_procedures, engine, self.question_log, self.backup_offers
         )
         engine.set_up_purger(partial(_set_up_purger, engine, self.question_log))
-        self.sync = cache(partial(_background_sync, engine, self.memory_layer))
+        self.sync = cache(partial(_background_sync, self.query_engine, self.memory_layer))
         self.query_engine.procedures.further["sync"] = partial(_sync_procedures, self.sync)
         if any(name.startswith("memory.sync.") for name in engine.store.notes):
             self.sync().start()
@@ -235,10 +235,12 @@ def _backup_procedures(engine: Engine, log: QuestionLog, offers: Sequence[Offer]
     return procedures(engine, log, offers)
 
 
-def _background_sync(engine: Engine, layer: Callable[[], MemoryLayer]) -> Background:
+def _background_sync(engine: QueryEngine, layer: Callable[[], MemoryLayer]) -> Background:
     from memoradb.sync.background import Background
 
-    return Background(engine, layer)
+    background = Background(engine.storage, layer)
+    engine.arrivals = background.arrivals
+    return background
 
 
 def _sync_procedures(background: Callable[[], Background]) -> Iterable[Procedure]:

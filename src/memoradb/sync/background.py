@@ -14,6 +14,8 @@ from typing import TYPE_CHECKING, Final
 from memoradb.core.errors import DatabaseClosed, MemoraDBError
 from memoradb.storage.erasure.register import Copy, Kind
 
+from .arrivals import Arrivals
+
 if TYPE_CHECKING:
     from memoradb.memory.layer import MemoryLayer
     from memoradb.storage.engine import Engine
@@ -21,7 +23,7 @@ if TYPE_CHECKING:
     from .syncer import Syncer
 
 PAUSE_SECONDS: Final = 5.0
-"""Time between rounds, and before the first: a command that only reads must not pay for one."""
+"""Time between rounds, and before the first. ``arrivals`` does not wait for it."""
 CLOSING_SECONDS: Final = 5.0
 """The longest that closing waits for a last round. What that does not send goes when the store is next open."""
 REMOTE_SECONDS: Final = 30.0
@@ -39,6 +41,7 @@ class Background:
         self._wake = threading.Event()
         self._thread: threading.Thread | None = None
         self._is_closing = False
+        self.arrivals = Arrivals(storage, lambda: self.syncer.run(only_folders=True, yields=True))
         self._sent = storage.snapshot().position
         """The log position at the start of the last round that succeeded."""
 
@@ -65,6 +68,7 @@ class Background:
         if self._storage.store.builder is not None and not is_manual:  # without a builder, the engine runs no threads
             self._thread = threading.Thread(target=self._run, name="memoradb-sync", daemon=True)
             self._thread.start()
+            self.arrivals.is_on = True
 
     def _copies(self, kind: Kind) -> list[Copy]:
         from .copies import of_groups

@@ -11,7 +11,6 @@ Only ``create`` writes the first two, because a folder that a file service carri
 from __future__ import annotations
 
 import os
-import re
 from collections.abc import Iterable, Iterator, Mapping
 from contextlib import contextmanager, suppress
 from typing import Final
@@ -26,10 +25,11 @@ from memoradb.core.codec import ZSTD_MAGIC
 from memoradb.core.errors import BackupError, ConfigurationError, CorruptionError, ForeignDirectory, TargetUnavailable
 from memoradb.memory.sync.segments import Segment, decode, encode
 
+from .arrivals import SEGMENT
+
 FORMAT: Final = 1
 _GROUP: Final = "group/group"
 _KEY_HINT: Final = "Run `memoradb sync join` with the --key-file that `sync init` or `sync rekey` was given, or none."
-_SEGMENT: Final = re.compile(r"segments/.*?([0-9a-f]{8})-([0-9a-f]{16})-(\d{8})(.*)")
 
 
 class Group(Struct, frozen=True):
@@ -134,7 +134,7 @@ class Files:
         found: list[File] = []
         self._foreign = {}
         for name, stat in sorted(self._target.stat("segments").items()):
-            if (match := _SEGMENT.fullmatch(name)) and self.group.id.startswith(match[1]):
+            if (match := SEGMENT.fullmatch(name)) and self.group.id.startswith(match[1]):
                 store, number = match[2], int(match[3])
                 found.append(File(name, self._name(store, number, ".base" in match[4]), store, number, repr(stat)))
             elif match:

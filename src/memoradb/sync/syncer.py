@@ -319,7 +319,7 @@ class Syncer:
 
     # --- rounds
 
-    def run(self, **options: bool) -> Round:
+    def run(self, only_folders: bool = False, **options: bool) -> Round:
         """Run a round with each target. If one fails, the others still get theirs. ``_round`` has the options."""
         self._refuse_member()
         done = Round()
@@ -328,6 +328,8 @@ class Syncer:
             if options.get("allow_deleting"):
                 self._transact(undecided.follow)
             for state, settings in self.groups():
+                if only_folders and not os.path.isabs(settings.target):
+                    continue
                 try:
                     done += self._rounds(state.group, settings, **options)
                 except MemoraDBError as error:
