@@ -69,6 +69,15 @@ class Asked(msgspec.Struct, omit_defaults=True):
     is_blank: bool = False
     """Whether its texts were removed, by an erasure or because its turn was off the record."""
 
+    def reach(self) -> SpaceSet:
+        """Return the spaces that it may be about: the only one that it searched, or else all that it could read."""
+        space = self.inputs.get("space")
+        is_search = self.operation in ("recall", "context", "search", "remind", "briefing")
+        # The record may have masked or shortened a name with other characters.
+        if is_search and isinstance(space, str) and re.fullmatch(r"[\w@.:/ -]+", space):
+            return self.spaces if self.inputs.get("spaces") else SpaceSet.of(space)
+        return self.spaces
+
 
 class Period(msgspec.Struct):
     """The time of a turn that is off the record. Most questions name no session, so only their time tells."""
@@ -205,12 +214,19 @@ class QuestionLog:
             self._folder = None
 
     def blank(self) -> None:
-        """Durably remove all texts, any of which may quote what was erased. Times, clients and ids stay."""
+        """Durably remove the texts that may quote what is being purged. Times, clients and ids stay."""
+        from memoradb.storage.erasure.scope import Scope
+
+        scope = Scope(self._storage.store.snapshot().notes, self._storage.purger.purged)
+
+        def change(asked: Asked) -> Asked:
+            return _blanked(asked) if scope.touches(asked.reach()) else asked
+
         self.flush()
         with self._lock:
             vfs = self._storage.vfs
             for first, content in self._files.items():
-                self._replace(first, _changed(content, _blanked))
+                self._replace(first, _changed(content, change))
             for name in vfs.list(self._folder) if self._folder else ():
                 if name[:12].isdigit() and int(name[:12]) not in self._files:  # its removal has failed before
                     vfs.remove(f"{self._folder}/{name}")

@@ -29,6 +29,12 @@ _STATUSES: Final = (*CURRENT, "ended", *FORGOTTEN)
 _READ: Final = """\
 MATCH (m:Memory {id: $id})
 RETURN m {node: id(m), .id, .content, .subject, .predicate, .object, .space, .project}"""
+_COPIES: Final = f"""\
+MATCH (:Memory {{id: $id}})<-[:COPIED_FROM*]-(m:Memory) WHERE {IS_ADMITTED} AND coalesce(m.locked, m.held) IS NULL
+RETURN DISTINCT m {{node: id(m), .id, .content, .subject, .predicate, .object, .space, .project}}"""
+_SHARED: Final = f"""\
+MATCH (:Memory {{id: $id}})-[:COPIED_FROM*]-(m:Memory) WHERE {IS_ADMITTED}
+RETURN DISTINCT m.id, m.content, m.source, m.trust"""
 _WITH_DETAIL: Final = f"""\
 MATCH (m:Memory) WHERE m.content =~ $pattern AND {IS_ADMITTED} AND coalesce(m.space, '') = coalesce($space, '')
 RETURN m.id, m.content, m.source, m.trust ORDER BY id(m) DESC LIMIT 1000"""
@@ -47,18 +53,20 @@ SET old.ended_by = null, old.own_valid_to = null"""
 
 
 def hide_all(call: Call, ids: Iterable[str]) -> dict[str, list[Similar]]:
-    """Hide memories. Return for each the others that may say the same; none is listed twice."""
+    """Hide memories and their copies. Return for each the others that may say the same; none is listed twice."""
     memories: dict[str, Any] = {}
     for id in ids:
         rows = call.rows(_READ, id=id)
         if not rows:
             raise no_memory(call, id)
         memories[id] = rows[0][0]
-    named = set(memories)
+    copies = {copy["id"]: copy for memory in memories.values() for copy in _copies(call, memory)}
+    named = {*memories, *copies}
     same: dict[str, list[Similar]] = {}
     for id, memory in memories.items():  # search before writing, which is faster
         same[id] = _saying_the_same(call.guarded, memory, named) if is_visible(call, memory["node"]) else []
         named.update(other.id for other in same[id])
+    memories |= copies
     with Edit(call) as edit:
         call.rows(_UNLINK_RETURNED, ids=list(memories))
         edit.set({memory["node"]: retraction(memory) | HIDDEN for memory in memories.values()}, keeps_version=True)
@@ -66,10 +74,24 @@ def hide_all(call: Call, ids: Iterable[str]) -> dict[str, list[Similar]]:
     return same
 
 
+def _copies(call: Call, memory: Any) -> list[Any]:
+    """Return the unchanged shared copies that the caller may write. The others are only listed."""
+    rights = call.context.caller.spaces
+    rows: list[Any] = call.rows(_COPIES, id=memory["id"])
+    unchanged = [copy for (copy,) in rows if copy["content"] == memory["content"]]
+    return [copy for copy in unchanged if rights is None or copy["space"] in rights.write]
+
+
+def _shared(call: Call, id: str) -> Iterator[Similar]:
+    for other, content, source, trust in call.rows(_SHARED, id=id):
+        yield Similar(other, str(content)[:TEXT_MAX], 1.0, "is its shared copy or original", source, trust)
+
+
 def _saying_the_same(call: Call, memory: Any, named: set[str]) -> list[Similar]:
     """Search all projects and statuses for memories that are not ``named`` yet."""
     text = str(memory["content"])[:TEXT_MAX]
     candidates = (
+        *_shared(call, memory["id"]),
         *_distilled(call, memory["id"]),
         *_with_same_detail(call, text, memory["space"]),
         *_with_same_words(call, text, memory["space"], 4 * SAME_MAX + len(named)),

@@ -8,18 +8,18 @@ from unicodedata import normalize
 
 from memoradb.core.pieces import checked
 
-from ..call import Call
+from ..graph.facts import KEY_PREFIX
 from ..graph.membership import source_in
 from ..graph.names import key_of
-from ..graph.separating import log_id
-from ..model.visibility import is_admitted, no_memory
+from ..model.visibility import is_admitted
 from ..schema import RESTS_ON
-from ..selection import session_in
 from ..text.contact_details import details_in
 from .past import Node, Past
 
 QUOTE_MIN: Final = 16
 """The fewest characters of a text that others do not repeat by chance."""
+KEY_MIN: Final = 10
+"""The fewest characters of a text that a hash does not contain by chance."""
 SELECTED: Final = "selected"
 DELETED: Final = "deleted on another machine"
 """Such a node leaves no mark, so its source can be imported again."""
@@ -44,34 +44,19 @@ class Choice:
         self._text = text and plain(text)
         self.stripped: dict[Node, list[str]] = {}
         """The nodes that stay, with the properties of theirs that have held the text."""
+        self.asked_in: set[str] | None = set()
+        """Further spaces whose recorded questions lose their texts; None for all."""
 
     def matches(self, texts: Iterable[str]) -> bool:
         """Return whether one of some texts contains the selected one."""
         return bool(self._text) and any(self._text in plain(one) for one in texts)
 
-    def select(
-        self, call: Call, ids: list[str] | None, about: str | None, session: str | None, space: str | None
-    ) -> None:
-        """Add the nodes that satisfy all given conditions, and what came of them."""
-        if space is None and (about or session):  # the same name means something else in another space
-            space = rights.home if (rights := call.context.caller.spaces) else ""
-        nodes = [node for node in self.past.of() if space in (None, node.space)]
-        memories = [node for node in nodes if node.kind == "Memory"]
-        if ids:
-            if unknown := {*ids}.difference(*(node.texts("id") for node in memories)):
-                raise no_memory(call, min(unknown))
-            wanted = {*ids}
-            nodes = [node for node in memories if not wanted.isdisjoint(node.texts("id"))]
-        else:  # other programs give their `Memory` no key
-            nodes = [node for node in nodes if node.kind != "Memory" or "key" in node.values]
-        if about:
-            nodes = _about(nodes, about, self.past)
-        if session:
-            nodes = _in_session(nodes, session, space or "")
+    def select(self, nodes: list[Node]) -> None:
+        """Add those of some nodes that have had the text, if there is one, and what came of them."""
         for node in checked(nodes):
             if not self._text:
                 self.going[node] = SELECTED
-            elif self.matches(node.texts()):
+            elif self.matches(node.texts()) or (len(self._text) >= KEY_MIN and self.matches(_hashed_keys(node))):
                 spare = RENEWABLE.get(node.kind, ())
                 if node.is_deleted or not spare or self.matches(node.texts("id", "name", "space")):
                     self.going[node] = SELECTED
@@ -188,6 +173,11 @@ class Choice:
         return {node: found[node] for node in left if node in found}
 
 
+def _hashed_keys(node: Node) -> Iterator[str]:
+    """Yield the keys that a program may have chosen, even if they look like hashes."""
+    return (key for key in node.texts("key") if node.kind == "Memory" and not key.startswith(KEY_PREFIX))
+
+
 def _are_versions(one: Node, other: Node) -> bool:
     """Return whether a sync made one of two memories from a concurrent edit of the other."""
     return one.last("copy_of") == other.last("id") is not None or other.last("copy_of") == one.last("id")
@@ -196,32 +186,3 @@ def _are_versions(one: Node, other: Node) -> bool:
 def _is_merged(old: Node, kept: Node) -> bool:
     is_absorbed = old.last("status") == "archived" and old.last("ended_by") == kept.last("id")
     return is_absorbed and is_admitted({name: old.last(name) for name in old.values})  # or else it was turned down
-
-
-def _about(nodes: list[Node], name: str, past: Past) -> list[Node]:
-    """Return the entity or concept of a name, under all its names, and the memories about it."""
-    names, keys = past.of("Entity", "Concept"), {key_of(name)}
-    spaces = {node.space for node in nodes}
-    for node in names:
-        if node.last("key") == key_of(name) and node.space in spaces:
-            keys.update(map(key_of, node.last("aliases") or ()))
-    named = {node for node in names if node.last("key") in keys}
-    return [
-        node
-        for node in nodes
-        if not named.isdisjoint(node.ends("ABOUT", outgoing=True))
-        or (node in named and all(end.space == node.space for *_, end in node.links))
-    ]
-
-
-def _in_session(nodes: list[Node], session: str, space: str) -> list[Node]:
-    """Return the memories of a session, its repetitions of other memories, and its log of messages."""
-    names = {session, session_in(session, space)}
-    logs = {log_id(name.removesuffix(session_in("", space)), space or None) for name in names}
-    return [
-        node
-        for node in nodes
-        if any(one.last("id") in names for one in node.ends("IN_SESSION", outgoing=True))
-        or not names.isdisjoint(node.texts("session"))
-        or (node.kind == "MessageLog" and node.last("id") in logs)
-    ]

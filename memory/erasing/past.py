@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections import defaultdict
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from typing import Any, Final
@@ -27,6 +28,8 @@ _CODES: Final = frozenset(
     )
 )
 """The properties that hold ids, hashes and fixed words, which a search for a text would match by chance."""
+_HASH: Final = re.compile(r"[0-9a-f]{16,}|^(?:split|import):|^(?=.*[a-z])(?=.+[A-Z])[\w-]{16}$", re.ASCII)
+"""Finds the keys that the memory layer makes itself."""
 
 
 class Node(Struct, eq=False):
@@ -57,6 +60,8 @@ class Node(Struct, eq=False):
 
     def texts(self, *keys: str) -> Iterator[str]:
         """Yield the strings in all versions of some properties, or of all that hold words."""
+        if not keys and self.kind == "Memory":  # a program may have chosen the key
+            yield from (key for key in self.texts("key") if not _HASH.search(key))
         for key in keys or (self.values.keys() - _CODES) | ({"id"} if self.kind == "Session" else set()):
             for value in self.values.get(key, ()):
                 yield from (one for one in (value if isinstance(value, list) else [value]) if isinstance(one, str))

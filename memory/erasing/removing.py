@@ -10,6 +10,8 @@ from collections.abc import Iterator
 from itertools import product
 from typing import Any, Final
 
+from memoradb.storage.erasure.scope import scope_note
+
 from ..call import Call
 from ..graph.erased import PLACEHOLDER, Erased, Mark, by_id, by_length, ids_in, in_log, marks_of, source_of
 from ..graph.names import key_of
@@ -42,7 +44,6 @@ _FIX_TRUST: Final = "UNWIND $ids AS id MATCH (m:Memory {id: id}) SET m.own_trust
 
 def remove(call: Call, choice: Choice, reason: str | None, erased: Erased | None = None) -> int:
     """Erase a choice in the caller's transaction, add its marks to ``erased``, and return the erasure's number."""
-    assert call.context.past is not None, "memories are in a database"
     memories, found = choice.memories(), list(_marks(choice))
     changes: dict[Node, dict[str, Any]] = {node: dict.fromkeys(keys) for node, keys in choice.stripped.items()}
     for node, values in (*_aliases(choice), *_documents(choice, found), *_logs(choice, found)):
@@ -53,8 +54,8 @@ def remove(call: Call, choice: Choice, reason: str | None, erased: Erased | None
     following: dict[Any, Any] = {row[0]: row[1] for row in call.rows(_NEXT, nodes=[node.id for node in memories])}
     capped = [id for (id,) in call.rows(_CAPPED, nodes=[node.id for node in memories])]
 
-    elements = [f"n:{call.context.past.uuid}:{id}" for id in sorted(going | renewed.keys())]
-    ((number,),) = call.rows(_ERASE, elements=elements, reason=reason)
+    touched = {node.space for node in (*choice.going, *changes)}
+    number = _erase(call, choice, going | renewed.keys(), touched, reason)
     new = {id: call.rows(_CREATE, labels=labels, values=values | renewed[id])[0][0] for id, labels, values, _ in old}
     links = [*{id: link for *_, some in old for id, *link in some if going.isdisjoint(link[1:3])}.values()]
     for start in sorted(following.keys() - going):
@@ -72,6 +73,22 @@ def remove(call: Call, choice: Choice, reason: str | None, erased: Erased | None
     topics = [(n.last("subject"), n.last("predicate"), n.last("space"), n.last("project")) for n in facts]
     settle(call, topics=topics)
     (Erased(call) if erased is None else erased).add(found)
+    return number
+
+
+def remove_questions(call: Call, choice: Choice, reason: str | None) -> int:
+    """Erase only recorded questions. An empty node stands for them, so that every copy purges and a receipt tells."""
+    rights = call.context.caller.spaces
+    rows: list[Any] = call.rows("CREATE (n {space: $space}) RETURN id(n)", space=(rights and rights.home) or None)
+    return _erase(call, choice, {rows[0][0]}, set(), reason)
+
+
+def _erase(call: Call, choice: Choice, nodes: set[int], spaces: set[str], reason: str | None) -> int:
+    assert call.context.past is not None, "memories are in a database"
+    elements = [f"n:{call.context.past.uuid}:{id}" for id in sorted(nodes)]
+    ((number,),) = call.rows(_ERASE, elements=elements, reason=reason)
+    if number and choice.asked_in is not None:
+        call.context.writer.put_note(*scope_note(number, spaces | choice.asked_in))
     return number
 
 

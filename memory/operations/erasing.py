@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from typing import TYPE_CHECKING, Annotated, Final, cast
+from typing import TYPE_CHECKING, Annotated, Any, Final, cast
 
 import msgspec
 from msgspec import Struct
@@ -11,12 +11,14 @@ from msgspec import Struct
 from memoradb.core.caller import Action
 from memoradb.core.errors import ArgumentError
 
-from ..activity.question_log import QuestionLog, excerpt
+from ..activity.question_log import excerpt
 from ..call import Call
+from ..inputs import Moment
 from ..model.changing import check_hold
 from ..operation import operation
 
 if TYPE_CHECKING:
+    from ..erasing.choosing import Choice
     from ..erasing.past import Node
 
 LISTED_MAX: Final = 100
@@ -38,11 +40,13 @@ class Affected(Struct):
 class Erasure(Struct):
     """The result of ``erase``."""
 
-    erasure: Annotated[int | None, "Its number in `db.erasures`; none after a dry run, or if only questions went."]
+    erasure: Annotated[int | None, "Its number in `db.erasures`; none after a dry run."]
     total: Annotated[int, "Number of memories that go."]
     memories: Annotated[list[Affected], "The first 100 of them."]
     others: Annotated[dict[str, int], "Number of other things that go, by kind."]
-    related: Annotated[list[Affected], "Up to 100 memories that stay, but rest on these or may say the same."]
+    related: Annotated[
+        list[Affected], "Up to 100 memories that stay, but mention the name, rest on these or may say the same."
+    ]
     notes: Annotated[list[str], "What erasing does not reach."]
 
 
@@ -66,30 +70,42 @@ def erase(
     ids: Annotated[list[str] | str | None, "Ids of memories, also of deleted ones."] = None,
     *,
     text: Annotated[str | None, "Whatever has contained this text, ignoring case. It is not recorded."] = None,
-    about: Annotated[str | None, "The memories about this person, thing or topic."] = None,
+    about: Annotated[str | None, "The memories about this person, thing or topic, and what the person said."] = None,
     session: Annotated[str | None, "The memories of this session."] = None,
+    project: Annotated[str | None, "The memories of this project."] = None,
+    until: Annotated[Moment | None, "The memories from before this time."] = None,
+    source: Annotated[str | None, "The memories of the imported source with this id or name."] = None,
     space: Annotated[str | None, "Only in this space. Alone, it selects the whole space."] = None,
     reason: Annotated[str | None, "The reason, which the receipt keeps."] = None,
     dry_run: Annotated[bool, "Only show what would go."] = False,
 ) -> Erasure:
     """Erase memories for good, from the store and its history, with all that came of them. This cannot be undone.
 
-    A memory must satisfy all given conditions. Without `space`, `ids` and `text` apply to all spaces, and `about` and
-    `session` to the default one. The files are purged in the background; `db.awaitErasures` waits for that.
+    A memory must satisfy all given conditions. Without `space`, `ids`, `text` and `source` apply to all spaces, and the
+    others to the default one. The files are purged in the background; `db.awaitErasures` waits for that.
     """
     from ..erasing.choosing import Choice  # loads NumPy
+    from ..erasing.leftovers import mentioning, of_other_programs
     from ..erasing.past import Past
-    from ..erasing.removing import remove
+    from ..erasing.removing import remove, remove_questions
+    from ..erasing.selecting import Conditions, names_of, selected
+    from ..sync.state import groups
 
-    words = [one for one in (text, about, session) if one is not None]
-    if not (ids or words or space) or (ids is not None and not ids) or not all(one.strip() for one in words):
-        raise ArgumentError("The selection is empty.", hint="Give `ids`, `text`, `about`, `session` or `space`.")
+    words = [one for one in (text, about, session, project, source) if one is not None]
+    if not (ids or words or until or space) or (ids is not None and not ids) or not all(one.strip() for one in words):
+        raise ArgumentError(
+            "The selection is empty.",
+            hint="Give `ids`, `text`, `about`, `session`, `project`, `until`, `source` or `space`.",
+        )
     if (overlay := call.context.overlay) and overlay.counters.contains_updates:  # the history lacks these changes
         raise ArgumentError("`memory.erase` must come before any other write of its transaction.")
     choice = Choice(Past(call), text)
     if choice.matches([reason or ""]):
         raise ArgumentError("The `reason` contains the text to erase, and the receipt would keep it.")
-    choice.select(call, list(ids) if ids else None, about, session, space)
+    if space is None and (about or session or project or (until and not (ids or words))):
+        space = rights.home if (rights := call.context.caller.spaces) else ""  # another space may be another person's
+    conditions = Conditions(list(ids) if ids else None, about, session, space, project, cast("Any", until), source)
+    choice.select(selected(call, choice.past, conditions))
     memories = choice.memories()
     for node in memories:
         check_hold(node.last("id"), node.last("held") and not node.is_deleted)
@@ -97,13 +113,22 @@ def erase(
     others = Counter(_KINDS[node.kind] for node in choice.going if node.kind in _KINDS)
     others["titles, aliases and paths"] = len(choice.stripped)
     if text:
-        asked = (msgspec.json.encode((one.inputs, one.given, one.reply)) for one in call.layer.question_log.newest())
-        others["recorded questions"] = sum(choice.matches([line.decode()]) for line in asked)
+        others.update(_choose_questions(call, choice, space))
     notes, gone = [UNREACHED], {node.id for node in (*choice.going, *choice.stripped)}
     for number, why, written in choice.past.reasons if call.context.caller.spaces is None else ():
         if gone.isdisjoint(written) and choice.matches([why]):
             notes.append(f"The reason of transaction {number} keeps the text until a memory that it changed is erased.")
-    is_whole_space = not (ids or words)  # a user who said nothing yet can still close their account
+    names = names_of(choice.past, about, space) if about else set[str]()
+    mentions = mentioning(choice, names, space) if names else {}
+    if mentions:
+        notes.append(
+            f"Memories that only mention the name or a part of it stay ({len(mentions):,}). Erase by id or text."
+        )
+    if text or names:
+        notes += of_other_programs(call, [text] if text else names, space)
+    if text and groups(call.layer.engine.storage.store.notes):
+        notes.append("Other machines have their own history and recorded questions. Erase the text there too.")
+    is_whole_space = not (ids or words or until)  # a user who said nothing yet can still close their account
     if not (dry_run or gone or others.total() or is_whole_space):
         raise ArgumentError("Nothing matches the selection, so nothing was erased.", hint=" ".join(notes[1:]) or None)
 
@@ -114,8 +139,31 @@ def erase(
             return [Affected(str(node.last("id")), why) for node, why in first]
         return [Affected(str(n.last("id")), why, excerpt(str(n.last("content"))), n.space or None) for n, why in first]
 
-    going, related = listed(choice.going), listed(choice.related())
+    going, related = listed(choice.going), listed(choice.related() | mentions)
     erasure = remove(call, choice, reason) if gone and not dry_run else None
-    if others.total() and not (gone or dry_run):  # no purge follows that would do this
-        cast("QuestionLog", call.layer.seen_by(None).question_log).blank()
+    if others.total() and not (gone or dry_run):
+        erasure = remove_questions(call, choice, reason)
     return Erasure(erasure, len(memories), going, +others, related, notes)
+
+
+def _choose_questions(call: Call, choice: Choice, space: str | None) -> Counter[str]:
+    """Make an erasure reach the recorded questions that have its text, and count them."""
+    from memoradb.storage.opening.directory import read_seat
+
+    rights, storage = call.context.caller.spaces, call.layer.engine.storage
+    own = rights.home if space is None and rights and not rights.read.is_all_but else space
+    spaces = set[str]() if own is None else {own}
+    counts = Counter[str]()
+    for asked in call.layer.question_log.newest():
+        reach = asked.reach()
+        line = msgspec.json.encode((asked.inputs, asked.given, asked.reply)).decode()
+        if (space is None or space in reach) and choice.matches([line]):
+            counts["recorded questions"] += 1
+            if not reach.is_all_but and spaces.isdisjoint(reach.names):
+                spaces |= reach.names
+    choice.asked_in = spaces
+    if storage.path is not None and read_seat(storage.vfs, storage.path) is not None:
+        counts["the cluster's record of questions"] = 1  # the leader cannot search what other members were asked
+        if own is None:
+            choice.asked_in = None
+    return counts

@@ -18,8 +18,10 @@ import numpy as np
 from memoradb.core import limits
 from memoradb.core.columns import Column, Kind, TypedColumn, concat
 from memoradb.core.errors import ArgumentError, LimitError
+from memoradb.core.spaces import Spaces
 from memoradb.core.temporal import at_instant
 from memoradb.core.values import Value
+from memoradb.storage.erasure.scope import Scope
 from memoradb.storage.view import Element
 
 from ..functions.registry import function
@@ -35,7 +37,8 @@ if TYPE_CHECKING:
     from ..exec.runtime.context import Context
     from ..past import Past
 
-_Key: TypeAlias = tuple[object, str]
+_Owner: TypeAlias = tuple[object, Spaces | None]
+_Key: TypeAlias = tuple[_Owner, str]
 """A projection's owner and name."""
 
 _ENTRY_BYTES: Final = 16 << 10
@@ -65,7 +68,11 @@ class Catalogue:
 
     def _clear(self) -> None:
         with self._lock:
-            self._entries.clear()
+            scope = Scope(self._past.snapshot().notes, self._past.purger.purged)
+            for owner, name in list(self._entries):
+                spaces = owner[1]
+                if spaces is None or scope.touches(spaces.read):
+                    del self._entries[owner, name]
             self._purges, self._purged_at = self._purges + 1, self._past.position
 
     def own(self, context: Context) -> dict[str, Projection]:
@@ -135,9 +142,9 @@ class Catalogue:
                     self._entries[key] = new
 
 
-def _owner(context: Context) -> object:
+def _owner(context: Context) -> _Owner:
     caller = context.caller  # of a forwarded one, the leader learns only the name
-    return caller.user, caller.token, caller.name if caller.is_forwarded else None, context.view.spaces
+    return (caller.user, caller.token, caller.name if caller.is_forwarded else None), context.view.spaces
 
 
 def catalogue_of(context: Context) -> Catalogue:

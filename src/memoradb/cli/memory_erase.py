@@ -44,8 +44,9 @@ def _run(data: str | None, url: str | None, token: str | None, form: str, yes: b
             return
         found = database.memory.run(erase, given | {"dry_run": True})
         if not (found.total or found.others):
-            if not any(given.get(name) for name in ("ids", "text", "about", "session")):
+            if not any(given.get(name) for name in ("ids", "text", "about", "session", "project", "until", "source")):
                 return click.echo("That space is empty, so there is nothing to erase.")
+            _show_all(found.related)
             raise click.ClickException(" ".join(("Nothing matches the selection.", *found.notes[1:])))
         show_plan(found)
         if given["dry_run"]:
