@@ -138,7 +138,7 @@ class _Round:
         self._number = current.seen.get(current.store, 0) + 1
         """Of the segment that this round may send."""
         self._has_deleted = False
-        """Whether a node with a record was deleted here since the last round."""
+        """Whether a node was deleted here since the last round, or before the first."""
         self._needs_base = False
         """Whether a node is gone that the others, or the target, may still have."""
         self._changed: dict[Name, Record] = {}
@@ -226,6 +226,7 @@ class _Round:
                 self._deletions.note_return(name)
             elif self._state.has(parts(name).space):
                 self._deletions.note(name, is_gone=True)
+                self._has_deleted = True
         names = {node.id: name for name, node in named.items()}
         for name, node in named.items():
             if not node.record and (replaced := earlier.replaced(node.id, names)):

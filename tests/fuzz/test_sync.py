@@ -20,7 +20,7 @@ def test_stores_become_equal_and_lose_nothing(seeds):
 
 
 @pytest.mark.slow
-def test_a_retraction_reaches_a_merged_duplicate_that_has_moved_to_a_project():
+def test_a_session_follows_a_deletion_from_before_the_group():
     assert not run(1798400121)
 
 

@@ -174,6 +174,17 @@ def test_a_text_that_is_learned_twice_counts_once_and_a_retraction_reaches_it(pa
     assert statuses == [("Ada rows", "active"), ("Ada rows", "archived"), *[("Ada sings", "retracted")] * 2]
 
 
+def test_a_retraction_reaches_a_merged_duplicate_that_has_moved_to_a_project(pair):
+    a, b = pair
+    kept, spare = (store.memory.store("Ada rows").id for store in pair)
+    b.sync()
+    a.sync()
+    a.memory.move(kept, project="shop")
+    b.memory.forget([spare])
+    settle(a, b)
+    assert a.values("MATCH (m:Memory) RETURN m.status") == [("retracted",)] * 2
+
+
 def test_two_successors_are_disputed(pair):
     a, b = pair
     id = shared(pair)
