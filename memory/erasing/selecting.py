@@ -1,20 +1,17 @@
-"""The conditions of an erasure other than its text. Each narrows a list of nodes."""
+"""The conditions of an erasure other than its text and source. Each narrows a list of nodes."""
 
 from __future__ import annotations
 
 from typing import NamedTuple
 
-from memoradb.core.errors import ArgumentError
 from memoradb.core.temporal import DateTime
 
 from ..call import Call
-from ..graph.membership import source_in
 from ..graph.names import key_of
 from ..graph.projects import present_name
 from ..graph.separating import log_id
 from ..model.visibility import no_memory
 from ..selection import session_in
-from ..transfer.sources import items_of, list_sources
 from .past import Node, Past
 
 
@@ -27,7 +24,6 @@ class Conditions(NamedTuple):
     space: str | None
     project: str | None
     until: DateTime | None
-    source: str | None
 
 
 def selected(call: Call, past: Past, conditions: Conditions) -> list[Node]:
@@ -54,8 +50,6 @@ def selected(call: Call, past: Past, conditions: Conditions) -> list[Node]:
         times = [node.last("at") for node in memories]
         rows = call.rows("UNWIND $times AS at RETURN at < $until", times=times, until=conditions.until)
         nodes = [node for node, (is_older,) in zip(memories, rows, strict=True) if is_older]
-    if conditions.source:
-        nodes = _of_source(call, past, nodes, conditions.source, space)
     return nodes
 
 
@@ -79,23 +73,6 @@ def _about(nodes: list[Node], names: set[str], past: Past) -> list[Node]:
         or (node.last("speaker") and key_of(str(node.last("speaker"))) in keys)
         or (node in named and all(end.space == node.space for *_, end in node.links))
     ]
-
-
-def _of_source(call: Call, past: Past, nodes: list[Node], name: str, space: str | None) -> list[Node]:
-    """Return the memories of the source with this id or name. Its node goes with the last of them."""
-    listed = {source.id: source.name for source in list_sources(call, space)}
-    records = [node for node in past.of("MemorySource") if space in (None, node.space)]
-    names = {node.last("id"): node.last("name") for node in records} | listed
-    meant = [name] if name in names else sorted(id for id in names if names[id] == name)
-    if len(meant) > 1:
-        raise ArgumentError(f"Several sources are called `{name}`.", hint=f"Give one of the ids {', '.join(meant)}.")
-    if not meant:
-        raise ArgumentError(f"There is no source `{name}`.", hint="`memoradb memory sources` lists them.")
-    (id,) = meant
-    # Captured sessions and the imports of earlier releases have no entries in `sources`.
-    items = {item.id for item in items_of(call, id, 0, 2**31)} if id in listed else set[str]()
-    memories = (node for node in nodes if node.kind == "Memory")
-    return [node for node in memories if node.last("id") in items or id in map(source_in, node.texts("sources"))]
 
 
 def _in_session(nodes: list[Node], session: str, space: str) -> list[Node]:

@@ -13,13 +13,14 @@ from memoradb.core.errors import ArgumentError
 
 from ..activity.question_log import excerpt
 from ..call import Call
+from ..graph.membership import source_in
 from ..inputs import Moment
 from ..model.changing import check_hold
 from ..operation import operation
 
 if TYPE_CHECKING:
     from ..erasing.choosing import Choice
-    from ..erasing.past import Node
+    from ..erasing.past import Node, Past
 
 LISTED_MAX: Final = 100
 UNREACHED: Final = (
@@ -104,8 +105,9 @@ def erase(
         raise ArgumentError("The `reason` contains the text to erase, and the receipt would keep it.")
     if space is None and (about or session or project or (until and not (ids or words))):
         space = rights.home if (rights := call.context.caller.spaces) else ""  # another space may be another person's
-    conditions = Conditions(list(ids) if ids else None, about, session, space, project, cast("Any", until), source)
-    choice.select(selected(call, choice.past, conditions))
+    conditions = Conditions(list(ids) if ids else None, about, session, space, project, cast("Any", until))
+    nodes = selected(call, choice.past, conditions)
+    choice.select(_of_source(call, choice.past, nodes, source, space) if source else nodes)
     memories = choice.memories()
     for node in memories:
         check_hold(node.last("id"), node.last("held") and not node.is_deleted)
@@ -144,6 +146,25 @@ def erase(
     if others.total() and not (gone or dry_run):
         erasure = remove_questions(call, choice, reason)
     return Erasure(erasure, len(memories), going, +others, related, notes)
+
+
+def _of_source(call: Call, past: Past, nodes: list[Node], name: str, space: str | None) -> list[Node]:
+    """Return the memories of the source with this id or name. Its node goes with the last of them."""
+    from ..transfer.sources import items_of, list_sources
+
+    listed = {source.id: source.name for source in list_sources(call, space)}
+    records = [node for node in past.of("MemorySource") if space in (None, node.space)]
+    names = {node.last("id"): node.last("name") for node in records} | listed
+    meant = [name] if name in names else sorted(id for id in names if names[id] == name)
+    if len(meant) > 1:
+        raise ArgumentError(f"Several sources are called `{name}`.", hint=f"Give one of the ids {', '.join(meant)}.")
+    if not meant:
+        raise ArgumentError(f"There is no source `{name}`.", hint="`memoradb memory sources` lists them.")
+    (id,) = meant
+    # Captured sessions and the imports of earlier releases have no entries in `sources`.
+    items = {item.id for item in items_of(call, id, 0, 2**31)} if id in listed else set[str]()
+    memories = (node for node in nodes if node.kind == "Memory")
+    return [node for node in memories if node.last("id") in items or id in map(source_in, node.texts("sources"))]
 
 
 def _choose_questions(call: Call, choice: Choice, space: str | None) -> Counter[str]:

@@ -1,5 +1,8 @@
 """An erasure finds all that is meant, says what it leaves, and spares other users."""
 
+import subprocess
+import sys
+
 import pytest
 
 import memoradb
@@ -32,6 +35,18 @@ def test_keys_cues_projects_and_ages_select(store, selection):
     id = store.memory.store("A note", key="patient:X17", cues="zebra", project="shop", at="2020-01-01").id
     store.memory.store("Another")
     assert [memory.id for memory in store.memory.erase(**selection).memories] == [id]
+
+
+def test_a_source_goes_with_its_node(store, tmp_path):
+    (tmp_path / "notes").mkdir()
+    (tmp_path / "notes/Ada.md").write_text("Ada lives in Lisbon near the river.", "utf-8")
+    command = [sys.executable, "-m", "memoradb", "memory", "import", "notes", "--data", "store"]
+    subprocess.run(command, cwd=tmp_path, check=True)
+    store.memory.store("Another")
+    (source,) = store.memory.sources()
+    assert store.memory.erase(source=source.id, dry_run=True).total == 1
+    assert store.memory.erase(source="notes").total == 1
+    assert not store.execute("MATCH (n:MemorySource) RETURN n").rows
 
 
 def test_hiding_takes_shared_copies(store):
