@@ -168,6 +168,7 @@ export interface Answers {
       error?: string;
       undone: boolean;
     }[];
+    other_machines?: string[];
   };
   erase: {
     erasure?: number;
