@@ -10,7 +10,7 @@ import msgspec
 from memoradb.core.errors import StorageError
 from memoradb.storage.disk.backup_targets import known_targets
 from memoradb.storage.disk.vfs import Vfs
-from memoradb.storage.erasure.register import Copy, Kind, backups
+from memoradb.storage.erasure.register import Copy, Kind, Register, backups
 
 from ..replica import Replica
 from .status import Copies, Status
@@ -18,15 +18,29 @@ from .status import Copies, Status
 _FILE: Final = "metadata/members.json"
 
 
+def _stored_reports(vfs: Vfs, path: str) -> dict[int, Copies]:
+    with suppress(StorageError, ValueError):
+        return msgspec.json.decode(vfs.read(f"{path}/{_FILE}"), type=dict[int, Copies])
+    return {}
+
+
+def last_reported(vfs: Vfs, path: str) -> Register:
+    """Return a member's register, with what the others last reported. It needs neither the member nor a quorum."""
+    reports = _stored_reports(vfs, path)
+    members = [Copy(Kind.MEMBER, str(number), report.purged) for number, report in reports.items()]
+    targets = [*known_targets(vfs, path), *(target for report in reports.values() for target in report.targets)]
+    register = Register(vfs, path)
+    register.sources |= {Kind.MEMBER: lambda: members, Kind.BACKUP: lambda: backups(targets)}
+    return register
+
+
 class Followers:
     """The members' latest reports of their ``Copies``. They are stored, so that a member may be down afterwards."""
 
     def __init__(self, vfs: Vfs, path: str, replica: Replica) -> None:
         self._vfs, self._path, self._replica = vfs, path, replica
-        self._known: dict[int, Copies] = {}
+        self._known = _stored_reports(vfs, path)
         self._reachable: set[int] = set()
-        with suppress(StorageError, ValueError):
-            self._known = msgspec.json.decode(vfs.read(f"{path}/{_FILE}"), type=dict[int, Copies])
         replica.engine.purger.register.sources |= {Kind.MEMBER: self._members, Kind.BACKUP: self._backups}
 
     def own(self) -> Copies:

@@ -6,13 +6,17 @@ knows, because a base replaces the files in which they came.
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
+from typing import Final
 
 from ..call import Call
 from . import undecided
 from .records import covers, merged
 from .segments import Segment
 from .state import RENAMED, State
+
+_GIVEN_UP: Final = "given up"
+"""In a store's entry of ``State.confirmed``, its last segment when another store gave it up."""
 
 
 def has_confirmed(state: State, store: str) -> bool:
@@ -29,6 +33,21 @@ def confirm(call: Call, state: State) -> bool:
         return False
     state.confirmed[state.store] = dict(state.erasing)
     return True
+
+
+def is_given_up(state: State, store: str) -> bool:
+    """Return whether a store was given up, and has sent nothing since."""
+    return state.confirmed.get(store, {}).get(_GIVEN_UP) == state.seen.get(store, 0)
+
+
+def give_up(state: State, last_segments: Mapping[str, int]) -> bool:
+    """Give up stores, unless they have sent later segments. Return whether the others must hear of it."""
+    is_news = False
+    for store, number in last_segments.items():
+        if number == state.seen.get(store) and not is_given_up(state, store):
+            state.confirmed.setdefault(store, {})[_GIVEN_UP] = number
+            is_news = True
+    return is_news
 
 
 def hear(state: State, segments: Iterable[Segment]) -> None:

@@ -57,6 +57,8 @@ def exchange(
     wants_base: bool = False,
     repairs: bool = False,
     new_store: str | None = None,
+    replaces: bool = False,
+    given_up: Vector | None = None,
     settings: dict[str, Any] | None = None,
     allow_deleting: bool = False,
 ) -> Outcome:
@@ -70,6 +72,8 @@ def exchange(
         wants_base: whether to send all records, which replaces every segment seen so far.
         repairs: whether segments with a number that was seen are rivals of those, from a store that was set back.
         new_store: the id under which a copied or restored store goes on.
+        replaces: whether it has taken its original's place. That may only be set aside, so it is given up, not clean.
+        given_up: the stores that the user has given up, each with its last segment at that time.
         settings: replaces those of the state.
         allow_deleting: whether to remove most memories if another store has, instead of leaving them ``undecided``.
     """
@@ -97,6 +101,10 @@ def exchange(
     for segment in ready + rivals:
         round.receive(segment)
     round.finish(allow_deleting)
+    if replaces:
+        confirmations.give_up(current, {before.store: current.seen.get(before.store, 0)})
+    if sends and given_up:
+        confirms |= confirmations.give_up(current, given_up)
 
     # Stores that have seen the same segments must have the same records.
     differs = any(segment.seen == current.seen and segment.digest != current.digest for segment in ready)

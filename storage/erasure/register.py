@@ -62,6 +62,8 @@ class Copy(msgspec.Struct, frozen=True):
     is_given_up: bool = False
     id: str = ""
     """Tells copies of one name apart."""
+    segment: int = 0
+    """A machine's last segment. It is given up only until it sends another."""
 
     @property
     def key(self) -> str:

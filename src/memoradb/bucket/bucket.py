@@ -80,6 +80,7 @@ class Bucket:
         shutil.rmtree(self._copies, ignore_errors=True)
         for name in left:
             self._caches.leave(name)
+        self._caches.report_kept()
 
     def area(self, folder: str) -> Target:
         """Return a folder of the store for other uses, encrypted like the databases."""
@@ -244,6 +245,8 @@ class Bucket:
             kept = tempfile.mkdtemp(prefix=f"kept-{name}-", dir=self._cache)
             shutil.copytree(self.directory(name), kept, dirs_exist_ok=True)
             _log.error("%s The last copy of `%s` is kept in %s.", owner.failure.message, name, kept)
+            with suppress(MemoraDBError):  # the next start reports it
+                self._caches.report_kept()
         self._discard(name)
         self._caches.leave(name)
 

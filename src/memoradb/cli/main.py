@@ -301,16 +301,23 @@ def calibrate(data: str | None, out: str | None) -> None:
 
 
 @commands.command()
-@store_option()
+@target_options
 @json_option
 @click.option("--give-up", metavar="NAME", help="Stop receipts of erasures from waiting for a copy that is gone.")
-def status(data: str | None, as_json: bool, give_up: str | None) -> None:
-    """Show which process has a store open, and when each of its copies last followed."""
+def status(data: str | None, url: str | None, token: str | None, as_json: bool, give_up: str | None) -> None:
+    """Show which process has a store open, and when each of its copies last followed. With --url, only the copies."""
     from memoradb.sharing.store import directory
 
     from . import copies
-    from .status import show
+    from .status import show, show_served
 
+    if url is not None:
+        from .target import opened
+
+        with opened(data, url, token) as database:
+            if give_up is not None:
+                database.execute(copies.GIVE_UP, {"name": give_up})
+            return show_served(copies.served_copies(database), as_json)
     if give_up is not None:
         copies.give_up(directory(data, make=False), give_up)
     show(directory(data, make=False), as_json)

@@ -23,11 +23,13 @@ QUESTION: Final = "Erase this for good? It cannot be undone."
 _AWAIT: Final = "CALL db.awaitErasures($seconds, 3)"
 _STATE: Final = "CALL db.erasures() YIELD erasure, {0} WHERE erasure = $number RETURN {0}"
 _HOW_TO_FOLLOW: Final = {
+    Kind.MEMBER: "A member follows when it is back. Take out one that is gone: `memoradb cluster remove`.",
     Kind.BACKUP: "A backup follows when it next runs: `memoradb backup TARGET`.",
     Kind.TARGET: "A sync target follows with the next complete round: `memoradb sync`.",
     Kind.MACHINE: "A machine confirms when it next syncs, if it has this release. Give up one that is gone: "
     "`memoradb status --give-up NAME`.",
-    Kind.CACHE: "A cache is emptied when its server restarts. Give up one that is gone: `CALL db.giveUpCopy(NAME)`.",
+    Kind.CACHE: "A cache is emptied when its server restarts, apart from folders kept-*. Give up one that is gone: "
+    "`memoradb status --url URL --give-up NAME`.",
     Kind.TABLES: "Tables follow when you export to the same place again.",
 }
 
@@ -118,6 +120,6 @@ command.params = [
         type=click.FloatRange(0),
         default=WAIT_SECONDS,
         show_default=True,
-        help="Seconds to wait for members. If a member or a backup is still pending, the exit status is 3.",
+        help="Seconds to wait for members. If a member, backup or sync target is still pending, the exit status is 3.",
     ),
 ]

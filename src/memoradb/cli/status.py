@@ -80,10 +80,28 @@ def show(directory: str, as_json: bool) -> None:
     if copies := copies_of(directory):
         status["copies"] = copies
     if as_json:
-        import json
-
-        sys.stdout.write(printable(json.dumps(status, indent=2, ensure_ascii=False)) + "\n")
+        _print_json(status)
     else:
         print(printable(text_of(status)))
         if copies:
-            print(printable("\n  ".join(["Copies", *map(line_of, copies)])))
+            _print_copies(copies)
+
+
+def show_served(copies: list[dict[str, Any]], as_json: bool) -> None:
+    """Print the copies of a server's database as text or JSON."""
+    if as_json:
+        _print_json({"copies": copies})
+    elif copies:
+        _print_copies(copies)
+    else:
+        print("The database knows no copies.")
+
+
+def _print_json(status: dict[str, Any]) -> None:
+    import json
+
+    sys.stdout.write(printable(json.dumps(status, indent=2, ensure_ascii=False)) + "\n")
+
+
+def _print_copies(copies: list[dict[str, Any]]) -> None:
+    print(printable("\n  ".join(["Copies", *map(line_of, copies)])))

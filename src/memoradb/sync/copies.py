@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from msgspec.structs import replace
 
-from memoradb.memory.sync.confirmations import has_confirmed
+from memoradb.memory.sync.confirmations import has_confirmed, is_given_up
 from memoradb.memory.sync.state import State, groups
 from memoradb.storage.engine import Engine
-from memoradb.storage.erasure.register import PRECISION_US, Copy, Kind, Register
+from memoradb.storage.erasure.register import Copy, Kind, Register
 
 _ALL_ERASURES = 2**53
 """What a target has followed to which this store sends nothing."""
@@ -22,7 +22,7 @@ def _machines(state: State) -> list[Copy]:
     if state.settings.get("receive_only"):
         return []
     return [
-        Copy(Kind.MACHINE, name, followed_us=time_us, id=store)
+        Copy(Kind.MACHINE, name, followed_us=time_us, id=store, segment=state.seen.get(store, 0))
         for store, (name, time_us) in state.machines.items()
         if store != state.store
     ]
@@ -39,6 +39,11 @@ def _known_target(register: Register, state: State) -> Copy:
     return replace(known, erasure=new.erasure) if _ALL_ERASURES in (new.erasure, known.erasure) else known
 
 
+def given_up(register: Register, state: State) -> dict[str, int]:
+    """Return the stores that are given up here, each with its last segment at that time."""
+    return {copy.id: copy.segment for copy in map(register.get, _machines(state)) if copy.is_given_up}
+
+
 def record_round(register: Register, state: State, erasure: int, now_us: int) -> None:
     """Record a round that has succeeded, and has left nothing of ``erasure`` in the target."""
     known = _known_target(register, state)
@@ -46,8 +51,8 @@ def record_round(register: Register, state: State, erasure: int, now_us: int) ->
     for machine in _machines(state):
         known = register.get(machine)
         followed = state.erasure if has_confirmed(state, machine.id) else known.erasure
-        is_given_up = known.is_given_up and machine.followed_us - known.followed_us < PRECISION_US
-        register.record(replace(machine, erasure=followed, is_given_up=is_given_up))
+        is_gone = is_given_up(state, machine.id) or (known.is_given_up and known.segment == machine.segment)
+        register.record(replace(machine, erasure=followed, is_given_up=is_gone))
 
 
 def record_failure(register: Register, state: State, problem: str) -> None:
@@ -56,6 +61,6 @@ def record_failure(register: Register, state: State, problem: str) -> None:
 
 
 def record_leaving(register: Register, state: State) -> None:
-    """Give up a group's copies, which later erasures cannot reach."""
+    """Give up a group's copies, which later erasures cannot reach. Without a segment, the group never hears that."""
     for copy in (target(state), *_machines(state)):
-        register.record(replace(register.get(copy), problem="", is_given_up=True))
+        register.record(replace(register.get(copy), problem="", is_given_up=True, segment=0))

@@ -62,6 +62,8 @@ class Settings(Struct, frozen=True):
     """Tells the directory from a copy of it, which must not number segments under the same id."""
     plain: bool = False
     """Whether an encrypted store may use the target without a key."""
+    place: str = ""
+    """The directory's host and path, which tell a restore in place from a copy beside the original."""
 
 
 class _Progress(Struct):
@@ -192,7 +194,7 @@ class Syncer:
         spaces = sorted(set(spaces)) if spaces else None
         key = KeySource(file=settings.key_file).read()
         target = self._open(settings.target)
-        settings = msgspec.structs.replace(settings, anchor=self._anchor())
+        settings = msgspec.structs.replace(settings, anchor=self._anchor(), place=self._place())
         with self._lock:
             files = None if is_new else Files(target, key)
             group = files.group if files else Group(FORMAT, self._new_id(), spaces)
@@ -202,7 +204,8 @@ class Syncer:
             for state, known in self.groups():
                 if state.group == group.id and files:
                     self._files[group.id] = files
-                    return self._rounds(state.group, msgspec.structs.replace(settings, anchor=known.anchor))
+                    settings = msgspec.structs.replace(settings, anchor=known.anchor, place=known.place)
+                    return self._rounds(state.group, settings)
                 if known.target == settings.target and not (files or target.list("group") or target.list("segments")):
                     settings = msgspec.structs.replace(known, key_file=settings.key_file or known.key_file)
                     self._begin_again(state.group, settings)
@@ -346,6 +349,7 @@ class Syncer:
             erasure = latest(self._storage.snapshot().notes)
             done = self._round(group, settings, **options)
             state = self._state(group)
+            settings = msgspec.convert(state.settings, Settings)  # with the old anchor, a copy would take a third id
             must_confirm = not (settings.receive_only or confirmations.has_confirmed(state, state.store))
             if must_confirm and not options.get("yields"):  # in the background, the end of the purge starts a round
                 self._storage.purger.attempt()
@@ -392,9 +396,10 @@ class Syncer:
 
         ``is_twin`` says that another directory has written under this store's id, so that it needs a new one.
         """
-        anchor = self._anchor()
+        anchor, place = self._anchor(), self._place()
         is_copied = round.settings.anchor != anchor
-        round.settings = msgspec.structs.replace(round.settings, anchor=anchor)
+        replaces = is_copied and round.settings.place == place
+        round.settings = msgspec.structs.replace(round.settings, anchor=anchor, place=place)
         settings = msgspec.to_builtins(round.settings)
         work = partial(
             replica.exchange,
@@ -402,6 +407,8 @@ class Syncer:
             segments=segments,
             sends=round.sends,
             new_store=self._new_id() if is_twin or is_copied else None,
+            replaces=replaces,
+            given_up=copies.given_up(self._register, round.state),
             settings=None if settings == round.state.settings else settings,
             **options,
         )
@@ -448,6 +455,10 @@ class Syncer:
                 stat = os.stat(f"{self._storage.path}/{IDENTITY}")
                 return f"{stat.st_ino} {stat.st_ctime_ns}"
         return ""
+
+    def _place(self) -> str:
+        path = self._storage.path
+        return "" if path is None else ascii((platform.node(), os.path.realpath(path)))
 
     def _progress_of(self, group: str) -> _Progress:
         if group not in self._progress:

@@ -1,17 +1,26 @@
 """A receipt says `purged` only when no known copy holds the text, apart from those that it lists as given up."""
 
+import shutil
+from collections.abc import Callable
 from contextlib import contextmanager
+from functools import partial
+from pathlib import Path
+from typing import NamedTuple
 
 import pytest
 
 import memoradb
-from memoradb.backup.folder import Folder
 from memoradb.bucket.bucket import Bucket
-from memoradb.core.errors import ArgumentError, TargetUnavailable
+from memoradb.cli.memory_erase import _HOW_TO_FOLLOW
+from memoradb.cluster.local import LocalCluster, LocalFleet, wait_for
+from memoradb.core.errors import ArgumentError, OutcomeUnknown, TargetUnavailable
 from memoradb.memory.sync.segments import decode
-from memoradb.storage.erasure.register import Kind, given_up, pending
-from tests.bucket.test_bucket import readings
+from memoradb.storage.erasure.register import AWAITED, Kind, given_up, pending
+from tests.backup.sites import Store
+from tests.bucket.test_bucket import Servers
 from tests.cli.command import memoradb as command
+from tests.ports import free_port
+from tests.traces import readings
 
 MARKER = "quokka4711"
 
@@ -32,35 +41,82 @@ def holds(folder):
         elif file.suffix in (".segment", ".base"):
             texts = [repr(decode(file.read_bytes())).encode()]
         else:
-            texts = readings(file.read_bytes())
+            try:
+                texts = readings(file.read_bytes())
+            except FileNotFoundError:  # a running server has renamed it
+                continue
         if any(MARKER.encode() in text for text in texts):
             return True
     return False
 
 
+class Case(NamedTuple):
+    """A copy in ``place`` that has the marker, and that stays behind until ``follow`` is called."""
+
+    db: object
+    address: tuple
+    place: Path
+    follow: Callable
+
+
+def local(db, place, follow):
+    follow()
+    return Case(db, ("--data", place.with_name("db")), place, follow)
+
+
 @contextmanager
 def backup(db, place):
-    yield lambda: db.execute("CALL backup.create($place)", {"place": str(place)})
+    yield local(db, place, lambda: db.execute("CALL backup.create($place)", {"place": str(place)}))
 
 
 @contextmanager
 def target(db, place):
     db.sync.init(place)
-    yield db.sync.run
+    yield local(db, place, db.sync.run)
 
 
 @contextmanager
 def machine(db, place):
+    """A laptop that never stores anything itself."""
     db.sync.init(place.with_name("shared"), name="desk")
     with memoradb.open(place) as other:
         other.sync.join(place.with_name("shared"), name="laptop")
-        yield lambda: (other.sync.run(), db.sync.run())
+        yield local(db, place, lambda: (other.sync.run(), db.sync.run()))
 
 
 @contextmanager
 def tables(db, place):
     pytest.importorskip("pyiceberg")
-    yield lambda: db.export_tables(place)
+    yield local(db, place, lambda: db.export_tables(place))
+
+
+@contextmanager
+def member(_, place):
+    with LocalCluster(place, port=free_port) as cluster:
+        leader, down = cluster.leader(), cluster.followers()[0]
+        with memoradb.connect(leader.wire) as db:
+            db.memory.store(f"The safe opens with {MARKER}")
+            wait_for(lambda: holds(down.data))
+            wait_for(lambda: f"member {down.number}: ok" in command("status", "--data", leader.data).output)
+            down.kill()
+            yield Case(db, ("--data", leader.data), down.data, down.start)
+
+
+@contextmanager
+def cache(_, place):
+    place.mkdir()
+    with LocalFleet(place, str(place / "store"), size=1, port=free_port) as fleet:
+        (dead,) = fleet.servers
+        with memoradb.connect(dead.wire) as system:
+            system.execute("CREATE DATABASE ada")
+        with memoradb.connect(dead.wire, database="ada") as db:
+            db.memory.store(f"The safe opens with {MARKER}")
+        dead.kill()
+        successor = fleet.add()
+        fleet.settle()
+        url = f"{successor.http}/db/ada"
+        with memoradb.connect(url) as db:
+            yield Case(db, ("--url", url), dead.data, lambda: (dead.start(), fleet.settle()))
 
 
 def receipt(db):
@@ -69,42 +125,113 @@ def receipt(db):
     )
 
 
-# Caches are tested below, and members in tests/cluster/test_erasure.py. A new kind fails here until it has a function.
-@pytest.mark.parametrize("kind", [kind for kind in Kind if kind not in (Kind.MEMBER, Kind.CACHE)])
-def test_a_receipt_names_each_kind_of_copy_until_it_is_clean(db, tmp_path, kind):
-    place = tmp_path / "copy"
-    with globals()[kind.name.lower()](db, place) as follow:
-        follow()
-        db.memory.erase(text=MARKER)
-        db.backend.local().storage.purger.run()
+def erase(db):
+    db.memory.erase(text=MARKER)
+    db.backend.local().storage.purger.run()
+
+
+def sync(*stores):
+    for store in stores:
+        store.sync.run()
+
+
+@pytest.mark.parametrize(
+    "kind", [pytest.param(kind, marks=[pytest.mark.slow] if kind in (Kind.MEMBER, Kind.CACHE) else []) for kind in Kind]
+)
+def test_erase_status_and_the_receipt_name_each_kind_of_copy_until_it_is_clean(db, tmp_path, kind):
+    """A new kind fails here until it has a function of its name."""
+    with globals()[kind.name.lower()](db, tmp_path / "copy") as (db, address, place, follow):
+        is_awaited = kind in AWAITED or kind is Kind.MACHINE  # whose target is awaited
+        erased = command("memory", "erase", *address, "--text", MARKER, "--yes", "--wait", "0" if is_awaited else "30")
+        assert erased.exit_code == (3 if is_awaited else 0)
         if kind is Kind.MACHINE:
             db.sync.run()
-            db.execute("CALL db.awaitErasures(0)")
+        wait_for(lambda: len(receipt(db)[1]) == 1)
         state, (waiting,), _ = receipt(db)
         assert holds(place) and state == "pending" and waiting.startswith(kind)
-        title = waiting.rpartition(": ")[0]
-        assert (
-            f"{title}: given up; last followed"
-            in command("status", "--data", tmp_path / "db", "--give-up", title).output
-        )
-        assert receipt(db) == ("purged", [], [title])
+        title = waiting.partition(": ")[0]
+        assert title in erased.output.partition("Still pending: ")[2] and _HOW_TO_FOLLOW[kind] in erased.output
+        assert f"{title}: may hold erased data" in command("status", *address).output
+        gave_up = command("status", *address, "--give-up", title)
+        if kind is Kind.MEMBER:
+            assert "cannot be given up" in str(gave_up.exception)
+        else:
+            assert f"{title}: given up; last followed" in gave_up.output
+            assert receipt(db) == ("purged", [], [title])
         follow()
-        assert receipt(db) == ("purged", [], []) and not holds(place)
+        wait_for(lambda: receipt(db) == ("purged", [], []))
+        assert not holds(tmp_path / "copy")  # with all other servers, and a fleet's store
 
 
-def test_the_cache_of_a_dead_server_counts_until_it_starts_again(tmp_path):
-    root = Folder(str(tmp_path / "store"))
-    root.write("names/system", b"", durable=True)
-    Bucket(root, str(tmp_path / "dead")).open("ada", create=True).engine.close()
-    engine = Bucket(root, str(tmp_path / "next")).open("ada").engine
-    register = engine.purger.register
-    (cache,) = register.copies([Kind.CACHE])
-    assert pending([cache], 1) and cache.name.endswith("dead")
-    register.give_up(cache.name)
-    assert given_up(register.copies(), 1) == [cache.title]
-    Bucket(root, str(tmp_path / "dead"))
-    assert not register.copies([Kind.CACHE]) and not (tmp_path / "dead/.copies").exists()
-    engine.close()
+def test_erase_names_what_was_given_up(db, tmp_path):
+    with backup(db, tmp_path / "copy") as case:
+        command("status", *case.address, "--give-up", case.place)
+        erased = command("memory", "erase", *case.address, "--text", MARKER, "--yes")
+    assert erased.exit_code == 0
+    assert erased.output.endswith(f"The files are purged.\nGiven up, and may still hold it: backup {case.place}.\n")
+
+
+def test_a_kept_folder_counts_in_a_new_store_until_it_is_deleted(tmp_path):
+    with Servers(tmp_path) as servers:
+        lost = servers.open("ada-1", create=True)
+        lost.execute("CREATE (:N {text: $text})", {"text": MARKER})
+        servers.objects.clear()
+        with pytest.raises(OutcomeUnknown):
+            lost.execute("CREATE (:N)")
+        lost.close()
+        (kept,) = tmp_path.glob("0/kept-*")
+        servers.objects = {"names/system": b""}
+        restart = partial(Bucket, Store(servers.objects), str(kept.parent))
+        restart()
+        register = servers.open("ada-1", create=True).engine.purger.register
+        (copy,) = register.copies([Kind.CACHE])
+        assert holds(kept) and pending([copy], 1) and copy.name.endswith(kept.name)
+        register.give_up(copy.name)
+        restart()
+        assert given_up(register.copies(), 1) == [copy.title]
+        shutil.rmtree(kept)
+        restart()
+        assert not register.copies([Kind.CACHE])
+
+
+def test_giving_up_a_machine_travels_but_leaving_gives_up_none_for_the_others(db, tmp_path):
+    shared = tmp_path / "shared"
+    db.sync.init(shared, name="desk")
+    with memoradb.open(tmp_path / "laptop") as laptop, memoradb.open(tmp_path / "lost") as lost:
+        laptop.sync.join(shared, name="laptop")
+        lost.sync.join(shared, name="lost")
+        erase(db)
+        sync(db, laptop)
+        laptop.sync.leave(shared)
+        laptop.sync.join(shared, name="laptop")
+        sync(laptop, db)
+        assert receipt(db) == ("pending", ["machine lost: it has not confirmed the erasure"], [])
+        laptop.execute("CALL db.giveUpCopy('lost')")
+        sync(laptop, db, laptop)
+        assert receipt(db) == receipt(laptop) == ("purged", [], ["machine lost"])
+        sync(lost, laptop, db)
+        for store in (db, laptop):
+            assert set(store.execute("CALL db.copies()").column("state")) == {"ok"}
+
+
+@pytest.mark.parametrize("place", ["laptop", "elsewhere"])
+def test_a_restored_store_gives_up_its_former_self_only_in_its_place(db, tmp_path, place):
+    db.sync.init(tmp_path / "shared", name="desk")
+    with memoradb.open(tmp_path / "laptop") as laptop:
+        laptop.sync.join(tmp_path / "shared", name="laptop")
+        memoradb.Backup(tmp_path / "vault").update(tmp_path / "laptop")
+        laptop.memory.store("Bo rows")
+        sync(laptop, db)
+    (tmp_path / "laptop").rename(tmp_path / "aside")
+    memoradb.Backup(tmp_path / "vault").restore(tmp_path / place)
+    erase(db)
+    with memoradb.open(tmp_path / place) as restored:
+        sync(db, restored, db)
+    assert len(db.sync.status()[0].machines) == 2
+    if place == "laptop":
+        assert receipt(db) == ("purged", [], ["machine laptop"])
+    else:
+        assert receipt(db) == ("pending", ["machine laptop: it has not confirmed the erasure"], [])
 
 
 def test_stopped_sync_is_told_until_it_goes_on(db, tmp_path):
