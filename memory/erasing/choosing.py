@@ -164,6 +164,8 @@ class Choice:
             if any((one, node.space) in details for one in details_in(str(node.last("content")))):
                 found[node] = "has the same number or address"
         for node in memories:
+            replies = (after for after in node.ends("NEXT", outgoing=True) if after.last("role") == "assistant")
+            found |= dict.fromkeys(replies, "the assistant's next message")
             found |= dict.fromkeys(node.ends(*RESTS_ON, outgoing=False), "rests on it")
             found |= dict.fromkeys(node.ends("COPIED_FROM", outgoing=True), "the original of this copy")
             if "distilled" in node.values or "Summary" in node.labels:

@@ -46,6 +46,16 @@ def mentioning(choice: Choice, names: set[str], space: str | None) -> dict[Node,
     return certain | possible
 
 
+def in_other_spaces(choice: Choice, names: set[str], space: str | None) -> list[str]:
+    """Return a note that counts the memories with one of the names in the caller's other spaces, if there are any."""
+    pattern = _as_words(map(plain, names))
+    others = [node for node in choice.past.of("Memory") if node.space != space and node not in choice.going]
+    count = sum(bool(pattern.search(plain(" | ".join(node.texts())))) for node in checked(others))
+    if not count:
+        return []
+    return [f"Memories in other spaces have the name too, and stay ({count:,}). Give their `space`, or erase by text."]
+
+
 def _as_words(names: Iterable[str]) -> re.Pattern[str]:
     return re.compile(f"(?<!{_LETTER})(?:{'|'.join(map(re.escape, names))})(?!{_LETTER})")
 

@@ -86,7 +86,7 @@ def erase(
     others to the default one. The files are purged in the background; `db.awaitErasures` waits for that.
     """
     from ..erasing.choosing import Choice  # loads NumPy
-    from ..erasing.leftovers import mentioning, of_other_programs
+    from ..erasing.leftovers import in_other_spaces, mentioning, of_other_programs
     from ..erasing.past import Past
     from ..erasing.removing import remove, remove_questions
     from ..erasing.selecting import Conditions, names_of, selected
@@ -126,10 +126,14 @@ def erase(
         notes.append(
             f"Memories that only mention the name or a part of it stay ({len(mentions):,}). Erase by id or text."
         )
+    if names:
+        notes += in_other_spaces(choice, names, space)
+    if others["recorded questions"] or len({node.space for node in memories}) > 1:
+        notes.append("Each space that this touches loses the texts of all its recorded questions, and its projections.")
     if text or names:
         notes += of_other_programs(call, [text] if text else names, space)
     if text and groups(call.layer.engine.storage.store.notes):
-        notes.append("Other machines have their own history and recorded questions. Erase the text there too.")
+        notes.append("Other machines follow, but may have it in their own history or questions. Erase it there too.")
     is_whole_space = not (ids or words or until)  # a user who said nothing yet can still close their account
     if not (dry_run or gone or others.total() or is_whole_space):
         raise ArgumentError("Nothing matches the selection, so nothing was erased.", hint=" ".join(notes[1:]) or None)

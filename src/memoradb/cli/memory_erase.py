@@ -22,6 +22,7 @@ WAIT_SECONDS: Final = 20.0
 QUESTION: Final = "Erase this for good? It cannot be undone."
 _AWAIT: Final = "CALL db.awaitErasures($seconds, 3)"
 _STATE: Final = "CALL db.erasures() YIELD erasure, {0} WHERE erasure = $number RETURN {0}"
+_RECEIPT: Final = "CALL db.erasures() YIELD erasure, time, reason, state, waiting_for"
 _HOW_TO_FOLLOW: Final = {
     Kind.MEMBER: "A member follows when it is back. Take out one that is gone: `memoradb cluster remove`.",
     Kind.BACKUP: "A backup follows when it next runs: `memoradb backup TARGET`.",
@@ -98,7 +99,7 @@ def erase_and_wait(database: HasMemory, given: dict[str, Any], seconds: float = 
     if state == "purged":
         say("The files are purged.")
     else:
-        say(f"Still pending: {'; '.join(waiting) or 'this store'}. `CALL db.erasures()` shows when that ends.")
+        say(f"Still pending: {'; '.join(waiting) or 'this store'}.")
         for kind, advice in _HOW_TO_FOLLOW.items():
             if any(name.startswith(f"{kind} ") for name in waiting):
                 say(advice)
@@ -106,6 +107,7 @@ def erase_and_wait(database: HasMemory, given: dict[str, Any], seconds: float = 
         ((given_up,),) = database.execute(_STATE.format("given_up"), {"number": number}).rows
         if given_up:
             say(f"Given up, and may still hold it: {'; '.join(given_up)}.")
+    say(f"The receipt: {_RECEIPT}")
     return has_waited or state == "purged"
 
 

@@ -102,6 +102,7 @@ def rekey(target: str, key_file: str, data: str | None, as_json: bool) -> None:
     _round(data, as_json, lambda sync: sync.rekey(target, key_file))
     if not as_json:
         click.echo("On each other machine, run `memoradb sync join` on this target with the new --key-file.")
+        click.echo("If one is lost, run `memoradb status --give-up NAME`, so that erasures do not wait for it.")
 
 
 @sync.command()

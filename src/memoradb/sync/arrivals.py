@@ -94,10 +94,13 @@ class Arrivals:
 
     def notice(self) -> str | None:
         """Say why an answer may be outdated. It names no target, since a restricted caller may read it."""
-        targets = self._storage.purger.register.copies([Kind.TARGET])
-        if any(target.problem and not target.is_given_up for target in targets):
+        if self._has_stopped():
             return "sync has stopped, so this may be outdated; tell the user to run `memoradb sync status`"
         return _MAY_WAIT if self._may_wait() else None
+
+    def _has_stopped(self) -> bool:
+        targets = self._storage.purger.register.copies([Kind.TARGET])
+        return any(target.problem and not target.is_given_up for target in targets)
 
     def _may_wait(self) -> bool:
         is_remote = any(not os.path.isabs(group["settings"]["target"]) for group in self._groups())
@@ -139,4 +142,6 @@ class Arrivals:
                         found.add((name, stat.st_size, stat.st_mtime_ns))
             except OSError:
                 found.add(folder)  # a round records the cause
+            if os.path.isabs(folder) and self._has_stopped():
+                found.add("stopped")  # so that one round finds out whether the folder is back
         return found

@@ -168,7 +168,7 @@ def test_erase_names_what_was_given_up(db, tmp_path):
         command("status", *case.address, "--give-up", case.place)
         erased = command("memory", "erase", *case.address, "--text", MARKER, "--yes")
     assert erased.exit_code == 0
-    assert erased.output.endswith(f"The files are purged.\nGiven up, and may still hold it: backup {case.place}.\n")
+    assert f"The files are purged.\nGiven up, and may still hold it: backup {case.place}.\n" in erased.output
 
 
 def test_a_kept_folder_counts_in_a_new_store_until_it_is_deleted(tmp_path):
