@@ -1,5 +1,6 @@
 """The entry point of ``memoradb`` and ``python -m memoradb``."""
 
+import io
 import os
 import sys
 
@@ -11,6 +12,15 @@ def _limit_threads() -> None:
             os.environ[name] = os.environ.get(name) or "1"
 
 
+def _use_utf8() -> None:
+    """Read and write UTF-8. On Windows, pipes and files default to a code page that lacks most characters."""
+    if isinstance(sys.stdin, io.TextIOWrapper):
+        sys.stdin.reconfigure(encoding="utf-8", errors=sys.stdin.errors)
+    for stream in (sys.stdout, sys.stderr):
+        if isinstance(stream, io.TextIOWrapper):
+            stream.reconfigure(encoding="utf-8", errors="backslashreplace")  # a file's name may be no valid text
+
+
 def main() -> None:
     """Run the command line. The hook runs before each prompt of an assistant, so it does not wait for click to load."""
     _limit_threads()
@@ -20,6 +30,7 @@ def main() -> None:
         from memoradb.cli.main import main as run
         from memoradb.core.tuning import allow_tuning
 
+        _use_utf8()
         allow_tuning()
     run()
 

@@ -42,8 +42,6 @@ _LENGTH: Final = "MATCH (m:Memory {id: $id}) RETURN size(rtrim(m.content))"
 def say(text: str, prefix: str = "", **style: Any) -> None:
     """Print text with control characters escaped and a prefix on each line. Lines are wrapped only on a terminal."""
     text = printable(text.replace("\r\n", "\n"))
-    encoding = sys.stdout.encoding or "utf-8"
-    text = text.encode(encoding, "backslashreplace").decode(encoding)
     lines = text.split("\n")
     if sys.stdout.isatty():
         from rich.console import Console
