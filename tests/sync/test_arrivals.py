@@ -33,6 +33,8 @@ def test_a_briefing_follows_the_folder_and_tells_when_it_is_gone(first, tmp_path
         assert "tabs" in second.memory.briefing().text
         (tmp_path / "folder").rename(tmp_path / "unplugged")
         assert "sync has stopped" in second.memory.briefing().text
+        (tmp_path / "unplugged").rename(tmp_path / "folder")
+        assert "sync has stopped" not in second.memory.briefing().text
 
 
 def test_without_time_the_briefing_follows_with_the_next_prompt(first, tmp_path, monkeypatch):
