@@ -65,6 +65,16 @@ def tenured() -> Generator[None]:
         gc.unfreeze()
 
 
+def collect_all() -> None:
+    """Free all unreachable objects now, including those that a server has frozen."""
+    was_frozen = is_tuning_allowed() and gc.get_freeze_count() > 0
+    if was_frozen:
+        gc.unfreeze()
+    gc.collect()
+    if was_frozen:
+        gc.freeze()
+
+
 class ShortCollections:
     """A ``gc.callbacks`` entry that keeps the collector from scanning a growing heap again and again.
 

@@ -7,7 +7,6 @@ others. All of this runs on the server's loop. A name has at most one opening, c
 from __future__ import annotations
 
 import asyncio
-import gc
 import logging
 import os
 import re
@@ -22,6 +21,7 @@ from typing import Any, Final, Protocol, TypeVar
 from memoradb.core.errors import ConfigurationError, DatabaseClosed, DatabaseNotFound, MemoraDBError, TargetUnavailable
 from memoradb.database import Database
 from memoradb.memql.administration.statements import ALIAS
+from memoradb.storage.disk.mappings import unmap_unused
 from memoradb.storage.disk.vfs import RealVfs, translate
 from memoradb.storage.erasure.register import Register
 from memoradb.storage.memory_limit import MemoryTotal
@@ -368,8 +368,7 @@ def _delete(path: Path) -> None:
     vfs, gone = RealVfs(), path.with_name(f"{_DROPPED}{secrets.token_hex(8)}")
     try:
         vfs.lock(str(path / "lock")).release()
-        if os.name == "nt":
-            gc.collect()  # Windows cannot move the files that the closed database still maps
+        unmap_unused(str(path))  # of reads that outlasted the closing
         path.rename(gone)
         vfs.sync_directory(str(path.parent))
         shutil.rmtree(gone)

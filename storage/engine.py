@@ -17,7 +17,7 @@ from __future__ import annotations
 import threading
 import uuid as uuids
 from collections.abc import Callable, Generator, Iterable
-from contextlib import contextmanager, nullcontext, suppress
+from contextlib import ExitStack, contextmanager, nullcontext, suppress
 from functools import partial
 from itertools import count
 from typing import TYPE_CHECKING, Final, TypeVar
@@ -46,6 +46,7 @@ from .changeset import Changeset, encode
 from .changeset.origin import SALT_BYTES, salted
 from .checkpoint.checkpointer import Checkpointer, CheckpointLog
 from .checkpoint.retention import Retention
+from .disk.mappings import is_blocked, unmap_unused
 from .disk.vfs import Lock, RealVfs, Vfs
 from .history import Answered, History
 from .history.joined_records import JoinedRecords
@@ -359,9 +360,10 @@ class Engine:
 
     def snapshot(self, spaces: Spaces | None = None) -> Snapshot:
         """Return a snapshot of the latest committed state, or of what a caller with ``spaces`` sees of it."""
+        store = self.store  # first, because closing may replace it by an empty one
         if self._closed:
             raise self._closed_error()
-        return self.store.snapshot() if spaces is None else self.store.snapshot().guarded(spaces)
+        return store.snapshot() if spaces is None else store.snapshot().guarded(spaces)
 
     @property
     def position(self) -> int:
@@ -471,6 +473,8 @@ class Engine:
         check_cancelled()
         self.writer_lock.acquire(check_cancelled)
         try:
+            if self._closed:  # during the wait
+                raise self._closed_error()
             if origin is not None:
                 self._check_new(origin)  # before a retry can fail on the effects of its first attempt
             return kind(self, self.store.head() if spaces is None else self.store.head().guarded(spaces))
@@ -947,11 +951,25 @@ class Engine:
                 closed, self._closed = self._closed, True
                 if not closed:
                     self.history.published()  # wake threads that are waiting for commits
-                    try:
-                        self._sequencer.close()
-                    finally:
+                    with ExitStack() as afterwards:
                         if self._lock is not None:
-                            self._lock.release()
+                            afterwards.callback(self._lock.release)
+                        afterwards.callback(self._unmap)
+                        self._sequencer.close()
+
+    def _unmap(self) -> None:
+        """Let go of the files where mappings block them. A read that is still running keeps its own until it ends."""
+        if self.path is None or not is_blocked(self.path):
+            return
+        with suppress(MemoraDBError):  # a commit that waits for its sync must not find the store replaced
+            self._publish(self.store, self.store.position)
+        for transaction in self.open_transactions():
+            transaction.abort(self._closed_error)
+        self.store = self.store.without_graph()
+        if self.checkpointer is not None:
+            self.checkpointer.replace_store(self.store, None)
+        self.history.forget()
+        unmap_unused(self.path)
 
 
 def _with_origin(transaction: _T, origin: Origin | None) -> _T:

@@ -83,9 +83,12 @@ class ReadLater:
 
     def __getattr__(self, name: str) -> Any:
         read = self._later.get(name)
-        if read is None:
+        if read is not None:
+            self.__dict__.setdefault(name, read())
+            self.__dict__["_later"].pop(name, None)  # the loader would keep its file mapped
+        if name not in self.__dict__:  # without a loader, another reader may have just finished
             raise AttributeError(f"{type(self).__name__} has no attribute {name!r}")
-        return self.__dict__.setdefault(name, read())
+        return self.__dict__[name]
 
     def read_later(self, **attributes: Callable[[], Any]) -> None:
         """Discard the named attributes and register functions that load them on first access."""

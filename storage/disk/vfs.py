@@ -15,6 +15,8 @@ from typing import Any, Final, Protocol
 from memoradb.core.errors import CorruptionError, DatabaseLocked, DiskFull, StorageError
 from memoradb.core.lock_file import DirectoryLock, LockFile, LockHeld
 
+from . import mappings
+
 _ZEROS: Final = bytes(1 << 20)
 _REPLACE_PAUSES_SECONDS: Final = (0.001, 0.004, 0.015, 0.06, 0.25)
 
@@ -22,6 +24,10 @@ _NO_LOCKS: Final = frozenset((errno.ENOLCK, errno.ENOSYS, errno.EOPNOTSUPP, errn
 _NO_DIRECTORY_SYNC: Final = frozenset((errno.EINVAL, errno.EBADF))
 """The errno values of file systems that do not support syncing a directory."""
 _NO_FULL_SYNC: Final = frozenset((errno.ENOTSUP, errno.EOPNOTSUPP, errno.EINVAL, errno.ENOTTY))
+_F_BARRIERFSYNC: Final = 85
+"""The command of macOS that orders writes without waiting for the drive. Python does not export it."""
+_O_OBTAIN_DIR: Final = 0x2000
+"""The flag with which Windows' C runtime opens a directory. Python does not export it."""
 
 _GUARDED: Final = {"lock": "", "voter.lock": "log"}
 """The lock files whose removal would admit a second writer, each with the directory beside it that is locked too."""
@@ -169,6 +175,20 @@ def sync_descriptor(descriptor: int, *, data_only: bool = False) -> None:
     (os.fdatasync if data_only and hasattr(os, "fdatasync") else os.fsync)(descriptor)
 
 
+def order_writes(descriptor: int) -> None:
+    """Make an open file reach the disk before any later write. The next sync on that disk makes it durable."""
+    if sys.platform == "darwin":  # where a sync empties the drive's whole cache
+        import fcntl
+
+        try:
+            fcntl.fcntl(descriptor, _F_BARRIERFSYNC)
+            return
+        except OSError as error:
+            if error.errno not in _NO_FULL_SYNC:
+                raise
+    sync_descriptor(descriptor)
+
+
 def has_variable(name: str) -> bool:
     """Return whether an environment variable is set."""
     return name in os.environ
@@ -196,6 +216,7 @@ def unless_in_use() -> Generator[None]:
 
 def replace_file(source: str, target: str) -> None:
     """Like ``os.replace``, but wait a moment for a reader of the target, which on Windows prevents it."""
+    mappings.unmap_unused(target)
     for pause in _REPLACE_PAUSES_SECONDS:
         with contextlib.suppress(PermissionError):
             return os.replace(source, target)
@@ -238,7 +259,7 @@ def _mapped_over(descriptor: int, offset: int, target: memoryview) -> int:
     import mmap
 
     whole = len(target) // mmap.PAGESIZE * mmap.PAGESIZE
-    if os.name == "nt" or not whole or offset % mmap.PAGESIZE:
+    if mappings.BLOCK_FILES or not whole or offset % mmap.PAGESIZE:
         return 0
     if ctypes.addressof(ctypes.c_char.from_buffer(target)) % mmap.PAGESIZE:
         return 0
@@ -390,12 +411,14 @@ class RealVfs:
                 size = os.fstat(descriptor).st_size
                 if size == 0:
                     return memoryview(b"")
-                if os.name != "nt":
+                if not mappings.BLOCK_FILES:
                     # Python's file mappings hold a descriptor each, and a checkpoint's files may exceed the limit.
                     room = mmap.mmap(-1, size)
                     if _map_at(room, size, mmap.PROT_READ, mmap.MAP_SHARED, descriptor, 0):
                         return memoryview(room).toreadonly()
-                return memoryview(mmap.mmap(descriptor, 0, access=mmap.ACCESS_READ))
+                mapping = mmap.mmap(descriptor, 0, access=mmap.ACCESS_READ)
+                mappings.record(mapping, path)
+                return memoryview(mapping)
             finally:
                 os.close(descriptor)
         except OSError as error:
@@ -426,7 +449,7 @@ class RealVfs:
                     file.write(part)
                 size = file.tell()
                 file.flush()
-                self._sync(file.fileno())
+                self._sync(file.fileno(), is_one_of_many=not sync_directory)
             replace_file(temporary, path)
         except BaseException as error:
             with contextlib.suppress(OSError):
@@ -438,8 +461,11 @@ class RealVfs:
             self.sync_directory(os.path.dirname(path))
         return size
 
-    def _sync(self, descriptor: int) -> None:
-        sync_descriptor(descriptor)
+    def _sync(self, descriptor: int, is_one_of_many: bool) -> None:
+        if is_one_of_many:
+            order_writes(descriptor)
+        else:
+            sync_descriptor(descriptor)
 
     def free_bytes(self, path: str) -> int | None:
         try:
@@ -462,10 +488,9 @@ class RealVfs:
             raise translate(error, path) from error
 
     def sync_directory(self, path: str) -> None:
-        if os.name == "nt":
-            return  # Windows makes renames durable by itself and cannot open directories
+        # Windows needs this too, since ``os.replace`` does not ask it to write through.
         try:
-            descriptor = os.open(path or ".", os.O_RDONLY)
+            descriptor = os.open(path or ".", os.O_RDWR | _O_OBTAIN_DIR if os.name == "nt" else os.O_RDONLY)
             try:
                 sync_descriptor(descriptor)
             except OSError as error:
@@ -474,7 +499,9 @@ class RealVfs:
             finally:
                 os.close(descriptor)
         except OSError as error:
-            raise translate(error, path) from error
+            # Windows syncs only what it may open for writing, which excludes a drive's root and some network disks.
+            if os.name != "nt" or error.errno not in (errno.EACCES, errno.EINVAL):
+                raise translate(error, path) from error
 
     def lock(self, path: str, note: str = "") -> Lock:
         directory = os.path.dirname(path) or "."

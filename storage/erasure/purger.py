@@ -23,6 +23,7 @@ from memoradb.core.errors import MemoraDBError, ReadOnlyDatabase, StorageError
 
 from ..checkpoint.beginning import PAST, UNPURGED
 from ..checkpoint.manifest import manifest_numbers
+from ..disk.mappings import is_blocked
 from ..disk.purged import forget_purged, read_purged, write_purged
 from .receipts import Erased, latest
 from .register import AWAITED, Copy, Register, pending
@@ -82,7 +83,7 @@ class Purger:
         """Why the latest purge did not finish."""
         self.blank_questions: Callable[[], None] = self._remove_questions
         self.listeners: list[Callable[[], None]] = []
-        """Called when the files are clean, to drop what was cached from them."""
+        """Called to drop what was cached from the files: when they are clean, and on Windows to unmap them."""
         self.afterwards: Callable[[], None] = lambda: None
         """Called when a purge is recorded, to send the clean files to another copy."""
         self.register = Register(engine.vfs, engine.path)
@@ -181,13 +182,17 @@ class Purger:
                     self._purged, self._scrubbed, self._is_outdated = 0, None, False
                 number = self._purge_memory() if engine.path is None else self._purge_files(engine.path)
                 self.blank_questions()
-                engine.history.forget()
-                for listener in self.listeners.copy():
-                    listener()
+                self._drop_caches()
                 if engine.path is not None and not self._is_outdated:
                     write_purged(engine.vfs, engine.path, number)
                 self._purged, self._scrubbed, self.failure = number, None, None
                 self.afterwards()
+
+    def _drop_caches(self) -> None:
+        """Drop whatever was cached from the files, here and in the layers above."""
+        self._engine.history.forget()
+        for listener in self.listeners.copy():
+            listener()
 
     def _purge_memory(self) -> int:
         from .redaction import redacted
@@ -207,6 +212,8 @@ class Purger:
         if log is None or checkpointer is None or engine.failure is not None:
             raise ReadOnlyDatabase(engine.failure or "The database is open for reading only.")
         done = self._scrubbed = self._scrubbed or self._scrub(log)
+        if is_blocked(path):
+            self._drop_caches()
         with checkpointer.paused():
             if not log.takes_checkpoints:  # its files would be taken for those of a removed checkpoint
                 raise StorageError("This member is receiving a checkpoint.")

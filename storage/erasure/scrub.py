@@ -20,6 +20,7 @@ from ..checkpoint.contents import Pin, dump
 from ..checkpoint.files import write_checkpoint
 from ..checkpoint.manifest import FOLDERS, collect, manifest_numbers, orphans, readable_manifests
 from ..checkpoint.opener import open_store
+from ..disk.mappings import is_blocked, unmap_unused
 from ..disk.vfs import Vfs
 from ..graph.bitmaps import mask_of
 from ..log.segment import segment_numbers
@@ -94,11 +95,15 @@ def remove_checkpoints(vfs: Vfs, path: str, keep: set[int]) -> None:
     Raises:
         StorageError: one of their files is held or in use.
     """
+    unmap_unused(path)
     collect(vfs, path, keep)
     for name in vfs.list(f"{path}/metadata"):
         if name.startswith("snapshot-") and name.endswith(".tmp"):
             vfs.remove(f"{path}/metadata/{name}")
-    if set(manifest_numbers(vfs, path)) - keep or orphans(vfs, path, set()):
+    left = orphans(vfs, path, set())
+    if any(map(is_blocked, left)):
+        raise StorageError("A statement, result or backup in this process still reads an earlier checkpoint.")
+    if left or set(manifest_numbers(vfs, path)) - keep:
         raise StorageError("Another process, such as a backup, still reads an earlier checkpoint.")
     for folder in ("metadata", *FOLDERS):
         if vfs.exists(f"{path}/{folder}"):

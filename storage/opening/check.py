@@ -28,6 +28,7 @@ from ..checkpoint.manifest import (
     verify_checkpoint,
 )
 from ..checkpoint.opener import open_store
+from ..disk.mappings import unmap_unused
 from ..disk.vfs import RealVfs, Vfs
 from ..log.place import START, LogPlace, place_of
 from ..log.reader import LogReader
@@ -135,6 +136,7 @@ def check(path: str, vfs: Vfs | None = None) -> Report:
     try:
         report = Check(vfs, path, uuid).run()
     finally:
+        unmap_unused(path)
         if lock is not None:
             lock.release()
     report.is_locked = lock is not None

@@ -37,6 +37,7 @@ from ..disk.cipher import (
     unsealed_lines,
 )
 from ..disk.data_file import DataFile
+from ..disk.mappings import unmap_unused
 from ..disk.vfs import Vfs
 from ..log.reader import LogReader
 from ..log.record import Record
@@ -148,6 +149,7 @@ def _seal_history(vfs: Vfs, path: str, uuid: str, reader: LogReader, cipher: Cip
             manifest = replace(manifest, place=end)
         write_manifest(vfs, path, replace(manifest, files=[files[file.path] for file in manifest.files], state_hash=""))
     kept = {file.path for file in files.values()}
+    unmap_unused(path)  # the check and the recovery have left their graphs
     for folder in FOLDERS:  # unlike ``collect``, regardless of holds: a backup that is running has to start again
         for name in vfs.list(f"{path}/{folder}"):
             if DATA_FILE.fullmatch(name) and f"{folder}/{name}" not in kept:

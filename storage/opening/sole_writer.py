@@ -14,6 +14,7 @@ from typing import Final
 from memoradb.core.errors import StorageError
 from memoradb.core.lock_file import DirectoryLock, LockHeld
 
+from ..disk import mappings
 from ..disk.vfs import Lock, Vfs
 from ..log.place import segments
 from ..log.writer import LogWriter
@@ -30,6 +31,8 @@ def fence(vfs: Vfs, path: str, lock: Lock) -> Generator[None]:
     therefore ends its commits, and leaves it writing to a file that no longer has a name.
     """
     known, inode = f"{path}/{KNOWN_LOCK}", b"%d" % lock.inode if isinstance(lock, DirectoryLock) else None
+    if mappings.BLOCK_FILES:  # there, a lock file cannot be removed while it is held
+        inode = None
     is_fenced = False
     with suppress(StorageError):  # a database on a full disk must still open, and recovery reports damage
         if inode is not None and not (vfs.exists(known) and vfs.read(known) == inode):

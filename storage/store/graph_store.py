@@ -154,6 +154,12 @@ class GraphStore:
         self.refresh()
         self.publish(self.position)
 
+    def without_graph(self) -> GraphStore:
+        """Return a store with only the published position, notes and requests, for a database that is closed."""
+        empty, published = GraphStore(self.uuid), self.snapshot()
+        empty.position, empty.notes, empty.requests = published.position, dict(published.notes), self.requests
+        return empty
+
     # --- ids
 
     def table(self, element: Element) -> ElementTable:

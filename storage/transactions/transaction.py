@@ -21,6 +21,7 @@ from memoradb.core.errors import (
     Cancelled,
     ConfigurationError,
     DeadlineExceeded,
+    MemoraDBError,
     TransactionClosed,
     TransactionError,
     WriteConflict,
@@ -150,7 +151,7 @@ class Transaction:
         self.check_open()
         return self._engine.commit(self, wait)
 
-    def _closed(self) -> TransactionError:
+    def _closed(self) -> MemoraDBError:
         """Build the error for using a closed transaction."""
         return TransactionClosed("The transaction was committed or rolled back before.")
 
@@ -197,7 +198,7 @@ class ExplicitTransaction(Transaction):
         self._guard = threading.Lock()
         """Protects state transitions. It is never held while a statement runs."""
         self._is_running = False
-        self._aborted: Callable[[], TransactionError] | None = None
+        self._aborted: Callable[[], MemoraDBError] | None = None
         """Builds the error that tells the owner why the transaction was rolled back."""
         self.number = next(engine.numbers)
         self.began_ns = engine.monotonic_ns()
@@ -253,7 +254,7 @@ class ExplicitTransaction(Transaction):
             self._let_go()
         raise self._closed()
 
-    def _closed(self) -> TransactionError:
+    def _closed(self) -> MemoraDBError:
         return super()._closed() if self._aborted is None else self._aborted()
 
     def _timed_out(self) -> TransactionError:
@@ -271,7 +272,7 @@ class ExplicitTransaction(Transaction):
         """Roll back from any thread. The owner's next statement or commit raises Cancelled."""
         self.abort(lambda: Cancelled("The transaction was terminated, and was rolled back."))
 
-    def abort(self, error: Callable[[], TransactionError]) -> None:
+    def abort(self, error: Callable[[], MemoraDBError]) -> None:
         """Roll back from any thread. The owner's next statement or commit raises ``error()``."""
         with self._guard:
             if not self.is_open:

@@ -26,11 +26,13 @@ from cryptography.hazmat.primitives.serialization import Encoding, NoEncryption,
 from memoradb.fuzz.processes.store import KEY_ID, SECRET, running_store
 from tests.end_to_end import processes
 from tests.ports import free_port
+from tests.windows.skips import skip_under_wine
 
 
 @contextmanager
 def moto() -> Generator[int]:
     """Run moto with an empty bucket named ``bucket``, and yield its port."""
+    skip_under_wine("moto is not installed there")
     with running_store() as store:
         yield store.port
 

@@ -453,7 +453,7 @@ def test_a_member_that_adopts_a_checkpoint_starts_another_stretch(tmp_path):
 
 
 @pytest.mark.slow
-@pytest.mark.skipif(not hasattr(os, "fork"), reason="kills forked processes")
+@pytest.mark.skipif(not hasattr(os, "fork"), reason="Windows has no fork")
 def test_a_sample_of_the_campaign():
     command = [sys.executable, "-m", "bench", "copies", "campaign", "8", "3"]
     done = subprocess.run(command, cwd=Path(__file__).parents[2], capture_output=True, text=True, timeout=300)

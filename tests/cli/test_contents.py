@@ -70,7 +70,7 @@ def test_the_lists_of_commands_load_no_engine():
 
 
 @pytest.mark.slow
-@pytest.mark.skipif(sys.platform != "linux" or not shutil.which("bash"), reason="needs bash 4.4")
+@pytest.mark.skipif(sys.platform != "linux" or not shutil.which("bash"), reason="Windows and macOS lack bash 4.4")
 def test_bash_completes_after_the_line_that_the_command_gives(tmp_path):
     install = memoradb("completion").stdout.partition("bash:\n")[2].splitlines()[0]
     script = f"""{install}

@@ -49,7 +49,7 @@ def test_a_misspelt_directory_is_not_made_in_silence(tmp_path):
     assert hint in memoradb("query", "--data", tmp_path / "peple", "RETURN 1").stderr
 
 
-@pytest.mark.skipif(sys.platform == "win32", reason="needs a pseudo-terminal")
+@pytest.mark.skipif(sys.platform == "win32", reason="Windows has no pseudo-terminals")
 def test_a_session_in_a_terminal(tmp_path):
     ours, theirs = os.openpty()
     settings = {"TERM": "xterm", "XDG_STATE_HOME": str(tmp_path), "PROMPT_TOOLKIT_NO_CPR": "1", "NO_COLOR": ""}

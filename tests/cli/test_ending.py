@@ -12,7 +12,8 @@ import pytest
 
 import memoradb
 
-pytestmark = pytest.mark.skipif(os.name == "nt", reason="signals and orphans as POSIX has them")
+if os.name == "nt":
+    pytest.skip("Windows lacks these signals, and orphans", allow_module_level=True)
 
 SERVING = """
 import sys, threading

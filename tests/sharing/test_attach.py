@@ -107,7 +107,7 @@ def test_who_does_not_know_the_secret_is_not_let_in(store: str) -> None:
             assert joined.execute("RETURN 1").value() == 1
 
 
-@pytest.mark.skipif(os.name == "nt", reason="modes as POSIX has them")
+@pytest.mark.skipif(os.name == "nt", reason="Windows has no modes")
 def test_only_the_owner_can_read_who_holds_a_store_also_where_others_could_before(store: str) -> None:
     lock = Path(store) / "lock"
     lock.chmod(0o644)
@@ -155,7 +155,7 @@ else:
 """
 
 
-@pytest.mark.skipif(not hasattr(os, "fork"), reason="this system has no fork")
+@pytest.mark.skipif(not hasattr(os, "fork"), reason="Windows has no fork")
 def test_a_forked_child_keeps_neither_the_lock_nor_the_port(store: str) -> None:
     environment = {**os.environ, "PYTHONPATH": str(Path(memoradb.__file__).parents[1])}
     command = [sys.executable, "-W", "ignore", "-c", FORKED, store]
@@ -175,7 +175,7 @@ def test_a_forked_child_keeps_neither_the_lock_nor_the_port(store: str) -> None:
             os.kill(child, signal.SIGKILL)
 
 
-@pytest.mark.skipif(not Path("/proc/self/stat").exists(), reason="only Linux tells that a process is stopped")
+@pytest.mark.skipif(not Path("/proc/self/stat").exists(), reason="Windows and macOS hide that a process is stopped")
 def test_a_stopped_holder_is_told_from_a_busy_one(store: str) -> None:
     script = "import memoradb, sys; database = memoradb.open(sys.argv[1]); print(flush=True); sys.stdin.read()"
     environment = {**os.environ, "PYTHONPATH": str(Path(memoradb.__file__).parents[1])}

@@ -18,7 +18,7 @@ from tests.end_to_end.checkout import run
 from tests.end_to_end.processes import environment
 
 pytestmark = [
-    pytest.mark.skipif(not hasattr(os, "fork"), reason="this system has no fork"),
+    pytest.mark.skipif(not hasattr(os, "fork"), reason="Windows has no fork"),
     pytest.mark.filterwarnings("ignore:This process .* is multi-threaded"),
 ]
 

@@ -22,7 +22,7 @@ from memoradb.sharing.holder import holder_of
 from tests.cli.test_mcp import Assistant
 from tests.end_to_end.processes import Ports, running, served
 
-pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="only Linux tells that a process is stopped")
+pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="Windows and macOS hide that a process is stopped")
 
 HOLDER = "import memoradb, sys, time; db = memoradb.open(sys.argv[1]); print('open', flush=True); time.sleep(600)"
 STOPPED = "stopped, by Ctrl-Z or a debugger"

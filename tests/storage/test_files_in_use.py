@@ -3,6 +3,7 @@
 import errno
 import gc
 import os
+import shutil
 import sys
 from contextlib import closing, suppress
 from pathlib import Path
@@ -12,15 +13,20 @@ import pytest
 import memoradb
 from memoradb.backup.repository import Repository
 from memoradb.cli.serve import fill
-from memoradb.core.errors import BackupError
+from memoradb.core.errors import BackupError, DatabaseClosed
 from memoradb.memql.session import QueryEngine
 from memoradb.storage.checkpoint.manifest import FOLDERS, readable_manifests
 from memoradb.storage.disk.vfs import RealVfs
 from memoradb.storage.engine import Engine
 from memoradb.storage.log.place import segments
 from memoradb.storage.opening.check import check
+from memoradb.storage.store.state_hash import state_hash
+from tests.cli.command import memoradb as command
+from tests.windows.marker import MARKER, files_with_marker
 
-pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="finds the files in use in /proc")
+pytestmark = pytest.mark.skipif(
+    sys.platform != "linux", reason="Windows has the rule itself; the imitation needs /proc"
+)
 vfs = RealVfs()
 
 
@@ -53,7 +59,10 @@ def refused(monkeypatch, tmp_path):
             patch.setattr(os, name, guarded(getattr(os, name)))
         patch.setattr("memoradb.storage.disk.vfs._REPLACE_PAUSES_SECONDS", (0,))
         patch.setattr("memoradb.storage.disk.vfs.sync_descriptor", lambda *_, **__: None)
+        patch.setattr("memoradb.storage.disk.mappings.BLOCK_FILES", True)
+        gc.disable()  # a collection by chance would hide a mapping that is left
         yield found
+    gc.enable()
 
 
 def write(engine, times=1):
@@ -73,7 +82,7 @@ def test_a_store_opens_and_closes_again_and_again(tmp_path, refused):
     for number in range(5):
         with memoradb.open(tmp_path) as db:
             db.execute("MERGE (n:N) SET n.text = $text CREATE (n)-[:R]->(:M {i: 1})", {"text": f"{number:09000}"})
-    assert refused and check(str(tmp_path)).problems == []
+    assert refused == [] and check(str(tmp_path)).problems == []
 
 
 def test_closing_compresses_a_mostly_empty_segment(tmp_path):
@@ -149,6 +158,102 @@ def test_backups_and_restores_work(tmp_path, exists):
         backup.restore(copy, salvage=True)
     position = int(str(caught.value).partition("--to ")[2].partition("`")[0])
     assert backup.restore(copy, salvage=True, to=position).position == position and check(str(copy)).problems == []
+
+
+READS = (
+    "MATCH (n:N) RETURN n.i, n.text, n.kind, n.list, n.vector, n.day",
+    "MATCH (n:N {i: 4})-[r]->(m) RETURN n, r, m",
+    "MATCH (n:N)<-[r]-() RETURN n.kind, sum(r.weight)",
+    "MATCH ()-[r:R]->() RETURN r.weight, id(r)",
+    "CALL db.index.vector.queryNodes('near', 2, [x IN range(1, 32) | 1.0 * x])",
+    "CALL gds.graph.project('copy', '*', '*')",
+    "AS OF TRANSACTION 2 MATCH (n:N) RETURN n.i, n.text",
+)
+
+
+@pytest.fixture(scope="module")
+def original(tmp_path_factory):
+    """A closed store with each kind of column and index, and enough rows for results to stay arrays."""
+    with memoradb.open(path := tmp_path_factory.mktemp("original")) as db:
+        db.execute(
+            """UNWIND range(1, 1100) AS i
+            CREATE (:N {i: i, text: 'text ' + i, kind: 'kind ' + i % 3, list: [i, i], day: date('2020-01-02'),
+                        vector: [x IN range(1, 32) | 0.5 * x + i]})-[:R {weight: i}]->(:M)"""
+        )
+        db.execute("CREATE INDEX FOR (n:N) ON (n.i)")
+        db.execute("CREATE VECTOR INDEX near FOR (n:N) ON (n.vector) OPTIONS {indexConfig: {`vector.dimensions`: 32}}")
+        db.memory.store(f"The safe word is {MARKER}", about="Ada")
+        db.memory.store("Ada likes tea", about="Ada")
+    return path
+
+
+@pytest.fixture
+def store(original, tmp_path):
+    return shutil.copytree(original, tmp_path / "store")
+
+
+def use(db):
+    """Fill the caches, and return results that have not been read yet."""
+    results = [db.execute(query) for query in READS]
+    db.memory.store("Bo likes coffee", about="Bo")
+    assert "tea" in str(db.memory.recall("What does Ada like?"))
+    return results
+
+
+@pytest.mark.parametrize(("history", "is_used"), [("all", True), ("1KB", False)])
+def test_an_erasure_is_purged_by_the_process_that_has_mapped_the_files(store, history, is_used):
+    assert files_with_marker(store)
+    with memoradb.open(store, history=history) as db:
+        results = use(db) if is_used else []
+        db.memory.erase(text=MARKER)
+        db.storage.purger.run()
+        assert files_with_marker(store) == []
+    assert not is_used or results[0].column("n.text")[-1] == "text 1100"
+
+
+def test_a_reader_delays_the_purge_and_is_not_disturbed(store, monkeypatch):
+    monkeypatch.setattr("memoradb.storage.erasure.purger.Purger.start", lambda _: None)
+    monkeypatch.setattr("memoradb.core.tuning._is_allowed", True)
+    with memoradb.open(store) as db:
+        reader, purger = db.storage.snapshot(), db.storage.purger
+        expected = state_hash(reader)
+        db.memory.erase(text=MARKER)
+        assert not purger.attempt() and "in this process" in purger.failure
+        assert state_hash(reader) == expected
+        gc.freeze()  # as a server does
+        del reader
+        assert purger.attempt() and files_with_marker(store) == []
+
+
+def test_encrypting_succeeds_the_first_time(store, tmp_path, monkeypatch):
+    for name in ("HOME", "XDG_CONFIG_HOME", "XDG_DATA_HOME"):  # where the key's source is noted
+        monkeypatch.setenv(name, str(tmp_path))
+    (key := tmp_path / "key").write_text("correct horse battery staple")
+    done = command("encrypt", "--data", str(store), "--key-file", str(key))
+    assert done.exit_code == 0, done.exception
+    assert files_with_marker(store) == []
+    shutil.rmtree(store)
+
+
+def test_a_closed_store_can_be_deleted_while_its_results_and_transactions_exist(store):
+    with memoradb.open(store) as db:
+        assert any(path.startswith(f"{store}/nodes/property") for path in in_use()), "the graph is not read at once"
+        results, position = use(db), db.storage.position
+        transaction = db.transaction()
+        transaction.execute("MATCH (n:N {i: 1}) SET n.text = 'never'")
+    assert check(str(store)).problems == []
+    shutil.rmtree(store)
+    assert results[0].column("n.text")[-1] == "text 1100" and db.storage.position == position
+    with pytest.raises(DatabaseClosed):
+        transaction.commit()
+
+
+def test_a_reader_outlasts_the_closing(store):
+    with closing(Engine.open(str(store))) as engine:
+        expected = state_hash(engine.snapshot())
+    with closing(Engine.open(str(store))) as engine:
+        reader = engine.snapshot()
+    assert state_hash(reader) == expected
 
 
 def test_a_sample_is_moved_into_place(tmp_path, monkeypatch):

@@ -21,7 +21,7 @@ from memoradb.storage.view import Element
 from tests.storage.reachable import reachable_bytes
 from tests.storage.workload import PATH, UUID, commit, open_engine, slots
 
-maps_files = pytest.mark.skipif(sys.platform == "win32", reason="files cannot stand in for memory there")
+maps_files = pytest.mark.skipif(sys.platform == "win32", reason="files cannot stand in for memory on Windows")
 
 
 def test_an_array_takes_memory_where_it_is_the_process_that_has_it() -> None:

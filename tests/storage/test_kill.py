@@ -14,7 +14,7 @@ from memoradb.core.errors import StorageError
 from memoradb.storage.opening.check import check
 from tests.storage.process_killer import ROOT, Killer
 
-pytestmark = pytest.mark.skipif(sys.platform == "win32", reason="signals and limits of Unix")
+pytestmark = pytest.mark.skipif(sys.platform == "win32", reason="Windows lacks these signals and limits")
 
 
 @pytest.mark.slow

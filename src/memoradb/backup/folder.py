@@ -13,6 +13,7 @@ from typing import Any, Final
 
 from memoradb.core.errors import DatabaseLocked, ForeignDirectory, TargetUnavailable
 from memoradb.storage.disk.vfs import RealVfs, replace_file, translate
+from memoradb.storage.opening.directory import is_systems
 
 from .repository import DAMAGE_HINT, Damaged, Overtaken
 from .target import Stat
@@ -41,7 +42,7 @@ class Folder:
         """Raise ``ForeignDirectory`` if the folder is in use for something else, such as a database."""
         if os.path.isfile(self.location):
             raise ForeignDirectory(f"{self.location} is a file, and a backup is a folder.")
-        names = [name for name in self._vfs.list(self.location) if name[0] != "." and name != "lost+found"]
+        names = [name for name in self._vfs.list(self.location) if not is_systems(name)]
         if names and _FOLDERS.isdisjoint(names):
             raise ForeignDirectory(
                 f"{self.location} is not a backup: it holds `{names[0]}`.", hint="A backup needs a folder of its own."
@@ -134,7 +135,7 @@ class Folder:
         return True
 
     def list(self, folder: str) -> list[str]:
-        return [f"{folder}/{name}" for name in self._vfs.list(f"{self.location}/{folder}") if name[0] != "."]
+        return [f"{folder}/{name}" for name in self._vfs.list(f"{self.location}/{folder}") if not is_systems(name)]
 
     def stat(self, folder: str) -> dict[str, Stat]:
         found: dict[str, Stat] = {}

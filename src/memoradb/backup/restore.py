@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import gc
 import re
 import shutil
 import uuid
@@ -18,6 +17,7 @@ from memoradb.core.codec import crc32c
 from memoradb.core.errors import ConfigurationError, CorruptionError, ForeignDirectory
 from memoradb.memql.administration.catalogue import Catalogue
 from memoradb.storage.checkpoint.beginning import PAST
+from memoradb.storage.disk.mappings import unmap_unused
 from memoradb.storage.disk.purged import write_purged
 from memoradb.storage.disk.vfs import RealVfs, Vfs
 from memoradb.storage.log.boundaries import Boundary, boundaries, is_rewritten, uncompressed
@@ -189,7 +189,7 @@ def _piece_together(
         position = 0
         with suppress(CorruptionError, ForeignDirectory):
             position = salvage_directory(f"{scratch}/in", f"{scratch}/out").position
-        gc.collect()  # Windows cannot move the files that the salvage's graph still maps
+        unmap_unused(scratch)
         if position and Moment(position) == wanted:
             for path in Path(scratch, "out").iterdir():
                 shutil.rmtree(Path(stage, path.name), ignore_errors=True)

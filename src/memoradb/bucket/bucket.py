@@ -8,7 +8,6 @@ The manifests alone decide what exists. Creating, claiming and dropping each tak
 
 from __future__ import annotations
 
-import gc
 import logging
 import os
 import shutil
@@ -31,6 +30,7 @@ from memoradb.core.errors import ConfigurationError, DatabaseClosed, MemoraDBErr
 from memoradb.core.values import Value
 from memoradb.storage.checkpoint.retention import Retention
 from memoradb.storage.disk.holds import Hold
+from memoradb.storage.disk.mappings import unmap_unused
 from memoradb.storage.engine import Engine
 from memoradb.storage.erasure.register import Kind
 from memoradb.storage.log.writer import LogWriter
@@ -251,8 +251,7 @@ class Bucket:
         self._caches.leave(name)
 
     def _discard(self, name: str) -> None:
-        if os.name == "nt":
-            gc.collect()  # Windows cannot remove the files that a closed database still maps
+        unmap_unused(self.directory(name))  # of reads that outlasted the closing
         shutil.rmtree(self.directory(name), ignore_errors=True)
 
     def drop(self, name: str) -> None:

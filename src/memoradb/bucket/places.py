@@ -64,5 +64,5 @@ class CacheVfs(RealVfs):
     def sync_directory(self, path: str) -> None:
         pass
 
-    def _sync(self, descriptor: int) -> None:
+    def _sync(self, descriptor: int, is_one_of_many: bool) -> None:
         pass

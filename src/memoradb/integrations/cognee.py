@@ -8,7 +8,6 @@ This module adds to ``cognee_graph`` what depends on Cognee's types: provenance,
 from __future__ import annotations
 
 import asyncio
-import gc
 import os
 import shutil
 from collections.abc import Iterable, Mapping
@@ -219,7 +218,6 @@ def _erase(path: Path) -> None:
     """Delete a database under its lock. The lock file stays, since another process may be about to lock it."""
     if not (path / IDENTITY).exists():
         return
-    gc.collect()  # Windows cannot delete the files that a closed database still maps
     claim = Claim(str(path))
     try:
         # The identity goes last, so that an interrupted deletion can be repeated.

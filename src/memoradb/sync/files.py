@@ -24,6 +24,7 @@ from memoradb.backup.target import Stat, Target
 from memoradb.core.codec import ZSTD_MAGIC
 from memoradb.core.errors import BackupError, ConfigurationError, CorruptionError, ForeignDirectory, TargetUnavailable
 from memoradb.memory.sync.segments import Segment, decode, encode
+from memoradb.storage.opening.directory import is_systems
 
 from .arrivals import SEGMENT
 
@@ -180,9 +181,9 @@ def _stamps(target: Target) -> tuple[dict[str, Stat], dict[str, Stat]]:
 
 
 def _is_empty(path: str) -> bool:
-    """Return whether a folder has only hidden files, and what an interrupted ``create`` leaves."""
-    ignored = ("keys", "group", "segments", "lost+found", "desktop.ini")
-    return os.path.isdir(path) and all(name[0] == "." or name in ignored for name in os.listdir(path))
+    """Return whether a folder has only files of the system, and what an interrupted ``create`` leaves."""
+    ignored = ("keys", "group", "segments")
+    return os.path.isdir(path) and all(is_systems(name) or name in ignored for name in os.listdir(path))
 
 
 @contextmanager

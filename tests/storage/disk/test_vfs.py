@@ -161,7 +161,6 @@ def test_a_disk_without_locks_is_told_from_a_lock_that_is_held(
         assert not isinstance(raised.value, DatabaseLocked)
 
 
-@pytest.mark.skipif(os.name == "nt", reason="Windows syncs no directories")
 @pytest.mark.parametrize("number", [errno.EINVAL, errno.EBADF, errno.EIO])
 def test_a_directory_that_cannot_be_synced_is_no_reason_to_stop_but_a_damaged_disk_is(
     number: int, monkeypatch: pytest.MonkeyPatch, tmp_path: Path
@@ -189,7 +188,7 @@ def test_a_lock_that_a_full_disk_gives_no_room_for_is_a_lock(monkeypatch: pytest
 
 
 def test_a_file_size_limit_is_a_full_disk(tmp_path: Path) -> None:
-    resource = pytest.importorskip("resource")
+    resource = pytest.importorskip("resource", reason="Windows has no such limit")
     import signal
 
     before = resource.getrlimit(resource.RLIMIT_FSIZE)

@@ -13,7 +13,7 @@ import memoradb
 from memoradb.cli.memory_export import command as export
 from memoradb.storage.opening.salvage import salvage
 
-pytestmark = pytest.mark.skipif(os.name == "nt", reason="modes as POSIX has them")
+pytestmark = pytest.mark.skipif(os.name == "nt", reason="Windows has no modes")
 
 
 @pytest.fixture(autouse=True)

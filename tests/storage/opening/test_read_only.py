@@ -62,7 +62,7 @@ def mounted(script: str, directory: Path) -> str:
     """Run a shell script with mounts of its own, in which ``memoradb`` is the command, and return its output."""
     command = ["unshare", "--mount", "--map-root-user", "sh", "-ec"]
     if not shutil.which("unshare") or subprocess.run([*command, "mount --bind . ."], cwd=directory).returncode:
-        pytest.skip("this system offers no mount namespaces")
+        pytest.skip("like Windows, this system has no mount namespaces")
     script = f'python="{sys.executable}"; memoradb() {{ "$python" -m memoradb "$@"; }}\n{script}'
     done = subprocess.run([*command, script], cwd=directory, env=environment(), capture_output=True, text=True)
     assert done.returncode == 0, done.stdout + done.stderr
