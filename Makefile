@@ -29,7 +29,7 @@ PYTEST = OPENBLAS_NUM_THREADS=1 $(BIN)/python -m pytest -q -n $(WORKERS) --dist 
 BENCHMARKS := $(patsubst bench/%/run.py,bench-%,$(wildcard bench/*/run.py))
 .PHONY: $(BENCHMARKS) run demo-cluster demo-gossip demo-memory docs test lint types unit test-long soak \
 	test-graphiti test-clients test-langgraph test-conformance test-assistants test-objects \
-	test-spark bundle test-cognee test-memory-kit test-embed test-model pictures sweep \
+	test-spark test-windows bundle check-wheels test-cognee test-memory-kit test-embed test-model pictures sweep \
 	sweep-storage sweep-sharing clean help
 
 # These tests get an environment of their own, with the packages listed here. RUN is its Python.
@@ -144,6 +144,15 @@ test-spark: $(VENV)/.made ## Run statements on real Spark; needs Java 17 and 4 G
 	test -d $(VENV)/spark/server || $(RUN) -m pip install -q --no-deps --target $(VENV)/spark/server pyspark==4.3.0
 	TEST_SPARK_HOME='$(abspath $(VENV))/spark/server/pyspark' $(RUN) -m pytest -q tests/remote/test_spark.py
 
+check-wheels: $(VENV)/.test ## Check that each supported system and Python installs without a compiler
+	$(BIN)/python -m tests.end_to_end.wheels
+
+# ONLY replaces the quick tests by other files. A timeout ends the whole process there, so even one test needs a worker.
+test-windows: QUICK := $(addprefix tests/,storage sharing backup sync assistants cli)
+test-windows: $(VENV)/.test ## Run a walk and quick tests on Python for Windows; needs Wine and micromamba
+	OPENBLAS_NUM_THREADS=1 $(BIN)/python -m tests.windows.wine -m pytest -q -n $(WORKERS) --dist loadfile --no-loadscope-reorder \
+		-p tests.windows.skips -p no:cacheprovider --timeout 300 -m 'not slow' tests/windows/test_walk.py $(or $(ONLY),$(QUICK))
+
 bundle: $(VENV)/.made ## Pack this checkout for Claude Desktop, as dist/memoradb.mcpb
 	rm -rf dist/bundle
 	$(BIN)/python -m pip wheel -q --no-deps -w dist/bundle .
@@ -214,8 +223,8 @@ sweep-sharing: $(VENV)/.test ## Kill the holder of a store that twenty processes
 	$(BIN)/python -m tests.sharing.holder_killer $(KILL)
 
 $(VENV)/.made:
-	@$(PYTHON) -c 'import sys; sys.exit(0 if sys.version_info >= (3, 11) else \
-		"MemoraDB needs Python 3.11 or newer; this is Python %d.%d. Try: make PYTHON=python3.11 $(MAKECMDGOALS)" % sys.version_info[:2])'
+	@$(PYTHON) -c 'import sys; sys.exit(0 if (3, 11) <= sys.version_info < (3, 15) else \
+		"MemoraDB needs Python 3.11 to 3.14; this is Python %d.%d. Try: make PYTHON=python3.11 $(MAKECMDGOALS)" % sys.version_info[:2])'
 	@$(PYTHON) -c 'import venv, ensurepip' || { echo "This Python has no venv module; on Debian: apt install python3-venv"; exit 1; }
 	$(PYTHON) -m venv $(VENV)
 	$(PIP) --upgrade 'pip>=25.1'

@@ -26,6 +26,7 @@ tarfile.TarFile.extraction_filter = staticmethod(getattr(tarfile, "data_filter",
 gc.set_threshold(20_000)
 
 LONG_FILES = (
+    "tests/windows/test_walk.py",
     "tests/end_to_end/test_versions.py",
     "tests/kit/test_kit.py",
     "tests/end_to_end/test_packaging.py",
