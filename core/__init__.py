@@ -18,6 +18,7 @@ Start with ``values`` (the Python types of MemQL values) and ``semantics`` (how 
   ``garbage`` (allocator and collector tuning), ``tuning`` (whether the interpreter may be tuned), ``byte_sizes``.
 - Environment: ``clock`` and ``rng`` are injectable for tests; ``lock_file`` and ``forks`` lock a data directory.
   ``lazy_modules`` defers imports. ``repository`` finds a folder's git project and branch.
+  ``local_paths`` reads editors' addresses and compares folders.
   ``keys`` reads users' keys and encrypts with them.
   ``model_marks`` recognises an assistant that works as a store's language model.
 - Long work: ``cancellation`` stops it; ``pieces`` iterates and sorts in steps that can be stopped. ``signals``

@@ -6,8 +6,8 @@ import json
 import os
 from pathlib import Path
 from typing import Any, Final, NamedTuple
-from urllib.parse import unquote
 
+from memoradb.core.local_paths import identity_of, path_of
 from memoradb.core.model_marks import is_marked
 from memoradb.core.spaces import Spaces, bound_to
 from memoradb.exchange.transcripts import json_object, text_at, value_at
@@ -54,14 +54,25 @@ class Scope(NamedTuple):
         """Return whether a session in a folder is captured."""
         if not (self.only or self.excepted):
             return True
-        only, excepted = ({_resolved(one) for one in listed} for listed in self)
+        only = {identity_of(_resolved(named)) for named in self.only}
+        excepted = {identity_of(_resolved(named)) for named in self.excepted}
         path = _resolved(folder)
-        nearest = next((one for one in (path, *path.parents) if one in only | excepted), None)
-        return nearest not in excepted and (nearest in only or not only)
+        for identity in map(identity_of, (path, *path.parents)):
+            if identity in excepted:
+                return False
+            if identity in only:
+                return True
+        return not only
+
+    def has_open(self, folder: str) -> bool:
+        """Like ``has``, for a running session. A folder that is not found may be an excepted one by another name."""
+        if self.excepted and not (folder and os.path.isdir(_resolved(folder))):
+            return False
+        return self.has(folder)
 
 
 def _resolved(folder: str) -> Path:
-    return Path(os.path.realpath(os.path.expanduser(folder.replace("\0", ""))))
+    return Path(os.path.realpath(os.path.expanduser(path_of(folder).replace("\0", ""))))
 
 
 class Event(NamedTuple):
@@ -128,7 +139,7 @@ class Event(NamedTuple):
     @property
     def has_said(self) -> bool:
         """Whether there is something to capture. Without a transcript, each message is captured as it passes."""
-        if self.agent or is_marked(self.folder, self.prompt) or not self.scope.has(self.folder):
+        if self.agent or is_marked(self.folder, self.prompt) or not self.scope.has_open(self.folder):
             return False
         if self.name.lower() in _ENDS:
             return bool(self.transcript or self.records or self.response)
@@ -204,4 +215,4 @@ def parse(raw: bytes) -> Event:
 def _folder(fields: dict[str, Any]) -> str:
     found = next(filter(None, (value_at(fields, name) for name in _FOLDERS)), "")
     folder = text_at({"first": found[0] if isinstance(found, list) else found}, "first")
-    return unquote(folder.removeprefix("file://")) if folder.startswith("file://") else folder
+    return path_of(folder)

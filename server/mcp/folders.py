@@ -4,12 +4,11 @@ from __future__ import annotations
 
 from contextlib import suppress
 from typing import Any, Final
-from urllib.parse import urlsplit
-from urllib.request import url2pathname
 
 import mcp_types as types
 from mcp.shared.exceptions import MCPError
 
+from memoradb.core.local_paths import path_of
 from memoradb.core.repository import Place, place_of
 
 ROOTS_SECONDS: Final = 5.0
@@ -41,5 +40,5 @@ async def _first_root(session: Any) -> str:
     if session.client_capabilities and session.client_capabilities.roots and session.can_send_request:
         with suppress(MCPError, ValueError):
             answer = await session.send_request(types.ListRootsRequest(), types.ListRootsResult, ROOTS_SECONDS)
-            return next((url2pathname(urlsplit(str(root.uri)).path) for root in answer.roots), "")
+            return next((path_of(str(root.uri)) for root in answer.roots), "")
     return ""

@@ -11,6 +11,7 @@ from urllib.parse import unquote
 
 from memoradb.core.caller import Action, authorize
 from memoradb.core.errors import ArgumentError, MemQLError
+from memoradb.core.local_paths import path_of
 
 if TYPE_CHECKING:
     from ..runtime.context import Context
@@ -65,8 +66,8 @@ def open_inside(directory: str, url: str, data_directory: str | None) -> Buffere
 def _path_of(url: str, directory: str) -> str:
     """Convert a URL to a path. As in Neo4j, the root of a ``file:`` URL is the import directory."""
     if local := re.match(r"file:(?://(?:localhost)?(?=/)|(?!//))", url, re.IGNORECASE):
-        path = unquote(url[local.end() :])
-        return path if Path(path).is_relative_to(directory) else path.lstrip("/")
+        path = path_of(url)
+        return path if Path(path).is_relative_to(directory) else unquote(url[local.end() :]).lstrip("/")
     if re.match(r"[A-Za-z][\w+.-]+:|[/\\]{2}", url):
         raise unreadable(
             f"LOAD CSV reads only local files and https:, not {url!r}.",

@@ -5,9 +5,9 @@ from __future__ import annotations
 import os
 import re
 from typing import Final
-from urllib.parse import unquote
 
 from memoradb.core.errors import ConfigurationError
+from memoradb.core.local_paths import path_of
 
 from .folder import Folder
 from .target import Target
@@ -25,7 +25,7 @@ def locate(given: str | os.PathLike[str]) -> str:
     if _STORE.fullmatch(url := text.rstrip("/")):
         return url
     if text.startswith("file:///"):
-        text = unquote(text.removeprefix("file://"))
+        text = path_of(text)
     if not text or "\0" in text or re.match(r"[\w+]{2,}:", text):  # not quoted, since a URL may contain a password
         raise ConfigurationError(
             "A target is a folder, s3://BUCKET/PREFIX, gs://BUCKET/PREFIX or az://CONTAINER/PREFIX.",

@@ -21,6 +21,7 @@ from typing import TYPE_CHECKING, BinaryIO, Final
 
 from memoradb.core import model_marks
 from memoradb.core.errors import ConfigurationError, DatabaseLocked, MemoraDBError
+from memoradb.core.local_paths import is_same, path_of
 from memoradb.server.mcp.relay import Client, Relay
 from memoradb.sharing.attach import attach
 from memoradb.sharing.call import Connection
@@ -81,8 +82,8 @@ def _folder() -> str:
     """Return the client's folder. Claude Code and Cursor name it, and a plugin's server may start in the plugin."""
     named = os.environ.get("CLAUDE_PROJECT_DIR") or os.environ.get("WORKSPACE_FOLDER_PATHS", "").partition(",")[0]
     with suppress(OSError):  # the working directory may have been deleted
-        if named or not (plugin := os.environ.get("PLUGIN_ROOT")) or os.path.realpath(plugin) != os.getcwd():
-            return os.path.abspath(named)
+        if named or not (plugin := os.environ.get("PLUGIN_ROOT")) or not is_same(plugin, os.getcwd()):
+            return os.path.abspath(path_of(named))
     return ""
 
 
