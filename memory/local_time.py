@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import os
 import re
+import sys
 from collections.abc import Callable
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any, Final
@@ -55,6 +56,11 @@ def machine_zone() -> str | None:
     names = [os.environ.get("TZ", "").lstrip(":") or os.path.realpath("/etc/localtime")]
     with suppress(OSError), open("/etc/timezone") as file:
         names.append(file.read().strip())
+    if sys.platform == "win32":
+        from tzlocal import get_localzone_name
+
+        with suppress(LookupError, OSError):  # a zone that is newer than its table
+            names.insert(1, get_localzone_name())
     for name in names:
         with suppress(ArgumentError):
             found = calendar.zone(re.sub(r".*/zoneinfo[^/]*/", "", name)).key
