@@ -27,6 +27,7 @@ SECTIONS: Final = {
     },
     "Looking after a store": {
         "status": "Show which process has a store open.",
+        "stop": "End MCP servers, hooks and windows, as before an upgrade.",
         "sync": "Keep one memory on several machines.",
         "backup": "Back up a database, even while it is in use.",
         "restore": "Restore a backup into a new directory.",

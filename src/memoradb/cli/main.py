@@ -39,6 +39,7 @@ _ELSEWHERE: Final = {
     "rekey": ".encryption:rekey",
     "fuzz": ".fuzz:fuzz",
     "memory": ".memory:memory",
+    "stop": ".stop:stop",
     "sync": ".sync:sync",
     "tables": ".tables:tables",
     "token": ".tokens:token",
@@ -174,7 +175,7 @@ def query(
     parameters = parse_parameters(params)
     if text == "-":
         try:
-            text = sys.stdin.buffer.read().decode("utf-8")
+            text = sys.stdin.buffer.read().decode("utf-8-sig")
         except UnicodeDecodeError as error:
             raise click.UsageError(f"Standard input is not UTF-8: {error}.") from None
     if tables is not None:
@@ -458,6 +459,11 @@ def main() -> None:
     unwind_on_signals()
     try:
         commands(prog_name="memoradb")
+    except SystemExit:
+        # A client that reads Claude Code's hooks but not their `args` runs the bare command. Status 2, which click
+        # gives with the help, would block the user's prompt.
+        if sys.argv[1:]:
+            raise
     except Exception as error:
         from memoradb.core.errors import MemoraDBError  # only now, since help needs none of it
 

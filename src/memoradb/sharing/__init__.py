@@ -12,6 +12,7 @@ Start with ``open``, which implements ``memoradb.open``. It builds on ``attach``
 - Both: ``holder`` is the lock file format, ``greeting`` the handshake, ``store`` the default directory.
   ``upgrade`` notices that the package was replaced.
 - ``bulk`` forwards imports and exports, and ``leaving`` dismisses a background holder.
+- ``stopping`` ends the processes that assistants have started.
 
 Modules that a joiner needs before its first response avoid heavy imports.
 """
