@@ -20,19 +20,25 @@ KEY_BYTES_MAX: Final = 64 << 10
 NONCE_BYTES: Final = 12
 TAG_BYTES: Final = 16
 KEYRING_SERVICE: Final = "memoradb"
+_NOT_FOUND: Final = 127
+"""The status with which a POSIX shell reports an unknown program."""
 
 random_bytes: Final = os.urandom
 """The source of keys, salts and nonces, which must be unpredictable also under a seed."""
 
 
 class KeySource(Struct, frozen=True, omit_defaults=True):
-    """A key, or where to get it. At most one field is set."""
+    """A key, or where to get it. At most one of the first four fields is set."""
 
     key: bytes | None = None
     file: str | None = None
     command: str | None = None
     keyring: str | None = None
     """The name of an entry in the system's keyring."""
+    search_path: str | None = None
+    """The PATH that a remembered command was given with. Programs that start from the desktop have a bare one."""
+    folder: str | None = None
+    """The working directory that a remembered command was given in."""
 
     @staticmethod
     def of(key: str | bytes | None, *places: str | None) -> KeySource:
@@ -57,6 +63,8 @@ class KeySource(Struct, frozen=True, omit_defaults=True):
         if self and self.key is None and (note := _note(name)):
             source = msgspec.structs.replace(self, file=self.file and os.path.abspath(self.file))
             try:
+                if self.command:
+                    source = msgspec.structs.replace(source, search_path=os.environ.get("PATH"), folder=os.getcwd())
                 os.makedirs(os.path.dirname(note), mode=0o700, exist_ok=True)
                 with open(f"{note}.tmp", "wb") as file:
                     file.write(msgspec.json.encode(source))
@@ -86,7 +94,7 @@ class KeySource(Struct, frozen=True, omit_defaults=True):
         if self.file is not None:
             key = _from_file(self.file)
         elif self.command is not None:
-            key = _from_command(self.command, may_read_input)
+            key = _from_command(self.command, may_read_input, self.search_path, self.folder)
         elif self.keyring is not None:
             key = from_keyring(self.keyring)
         if key is None:
@@ -114,20 +122,37 @@ def _from_file(path: str) -> bytes:
         raise ConfigurationError(f"The key file{shown} cannot be read: {error.strerror}.", hint=hint) from None
 
 
-def _from_command(command: str, may_read_input: bool) -> bytes:
+def _from_command(command: str, may_read_input: bool, search_path: str | None, folder: str | None) -> bytes:
     import subprocess  # takes as long as the rest of unlocking
 
     stdin = None if may_read_input else subprocess.DEVNULL
+    environment = dict(os.environ)
+    if search_path:
+        environment["PATH"] = os.pathsep.join([search_path, *os.get_exec_path()])
+    if folder and not os.access(folder, os.R_OK | os.X_OK):  # deleted since, or denied to this program
+        folder = None
+    hint = "Its output may be secret; run it yourself to see it."
     try:
         done = subprocess.run(
-            command, shell=True, stdin=stdin, capture_output=True, check=True, timeout=COMMAND_SECONDS
+            command,
+            shell=True,
+            stdin=stdin,
+            capture_output=True,
+            check=True,
+            timeout=COMMAND_SECONDS,
+            env=environment,
+            cwd=folder,
         )
         return done.stdout
     except subprocess.CalledProcessError as error:
         problem = f"exited with status {error.returncode}"
+        if error.returncode == _NOT_FOUND:
+            hint = "Its program was not found. For a store, run `memoradb encrypt --key-command` again where it works."
+    except OSError as error:
+        problem = f"cannot be started: {error.strerror}"
     except subprocess.TimeoutExpired:
         problem = f"took more than {COMMAND_SECONDS:g} seconds"
-    raise ConfigurationError(f"The key command {problem}.", hint="Its output may be secret; run it yourself to see it.")
+    raise ConfigurationError(f"The key command {problem}.", hint=hint)
 
 
 def from_keyring(name: str, create: bool = False) -> bytes:

@@ -36,7 +36,8 @@ def test_the_plugins_start_remember_and_remind(tmp_path):
             ((name, (entry,)),) = (item for item in hooks.items() if "Prompt" in item[0] or "Agent" in item[0])
             (hook,) = entry.get("hooks", [entry])
             event = json.dumps({"hook_event_name": name, "session_id": plugin, "prompt": "Does Ada like tea?", **extra})
-            assert "green tea" in subprocess.check_output(hook["command"], shell=True, input=event, env=env, text=True)
+            line = [hook["command"], *hook["args"]] if "args" in hook else hook["command"]
+            assert "green tea" in subprocess.check_output(line, shell="args" not in hook, input=event, env=env, text=True)
 
     talk(StdioServerParameters(**DECLARED["SERVERS"]["mcpServers"]["memoradb"], env=env), work)
 

@@ -18,7 +18,8 @@ def _use_utf8() -> None:
         sys.stdin.reconfigure(encoding="utf-8", errors=sys.stdin.errors)
     for stream in (sys.stdout, sys.stderr):
         if isinstance(stream, io.TextIOWrapper):
-            stream.reconfigure(encoding="utf-8", errors="backslashreplace")  # a file's name may be no valid text
+            # A file's name may be no valid text. Translated line ends would change the texts in CSV.
+            stream.reconfigure(encoding="utf-8", errors="backslashreplace", newline="\n")
 
 
 def main() -> None:

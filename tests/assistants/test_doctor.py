@@ -116,7 +116,7 @@ def test_a_holder_of_another_version_has_to_be_restarted(home, monkeypatch):
 
 
 @pytest.mark.slow
-@pytest.mark.skipif(sys.platform != "linux", reason="only Linux tells that a process is stopped")
+@pytest.mark.skipif(sys.platform != "linux", reason="Windows and macOS hide that a process is stopped")
 def test_a_suspended_holder_is_named(home):
     install("zed", "--yes", "--data", home / "store")
     program = "import memoradb, sys; database = memoradb.open(sys.argv[1]); print(flush=True); input()"
@@ -142,3 +142,48 @@ def test_an_installation_without_the_tool_events_is_upgraded(home):
     assert json.loads(path.read_text("utf-8")) == current
     assert cli("install", "codex", "--yes", "--remove").exit_code == 0
     assert not path.exists() or "memoradb" not in path.read_text("utf-8")
+
+
+def script(home, name, printed):
+    """Put a program on the terminal's PATH."""
+    if sys.platform == "win32":
+        put(home / f"{name}.cmd", f"@echo {printed}\r\n")
+    else:
+        put(home / name, f"#!/bin/sh\necho {printed}\n").chmod(0o700)
+
+
+def test_a_program_that_only_the_terminal_finds_is_a_problem(home):
+    script(home, "my-memoradb", "")
+    put(home / ".cursor/mcp.json", '{"mcpServers": {"memoradb": {"command": "my-memoradb", "args": ["mcp"]}}}')
+    assert "on this terminal's PATH only" in checked(1)
+
+
+def test_a_claude_code_that_drops_the_arguments_is_a_problem(home):
+    script(home, "claude", "2.1.99")
+    install("claude-code", "--yes")
+    assert "claude update" in checked(1)
+
+
+def test_a_key_that_only_the_terminal_has_is_a_problem_even_beside_a_holder(home, monkeypatch):
+    monkeypatch.setenv("MEMORADB_KEY", "ab" * 32)
+    install("zed", "--yes", "--data", home / "store")
+    with memoradb.open(home / "store"):
+        assert "without this terminal's variables" in (report := checked(1)) and "no key was given" in report
+
+
+@pytest.mark.slow
+def test_a_key_command_is_found_without_the_terminal(home):
+    script(home, "vaultkey", "ab" * 32)
+    memoradb.open(home / "store").close()
+    assert cli("encrypt", "--data", home / "store", "--key-command", "vaultkey").exit_code == 0
+    install("zed", "--yes", "--data", home / "store")
+    assert "zed: works" in checked(0)
+
+
+@pytest.mark.skipif(sys.platform == "win32", reason="Windows has no mode for programs")
+def test_a_script_is_run_as_its_client_runs_it(home, monkeypatch):
+    monkeypatch.setattr(doctor.Doctor, "_serve", lambda *_: 0)
+    install("cline", "--yes", "--data", home / "store")
+    (home / "Documents/Cline/Hooks/UserPromptSubmit").chmod(0o600)
+    with memoradb.open(home / "store"):
+        assert "UserPromptSubmit, which cannot be started" in checked(1)

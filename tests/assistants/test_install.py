@@ -18,7 +18,14 @@ import memoradb
 from memoradb.assistants.install import files, json_text, language
 from memoradb.assistants.install.clients import clients
 from memoradb.assistants.install.entries import Document, Entry, Hook
-from memoradb.assistants.install.launch import Launch, is_hook_line, shell_line, shell_words, this_program
+from memoradb.assistants.install.launch import (
+    Launch,
+    access_warning,
+    is_hook_line,
+    shell_line,
+    shell_words,
+    this_program,
+)
 from memoradb.cli import install as command
 from memoradb.cli.install import _is_temporary
 from tests.cli.command import memoradb as cli
@@ -174,6 +181,27 @@ def test_a_program_that_may_vanish_gets_a_warning(folder, tmp_path, monkeypatch)
     monkeypatch.setattr(tempfile, "gettempdir", lambda: str(Path(tmp_path.anchor, "temporary")))
     monkeypatch.setattr(command, "this_program", lambda: [str(Path(tmp_path.anchor, folder, "memoradb"))])
     assert ("is in a temporary folder" in install("zed", "--dry-run")) == (folder != "home/.local")
+
+
+def test_macos_gets_a_warning_about_protected_folders(home, monkeypatch):
+    with monkeypatch.context() as patch:
+        patch.setattr(sys, "platform", "darwin")
+        assert "uv tool install" in access_warning([str(home / "Documents/clone/.venv/bin/memoradb")])
+        assert access_warning([str(home / ".local/bin/memoradb"), "mcp"]) is None
+
+
+@pytest.mark.skipif(sys.platform != "linux", reason="Windows has the folder in its registry")
+def test_the_scripts_of_cline_follow_the_folder_of_documents(home):
+    put(home / ".config/user-dirs.dirs", 'XDG_DOCUMENTS_DIR="$HOME/Dokumente"')
+    assert clients(LAUNCH)["cline"].files[2].path.parent == home / "Dokumente/Cline/Hooks"
+
+
+def test_claude_code_needs_no_shell_and_loses_its_earlier_line():
+    file = clients(Launch(["/Zoë x/memoradb"], ["--data", "/it's $x"], []))["claude-code"].files[1]
+    earlier = json.dumps({"hooks": {"SessionStart": [{"hooks": [{"command": "memoradb memory hook"}]}]}})
+    [hook] = set(file.hook_commands(text := file.installed(earlier, None)))
+    assert (hook.words[0], hook.words[-1], hook.line) == ("/Zoë x/memoradb", "/it's $x", "")
+    assert "memoradb" not in (file.removed(text, None) or "")
 
 
 def test_only_the_capturing_hook_gets_the_folders(home):
@@ -346,7 +374,7 @@ def output_of(line, *events):
     return subprocess.check_output(line, shell=isinstance(line, str), input=text, text=True, timeout=60)
 
 
-@pytest.mark.skipif(sys.platform == "win32", reason="needs a POSIX shell")
+@pytest.mark.skipif(sys.platform == "win32", reason="Windows has no POSIX shell")
 def test_the_installed_commands_remind(installed, home, monkeypatch):
     for path in (
         ".claude/settings.json",
@@ -357,7 +385,9 @@ def test_the_installed_commands_remind(installed, home, monkeypatch):
     ):
         [(name, [item])] = [hook for hook in installed(path)["hooks"].items() if re.search("Prompt|Agent", hook[0])]
         event = {"hook_event_name": name, "session_id": path, "prompt": ASKED}
-        assert FACT in output_of(item.get("hooks", [item])[0]["command"], event)
+        handler = item.get("hooks", [item])[0]
+        line = [handler["command"], *handler["args"]] if "args" in handler else handler["command"]
+        assert FACT in output_of(line, event)
     event = {"hookName": "UserPromptSubmit", "taskId": "cline", "userPromptSubmit": {"prompt": ASKED}}
     assert FACT in output_of([home / "Documents/Cline/Hooks/UserPromptSubmit"], event)
     transcript = put(home / "t.jsonl", json.dumps({"type": "USER_INPUT", "content": ASKED}))
@@ -380,7 +410,7 @@ def test_the_installed_server_answers_the_tool_hooks_of_the_first_release(instal
     assert sum(FACT in reply for reply in replies.splitlines()) == 2
 
 
-@pytest.mark.skipif(not NODE, reason="needs Node.js")
+@pytest.mark.skipif(not NODE, reason="needs Node.js, which is not installed under Wine")
 def test_the_opencode_plugin_adds_a_part(installed, home):
     script = (home / ".config/opencode/plugins/memoradb.js").read_text("utf-8")
     script += f"""const parts = [{{id: "prt_1", type: "text", text: "{ASKED}"}}];
@@ -389,7 +419,7 @@ def test_the_opencode_plugin_adds_a_part(installed, home):
     assert FACT in output_of([NODE, put(home / "plugin.mjs", script)])
 
 
-@pytest.mark.skipif(not NODE, reason="needs Node.js")
+@pytest.mark.skipif(not NODE, reason="needs Node.js, which is not installed under Wine")
 def test_the_cline_plugin_answers_the_users_prompt_but_not_a_subagents(installed, home):
     put(home / "plugin.mjs", (home / ".cline/plugins/memoradb.js").read_text("utf-8"))
     script = f"""import plugin from "./plugin.mjs";

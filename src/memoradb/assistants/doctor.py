@@ -8,6 +8,7 @@ import re
 import shlex
 import shutil
 import subprocess
+import sys
 import tempfile
 import threading
 import time
@@ -19,6 +20,7 @@ from typing import IO, Any, Final, NamedTuple, TypeVar
 
 import memoradb
 from memoradb.core.errors import MemoraDBError
+from memoradb.core.local_paths import is_same
 from memoradb.core.version import __version__
 from memoradb.exchange.transcripts import json_object, text_at, value_at
 from memoradb.memory.embed.choice import SHORT_NAMES
@@ -26,14 +28,15 @@ from memoradb.server.client.assistant import Remote
 from memoradb.server.hook import PROBE, REMOTE, SPACES
 from memoradb.sharing.call import Unreachable, ask
 from memoradb.sharing.holder import holder_of
-from memoradb.sharing.store import OFF_VARIABLE, VARIABLE, own_store
+from memoradb.sharing.store import VARIABLE, own_store
 
 from .install import NAME
-from .install.clients import clients
+from .install.clients import clients, windows_shell
 from .install.entries import Hook
 from .install.files import File, SharedFile, read, shown
 from .install.language import proposed_model
-from .install.launch import Launch, shell_line
+from .install.launch import Launch, access_warning, shell_line
+from .starting import bare_environment, invocation
 
 T = TypeVar("T")
 
@@ -44,6 +47,8 @@ HOOK_ATTEMPTS: Final = 5
 """The hook is silent if the holder takes over a second, as it may while it loads."""
 UNREAD_MAX: Final = 0.2
 """The share of memories in a script that the model cannot read, from which another model is advised."""
+CLAUDE_CODE_MIN: Final = (2, 1, 139)
+"""The first version that passes a hook's ``args`` on."""
 _MCP_NAMES: Final = {"claude-desktop": "claudeai", "vscode": "visualstudiocode"}
 """The letters in a client's name for itself, where they differ from the installer's name."""
 _HELLO: Final = {
@@ -68,6 +73,8 @@ class Health(NamedTuple):
     hook_called: datetime | None
     advice: str | None = None
     """Which embedding model would find more."""
+    warning: str | None = None
+    """What may fail in the assistant, and cannot be tried from a terminal."""
 
 
 class Doctor(ExitStack):
@@ -87,7 +94,8 @@ class Doctor(ExitStack):
             return None
         if "mcp" not in (server := _command(entry)):
             raise Problem(f"Its entry in {shown(first.path)} does not run `memoradb mcp`. Remove it and install again.")
-        hooks = sorted({tuple(one) for file in files for one in _parsed(file, file.hook_commands)})
+        handlers = sorted({handler for file in files for handler in _parsed(file, file.hook_commands)})
+        hooks = [handler.words for handler in handlers]
         data = _option(server, "--data")
         capture = next((list(hook[hook.index("--capture") :]) for hook in hooks if "--capture" in hook), [])
         remote = Remote(*(_option(server, name) for name in REMOTE))
@@ -96,9 +104,12 @@ class Doctor(ExitStack):
         launch = Launch(server[: server.index("mcp")], [*where, *bound], capture)
         again = f"Run `{shell_line([NAME, 'install', name, *launch.options, *capture], 'powershell')}`."
 
-        for command in (server, *hooks):
-            if not shutil.which(command[0]):
-                raise Problem(f"{command[0]} was moved or removed. {again}")
+        environment = bare_environment()
+        added = next((one for key in ("env", "envs", "environment") if isinstance(one := entry.get(key), dict)), {})
+        of_server = environment | {key: str(value) for key, value in added.items()}
+        _check_program(server[0], of_server, again)
+        for hook in hooks:
+            _check_program(hook[0], environment, again)
         if entry.get("disabled") or entry.get("enabled") is False:
             raise Problem(f"The server is turned off in {shown(first.path)}. Turn it on.")
         if not _option(server, "--tools"):
@@ -107,29 +118,30 @@ class Doctor(ExitStack):
             if isinstance(file, SharedFile) or file.path != first.path:
                 _check_hooks(file, again)
 
-        # Clients pass few of the shell's variables on.
-        dropped = (VARIABLE, OFF_VARIABLE, "GOOSE_")
-        environment = {key: value for key, value in os.environ.items() if not key.startswith(dropped)}
-        added = next((one for key in ("env", "envs", "environment") if isinstance(one := entry.get(key), dict)), {})
+        if name == "claude-code" and not all(handler.line for handler in handlers):
+            _check_claude_code()
+
         store = os.path.abspath(os.path.expanduser(data or str(added.get(VARIABLE, "")) or own_store()))
-        if hooks and not (data or remote.url) and store != own_store():
+        if hooks and not (data or remote.url) and not is_same(store, own_store()):
             raise Problem(
                 f"The server has another store than the hook. Install again with --data {shlex.quote(store)}."
             )
         if not remote.url:
             _check_holder(store)
         if (key := repr((server, added))) not in self._tools:
-            self._tools[key] = self._serve(server, environment | {key: str(value) for key, value in added.items()})
-        for hook in hooks:
-            _check_answer(list(hook), environment)
+            if not remote.url:
+                _check_key(store, of_server)
+            self._tools[key] = self._serve(server, of_server)
+        for handler in handlers:
+            _check_answer(invocation(handler, windows_shell(name), environment["PATH"]), environment)
         hook_name = f"{_option(list(hooks[0]), '--client')} hook" if hooks else ""
         opener = remote.connect if remote.url else lambda: memoradb.open(store)
         tool_called, hook_called = _last_calls(opener, _MCP_NAMES.get(name, name.replace("-", "")), hook_name)
         location = remote.url or store
         if location not in self._advice:
             self._advice[location] = _model_advice(opener, None if remote.url else store)
-        advice = self._advice[location]
-        return Health(location, self._tools[key], tool_called, bool(hooks), bool(capture), hook_called, advice)
+        advice, warning = self._advice[location], access_warning(server)
+        return Health(location, self._tools[key], tool_called, bool(hooks), bool(capture), hook_called, advice, warning)
 
     def _serve(self, command: list[str], environment: dict[str, str]) -> int:
         """Start a server, recall something, and return the number of its tools."""
@@ -202,6 +214,21 @@ def _option(command: list[str], name: str) -> str:
     return words[words.index(name) + 1] if name in words[:-1] else ""
 
 
+def _check_program(program: str, environment: dict[str, str], advice: str) -> None:
+    if not shutil.which(program, path=environment["PATH"]):
+        problem = "is on this terminal's PATH only" if shutil.which(program) else "was moved or removed"
+        raise Problem(f"{program} {problem}. {advice}")
+
+
+def _check_claude_code() -> None:
+    if program := shutil.which("claude"):
+        with suppress(OSError, subprocess.SubprocessError):
+            printed = subprocess.check_output([program, "--version"], stdin=subprocess.DEVNULL, timeout=SERVER_SECONDS)
+            version = re.match(rb"(\d+)\.(\d+)\.(\d+)", printed)
+            if version and tuple(map(int, version.groups())) < CLAUDE_CODE_MIN:
+                raise Problem(f"Claude Code {version[0].decode()} is too old to run the hook. Run `claude update`.")
+
+
 def _check_hooks(file: File, advice: str) -> None:
     """Compare a file's hooks with those that the installer would write."""
     if _parsed(file, lambda text: re.search(r'"disableAllHooks"\s*:\s*true', text or "")):
@@ -227,16 +254,30 @@ def _check_holder(store: str) -> None:
             raise Problem(f"The store is open in {holder}, which is MemoraDB {holder.version}. Restart that program.")
 
 
-def _check_answer(hook: list[str], environment: dict[str, str]) -> None:
+def _check_key(store: str, environment: dict[str, str]) -> None:
+    if os.path.isdir(os.path.join(store, "keys")):
+        command = [sys.executable, "-P", "-m", f"{__package__}.key_check", store]
+        done = subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, env=environment)
+        if done.returncode:
+            why = (done.stdout or done.stderr).decode(errors="replace").strip().rpartition("\n")[2]
+            raise Problem(f"The store does not open without this terminal's variables. {why}")
+
+
+def _check_answer(hook: list[str] | str, environment: dict[str, str]) -> None:
     event, debugging = json.dumps({"hook_event_name": PROBE}), environment | {"MEMORADB_HOOK_DEBUG": "1"}
     with tempfile.TemporaryFile() as errors:  # a background process would keep a pipe open
         for _ in range(HOOK_ATTEMPTS):
-            with suppress(OSError, subprocess.SubprocessError):
+            try:
                 printed = subprocess.check_output(
                     hook, input=event.encode(), stderr=errors, env=debugging, timeout=SERVER_SECONDS
                 )
-                if printed == PROBE.encode():
-                    return
+            except subprocess.SubprocessError:
+                continue
+            except OSError as error:
+                program = hook if isinstance(hook, str) else hook[0]
+                raise Problem(f"The hook needs {program}, which cannot be started: {error.strerror}.") from None
+            if printed.strip() == PROBE.encode():  # PowerShell may add a line break
+                return
         errors.seek(0)
         why = errors.read().decode(errors="replace").splitlines()[-1:] or ["Restart your assistants, and try again."]
     raise Problem(f"The hook gets no answer from the store. {why[0]}")
@@ -276,7 +317,7 @@ def _model_advice(opener: Callable[[], memoradb.Database], store: str | None) ->
         return None
 
     def choose(model: str) -> str:
-        data = ["--data", store] if store and store != own_store() else []
+        data = ["--data", store] if store and not is_same(store, own_store()) else []
         line = shell_line([NAME, "memory", "reembed", model, *data], "powershell")
         return f"Run `{line}`{'' if store else ' on the server'}."
 

@@ -85,4 +85,6 @@ def _details(health: Health) -> str:
     if health.has_hook:
         capture = "on" if health.captures else "off"
         lines.append(f"  hook    answers, capture is {capture}{when('gave a memory', health.hook_called)}")
+    if health.warning:
+        lines.append(f"  Warning: {health.warning}")
     return "\n".join(lines)

@@ -18,8 +18,9 @@ import memoradb
 from memoradb.assistants.install import NAME, files
 from memoradb.assistants.install.clients import Client, clients
 from memoradb.assistants.install.language import proposed_model
-from memoradb.assistants.install.launch import Launch, this_program
+from memoradb.assistants.install.launch import Launch, access_warning, this_program
 from memoradb.core.errors import AuthenticationError, MemoraDBError
+from memoradb.core.extras import extra_hint
 from memoradb.core.printable import printable
 from memoradb.exchange import history
 from memoradb.server.client.assistant import Remote
@@ -108,6 +109,8 @@ def _edit(chosen: dict[str, Client], launch: Launch, remove: bool, yes: bool, dr
         return [], not refused
     if not remove and _is_temporary(Path(launch.program[0])):
         click.echo(f"Warning: {launch.program[0]} is in a temporary folder, and assistants need it to stay.", err=True)
+    if not remove and (warning := access_warning(launch.server)):
+        click.echo(printable(f"Warning: {warning}"), err=True)
     if dry_run:
         return [], not refused
     for name, paths in pending.items():
@@ -168,8 +171,9 @@ def _offer_model(data: str | None, model: str | None, yes: bool) -> bool:
             if has_extra and reembed.has_model(data):
                 return True
             if yes or not has_extra:
-                extra = "" if has_extra else "install with the extra `embed` and "
-                click.echo(f"To recall by meaning too, {extra}pass --model {proposed_model()}.")
+                click.echo(f"To recall by meaning too, pass --model {proposed_model()}.")
+                if not has_extra:
+                    click.echo(extra_hint("embed"))
                 return True
             click.echo(MODELS)
             model = click.prompt("Model", proposed_model(), type=click.Choice(["english", "multilingual", "none"]))

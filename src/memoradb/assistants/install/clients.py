@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import re
 import shutil
 import sys
 from contextlib import suppress
@@ -30,6 +31,7 @@ ACTION_EVENTS: Final = {
     "gemini": {"AfterTool": "^(run_shell_command|write_file|replace)$"},
 }
 """By client, the events during a turn, and the tools for which each is wanted."""
+_WINDOWS_SHELLS: Final[dict[str, Shell]] = {"antigravity": "cmd", "goose": "sh"}
 
 
 class Client(NamedTuple):
@@ -67,7 +69,7 @@ def clients(launch: Launch) -> dict[str, Client]:
     claude = _folder("CLAUDE_CONFIG_DIR", home / ".claude")
     claude_servers = _folder("CLAUDE_CONFIG_DIR", home) / ".claude.json"
     cline = _existing(home / ".cline/data", apps / "Code/User/globalStorage/saoudrizwan.claude-dev")
-    cline_hooks, script = home / "Documents/Cline/Hooks", ".ps1" if windows else ""
+    cline_hooks, script = _documents(home, xdg) / "Cline/Hooks", ".ps1" if windows else ""
     codex = _folder("CODEX_HOME", home / ".codex")
     copilot = _folder("COPILOT_HOME", home / ".copilot")
     devin = (roaming if windows else home / ".config") / "devin"
@@ -87,9 +89,9 @@ def clients(launch: Launch) -> dict[str, Client]:
     def file(path: Path, *entries: Entry) -> SharedFile:
         return SharedFile(path, list(entries))
 
-    def run(client: str, shell: Shell = "powershell", captures: bool = False) -> dict[str, Any]:
+    def run(client: str, captures: bool = False) -> dict[str, Any]:
         timeout = HOOK_SECONDS * (1000 if client == "gemini" else 1)
-        return {"type": "command", "command": shell_line(launch.hook(client, captures), shell), "timeout": timeout}
+        return {"type": "command", **_command_fields(client, launch.hook(client, captures)), "timeout": timeout}
 
     def group(handler: dict[str, Any]) -> dict[str, Any]:
         return {"hooks": [handler]}
@@ -100,11 +102,11 @@ def clients(launch: Launch) -> dict[str, Client]:
     def capture_on(event: str, item: dict[str, Any], section: str = "hooks") -> Hook:
         return Hook((section, event), item if launch.capture else None)
 
-    def grouped(client: str, shell: Shell, events: str = "SessionStart UserPromptSubmit Stop") -> list[Hook]:
+    def grouped(client: str, events: str = "SessionStart UserPromptSubmit Stop") -> list[Hook]:
         """Return hooks in the form of Claude Code; the last event captures. Release 0.1 did at ``SessionEnd``."""
         *before, stop = events.split()
-        reminding = [on(event, group(run(client, shell))) for event in before]
-        return [*reminding, capture_on(stop, group(run(client, shell, True))), Hook(("hooks", "SessionEnd"), None)]
+        reminding = [on(event, group(run(client))) for event in before]
+        return [*reminding, capture_on(stop, group(run(client, True))), Hook(("hooks", "SessionEnd"), None)]
 
     def copilot_hooks(folder: Path) -> SharedFile:
         # Its SessionStart runs at the same time as the first prompt's hook, and a resumed session loses the reply.
@@ -112,8 +114,8 @@ def clients(launch: Launch) -> dict[str, Client]:
         reminding += [on(event, _matching(tools, run("copilot"))) for event, tools in ACTION_EVENTS["copilot"].items()]
         return file(folder / f"hooks/{NAME}.json", *reminding, capture_on("Stop", run("copilot", captures=True)))
 
-    def acting(client: str, shell: Shell) -> list[Hook]:
-        handler = group(run(client, shell))
+    def acting(client: str) -> list[Hook]:
+        handler = group(run(client))
         return [on(event, _matching(tools, handler)) for event, tools in ACTION_EVENTS[client].items()]
 
     hidden = {"command": run("windsurf", captures=True)["command"], "show_output": False}
@@ -124,8 +126,8 @@ def clients(launch: Launch) -> dict[str, Client]:
                 file(antigravity / "mcp_config.json", server),
                 file(
                     antigravity / "hooks.json",
-                    on("PreInvocation", run("antigravity", "cmd"), NAME),
-                    capture_on("Stop", run("antigravity", "cmd", captures=True), NAME),
+                    on("PreInvocation", run("antigravity"), NAME),
+                    capture_on("Stop", run("antigravity", captures=True), NAME),
                 ),
             ],
         ),
@@ -133,7 +135,7 @@ def clients(launch: Launch) -> dict[str, Client]:
             [claude, claude_servers, "claude"],
             [
                 file(claude_servers, Entry(server.keys, {"type": "stdio", **stdio})),
-                file(claude / "settings.json", *grouped("claude-code", "sh"), *acting("claude-code", "sh")),
+                file(claude / "settings.json", *grouped("claude-code"), *acting("claude-code")),
             ],
             f"To allow its tools, add mcp__{NAME} in /permissions.",
         ),
@@ -155,7 +157,7 @@ def clients(launch: Launch) -> dict[str, Client]:
                     Entry(("mcp_servers", NAME), stdio),
                     Default(("mcp_servers", NAME, "env_vars"), [OFF_VARIABLE]),  # it passes on no others unasked
                 ),
-                file(codex / "hooks.json", *grouped("codex", "powershell"), *acting("codex", "powershell")),
+                file(codex / "hooks.json", *grouped("codex"), *acting("codex")),
             ],
             'Approve the hooks with /hooks. To allow its tools, set default_tools_approval_mode = "approve" for it.',
         ),
@@ -195,10 +197,10 @@ def clients(launch: Launch) -> dict[str, Client]:
                     gemini / "settings.json",
                     server,
                     # After a reply to SessionStart, a resumed `gemini -p` would lose the user's first prompt.
-                    *grouped("gemini", "powershell", "BeforeAgent AfterAgent"),
+                    *grouped("gemini", "BeforeAgent AfterAgent"),
                     # With the trigger "auto", the event comes before every request, whether it compresses or not.
                     on("PreCompress", {"matcher": "manual", **group(run("gemini"))}),
-                    *acting("gemini", "powershell"),
+                    *acting("gemini"),
                 )
             ],
             f'To allow its tools, add "trust": true to {NAME} in settings.json.',
@@ -210,8 +212,8 @@ def clients(launch: Launch) -> dict[str, Client]:
                 file(goose_plugin / "plugin.json", Entry(("name",), NAME)),
                 file(
                     goose_plugin / "hooks/hooks.json",
-                    on("UserPromptSubmit", group(run("goose", "sh", captures=True))),
-                    capture_on("Stop", group(run("goose", "sh", captures=True))),
+                    on("UserPromptSubmit", group(run("goose", captures=True))),
+                    capture_on("Stop", group(run("goose", captures=True))),
                 ),
             ],
             f"For reminders, set GOOSE_MOIM_MESSAGE_FILE to {goose / 'memoradb.txt'} in its environment.",
@@ -248,6 +250,35 @@ def clients(launch: Launch) -> dict[str, Client]:
         ),
         "zed": Client([zed], [file(zed / "settings.json", Entry(("context_servers", NAME), stdio))]),
     }
+
+
+def windows_shell(client: str) -> Shell:
+    """Return the shell to which a client gives a hook's line on Windows."""
+    return _WINDOWS_SHELLS.get(client, "powershell")
+
+
+def _command_fields(client: str, words: list[str]) -> dict[str, Any]:
+    """Return a handler's command. With ``args``, Claude Code uses no shell; on Windows it has one of two."""
+    # Other clients read its hooks too, and may give `command` alone to sh. A syntax error there blocks the prompt.
+    breaks_sh = sys.platform != "win32" and re.search("['\"`()]", words[0])
+    if client == "claude-code" and not breaks_sh:
+        return {"command": words[0], "args": words[1:]}
+    return {"command": shell_line(words, windows_shell(client))}
+
+
+def _documents(home: Path, xdg: Path) -> Path:
+    """Return the folder of documents, as Cline finds it. OneDrive moves it, and Linux desktops translate it."""
+    with suppress(OSError, ValueError):
+        if sys.platform == "win32" and os.name == "nt":
+            import winreg
+
+            folders = r"Software\Microsoft\Windows\CurrentVersion\Explorer\User Shell Folders"
+            with winreg.OpenKey(winreg.HKEY_CURRENT_USER, folders) as key:
+                return Path(winreg.ExpandEnvironmentStrings(winreg.QueryValueEx(key, "Personal")[0]))
+        named = re.search(r'(?m)^XDG_DOCUMENTS_DIR="(.+)"', read(xdg / "user-dirs.dirs") or "")
+        if named and sys.platform == "linux":
+            return home / named[1].replace("$HOME", str(home))
+    return home / "Documents"
 
 
 def _matching(tools: str, item: dict[str, Any]) -> dict[str, Any]:

@@ -7,7 +7,7 @@ from contextlib import suppress
 from typing import Any, Final, NamedTuple
 
 from . import NAME, Keys, json_text, toml_text, yaml_text
-from .launch import is_hook_line
+from .launch import hook_of
 
 _FORMATS: Final = {".json": json_text, ".jsonc": json_text, ".toml": toml_text, ".yaml": yaml_text}
 
@@ -127,8 +127,8 @@ class Hook(Entry):
         for item in _items(document, self.keys):
             handlers = _items(document, (*item, "hooks")) or [item]
             for handler in handlers:
-                server, tool, command = (document.get((*handler, key)) for key in ("server", "tool", "command"))
-                if (server, tool) == (NAME, "remind") or is_hook_line(str(command)):
+                server, tool = (document.get((*handler, key)) for key in ("server", "tool"))
+                if (server, tool) == (NAME, "remind") or hook_of(document.get(handler)):
                     yield item if len(handlers) == 1 else handler
 
     def add(self, document: Document, original: Document) -> None:

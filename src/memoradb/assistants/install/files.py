@@ -20,7 +20,7 @@ from memoradb.storage.disk.vfs import sync_descriptor
 
 from . import NAME
 from .entries import Document, Entry, Hook, remove
-from .launch import shell_words
+from .launch import HookCommand, hook_of
 from .scripts import MARK, hook_commands
 
 BOM: Final = "\ufeff"
@@ -63,12 +63,12 @@ class SharedFile(NamedTuple):
         found = self._parse(text).get(self.entries[0].keys)
         return found if isinstance(found, dict) else {}
 
-    def hook_commands(self, text: str | None) -> list[list[str]]:
+    def hook_commands(self, text: str | None) -> list[HookCommand]:
         """Return the commands of MemoraDB's hooks."""
         document = self._parse(text)
         places = (place for entry in self.entries if isinstance(entry, Hook) for place in entry.places(document))
-        lines = (document.get((*at, "command")) or document.get((*at, "hooks", 0, "command")) for at in places)
-        return [shell_words(line) for line in lines if line]
+        handlers = (document.get((*place, "hooks", 0)) or document.get(place) for place in places)
+        return list(filter(None, map(hook_of, handlers)))
 
     def _edited(self, text: str | None, original: str | None, removes: bool) -> str:
         document, first = self._parse(text), self._parse(original)
@@ -107,9 +107,9 @@ class OwnFile(NamedTuple):
         """Return the server's entry, if this is Continue's block."""
         return Document(text or "", self.path.suffix).get(("mcpServers", 0), {})
 
-    def hook_commands(self, text: str | None) -> list[list[str]]:
+    def hook_commands(self, text: str | None) -> list[HookCommand]:
         """Return the hook's command, if this is a script or plugin."""
-        return hook_commands(text) if text and self.is_installed(text) else []
+        return hook_commands(text, str(self.path)) if text and self.is_installed(text) else []
 
 
 File = SharedFile | OwnFile

@@ -6,8 +6,11 @@ import os
 import re
 import shlex
 import sys
+from contextlib import suppress
 from pathlib import Path
-from typing import Final, Literal, NamedTuple
+from typing import Any, Final, Literal, NamedTuple
+
+from memoradb.core.local_paths import identity_of
 
 from . import NAME
 
@@ -40,6 +43,28 @@ class Launch(NamedTuple):
         return [*self.program, "memory", "hook", "--client", client, *self.options, *(self.capture if captures else [])]
 
 
+class HookCommand(NamedTuple):
+    """An installed hook. Without a line or a script, its client starts it directly."""
+
+    words: tuple[str, ...]
+    line: str = ""
+    """What the client gives to a shell."""
+    script: str = ""
+    """The file that the client runs."""
+
+
+def hook_of(handler: Any) -> HookCommand | None:
+    """Return the command of a handler in a client's settings, if it is MemoraDB's hook."""
+    match handler:
+        case {"command": str(program), "args": list(arguments)}:
+            words = (program, *map(str, arguments))
+            return HookCommand(words) if is_hook_line(shlex.join(words)) else None
+        case {"command": str(line)} if is_hook_line(line):
+            with suppress(ValueError):  # a backslash before a closing quote
+                return HookCommand(tuple(shell_words(line)), line)
+    return None
+
+
 def this_program() -> list[str]:
     """Return the running program by its full path. Links are not resolved, since they outlast upgrades."""
     script = Path(os.path.abspath(sys.argv[0])).with_suffix(".exe" if sys.platform == "win32" else "")
@@ -70,3 +95,15 @@ def is_hook_line(line: str) -> bool:
     """Return whether a shell command runs the hook of any MemoraDB installation, and nothing else."""
     found = _HOOK_LINE.fullmatch(line)
     return found is not None and NAME in found[1]
+
+
+def access_warning(command: list[str]) -> str | None:
+    """Warn if a command's program or files are where macOS keeps desktop programs out until the user allows it."""
+    if sys.platform != "darwin":
+        return None
+    for path in filter(os.path.isabs, command):
+        for name in ("Desktop", "Documents", "Downloads"):
+            if identity_of(Path.home() / name) in map(identity_of, Path(path).resolve().parents):
+                advice = "Install MemoraDB with `uv tool install`" if path == command[0] else "Move it"
+                return f"{path} is in ~/{name}, which macOS may deny to desktop assistants. {advice}."
+    return None

@@ -10,7 +10,7 @@ from typing import Final
 import yaml
 
 from . import NAME
-from .launch import Launch, is_hook_line, shell_line, shell_words
+from .launch import HookCommand, Launch, is_hook_line, shell_line, shell_words
 
 MARK: Final = "Written by `memoradb install`, which may replace or remove this file."
 
@@ -141,10 +141,12 @@ def cline_hook(launch: Launch) -> str:
     return f"\ufeff# {MARK}\n{line}\n" if sys.platform == "win32" else f"#!/bin/sh\n# {MARK}\nexec {line}\n"
 
 
-def hook_commands(text: str) -> list[list[str]]:
+def hook_commands(text: str, path: str) -> list[HookCommand]:
     """Return the command in the text of ``plugin`` or ``cline_hook``."""
+    if listed := re.search(r"\.\.\.args\] = (.*);", text):
+        return [HookCommand(tuple(json.loads(listed[1])))]
     lines = filter(is_hook_line, (line.removeprefix("exec ") for line in text.splitlines()))
-    return [*map(json.loads, re.findall(r"\.\.\.args\] = (.*);", text)), *map(shell_words, lines)]
+    return [HookCommand(tuple(shell_words(line)), script=path) for line in lines]
 
 
 def continue_block(launch: Launch) -> str:
