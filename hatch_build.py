@@ -1,4 +1,4 @@
-"""The build hook that generates the parser's tables, builds the window, and selects the package's files.
+"""The hooks that generate the parser's tables and the package's page, build the window, and select the files.
 
 The tables and the window are not under version control. A source distribution omits the tables, since building a wheel
 from it generates them. It includes the built window, so that it installs without Node.
@@ -7,11 +7,40 @@ from it generates them. It includes the built window, so that it installs withou
 from __future__ import annotations
 
 import importlib.util
+import re
 from pathlib import Path
 from types import ModuleType
 from typing import Any
 
 from hatchling.builders.hooks.plugin.interface import BuildHookInterface
+from hatchling.metadata.plugin.interface import MetadataHookInterface
+
+_CODE_OR_RELATIVE_LINK = re.compile(
+    r"```.*?```|`[^`]*`|(?P<picture>!?)\[(?P<text>[^][]*)\]\((?!\w+:|#)(?P<path>[^)\s]+)\)", re.DOTALL
+)
+_EMPTY_TABLE = re.compile(r"(?<=\n\n)(\|[-| ]*\n)+\n")
+
+
+class MetadataHook(MetadataHookInterface):
+    """Makes the package's page from README, whose relative links would be dead in a registry."""
+
+    PLUGIN_NAME = "custom"
+
+    def update(self, metadata: dict[str, Any]) -> None:
+        """Point the links at this version's tag on GitHub. Without a ``Repository`` URL, keep only their text."""
+        repository = metadata.get("urls", {}).get("Repository", "").rstrip("/").removesuffix(".git")
+        version = _load(Path(self.root, "core", "version.py")).__version__
+
+        def rewrite(link: re.Match[str]) -> str:
+            if link["path"] is None:
+                return link[0]
+            if not repository:
+                return "" if link["picture"] else link["text"]
+            view = "raw" if link["picture"] else "blob"
+            return f"{link['picture']}[{link['text']}]({repository}/{view}/v{version}/{link['path']})"
+
+        page = _CODE_OR_RELATIVE_LINK.sub(rewrite, Path(self.root, "README.md").read_text("utf-8"))
+        metadata["readme"] = {"content-type": "text/markdown", "text": _EMPTY_TABLE.sub("", page)}
 
 
 class BuildHook(BuildHookInterface):
