@@ -2,10 +2,19 @@
 
 from __future__ import annotations
 
+from functools import cache
 from importlib import import_module
 from typing import Any
 
 from .errors import MissingExtra
+
+
+@cache
+def extra_hint(extra: str) -> str:
+    """Say how to add an extra to this installation. Every message about a missing extra uses this."""
+    from .installation import Installation  # importlib.metadata is slow to import
+
+    return f"Install the extra `{extra}` with: {Installation.current().command_for(extra)}"
 
 
 def import_extra(module: str, extra: str, feature: str) -> Any:
@@ -13,6 +22,4 @@ def import_extra(module: str, extra: str, feature: str) -> Any:
     try:
         return import_module(module)
     except ImportError as error:
-        # pip takes the extra's requirements from the installed MemoraDB, wherever that came from.
-        hint = f'Install it with: pip install "memoradb[{extra}]"'
-        raise MissingExtra(f"{feature} needs {module}.", hint=hint) from error
+        raise MissingExtra(f"{feature} needs {module}.", hint=extra_hint(extra)) from error

@@ -222,7 +222,7 @@ def test_without_the_package_the_error_says_what_to_install(db, monkeypatch, mod
     monkeypatch.setitem(sys.modules, module, None)
     with pytest.raises(MissingExtra) as caught:
         getattr(a_result(db), method)()
-    assert 'pip install "memoradb[arrow]"' in (caught.value.hint or "")
+    assert "Install the extra `arrow` with: " in (caught.value.hint or "")
 
 
 # --- large results

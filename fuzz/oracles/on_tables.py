@@ -14,6 +14,7 @@ from importlib.util import find_spec
 from typing import Final
 
 from memoradb.core.errors import MemoraDBError, UnsupportedFeature
+from memoradb.core.extras import extra_hint
 from memoradb.memql.syntax import ast_expr as e
 from memoradb.memql.syntax.ast import Projection
 from memoradb.memql.syntax.walk import walk
@@ -25,7 +26,7 @@ from .reference.run import Exhausted
 
 RAN: Final = "ran"
 REFUSED: Final = "were refused"
-SKIPPED: Final = 'were skipped (pip install "memoradb[tables]")'
+SKIPPED: Final = "were skipped"
 WITH_ROWS: Final = "have a MATCH and rows"
 
 STAND_INS: Final = (None, 1, -1_000, True, False, "a")
@@ -37,7 +38,7 @@ _FAULTS: Final = ("ArithmeticOverflow at runtime", "DivisionByZero at runtime", 
 def on_tables(bench: Bench, prepared: Prepared, counts: Counter[str], details: Counter[str]) -> Finding | None:
     """Judge a reading query's result on tables. Note its fate in ``counts``, and more about a run in ``details``."""
     if not all(map(find_spec, ("pyarrow", "sqlglot", "pyspark" if bench.sql_engine else "duckdb"))):
-        counts[SKIPPED] += 1
+        counts[f"{SKIPPED} ({extra_hint('tables')})"] += 1
         return None
     query, message = prepared.query, ""
     try:

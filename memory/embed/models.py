@@ -15,6 +15,7 @@ from msgspec.structs import replace
 from numpy.typing import NDArray
 
 from memoradb.core.errors import ConfigurationError
+from memoradb.core.extras import extra_hint
 
 from .choice import Choice
 from .embedder import EmbeddingFunction, FunctionEmbedder, checked_vectors
@@ -109,7 +110,7 @@ def _explained(choice: Choice) -> Generator[None]:
     try:
         yield
     except ImportError as error:
-        message = f"Running a model needs the extra `embed`, as in `pip install '.[embed]'`: {error}"
+        message = f"Running a model needs a library that is missing ({error}). {extra_hint('embed')}"
         raise ConfigurationError(message) from error
     except Exception as error:  # the hub's client and the tokenizer have no common base class for errors
         reason = f"{error} is missing" if isinstance(error, KeyError) else error

@@ -20,6 +20,7 @@ import msgspec
 
 from memoradb.backup.target import Target
 from memoradb.core.errors import ConfigurationError, MemoraDBError
+from memoradb.core.extras import extra_hint
 
 from ..peers.addresses import listen_at, resolve, split_address
 from .keys import Keys
@@ -29,7 +30,7 @@ from .seeds import Records
 try:
     import kinship
 except ImportError as error:
-    hint = "Run: pip install 'memoradb[fleet]'"
+    hint = extra_hint("fleet")
     raise ConfigurationError("Servers need the package kinship to find each other.", hint=hint) from error
 
 TIMING: Final = {

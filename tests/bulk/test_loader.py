@@ -361,4 +361,4 @@ def test_without_pyarrow_the_error_says_what_to_install(db, monkeypatch):
     monkeypatch.setitem(sys.modules, "pyarrow", None)
     with pytest.raises(MissingExtra) as caught:
         db.import_parquet("x.parquet", label="A")
-    assert 'pip install "memoradb[arrow]"' in (caught.value.hint or "")
+    assert "Install the extra `arrow` with: " in (caught.value.hint or "")

@@ -166,4 +166,4 @@ def test_without_pyarrow_the_errors_say_what_to_install(db, tmp_path, monkeypatc
     ):
         with pytest.raises(MissingExtra) as caught:
             call()
-        assert 'pip install "memoradb[arrow]"' in (caught.value.hint or "")
+        assert "Install the extra `arrow` with: " in (caught.value.hint or "")

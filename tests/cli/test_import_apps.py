@@ -79,7 +79,7 @@ def test_what_cannot_be_read_rightly_is_refused(db, name):
 
 def test_a_missing_extra_is_named(monkeypatch):
     monkeypatch.setitem(sys.modules, "icalendar", None)
-    assert "memoradb[documents]" in bring(write("a.ics", calendar()), status=1)
+    assert "Install the extra `documents` with: " in bring(write("a.ics", calendar()), status=1)
 
 
 def test_a_file_that_is_cut_off_keeps_its_whole_entries():

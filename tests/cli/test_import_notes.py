@@ -248,5 +248,5 @@ def test_documents_that_cannot_be_read_say_why(db, monkeypatch):
     ):
         assert cause in bring(write(name, content), status=1)
     monkeypatch.setitem(sys.modules, "pypdf", None)
-    assert "memoradb[documents]" in bring("a.pdf", status=1)
+    assert "Install the extra `documents` with: " in bring("a.pdf", status=1)
     assert not current(db)

@@ -1,10 +1,13 @@
-"""Tests regular, editable and sdist-to-wheel installs, and the contents of the wheel.
+"""Tests regular, editable, sdist-to-wheel and git installs, and the contents of the wheel.
 
-One environment installs the package with its dependencies; the others reuse those dependencies.
+One environment installs the package with its dependencies; the others, except uv's, reuse those dependencies.
 """
 
 from __future__ import annotations
 
+import re
+import shlex
+import shutil
 import sys
 import tarfile
 import zipfile
@@ -13,7 +16,7 @@ from pathlib import Path
 import pytest
 
 import memoradb
-from tests.end_to_end.checkout import ROOT, copy_checkout, run
+from tests.end_to_end.checkout import ROOT, clean_environment, copy_checkout, run
 
 # All are in one tier, since each tier would install again. The timeout allows for a busy machine and an empty cache.
 pytestmark = [pytest.mark.slow, pytest.mark.walk, pytest.mark.timeout(600)]
@@ -52,6 +55,12 @@ class Environment:
 
 def pip(environment: Environment, *arguments: str | Path, cwd: Path) -> None:
     run(environment.python, "-m", "pip", "-q", "--disable-pip-version-check", *arguments, cwd=cwd)
+
+
+def run_main_job(environment: Environment, cwd: Path) -> None:
+    """Store, correct and recall memories over three MCP sessions, outside the checkout."""
+    example = shutil.copy(ROOT / "examples/three_sessions.py", cwd)
+    assert "A month later" in run(environment.python, example, cwd=cwd).stdout
 
 
 @pytest.fixture(scope="module")
@@ -116,7 +125,7 @@ except memoradb.MemoraDBError as error:
 """
     assert run(installed.python, "-c", script, cwd=tmp_path).stdout.splitlines() == [
         "7",
-        'Install it with: pip install "memoradb[arrow]"',
+        f"Install the extra `arrow` with: {installed.python} -m pip install 'pandas>=2.1' 'pyarrow>=19'",
     ]
 
 
@@ -182,3 +191,50 @@ def test_a_wheel_built_from_the_sdist_is_installed_elsewhere(
     assert environment.home_of_memoradb(tmp_path) == environment.packages / "memoradb"
     run(environment.memoradb, "query", "--data", "d", "CREATE (:A)-[:B]->(:C)", cwd=tmp_path)
     assert "2 nodes, 1 relationships" in run(environment.memoradb, "check", "--data", "d", cwd=tmp_path).stdout
+    run_main_job(environment, tmp_path)
+
+
+def test_uv_installs_from_a_git_address_and_the_hint_adds_an_extra(checkout: Path, tmp_path: Path) -> None:
+    repository = tmp_path / "repository.git"
+    run("git", "init", "--bare", repository, cwd=tmp_path)
+    git = ("git", "--git-dir", repository, "--work-tree", checkout)
+    run(*git, "add", "--", ".", ":!tests", ":!docs", ":!bench", cwd=checkout)
+    run(*git, "add", "--force", "server/webui", "grammar/tables", cwd=checkout)  # saves building them again
+    run(
+        *git,
+        "-c",
+        "user.name=Ada",
+        "-c",
+        "user.email=ada@example.com",
+        "commit",
+        "--no-gpg-sign",
+        "-mAll",
+        cwd=checkout,
+    )
+    env = clean_environment(UV_TOOL_DIR=str(tmp_path / "tools"), UV_TOOL_BIN_DIR=str(tmp_path / "bin"))
+    source = f"memoradb[networkx] @ git+{repository.as_uri()}"
+    run(sys.executable, "-m", "uv", "tool", "install", "--python", sys.executable, source, cwd=tmp_path, env=env)
+    tool = Environment(tmp_path / "tools" / "memoradb")
+    assert tool.home_of_memoradb(tmp_path) == tool.packages / "memoradb"
+    run_main_job(tool, tmp_path)
+
+    code = "from memoradb.core.extras import extra_hint; print(extra_hint('keyring'))"
+    command = run(tool.python, "-c", code, cwd=tmp_path).stdout.partition("with: ")[2]
+    assert command.startswith("uv tool install")
+    run(sys.executable, "-m", *shlex.split(command), cwd=tmp_path, env=env)
+    run(tool.python, "-c", "import keyring, networkx", cwd=tmp_path)
+
+
+def test_the_wheel_has_the_notices_of_the_bundled_code(wheel: Path) -> None:
+    with zipfile.ZipFile(wheel) as archive:
+        text = archive.read("memoradb/server/webui/THIRD-PARTY-NOTICES.txt").decode()
+    notices = dict(section.split(" ", 1) for section in text.split("\n===== ")[1:])
+    assert {"svelte", "@codemirror/view", "@lezer/common", "style-mod", "vite"} <= set(notices)
+    assert [name for name, notice in notices.items() if "Copyright" not in notice] == []
+
+
+def test_the_page_of_the_package_has_no_relative_links(wheel: Path) -> None:
+    with zipfile.ZipFile(wheel) as archive:
+        page = archive.read(f"memoradb-{memoradb.__version__}.dist-info/METADATA").decode()
+    assert "The first ten minutes" in page
+    assert re.findall(r"\]\((?!https://).*", page) == []

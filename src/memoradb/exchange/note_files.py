@@ -13,6 +13,7 @@ from pathlib import Path
 from typing import Any, Final
 from urllib.parse import unquote
 
+from memoradb.core.extras import extra_hint
 from memoradb.core.repository import place_of
 from memoradb.memory.attribute import HasMemory
 from memoradb.memory.operations.transfer import Document, adopted, end_documents
@@ -49,12 +50,14 @@ _TEMPLATE_SETTINGS: Final = {
 }
 _OVERVIEWS: Final = {"chat.html": re.compile(r"^conversations.*\.json$"), "index.html": NOTION_ID}
 """Pages that only repeat the exports of ChatGPT and Notion, each with the names of the files beside it."""
-NO_EXTRA: Final = (
-    "calendars, exports with HTML in them, and PDF, Word and HTML files, which need `pip install 'memoradb[documents]'`"
-)
 _ENTRY: Final = "#"
 """Ends the recorded path of a document that is one of many in its file. In a file's name it is quoted."""
 _SCANNED: Final = "without text, such as scans; run text recognition (OCR) on them first"
+
+
+def without_extra() -> str:
+    """Return the report's heading for the files that need the extra ``documents``."""
+    return f"calendars, exports with HTML in them, and PDF, Word and HTML files ({extra_hint('documents')})"
 
 
 class Notes:
@@ -118,7 +121,7 @@ class Notes:
         try:
             document = self._convert(file, as_formerly)
         except ImportError:
-            (self._report.failed if file.is_named else self._report.skipped).add(NO_EXTRA, name)
+            (self._report.failed if file.is_named else self._report.skipped).add(without_extra(), name)
         except pages.Unreadable as error:
             self._report.failed.add(str(error), name)
         except Exception as error:  # the parsers raise errors of all kinds for a damaged file

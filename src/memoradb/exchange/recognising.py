@@ -38,7 +38,7 @@ from .formats.pages import Unreadable
 from .json_records import Partial, is_json, records
 from .layouts import SPARE, Layout
 from .misread_chats import KEPT_OUT, MisreadChats
-from .note_files import BINARY_SUFFIXES, ELSEWHERE, NO_EXTRA, TEXT_SUFFIXES, Notes, as_note
+from .note_files import BINARY_SUFFIXES, ELSEWHERE, TEXT_SUFFIXES, Notes, as_note, without_extra
 from .off_record import Screen
 from .transcripts import Turn, turns
 
@@ -125,7 +125,7 @@ class PathReader:
             except ArgumentError as error:
                 report.failed.add("files that were not read", f"{file.name}: {error.message}")
             except ImportError:
-                report.failed.add(NO_EXTRA, str(file.name))
+                report.failed.add(without_extra(), str(file.name))
             except Unreadable as error:
                 report.failed.add(str(error), self._reading.place)
             for error in errors:

@@ -16,6 +16,7 @@ from pathlib import Path
 from typing import Any, Final
 
 from memoradb.core.errors import ConfigurationError, DatabaseLocked
+from memoradb.core.extras import extra_hint
 from memoradb.sharing.claim import IDENTITY, Claim
 
 from .cognee_graph import EDGES, NODES, Element, Graph, Key, Kind, Properties, strings
@@ -30,7 +31,7 @@ try:
     from cognee.infrastructure.databases.provenance import EdgeIdentity, markers, source_ref_state
     from cognee.modules.graph.utils.prepare_edges_for_storage import get_edge_retrieval_text
 except ModuleNotFoundError as error:
-    error.add_note("Install MemoraDB with the extra `cognee`.")
+    error.add_note(extra_hint("cognee"))
     raise
 
 PROVIDER: Final = "memoradb"

@@ -16,6 +16,7 @@ from copy import copy
 from typing import Any, Final, NamedTuple
 
 import memoradb
+from memoradb.core.extras import extra_hint
 from memoradb.core.temporal_python import PythonLike
 
 try:
@@ -28,7 +29,7 @@ try:
     from graphiti_core.graph_queries import get_fulltext_indices, get_range_indices
     from graphiti_core.search import search_utils
 except ModuleNotFoundError as error:
-    error.add_note("Install MemoraDB with the extra `graphiti`.")
+    error.add_note(extra_hint("graphiti"))
     raise
 
 # Neo4j's default. Graphiti searches for names and group ids, which may be stop words.

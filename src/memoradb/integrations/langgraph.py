@@ -21,11 +21,12 @@ import msgspec
 
 import memoradb
 from memoradb.core.clock import Clock, SystemClock
+from memoradb.core.extras import extra_hint
 
 try:
     from langgraph.store import base
 except ModuleNotFoundError as error:
-    error.add_note("Install MemoraDB with the extra `langgraph`.")
+    error.add_note(extra_hint("langgraph"))
     raise
 
 _MINUTE_US: Final = 60_000_000

@@ -100,7 +100,7 @@ def test_the_command_counts_what_ran():
 
 def test_without_the_extra_the_mode_is_skipped_and_the_campaign_refused(monkeypatch):
     monkeypatch.setitem(sys.modules, "duckdb", None)
-    assert 'skipped (pip install "memoradb[tables]")' in stress(Settings(iterations=3, modes=("tables",))).text()
+    assert "skipped (Install the extra `tables` with: " in stress(Settings(iterations=3, modes=("tables",))).text()
     with pytest.raises(MissingExtra, match="duckdb"):
         tables(Settings())
 

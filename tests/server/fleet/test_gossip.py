@@ -204,4 +204,4 @@ def test_a_missing_library_names_the_extra(monkeypatch):
     monkeypatch.delitem(sys.modules, gossip.__name__)
     with pytest.raises(ConfigurationError) as raised:
         importlib.import_module(gossip.__name__)
-    assert "memoradb[fleet]" in raised.value.hint
+    assert "Install the extra `fleet` with: " in raised.value.hint

@@ -189,7 +189,7 @@ def test_the_keyring_gets_a_random_key_and_its_failures_are_told(tmp_path, monke
         with pytest.raises(ConfigurationError, match=message):
             memoradb.open(tmp_path / "db")
     monkeypatch.setitem(sys.modules, "keyring", None)
-    with pytest.raises(MissingExtra, match=r"memoradb\[keyring\]"):
+    with pytest.raises(MissingExtra, match="Install the extra `keyring` with: "):
         memoradb.open(tmp_path / "db")
 
 
