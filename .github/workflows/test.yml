@@ -1,0 +1,59 @@
+name: Test
+
+on:
+  push:
+    branches: [main]
+  pull_request:
+  workflow_call:
+
+permissions:
+  contents: read
+
+defaults:
+  run:
+    shell: bash
+
+jobs:
+  suite:
+    name: All tests, on Linux
+    runs-on: ubuntu-24.04
+    timeout-minutes: 120
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          fetch-depth: 0 # some tests run earlier releases
+          persist-credentials: false
+      - uses: actions/setup-python@v6
+        with:
+          python-version: "3.11"
+      - run: make test test-long
+
+  systems:
+    name: ${{ matrix.system }}, Python ${{ matrix.python }}
+    strategy:
+      fail-fast: false
+      matrix:
+        system: [ubuntu-24.04, macos-15, windows-2025]
+        python: ["3.11", "3.14"]
+    runs-on: ${{ matrix.system }}
+    timeout-minutes: 60
+    steps:
+      - name: Keep the links in src/memoradb, and the line endings of test data
+        run: |
+          git config --global core.symlinks true
+          git config --global core.autocrlf false
+      - uses: actions/checkout@v5
+        with:
+          fetch-depth: 0
+          persist-credentials: false
+      - uses: actions/setup-python@v6
+        with:
+          python-version: ${{ matrix.python }}
+      - name: Install
+        run: |
+          python -m pip install --upgrade pip
+          python -m pip install --group drivers --editable '.[arrow,documents,embed,objects,test]'
+      - name: Walk through the main job, and test what depends on the system
+        run: >-
+          python -m pytest -q -n 2 --dist loadfile -m 'not slow'
+          tests/windows tests/storage tests/sharing tests/backup tests/sync tests/assistants tests/cli
