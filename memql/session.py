@@ -43,6 +43,7 @@ from memoradb.core.rng import Random, SystemRandom
 from memoradb.core.spaces import NONE, Spaces
 from memoradb.core.spans import Span
 from memoradb.core.values import Value
+from memoradb.storage.disk import mappings
 from memoradb.storage.overlay import Overlay
 from memoradb.storage.overlay.indexes import checking_uniqueness
 from memoradb.storage.transactions.transaction import check_begin
@@ -256,6 +257,9 @@ class QueryEngine:
                 if statement is None and prepared.plan.line is None:  # point statements are too short to register
                     statement, options = self._register(text, None, options, started)
                     previous = CURRENT.set(statement)
+                if mappings.BLOCK_FILES and self._only_awaits_purge(prepared):
+                    # Its snapshot would keep the very files mapped whose removal it waits for.
+                    snapshot = self.storage.store.without_graph().snapshot().guarded(options.caller.spaces)
                 result = self._auto_commit(text, prepared, given, snapshot, options, statement)
                 if result is None:
                     assert statement is not None
@@ -281,6 +285,11 @@ class QueryEngine:
             if summary.time_ns > SLOW_NS and options.caller.spaces is None:
                 self.preparation.feedback.took(prepared.plan, summary.time_ns - summary.compile_ns)
         return result
+
+    def _only_awaits_purge(self, prepared: Prepared) -> bool:
+        name = prepared.plan.logical.sole_call
+        procedure = None if name is None else self.procedures.lookup(name)
+        return procedure is not None and procedure.awaits_purge
 
     def _register(
         self, text: str, transaction: Transaction | None, options: Options, started: int

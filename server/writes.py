@@ -82,8 +82,8 @@ class Write:
         self._core, self._workers, self._task, self._is_repeated = core, workers, task, options.repeated
         self._origin = structs.replace(origin, after=options.after)
         self._storage = core.database.storage
-        self._store = self._storage.store
-        self._requests = cast(RequestTable, self._store.requests)
+        # Keeping the whole store would keep its files mapped, and on Windows block a purge that the request awaits.
+        self._requests = cast(RequestTable, self._storage.store.requests)
 
     async def statement(self, request: Request, options: Options) -> StatementResult:
         """Run a statement, or return the result of an earlier attempt."""

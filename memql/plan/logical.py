@@ -8,7 +8,8 @@ from memoradb.core.caller import Action
 
 from ..notifications import Remark
 from ..syntax.ast import StatementMode
-from .nodes import LogicalNode
+from .expr import subqueries_in
+from .nodes import Argument, LogicalNode, ProcedureCall, ProduceResults
 
 
 class LogicalPlan(Struct, frozen=True):
@@ -35,6 +36,14 @@ class LogicalPlan(Struct, frozen=True):
     def can_restart(self) -> bool:
         """Whether it may be stopped at any point and run again, without repeating an effect or a long commit."""
         return not (self.calls or self.reads_files or self.is_batched or self.statement_type == "s")
+
+    @property
+    def sole_call(self) -> str | None:
+        """The name of the procedure, if the statement does nothing but call one."""
+        match self.root:
+            case ProduceResults(input=ProcedureCall(input=Argument()) as call) if not subqueries_in(call.arguments):
+                return call.procedure
+        return None
 
     def writes(self, read_only: bool) -> bool:
         """Return whether the statement may write. With ``read_only``, procedures without a declared mode cannot."""

@@ -158,7 +158,12 @@ def give_up_copy(context: Context, name: str) -> Rows:
         yield {"copy": copy.title}
 
 
-@procedure("db.awaitErasures", inputs=[("timeOutSeconds", "NUMBER?"), ("backupSeconds", "NUMBER?")], optional=2)
+@procedure(
+    "db.awaitErasures",
+    inputs=[("timeOutSeconds", "NUMBER?"), ("backupSeconds", "NUMBER?")],
+    optional=2,
+    awaits_purge=True,
+)
 def await_erasures(context: Context, seconds: float | None = None, for_backups: float | None = None) -> Rows:
     """Wait until no member, backup or sync target holds erased elements. The default timeout is 300 seconds.
 

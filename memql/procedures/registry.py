@@ -148,6 +148,8 @@ class Procedure(Struct, frozen=True):
     """Whether it commits in batches through ``Context.commit``, where the statement has no other writes."""
     further: tuple[str, ...] = ()
     """Keys of its rows that are no outputs. The SHOW command that calls it has them as columns for YIELD."""
+    awaits_purge: bool = False
+    """Whether it may wait for a purge, and never reads the view of its statement."""
 
     @property
     def is_void(self) -> bool:
@@ -348,6 +350,7 @@ def make_procedure(
     optional: int = 0,
     stages: Callable[[GraphView], Iterable[tuple[str, str]]] | None = None,
     action: Action = Action.READ,
+    awaits_purge: bool = False,
 ) -> Procedure:
     """Build a procedure whose inputs and outputs are given as (name, type text) pairs."""
     return Procedure(
@@ -361,6 +364,7 @@ def make_procedure(
         optional,
         stages,
         action,
+        awaits_purge=awaits_purge,
     )
 
 
@@ -387,6 +391,7 @@ def procedure(
     action: Action = Action.READ,
     commits: bool = False,
     further: tuple[str, ...] = (),
+    awaits_purge: bool = False,
 ) -> Callable[[_Function], _Function]:
     """Declare a built-in procedure. The function takes the context, then the inputs.
 
@@ -397,7 +402,7 @@ def procedure(
     def declare(function: _Function) -> _Function:
         description = " ".join(f"{function.__doc__ or ''} {notes}".split())
         made = make_procedure(name, inputs, outputs, function, mode, description, True, optional, action=action)
-        made = structs.replace(made, commits=commits, further=further)
+        made = structs.replace(made, commits=commits, further=further, awaits_purge=awaits_purge)
         if family_of(name):
             _OF_FAMILIES[name.lower()] = made
         else:

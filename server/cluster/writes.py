@@ -66,6 +66,7 @@ class LeaderWrite(Write):
     def __init__(
         self, gateway: Gateway, workers: Workers, task: Task, origin: Origin, options: RequestOptions, wait: Hold
     ) -> None:
+        self._store = gateway.core.database.storage.store  # first, so that the request table is not an older one
         super().__init__(gateway.core, workers, task, origin, options)
         self._gateway, self._wait, self._term = gateway, wait, gateway.member.leading
 

@@ -155,7 +155,7 @@ class GraphStore:
         self.publish(self.position)
 
     def without_graph(self) -> GraphStore:
-        """Return a store with only the published position, notes and requests, for a database that is closed."""
+        """Return a store with only the published position, notes and requests, which keeps no file mapped."""
         empty, published = GraphStore(self.uuid), self.snapshot()
         empty.position, empty.notes, empty.requests = published.position, dict(published.notes), self.requests
         return empty

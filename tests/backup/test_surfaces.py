@@ -21,6 +21,7 @@ from tests.backup.stores import FaultyStore, running
 from tests.cli.command import memoradb as command
 from tests.end_to_end.processes import Ports, served
 from tests.server.served import eventually, serve
+from tests.windows.skips import not_on_windows
 
 PAGE = (Path(__file__).parents[2] / "docs/operations/backup.md").read_text()
 
@@ -149,6 +150,7 @@ def test_a_server_outlasts_a_failing_store_and_says_so(monkeypatch, caplog):
     assert "503" in caplog.text and "dummy" not in caplog.text
 
 
+@not_on_windows("a process cannot catch its termination")
 def test_a_server_backs_up_a_database_that_another_process_holds(db):
     def health():
         with build_opener(ProxyHandler({})).open(f"http://127.0.0.1:{ports.http}/api/v1/health") as answer:

@@ -204,7 +204,7 @@ def test_bad_targets_and_a_missing_extra_are_explained(store, monkeypatch):
     for text in ("", "s3://", "s3:/bucket", "s3://id:dummy@bucket", "az://box/a?sig=dummy", "ftp://127.0.0.1"):
         fails(ConfigurationError, "A target is", partial(memoradb.Backup, text))
     monkeypatch.setitem(sys.modules, "obstore", None)
-    fails(MissingExtra, r"memoradb\[objects\]", bucket)
+    fails(MissingExtra, "Install the extra `objects` with: ", bucket)
 
 
 def test_each_source_gives_the_same_key(tmp_path, monkeypatch):
@@ -214,9 +214,17 @@ def test_each_source_gives_the_same_key(tmp_path, monkeypatch):
     assert read_key() == read_key(file=file) == read_key(command="echo dummy") == b"dummy"
     monkeypatch.setenv("MEMORADB_BACKUP_KEY", "")
     fails(ConfigurationError, "empty", read_key)
-    fails(ConfigurationError, "status 3", lambda: read_key(command="echo dummy; echo dummy >&2; exit 3"))
+    fails(ConfigurationError, "status 3", lambda: read_key(command="echo dummy && echo dummy >&2 && exit 3"))
     fails(ConfigurationError, "cannot be read", lambda: read_key(file=tmp_path / "dummy"))
     fails(ConfigurationError, "only one", lambda: read_key("dummy", file))
+
+
+def test_the_files_of_file_managers_are_no_part_of_a_folder(tmp_path):
+    (tmp_path / "desktop.ini").touch()
+    Folder(str(tmp_path)).refuse_foreign()
+    (tmp_path / "keys").mkdir()
+    (tmp_path / "keys" / "Thumbs.db").touch()
+    assert Folder(str(tmp_path)).list("keys") == []
 
 
 def test_altered_and_renamed_objects_are_noticed(tmp_path):

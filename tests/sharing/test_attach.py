@@ -85,7 +85,9 @@ def test_an_impostor_on_the_holders_port_hears_a_random_number_and_no_more(store
         thread.start()
         with pytest.raises(DatabaseLocked, match="hangs up"):
             memoradb.open(store)
-        server.shutdown(socket.SHUT_RDWR)
+        with suppress(OSError):  # only Linux needs this to end ``accept``, and allows it
+            server.shutdown(socket.SHUT_RDWR)
+        server.close()
         thread.join()
     assert {len(said) for said in heard} == {NONCE_BYTES, 0}
 
@@ -175,7 +177,7 @@ def test_a_forked_child_keeps_neither_the_lock_nor_the_port(store: str) -> None:
             os.kill(child, signal.SIGKILL)
 
 
-@pytest.mark.skipif(not Path("/proc/self/stat").exists(), reason="Windows and macOS hide that a process is stopped")
+@pytest.mark.skipif(sys.platform != "linux", reason="Windows and macOS hide that a process is stopped")
 def test_a_stopped_holder_is_told_from_a_busy_one(store: str) -> None:
     script = "import memoradb, sys; database = memoradb.open(sys.argv[1]); print(flush=True); sys.stdin.read()"
     environment = {**os.environ, "PYTHONPATH": str(Path(memoradb.__file__).parents[1])}

@@ -22,6 +22,7 @@ from memoradb.storage.log.place import segments
 from memoradb.storage.opening.check import check
 from memoradb.storage.store.state_hash import state_hash
 from tests.cli.command import memoradb as command
+from tests.docs.doc_memory import EXAMPLES
 from tests.windows.marker import MARKER, files_with_marker
 
 pytestmark = pytest.mark.skipif(
@@ -201,14 +202,32 @@ def use(db):
 
 
 @pytest.mark.parametrize(("history", "is_used"), [("all", True), ("1KB", False)])
-def test_an_erasure_is_purged_by_the_process_that_has_mapped_the_files(store, history, is_used):
+def test_an_erasure_is_purged_by_the_process_that_has_mapped_the_files(store, history, is_used, monkeypatch):
+    monkeypatch.setattr("memoradb.storage.erasure.purger.Purger.start", lambda _: None)  # the waiting call purges
     assert files_with_marker(store)
     with memoradb.open(store, history=history) as db:
         results = use(db) if is_used else []
         db.memory.erase(text=MARKER)
-        db.storage.purger.run()
+        with memoradb.open(store) as joined:
+            joined.execute("CALL db.awaitErasures(60)")  # which must not keep them mapped itself
         assert files_with_marker(store) == []
     assert not is_used or results[0].column("n.text")[-1] == "text 1100"
+
+
+def test_a_round_of_sync_purges_the_erasure_that_it_receives(tmp_path, monkeypatch):
+    monkeypatch.setenv("MEMORADB_SYNC", "manual")
+    monkeypatch.setattr("memoradb.storage.erasure.purger.Purger.start", lambda _: None)
+    target = {"target": str(tmp_path / "target")}
+    with memoradb.open(tmp_path / "desk") as desk, memoradb.open(tmp_path / "laptop") as laptop:
+        desk.memory.store(f"The safe word is {MARKER}")
+        desk.memory.store("Ada likes tea")
+        desk.execute("CALL sync.init($target, {name: 'desk'})", target)
+        laptop.execute("CALL sync.join($target, {name: 'laptop'})", target)
+        laptop.checkpoint()
+        desk.memory.erase(text=MARKER)
+        desk.execute("CALL sync.run()")
+        laptop.execute("CALL sync.run()")
+        assert files_with_marker(tmp_path / "laptop") == [] and "tea" in str(laptop.memory.recall("Ada"))
 
 
 def test_a_reader_delays_the_purge_and_is_not_disturbed(store, monkeypatch):
@@ -246,6 +265,16 @@ def test_a_closed_store_can_be_deleted_while_its_results_and_transactions_exist(
     assert results[0].column("n.text")[-1] == "text 1100" and db.storage.position == position
     with pytest.raises(DatabaseClosed):
         transaction.commit()
+
+
+@pytest.mark.slow
+def test_no_operation_of_the_memory_leaves_a_cache_that_keeps_files_mapped(tmp_path):
+    examples = [example for name, example in EXAMPLES.items() if name != "erase"]  # a purge would drop the caches
+    for session in (examples[:3], examples[3:]):
+        with memoradb.open(tmp_path / "store") as db:
+            for example in session:
+                db.execute(example)
+    shutil.rmtree(tmp_path / "store")
 
 
 def test_a_reader_outlasts_the_closing(store):

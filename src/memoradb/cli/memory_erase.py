@@ -99,7 +99,7 @@ def erase_and_wait(database: HasMemory, given: dict[str, Any], seconds: float = 
     if state == "purged":
         say("The files are purged.")
     else:
-        say(f"Still pending: {'; '.join(waiting) or 'this store'}.")
+        say(f"Still pending: {'; '.join(waiting).rstrip('.') or 'this store'}.")
         for kind, advice in _HOW_TO_FOLLOW.items():
             if any(name.startswith(f"{kind} ") for name in waiting):
                 say(advice)

@@ -84,7 +84,7 @@ def procedures(background: Background) -> Iterator[Procedure]:
         syncer.leave(address(target))
         yield {"target": address(target)}
 
-    make = partial(make_procedure, wants_context=True, action=Action.ADMINISTER)
+    make = partial(make_procedure, wants_context=True, action=Action.ADMINISTER, awaits_purge=True)
     choose = partial(make, action=Action.CALL)
     inputs = target, options = ("target", "STRING"), ("options", "MAP?")
     text = "Begin a sync group in an empty target. Options: `spaces`, `key_file`, `name`, `plain`."
