@@ -16,6 +16,7 @@ from memoradb.memory.embed.choice import SHORT_NAMES
 from memoradb.memory.operations.embedding import Progress
 from memoradb.sharing.knock import knock
 from tests.cli.command import memoradb as cli
+from tests.windows.skips import not_under_wine
 
 from .test_install import LAUNCH, install, install_first_release, put, snapshot
 
@@ -32,6 +33,7 @@ def replace(path, old, new):
 
 
 @pytest.mark.slow
+@not_under_wine("it has neither PowerShell nor sh")
 def test_every_client_is_checked_without_a_trace_in_its_last_calls(home):
     known, store = clients(LAUNCH), home / "my store"
     install(*known, "--yes", "--capture", "--only", "~/a b", "--data", store)

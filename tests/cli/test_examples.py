@@ -13,12 +13,21 @@ from memoradb.server.config import ServerConfig
 from memoradb.server.settings import Settings
 
 
+@pytest.mark.skipif(sys.platform == "win32", reason="Windows gets lines for PowerShell")
 def test_there_is_one_for_curl_the_command_line_and_python() -> None:
     curl, shell, python = example_lines(ServerConfig(), sample=False)
     assert curl.startswith("curl -s http://127.0.0.1:8080/query -d '")
     assert shlex.split(shell)[-4:] == ["query", "--url", "memoradb://127.0.0.1:7688", OF_ANY_GRAPH[1]]
     assert shlex.split(python)[1] == "-c"
     compile(shlex.split(python)[2], "example", "exec")
+
+
+@pytest.mark.skipif(sys.platform != "win32", reason="only Windows gets lines for PowerShell")
+def test_powershell_gets_a_call_operator_and_no_double_quotes(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(sys, "executable", r"Q:\Ada L\python.exe")
+    post, shell, python = example_lines(ServerConfig(), sample=True, needs_token=True)
+    assert post.startswith("Invoke-RestMethod") and python.startswith("& 'Q:/Ada L/python.exe' -c ")
+    assert '"' not in shell + python
 
 
 def test_they_use_the_ports_that_are_open() -> None:
@@ -31,20 +40,20 @@ def test_they_use_the_ports_that_are_open() -> None:
 def test_they_carry_the_token_without_showing_it() -> None:
     lines = example_lines(ServerConfig(token="secret"), sample=False, needs_token=True)
     assert not any("secret" in line for line in lines)
-    assert "$MEMORADB_TOKEN" in lines[0]
+    assert ("$env:MEMORADB_TOKEN" if sys.platform == "win32" else "$MEMORADB_TOKEN") in lines[0]
     assert "MEMORADB_TOKEN" in lines[2]
 
 
 def test_a_program_is_called_as_this_shell_finds_it(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    program = tmp_path / "bin" / "thing"
+    program = tmp_path / "bin" / ("thing.exe" if sys.platform == "win32" else "thing")
     program.parent.mkdir()
     program.write_text("#!/bin/sh\n")
     program.chmod(0o755)
     monkeypatch.setenv("PATH", "/nowhere")
     monkeypatch.chdir(tmp_path)
-    assert command("thing", str(program)) == "bin/thing"
+    assert command("thing", str(program)) == os.path.join("bin", program.name)
     monkeypatch.chdir("/")
-    assert command("thing", str(program)) == str(program).lstrip("/")
+    assert command("thing", str(program)) == str(program.relative_to(program.anchor))
     monkeypatch.setenv("PATH", str(program.parent))
     assert command("thing", str(program)) == "thing"
     assert command("python", sys.executable)

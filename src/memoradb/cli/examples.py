@@ -1,15 +1,16 @@
-"""Example commands for the server's startup banner, ready to paste into a terminal."""
+"""Example commands for the server's startup banner, ready to paste into a POSIX shell or PowerShell."""
 
 from __future__ import annotations
 
 import os
-import shlex
 import shutil
 import sys
+import sysconfig
 from pathlib import Path
 
 import msgspec
 
+from memoradb.assistants.install.launch import shell_line
 from memoradb.server.config import ServerConfig
 
 OF_THE_SAMPLE = (
@@ -25,7 +26,7 @@ OF_ANY_GRAPH = (
 
 
 def command(name: str, path: str) -> str:
-    """Return the shell command for a program: its name if ``PATH`` resolves to it, otherwise its path.
+    """Return how to call a program: its name if ``PATH`` resolves to it, otherwise its path.
 
     Args:
         name: the program's name.
@@ -34,8 +35,10 @@ def command(name: str, path: str) -> str:
     found = shutil.which(name)
     if found is not None and Path(found).absolute() == Path(path).absolute():
         return name
+    if not Path(path).is_relative_to(Path.cwd()):
+        return path
     relative = os.path.relpath(path)
-    return shlex.quote(path if relative.startswith("..") else relative)
+    return relative if os.path.dirname(relative) else os.path.join(os.curdir, relative)
 
 
 def example_lines(config: ServerConfig, *, sample: bool, needs_token: bool = False) -> list[str]:
@@ -44,20 +47,31 @@ def example_lines(config: ServerConfig, *, sample: bool, needs_token: bool = Fal
     http, wire = config.http_url(), config.wire_url()
     lines: list[str] = []
     if config.http_port:
-        body = shlex.quote(msgspec.json.encode({"query": asked}).decode())
-        token = "" if not needs_token else ' -H "Authorization: Bearer $MEMORADB_TOKEN"'
-        lines.append(f"curl -s{token} {http}/query -d {body}")
+        lines.append(_post(f"{http}/query", msgspec.json.encode({"query": asked}).decode(), needs_token))
     url = wire if config.wire_port else http
     if config.wire_port or config.http_port:
-        # The console script is installed next to the interpreter. `python -m memoradb` is equivalent.
-        script = str(Path(sys.executable).parent / "memoradb")
-        program = command("memoradb", script) if Path(script).exists() else f"{_python()} -m memoradb"
-        lines.append(f"{program} query --url {url} {shlex.quote(counted)}")
+        script = shutil.which("memoradb", path=sysconfig.get_path("scripts"))
+        program = [command("memoradb", script)] if script else [_python(), "-m", "memoradb"]
+        lines.append(_line(*program, "query", "--url", url, counted))
         token = "" if not needs_token else ', token=__import__("os").environ["MEMORADB_TOKEN"]'
         text = msgspec.json.encode(ranked).decode()
         code = f'import memoradb; print(memoradb.connect("{url}"{token}).execute({text}).rows)'
-        lines.append(f"{_python()} -c {shlex.quote(code)}")
+        lines.append(_line(_python(), "-c", code))
     return lines
+
+
+def _post(url: str, body: str, needs_token: bool) -> str:
+    if sys.platform == "win32":  # in Windows PowerShell, `curl` is another command
+        token = ' -Headers @{Authorization = "Bearer $env:MEMORADB_TOKEN"}' if needs_token else ""
+        return f"Invoke-RestMethod{token} {url} -Method Post -Body '{body}' | ConvertTo-Json -Depth 9"
+    token = ' -H "Authorization: Bearer $MEMORADB_TOKEN"' if needs_token else ""
+    return f"curl -s{token} {url} -d '{body}'"
+
+
+def _line(*words: str) -> str:
+    if sys.platform == "win32":  # Windows PowerShell drops double quotes; MemQL and Python take either kind
+        words = tuple(word.replace('"', "'") for word in words)
+    return shell_line(list(words), "powershell")
 
 
 def _python() -> str:
