@@ -31,7 +31,6 @@ from ..view import (
 )
 from .elements import Elements
 from .search_indexes import TextSearches, fulltext, is_fulltext, is_vector, links, vector_index
-from .state_hash import state_hash
 from .statistics import SnapshotStatistics
 
 if TYPE_CHECKING:
@@ -73,6 +72,8 @@ class Snapshot(Elements, TextSearches):
 
     def state_hash(self, rest: Callable[[], None] | None = None) -> bytes:
         """Return a hash of the graph's logical contents; see ``store.state_hash``."""
+        from .state_hash import state_hash  # opening a store does not need it
+
         return state_hash(self, rest)
 
     # --- indexes: they return candidates that may need rechecking, see ``storage.index``
