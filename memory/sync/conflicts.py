@@ -36,6 +36,13 @@ UNION
 UNWIND $ids AS id MATCH (a:Memory)-[:SUPERSEDES]-(b:Memory)
 WHERE id(a) = id AND a.content = b.content AND 'retracted' IN [a.status, b.status] RETURN id, id(b)"""
 """Memories of one key, conflict copies, and duplicates that were merged, which may since have changed their project."""
+_RETRACTED_TWINS: Final = f"""\
+MATCH (a:Memory {{status: 'retracted'}}) WHERE a.speaker IS NULL
+MATCH (b:Memory) WHERE b.content = a.content AND b.key <> a.key AND b.speaker IS NULL AND b.status IN {list(CURRENT)}
+  AND coalesce(a.space, '') = coalesce(b.space, '') AND coalesce(a.project = b.project, true)
+  AND (a.valid_from IS NULL OR a.valid_from = b.valid_from)
+UNWIND [[id(a), id(b)], [id(b), id(a)]] AS pair WITH pair WHERE pair[0] IN $ids RETURN pair[0], pair[1]"""
+"""Notes that one store would have refused as retracted, although their metadata or time gives them another key."""
 _SUCCESSORS: Final = """\
 UNWIND $ids AS id MATCH (a:Memory)-[:SUPERSEDES]->(old:Memory)<-[:SUPERSEDES]-(b:Memory)
 WHERE id(a) = id AND b <> a AND old.status <> 'archived' RETURN id, id(b), old.id, coalesce(old.space, '')"""
@@ -161,6 +168,8 @@ class Repairs:
         claims = sorted({ids[name] for name, cell in self._arrived if cell == CLAIM and name in ids})
         replacing = sorted({ids[name] for name, cell in self._arrived if cell != CLAIM and name in ids})
         related: list[Any] = self._call.rows(_PAIRS, ids=claims) if claims else []
+        if claims and KEYS[0] in self._call.context.view.property_keys():
+            related = [*related, *self._call.rows(_RETRACTED_TWINS, ids=claims)]
         forks: list[Any] = self._call.rows(_SUCCESSORS, ids=replacing) if replacing else []
         involved: set[int] = set()
         for a, b, *_ in related + forks:

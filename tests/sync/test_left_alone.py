@@ -112,6 +112,14 @@ def test_a_mass_removal_hides_and_asks_while_all_else_travels(pair, folder, is_e
         assert db.execute("MATCH (:Memory {status: 'active'})-[:ABOUT]->() RETURN count(*)").value() == 2 + 2 * kept
 
 
+def test_a_retraction_reaches_a_concurrent_note_with_other_metadata(pair):
+    a, b = pair
+    a.memory.forget(a.memory.store("The office has no lift").id)
+    b.memory.store("The office has no lift", metadata={"team": "x"})
+    settle(a, b)
+    assert not a.memory.recall("lift") and not b.memory.recall("lift")
+
+
 def test_a_key_is_added_and_changed_while_another_machine_erases(pair, folder, key, tmp_path):
     a, b = pair
     a.memory.erase(text="Lisbon")
