@@ -15,7 +15,8 @@ Start with ``values`` (the Python types of MemQL values) and ``semantics`` (how 
 - Errors: ``errors`` is the exception hierarchy, ``error_table`` has the status codes, ``spans`` points into the query
   text, and ``limits`` lists the documented limits. ``printable`` escapes control characters.
 - Memory: ``cache``, ``footprint`` (size estimates), ``regions`` (arrays that files can be mapped over), ``heap`` and
-  ``garbage`` (allocator and collector tuning), ``tuning`` (whether the interpreter may be tuned), ``byte_sizes``.
+  ``garbage`` (allocator and collector tuning), ``tuning`` (whether the interpreter may be tuned), ``byte_sizes``,
+  ``mappings`` (the mapped files that Windows cannot remove).
 - Environment: ``clock`` and ``rng`` are injectable for tests; ``lock_file`` and ``forks`` lock a data directory.
   ``lazy_modules`` defers imports. ``repository`` finds a folder's git project and branch.
   ``local_paths`` reads editors' addresses and compares folders.

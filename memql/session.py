@@ -19,7 +19,7 @@ from typing import TYPE_CHECKING, Final
 
 from msgspec import structs
 
-from memoradb.core import signals
+from memoradb.core import mappings, signals
 from memoradb.core.allocation import LEDGER, Ledger, out_of_memory
 from memoradb.core.caller import Action, authorize
 from memoradb.core.cancellation import CURRENT, uninterrupted
@@ -43,7 +43,6 @@ from memoradb.core.rng import Random, SystemRandom
 from memoradb.core.spaces import NONE, Spaces
 from memoradb.core.spans import Span
 from memoradb.core.values import Value
-from memoradb.storage.disk import mappings
 from memoradb.storage.overlay import Overlay
 from memoradb.storage.overlay.indexes import checking_uniqueness
 from memoradb.storage.transactions.transaction import check_begin

@@ -19,9 +19,9 @@ from pathlib import Path
 from typing import Any, Final, Protocol, TypeVar
 
 from memoradb.core.errors import ConfigurationError, DatabaseClosed, DatabaseNotFound, MemoraDBError, TargetUnavailable
+from memoradb.core.mappings import unmap_unused
 from memoradb.database import Database
 from memoradb.memql.administration.statements import ALIAS
-from memoradb.storage.disk.mappings import unmap_unused
 from memoradb.storage.disk.vfs import RealVfs, translate
 from memoradb.storage.erasure.register import Register
 from memoradb.storage.memory_limit import MemoryTotal

@@ -38,6 +38,7 @@ from memoradb.core.errors import (
 from memoradb.core.forks import reset_in_children
 from memoradb.core.limits import HISTORY_MEMORY_BYTES, HISTORY_VIEW_BYTES
 from memoradb.core.lock_file import DirectoryLock
+from memoradb.core.mappings import is_blocked, unmap_unused
 from memoradb.core.origin import PROGRAM, Origin
 from memoradb.core.rng import Random, SystemRandom
 from memoradb.core.spaces import Spaces
@@ -46,7 +47,6 @@ from .changeset import Changeset, encode
 from .changeset.origin import SALT_BYTES, salted
 from .checkpoint.checkpointer import Checkpointer, CheckpointLog
 from .checkpoint.retention import Retention
-from .disk.mappings import is_blocked, unmap_unused
 from .disk.vfs import Lock, RealVfs, Vfs
 from .history import Answered, History
 from .history.joined_records import JoinedRecords

@@ -5,7 +5,6 @@ Start with ``vfs``: the ``Vfs`` protocol, through which the engine does all its 
 - ``vfs_memory`` is an in-memory implementation with fault injection; ``disk_image`` models its power failures.
 - ``section`` defines the named groups of arrays that checkpoints write and load lazily.
 - ``cipher`` encrypts payloads and files.
-- ``mappings`` ends the mappings that keep Windows from removing files.
 - ``holds`` lets any process keep files from being removed.
 - ``file_format`` reports files of an unsupported format version.
 """

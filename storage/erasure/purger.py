@@ -20,10 +20,10 @@ import msgspec
 
 from memoradb.core.cancellation import uninterrupted
 from memoradb.core.errors import MemoraDBError, ReadOnlyDatabase, StorageError
+from memoradb.core.mappings import is_blocked
 
 from ..checkpoint.beginning import PAST, UNPURGED
 from ..checkpoint.manifest import manifest_numbers
-from ..disk.mappings import is_blocked
 from ..disk.purged import forget_purged, read_purged, write_purged
 from .receipts import Erased, latest
 from .register import AWAITED, Copy, Register, pending

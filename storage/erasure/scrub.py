@@ -13,6 +13,7 @@ import numpy as np
 
 from memoradb.core.columns import Column, IntArray, TypedColumn, lift, take_or_null
 from memoradb.core.errors import StorageError
+from memoradb.core.mappings import is_blocked, unmap_unused
 from memoradb.core.vector_columns import VectorColumn
 
 from ..checkpoint.beginning import beginning
@@ -20,7 +21,6 @@ from ..checkpoint.contents import Pin, dump
 from ..checkpoint.files import write_checkpoint
 from ..checkpoint.manifest import FOLDERS, collect, manifest_numbers, orphans, readable_manifests
 from ..checkpoint.opener import open_store
-from ..disk.mappings import is_blocked, unmap_unused
 from ..disk.vfs import Vfs
 from ..graph.bitmaps import mask_of
 from ..log.segment import segment_numbers
@@ -54,6 +54,7 @@ def scrub(store: GraphStore, rest: Callable[[], None] = lambda: None) -> GraphSt
                 slots = live[start : start + ROWS_A_STEP]
                 _append(new, slots, old.gather(slots, store.position))
                 rest()
+    store.undo.prune(None)  # its records refer to the old columns, and so keep their files mapped
     store.indexes = {name: store.filled_index(old.definition, store.position) for name, old in store.indexes.items()}
     store.refresh()
     return store

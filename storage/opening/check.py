@@ -17,6 +17,7 @@ from collections.abc import Mapping
 from msgspec import Struct, field
 
 from memoradb.core.errors import CorruptionError, MemoraDBError
+from memoradb.core.mappings import unmap_unused
 
 from ..changeset import decode
 from ..checkpoint.beginning import PAST
@@ -28,7 +29,6 @@ from ..checkpoint.manifest import (
     verify_checkpoint,
 )
 from ..checkpoint.opener import open_store
-from ..disk.mappings import unmap_unused
 from ..disk.vfs import RealVfs, Vfs
 from ..log.place import START, LogPlace, place_of
 from ..log.reader import LogReader

@@ -14,6 +14,7 @@ from msgspec.structs import replace
 
 from memoradb.core.errors import ConfigurationError, CorruptionError
 from memoradb.core.keys import KeySource, random_bytes
+from memoradb.core.mappings import unmap_unused
 from memoradb.core.payloads import contents
 
 from ..checkpoint.beginning import PAST
@@ -37,7 +38,6 @@ from ..disk.cipher import (
     unsealed_lines,
 )
 from ..disk.data_file import DataFile
-from ..disk.mappings import unmap_unused
 from ..disk.vfs import Vfs
 from ..log.reader import LogReader
 from ..log.record import Record

@@ -11,10 +11,10 @@ from collections.abc import Generator
 from contextlib import contextmanager, suppress
 from typing import Final
 
+from memoradb.core import mappings
 from memoradb.core.errors import StorageError
 from memoradb.core.lock_file import DirectoryLock, LockHeld
 
-from ..disk import mappings
 from ..disk.vfs import Lock, Vfs
 from ..log.place import segments
 from ..log.writer import LogWriter

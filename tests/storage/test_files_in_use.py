@@ -23,12 +23,13 @@ from memoradb.storage.opening.check import check
 from memoradb.storage.store.state_hash import state_hash
 from tests.cli.command import memoradb as command
 from tests.docs.doc_memory import EXAMPLES
-from tests.windows.marker import MARKER, files_with_marker
+from tests.traces import traces
 
 pytestmark = pytest.mark.skipif(
     sys.platform != "linux", reason="Windows has the rule itself; the imitation needs /proc"
 )
 vfs = RealVfs()
+MARKER = "quokkazebra"
 
 
 def in_use():
@@ -60,7 +61,7 @@ def refused(monkeypatch, tmp_path):
             patch.setattr(os, name, guarded(getattr(os, name)))
         patch.setattr("memoradb.storage.disk.vfs._REPLACE_PAUSES_SECONDS", (0,))
         patch.setattr("memoradb.storage.disk.vfs.sync_descriptor", lambda *_, **__: None)
-        patch.setattr("memoradb.storage.disk.mappings.BLOCK_FILES", True)
+        patch.setattr("memoradb.core.mappings.BLOCK_FILES", True)
         gc.disable()  # a collection by chance would hide a mapping that is left
         yield found
     gc.enable()
@@ -196,6 +197,7 @@ def store(original, tmp_path):
 def use(db):
     """Fill the caches, and return results that have not been read yet."""
     results = [db.execute(query) for query in READS]
+    db.execute("MATCH (n:N {i: 2}) SET n.text = 'changed'")  # its undo refers to a mapped column
     db.memory.store("Bo likes coffee", about="Bo")
     assert "tea" in str(db.memory.recall("What does Ada like?"))
     return results
@@ -204,13 +206,13 @@ def use(db):
 @pytest.mark.parametrize(("history", "is_used"), [("all", True), ("1KB", False)])
 def test_an_erasure_is_purged_by_the_process_that_has_mapped_the_files(store, history, is_used, monkeypatch):
     monkeypatch.setattr("memoradb.storage.erasure.purger.Purger.start", lambda _: None)  # the waiting call purges
-    assert files_with_marker(store)
+    assert traces(store, [MARKER])
     with memoradb.open(store, history=history) as db:
         results = use(db) if is_used else []
         db.memory.erase(text=MARKER)
         with memoradb.open(store) as joined:
             joined.execute("CALL db.awaitErasures(60)")  # which must not keep them mapped itself
-        assert files_with_marker(store) == []
+        assert traces(store, [MARKER]) == []
     assert not is_used or results[0].column("n.text")[-1] == "text 1100"
 
 
@@ -227,7 +229,7 @@ def test_a_round_of_sync_purges_the_erasure_that_it_receives(tmp_path, monkeypat
         desk.memory.erase(text=MARKER)
         desk.execute("CALL sync.run()")
         laptop.execute("CALL sync.run()")
-        assert files_with_marker(tmp_path / "laptop") == [] and "tea" in str(laptop.memory.recall("Ada"))
+        assert traces(tmp_path / "laptop", [MARKER]) == [] and "tea" in str(laptop.memory.recall("Ada"))
 
 
 def test_a_reader_delays_the_purge_and_is_not_disturbed(store, monkeypatch):
@@ -241,7 +243,7 @@ def test_a_reader_delays_the_purge_and_is_not_disturbed(store, monkeypatch):
         assert state_hash(reader) == expected
         gc.freeze()  # as a server does
         del reader
-        assert purger.attempt() and files_with_marker(store) == []
+        assert purger.attempt() and traces(store, [MARKER]) == []
 
 
 def test_encrypting_succeeds_the_first_time(store, tmp_path, monkeypatch):
@@ -250,7 +252,7 @@ def test_encrypting_succeeds_the_first_time(store, tmp_path, monkeypatch):
     (key := tmp_path / "key").write_text("correct horse battery staple")
     done = command("encrypt", "--data", str(store), "--key-file", str(key))
     assert done.exit_code == 0, done.exception
-    assert files_with_marker(store) == []
+    assert traces(store, [MARKER]) == []
     shutil.rmtree(store)
 
 

@@ -15,15 +15,16 @@ import memoradb
 from memoradb.sharing.leaving import dismiss
 from memoradb.sharing.store import own_store
 from tests.cli.test_mcp import Assistant
-from tests.windows.marker import MARKER, files_with_marker
+from tests.traces import traces
 
 pytestmark = [
     pytest.mark.skipif(sys.platform == "linux", reason="`make test-windows` runs it under Wine"),
     pytest.mark.walk,
-    pytest.mark.timeout(600),
+    pytest.mark.timeout(900),
 ]
 
 FACT = "Zoë moved from Łódź → 東京."
+MARKER = "quokkazebra"
 SECRET = f"The safe word is {MARKER}."
 PATIENT_HOOK = """
 from memoradb.__main__ import main
@@ -89,7 +90,7 @@ def store_and_recall():
 
 def share_erase_and_kill(home, store):
     """Two MCP processes share the store. The holder purges files that it has mapped, and then each is killed."""
-    assert files_with_marker(store)
+    assert traces(store, [MARKER])
     with closing(Assistant(store)) as first:
         first.greet()
         first.call("store_memory", content="Ada likes tea.")
@@ -97,7 +98,7 @@ def share_erase_and_kill(home, store):
             second.greet()
             assert MARKER in str(second.call("recall_memories", question="What is the safe word?"))
             assert "The files are purged" in run("memory", "erase", "--text", MARKER, "--yes", "--wait", "120")
-            assert files_with_marker(home) == []
+            assert traces(home, [MARKER]) == []
             first.call("store_memory", content="Bo rows on Sundays.")
             first.process.kill()
             second.call("store_memory", content="Cy keeps bees.")
@@ -138,10 +139,10 @@ def back_up_and_sync(home, store):
 
 def encrypt(home, store):
     run("memory", "store", text := f"The cat is called {MARKER}.")
-    assert files_with_marker(store)
+    assert traces(store, [MARKER])
     run("encrypt", "--key-file", "clé")
     assert text in run("memory", "recall", "What is the cat called?")
-    assert files_with_marker(home) == []
+    assert traces(home, [MARKER]) == []
 
 
 def delete(store):

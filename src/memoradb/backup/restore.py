@@ -15,9 +15,9 @@ from msgspec.structs import replace
 
 from memoradb.core.codec import crc32c
 from memoradb.core.errors import ConfigurationError, CorruptionError, ForeignDirectory
+from memoradb.core.mappings import unmap_unused
 from memoradb.memql.administration.catalogue import Catalogue
 from memoradb.storage.checkpoint.beginning import PAST
-from memoradb.storage.disk.mappings import unmap_unused
 from memoradb.storage.disk.purged import write_purged
 from memoradb.storage.disk.vfs import RealVfs, Vfs
 from memoradb.storage.log.boundaries import Boundary, boundaries, is_rewritten, uncompressed

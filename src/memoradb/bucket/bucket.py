@@ -27,10 +27,10 @@ from memoradb.backup.sender import Sender
 from memoradb.backup.target import Target
 from memoradb.core.clock import Clock, SystemClock
 from memoradb.core.errors import ConfigurationError, DatabaseClosed, MemoraDBError, ProposalDropped
+from memoradb.core.mappings import unmap_unused
 from memoradb.core.values import Value
 from memoradb.storage.checkpoint.retention import Retention
 from memoradb.storage.disk.holds import Hold
-from memoradb.storage.disk.mappings import unmap_unused
 from memoradb.storage.engine import Engine
 from memoradb.storage.erasure.register import Kind
 from memoradb.storage.log.writer import LogWriter

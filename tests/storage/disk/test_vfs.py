@@ -89,7 +89,7 @@ def test_writing_at_an_offset_into_preallocated_zeros(tmp_path: Path) -> None:
     file.preallocate(3 << 20)
     file.preallocate(10)  # the file is already longer
     assert file.size() == 3 << 20 == os.path.getsize(path)
-    assert os.stat(path).st_blocks * 512 >= 3 << 20  # the blocks are allocated
+    assert os.name == "nt" or os.stat(path).st_blocks * 512 >= 3 << 20  # the blocks are allocated
     file.write_at(4, b"tail")
     file.sync()
     assert file.size() == 3 << 20 and vfs.read(path) == b"headtail" + bytes((3 << 20) - 8)

@@ -10,7 +10,7 @@ import os
 import weakref
 from typing import TYPE_CHECKING
 
-from memoradb.core.garbage import collect_all
+from .garbage import collect_all
 
 if TYPE_CHECKING:
     from mmap import mmap
