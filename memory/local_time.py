@@ -57,7 +57,7 @@ def machine_zone() -> str | None:
     with suppress(OSError), open("/etc/timezone") as file:
         names.append(file.read().strip())
     if sys.platform == "win32":
-        from tzlocal import get_localzone_name
+        from tzlocal import get_localzone_name  # pyright: ignore[reportMissingImports]
 
         with suppress(LookupError, OSError):  # a zone that is newer than its table
             names.insert(1, get_localzone_name())

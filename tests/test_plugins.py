@@ -37,7 +37,9 @@ def test_the_plugins_start_remember_and_remind(tmp_path):
             (hook,) = entry.get("hooks", [entry])
             event = json.dumps({"hook_event_name": name, "session_id": plugin, "prompt": "Does Ada like tea?", **extra})
             line = [hook["command"], *hook["args"]] if "args" in hook else hook["command"]
-            assert "green tea" in subprocess.check_output(line, shell="args" not in hook, input=event, env=env, text=True)
+            assert "green tea" in subprocess.check_output(
+                line, shell="args" not in hook, input=event, env=env, text=True
+            )
 
     talk(StdioServerParameters(**DECLARED["SERVERS"]["mcpServers"]["memoradb"], env=env), work)
 
