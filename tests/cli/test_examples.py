@@ -52,7 +52,7 @@ def test_a_program_is_called_as_this_shell_finds_it(tmp_path: Path, monkeypatch:
     monkeypatch.setenv("PATH", "/nowhere")
     monkeypatch.chdir(tmp_path)
     assert command("thing", str(program)) == os.path.join("bin", program.name)
-    monkeypatch.chdir("/")
+    monkeypatch.chdir(program.anchor)
     assert command("thing", str(program)) == str(program.relative_to(program.anchor))
     monkeypatch.setenv("PATH", str(program.parent))
     assert command("thing", str(program)) == "thing"
