@@ -22,7 +22,6 @@ SYSTEMS = {
     "macOS 15, x86-64": ("x86_64-apple-darwin", "15.0"),
     "Linux, x86-64": ("x86_64-manylinux_2_28", ""),
     "Linux, arm64": ("aarch64-manylinux_2_28", ""),
-    "Windows, arm64": ("aarch64-pc-windows-msvc", ""),
 }
 """uv's name of each system, and the version of macOS."""
 
