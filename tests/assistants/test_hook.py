@@ -110,7 +110,7 @@ def test_goose_is_no_recipient_unless_its_file_can_be_written(hook, database, tm
     assert [asked.client for asked in database.memory.questions() if asked.memories] == ["goose hook"]
 
 
-@pytest.mark.skipif(sys.platform == "win32", reason="it cannot tell that a pipe has no reader")
+@pytest.mark.skipif(sys.platform == "win32", reason="Windows cannot tell that a pipe has no reader")
 def test_a_client_that_has_stopped_reading_is_no_recipient(hook, database, store):
     reading, writing = os.pipe()
     os.close(reading)

@@ -29,6 +29,7 @@ from memoradb.assistants.install.launch import (
 from memoradb.cli import install as command
 from memoradb.cli.install import _is_temporary
 from tests.cli.command import memoradb as cli
+from tests.windows.skips import needs_symlinks
 
 LAUNCH, NODE = Launch(["/bin/memoradb"], [], ["--capture"]), shutil.which("node")
 FACT, ASKED = "Ada likes tea.", "Who likes tea?"
@@ -70,7 +71,7 @@ def only_adds(before, after):
     return all(item in rest for item in before)
 
 
-@pytest.mark.parametrize("form", ["missing", "empty", "plain", "windows", "linked"])
+@pytest.mark.parametrize("form", ["missing", "empty", "plain", "windows", pytest.param("linked", marks=needs_symlinks)])
 @pytest.mark.parametrize("options", [[], ["--capture", "--data", "a b"]])
 def test_all_clients_files_are_restored_byte_for_byte(form, options):
     known = clients(LAUNCH)

@@ -30,7 +30,7 @@ AS_MODEL = {
 pytestmark = [
     pytest.mark.slow,
     pytest.mark.timeout(900),
-    pytest.mark.skipif(not PROGRAMS, reason="run `make test-assistants`"),
+    pytest.mark.skipif(not PROGRAMS, reason="run `make test-assistants`, which Windows cannot"),
 ]
 
 

@@ -26,6 +26,7 @@ from memoradb.core.errors import BackupError, Cancelled, ConfigurationError, Dis
 from memoradb.fuzz.processes.store import environment
 from tests.backup.stores import FaultyStore, moto, private_tls, running
 from tests.backup.test_erasure import ERASE, MARKER, holds, waiting
+from tests.windows.skips import not_under_wine
 
 
 @pytest.fixture
@@ -183,6 +184,7 @@ def test_checksums_are_turned_off_as_for_the_aws_tools(store):
     fails(BackupError, "400", lambda: bucket().write("objects/a", b"data"))
 
 
+@not_under_wine("its verifier of certificates refuses further roots")
 def test_a_private_authority_is_trusted_once_it_is_named(tmp_path):
     bundle, server = tmp_path / "authority.pem", FaultyStore()
     server.socket = private_tls(bundle).wrap_socket(server.socket, server_side=True)

@@ -349,7 +349,7 @@ def test_erased_text_leaves_the_target_and_the_erasure_waits_for_that(pair, fold
     shutil.copy(file, file.with_stem(f"{file.stem}.sync-conflict-20260102-030405-ABCDEFG"))
     assert holds(folder, "quokka")
     a.memory.erase(text="quokka")
-    assert f"sync target {folder}" in str(a.execute("CALL db.erasures() YIELD waiting_for").value())
+    assert f"sync target {folder}" in " ".join(a.execute("CALL db.erasures() YIELD waiting_for").value())
     a.sync.run()
     assert not holds(folder, "quokka")
     a.execute("CALL db.awaitErasures(60)")
