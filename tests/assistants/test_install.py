@@ -73,7 +73,8 @@ def only_adds(before, after):
 
 @pytest.mark.parametrize("form", ["missing", "empty", "plain", "windows", pytest.param("linked", marks=needs_symlinks)])
 @pytest.mark.parametrize("options", [[], ["--capture", "--data", "a b"]])
-def test_all_clients_files_are_restored_byte_for_byte(form, options):
+def test_all_clients_files_are_restored_byte_for_byte(form, options, tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)  # on a machine with a time zone, installing creates the store
     known = clients(LAUNCH)
     for file in (file for client in known.values() for file in client.files):
         if isinstance(file, files.SharedFile) and form != "missing" and not file.path.exists():
