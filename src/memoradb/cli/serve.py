@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-import gc
 import logging
 import os
 import shutil
@@ -230,8 +229,6 @@ def fill(data: str, name: str = "python") -> None:
         with open_here(str(part)) as database:
             load_sample(database, name)
             database.checkpoint()
-        del database
-        gc.collect()  # Windows cannot move the files that the closed database still maps
         _replace(part, target)
     finally:
         shutil.rmtree(part, ignore_errors=True)
