@@ -201,7 +201,7 @@ def parse(raw: bytes) -> Event:
         records=records if isinstance(records := fields.get("transcript"), list) else None,
         source=text_at(fields, "source"),
         folder=_folder(fields) or options.get("cwd", [""])[0],
-        scope=Scope(tuple(options.get("--only", ())), tuple(options.get("--except", ()))),
+        scope=_scope(fields, options),
         deadline=float(options.get("deadline", [0])[-1]),
         spaces=bound_to(*(options.get(name, ()) for name in SPACES)),
         remote=tuple(options.get(name, [""])[-1] for name in REMOTE) if REMOTE[0] in options else (),
@@ -210,6 +210,16 @@ def parse(raw: bytes) -> Event:
         agent=agent or (name if name == "SubagentStart" else ""),
         tool_call=tool_call_of(client, name, fields),
     )
+
+
+def _scope(fields: dict[str, Any], options: dict[str, list[str]]) -> Scope:
+    """Return the folders to capture. A prompt may be about any root of a workspace, so an excepted one excepts all."""
+    scope = Scope(tuple(options.get("--only", ())), tuple(options.get("--except", ())))
+    for name in _FOLDERS if scope.excepted else ():
+        roots = value_at(fields, name)
+        if isinstance(roots, list) and len(roots) > 1 and not all(scope.has(path_of(str(root))) for root in roots):
+            return scope._replace(excepted=(*scope.excepted, _folder(fields)))
+    return scope
 
 
 def _folder(fields: dict[str, Any]) -> str:

@@ -35,9 +35,16 @@ def test_a_target_may_be_a_url(tmp_path):
     assert locate((tmp_path / "a b").as_uri()) == str(tmp_path / "a b")
 
 
-def is_captured(root, option, folder):
-    event = {"hook_event_name": "beforeSubmitPrompt", "prompt": "Hello", "workspace_roots": [root]}
+def is_captured(root, option, folder, *further):
+    event = {"hook_event_name": "beforeSubmitPrompt", "prompt": "Hello", "workspace_roots": [root, *further]}
     return parse(f"\0{option}={folder}\0\0{json.dumps(event)}".encode()).has_said
+
+
+def test_a_workspace_is_not_captured_if_any_of_its_roots_is_excepted(tmp_path):
+    (shop := tmp_path / "shop").mkdir()
+    (secret := tmp_path / "secret").mkdir()
+    assert not is_captured(str(shop), "--except", secret, str(secret))
+    assert is_captured(str(shop), "--except", secret, str(shop / "docs"))
 
 
 def test_a_scope_knows_its_folder_as_editors_write_it(tmp_path):
