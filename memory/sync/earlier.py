@@ -127,8 +127,12 @@ class Earlier:
         return name_of(label, str(values.get("id")), str(values.get("space") or ""))
 
     def _fingerprints(self, id: int) -> set[int]:
-        cells = said(self._labels[id], self._values[id])
-        return {fingerprint((field, b""), encode(value)) for field, value in cells.items()}
+        labels, values = self._labels[id], self._values[id]
+        cells = list(said(labels, values).items())
+        if values.get("ended_by"):
+            # If the successor was deleted, an old copy's first round makes this end its own. That is no edit.
+            cells += said(labels, values | {"ended_by": None, "own_valid_to": None}).items()
+        return {fingerprint((field, b""), encode(value)) for field, value in cells}
 
 
 def _changed_by(changes: Changeset) -> set[int]:

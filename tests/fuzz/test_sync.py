@@ -24,6 +24,11 @@ def test_a_session_follows_a_deletion_from_before_the_group():
     assert not run(1798400121)
 
 
+@pytest.mark.slow
+def test_an_old_copy_of_a_memory_whose_successor_was_deleted_is_outdated():
+    assert not run(1305, steps=0)
+
+
 def without_retractions(labels, properties):
     return said(labels, properties | {"status": "active"} if properties.get("status") == "retracted" else properties)
 
