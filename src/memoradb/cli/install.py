@@ -122,6 +122,8 @@ def _edit(chosen: dict[str, Client], launch: Launch, remove: bool, yes: bool, dr
     if done := [name for name in pending if not any(file in refused for file in chosen[name].files)]:
         backups = files.shown(files.backups())
         click.echo(printable(f"{'Removed' if remove else 'Installed'}: {', '.join(done)}. Backups are in {backups}."))
+        if remove:
+            click.echo("Your memories stay. `memoradb stop` ends what is still running.")
     return done, not refused
 
 
