@@ -22,7 +22,7 @@ from ..graph.said import said
 from ..schema import BOOKKEEPING
 from .nodes import KINDS, NAMED, name_of
 from .records import Name
-from .versions import Replaced, fingerprint
+from .versions import Replaced, fingerprint, merged
 
 
 class Earlier:
@@ -34,6 +34,8 @@ class Earlier:
         self.lost_names: set[Name] = set()
         """Of the nodes that were deleted, or have moved to another space."""
         self._replaced = defaultdict[int, Counter[int]](Counter)
+        self._unrecorded = defaultdict[int, Counter[int]](Counter)
+        """The values that were replaced after a node's record was last written."""
         self._unlinked = defaultdict[int, list[tuple[str, int]]](list)
         self._labels: dict[int, set[str]] = {}
         self._values: dict[int, dict[str, Any]] = {}
@@ -57,12 +59,15 @@ class Earlier:
                 call.context.check()
                 self._apply(commit.changeset)
 
-    def replaced(self, node: int, names: Mapping[int, Name]) -> Replaced:
-        """Count the values and links that a node has lost. ``names`` has those of the nodes that exist."""
+    def replaced(self, node: int, recorded: Replaced, names: Mapping[int, Name]) -> Replaced:
+        """Count the values and links that a node has lost. ``names`` has those of the nodes that exist.
+
+        ``recorded`` are the counts of an earlier group, which may know edits that this history never had.
+        """
         if node not in self._replaced and node not in self._unlinked:
             return {}
         links = (fingerprint((type, names[end]), b"") for type, end in self._unlinked[node] if end in names)
-        return self._replaced[node] + Counter(links)
+        return merged(Counter(recorded) + self._unrecorded[node], self._replaced[node] + Counter(links))
 
     def _read(self, view: GraphView) -> None:
         slots = view.slots_of_ids(Element.NODE, np.array(sorted(self._changed), np.int64))
@@ -108,7 +113,13 @@ class Earlier:
         for id, (name, fingerprints) in checked(before.items()):
             if name and (id in deleted or name != self._name(id)):
                 self.lost_names.add(name)
-            self._replaced[id].update(sorted(fingerprints - self._fingerprints(id)))
+            lost = sorted(fingerprints - self._fingerprints(id))
+            self._replaced[id].update(lost)
+            self._unrecorded[id].update(lost)
+        for put in changes.properties:
+            if put.element is Element.NODE and put.key == "synced":
+                for id in put.ids.tolist():
+                    self._unrecorded.pop(id, None)
 
     def _apply_links(self, changes: Changeset) -> None:
         for new in changes.new_relationships:

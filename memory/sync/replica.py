@@ -237,8 +237,8 @@ class _Round:
                 self._has_deleted = True
         names = {node.id: name for name, node in named.items()}
         for name, node in named.items():
-            if not node.record and (replaced := earlier.replaced(node.id, names)):
-                self._replaced[name] = versions.merged(node.replaced, replaced)
+            if not node.record and (replaced := earlier.replaced(node.id, node.replaced, names)):
+                self._replaced[name] = replaced
 
     def number_edits(self, times: Mapping[int, int] | None) -> None:
         """Record how nodes differ from their records: those in ``times``, by id, or else all."""

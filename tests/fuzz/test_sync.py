@@ -29,6 +29,11 @@ def test_an_old_copy_of_a_memory_whose_successor_was_deleted_is_outdated():
     assert not run(1305, steps=0)
 
 
+@pytest.mark.slow
+def test_an_edit_between_two_groups_adds_to_the_counts_of_the_first():
+    assert not run(1332)
+
+
 def without_retractions(labels, properties):
     return said(labels, properties | {"status": "active"} if properties.get("status") == "retracted" else properties)
 
