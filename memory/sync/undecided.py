@@ -26,7 +26,7 @@ MATCH (n:Memory|Episode|Trace|Step|ToolCall|Session|Entity|Concept|Predicate|Mem
 WHERE n.{PROPERTY} IS NOT NULL"""
 _SHOWN: Final = f"""\
 RETURN n {{node: id(n), is_memory: n:Memory, is_named: NOT n:Memory|Episode|Trace|Step|ToolCall,
-  .id, .status, .withheld, .hidden, .sources, .{PROPERTY}}} ORDER BY n.id"""
+  .id, .{", .".join(_HIDING)}, .sources, .{PROPERTY}}} ORDER BY n.id"""
 _EACH: Final = "UNWIND $nodes AS node MATCH (n) WHERE id(n) = node"
 _SET: Final = "UNWIND $rows AS row MATCH (n) WHERE id(n) = row[0] SET n += row[1]"
 _RENAME_ENDS: Final = "MATCH (m:Memory) WHERE m.ended_by IN keys($ids) SET m.ended_by = $ids[m.ended_by]"
