@@ -213,4 +213,4 @@ def test_a_missing_engine_names_its_extra(directory, module, engine, extra):
     hidden = dict.fromkeys([module, *(name for name in sys.modules if name.startswith(f"{module}."))])
     with patch.dict(sys.modules, hidden), pytest.raises(errors.MissingExtra) as raised:
         memoradb.tables(directory, engine)
-    assert f"[{extra}]" in raised.value.hint
+    assert f"the extra `{extra}`" in raised.value.hint
