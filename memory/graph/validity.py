@@ -104,7 +104,9 @@ class Affected:
     def _by_successors(self, memory: dict[str, Any], gone: set[str], keeps_ends: bool) -> dict[str, Any]:
         """Return a memory's validity before the facts of its topic are considered."""
         if isinstance(memory["ended_by"], str) and memory["ended_by"] in gone:  # what it had ended stays ended
-            return {name: memory[name] for name in VALIDITY} | {"ended_by": None}
+            memory = memory | {"ended_by": None}
+            if memory["status"] != "archived":  # an archived one goes to its next successor, as in any other store
+                return {name: memory[name] for name in VALIDITY}
         if _is_kept(memory):
             return {name: memory[name] for name in VALIDITY}
         life, expiry = life_of(memory), expiry_of(memory)
