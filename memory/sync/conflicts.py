@@ -38,11 +38,11 @@ WHERE id(a) = id AND a.content = b.content AND 'retracted' IN [a.status, b.statu
 """Memories of one key, conflict copies, and duplicates that were merged, which may since have changed their project."""
 _RETRACTED_TWINS: Final = f"""\
 MATCH (a:Memory {{status: 'retracted'}}) WHERE a.speaker IS NULL
-MATCH (b:Memory) WHERE b.content = a.content AND b.key <> a.key AND b.speaker IS NULL AND b.status IN {list(CURRENT)}
+MATCH (b:Memory) WHERE b.content = a.content AND b.speaker IS NULL AND b.status IN {list(CURRENT)}
   AND coalesce(a.space, '') = coalesce(b.space, '') AND coalesce(a.project = b.project, true)
   AND (a.valid_from IS NULL OR a.valid_from = b.valid_from)
 UNWIND [[id(a), id(b)], [id(b), id(a)]] AS pair WITH pair WHERE pair[0] IN $ids RETURN pair[0], pair[1]"""
-"""Notes that one store would have refused as retracted, although their metadata or time gives them another key."""
+"""Notes that one store would have refused as retracted, although they differ in key or project."""
 _SUCCESSORS: Final = """\
 UNWIND $ids AS id MATCH (a:Memory)-[:SUPERSEDES]->(old:Memory)<-[:SUPERSEDES]-(b:Memory)
 WHERE id(a) = id AND b <> a AND old.status <> 'archived' RETURN id, id(b), old.id, coalesce(old.space, '')"""

@@ -30,8 +30,16 @@ def test_an_old_copy_of_a_memory_whose_successor_was_deleted_is_outdated():
 
 
 @pytest.mark.slow
-def test_an_edit_between_two_groups_adds_to_the_counts_of_the_first():
-    assert not run(1332)
+@pytest.mark.parametrize(
+    "seed",
+    [
+        pytest.param(1332, id="an edit between two groups"),
+        pytest.param(1547, id="a merged memory loses one of two successors"),
+        pytest.param(1639, id="a text is retracted in a project and learned for all"),
+    ],
+)
+def test_a_rare_history_has_no_fault(seed):
+    assert not run(seed)
 
 
 def without_retractions(labels, properties):
