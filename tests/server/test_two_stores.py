@@ -217,6 +217,9 @@ def test_every_procedure(pair):
                 f"CALL {procedure.name}({', '.join(arguments)}) {columns and f'YIELD {columns}'} RETURN {columns or 1}"
             )
             pair.compare(procedure.name, pair.execute, statement, given)
+        if procedure.name == "db.erase":  # its purge drops projections, and would do so at another moment in each store
+            for served in pair.served:
+                served.database.execute("CALL db.awaitErasures(60)")
     pair.check([one.name for one in procedures], 0.4)
 
 
