@@ -37,6 +37,9 @@ __all__ = ["Outcome", "exchange", "leave", "start"]
 
 _LINKING: Final = "UNWIND $nodes AS node MATCH (start)-->(n) WHERE id(n) = node RETURN DISTINCT id(start)"
 
+_WITHOUT_SUCCESSOR: Final = """\
+UNWIND $ids AS id MATCH (m:Memory) WHERE id(m) = id AND NOT EXISTS { (:Memory {id: m.ended_by}) } RETURN id"""
+
 
 class Outcome(msgspec.Struct):
     """The result of a round, in memories. ``segment`` is to be written to the target after the commit."""
@@ -470,7 +473,11 @@ class _Round:
         """Return the nodes edited here that need deriving: plain MemQL derives nothing, and the other stores will."""
         if self._has_deleted:  # nothing tells what had rested on it
             return list(self._nodes.named)
-        return [name for name in self.edited if parts(name).label in ("Memory", "Predicate")]
+        edited = [name for name in self.edited if parts(name).label in ("Memory", "Predicate")]
+        # A successor that came and went between two rounds has had no record, and leaves only its id.
+        ended = {node.id: name for name, node in self._nodes.named.items() if node.values.get("ended_by")}
+        orphaned: list[Any] = self._call.rows(_WITHOUT_SUCCESSOR, ids=sorted(ended)) if ended else []
+        return edited + [ended[id] for (id,) in orphaned]
 
     def _without_dangling_links(self) -> dict[Name, Record]:
         """Drop the relationships whose end is gone, and return the changed records of the nodes that stay."""

@@ -36,6 +36,7 @@ def test_an_old_copy_of_a_memory_whose_successor_was_deleted_is_outdated():
         pytest.param(1332, id="an edit between two groups"),
         pytest.param(1547, id="a merged memory loses one of two successors"),
         pytest.param(1639, id="a text is retracted in a project and learned for all"),
+        pytest.param(2238, id="a successor is deleted before it was sent"),
     ],
 )
 def test_a_rare_history_has_no_fault(seed):
