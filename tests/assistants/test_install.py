@@ -171,7 +171,8 @@ def test_the_entries_of_the_first_release_are_replaced(home, text):
     assert snapshot() == before
 
 
-def test_the_output_is_a_few_lines_with_something_to_try():
+def test_the_output_is_a_few_lines_with_something_to_try(monkeypatch):
+    monkeypatch.setattr(command, "find_spec", lambda name: True)  # a missing extra adds its hint
     lines = install("claude-code", "codex", "zed", "--yes").splitlines()
     assert "claude-code  ~/.claude.json, ~/.claude/settings.json".replace("/", os.sep) in lines and len(lines) < 10
     assert all(text in "".join(lines) for text in ("mcp__memoradb", "Remember that", "memoradb doctor"))
@@ -294,6 +295,7 @@ def test_history_is_imported_only_on_request_and_from_the_chosen_folders(
         )
     monkeypatch.setattr(command, "sys", Mock())  # a terminal
     monkeypatch.setattr(command, "find_spec", lambda name: None)  # or Enter would download a model
+    monkeypatch.setattr("memoradb.memory.local_time.machine_zone", lambda: None)  # setting one creates the store
     ran = cli("install", "--data", home / "store", "--except", "~/secret", *options, stdin="\n".join(answers) + "\n\n")
     assert ran.exit_code == 0 and ran.output.endswith(command.TRY + "\n") and (home / "store").exists() == is_imported
     assert ("install --import" in ran.output) == (not is_imported and "--no-import" not in options)

@@ -96,6 +96,7 @@ def test_no_project_is_given_anything_of_another(home):
 
 
 def plain_folders(home, monkeypatch, *names):
+    monkeypatch.setenv("USERPROFILE", str(home.path))
     monkeypatch.setenv("HOME", str(home.path))
     for name in names:
         (home.path / name).mkdir()
