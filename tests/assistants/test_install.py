@@ -231,7 +231,7 @@ def test_later_edits_survive_an_update_and_a_removal(home):
     edited["mcpServers"]["memoradb"]["env"] = {"A": "1"}
     edited["hooks"]["BeforeAgent"][0]["hooks"].append({"command": "mine"})
     put(path, json.dumps(edited))
-    install("--yes", "--data", "elsewhere")
+    install("--yes", "--data", str(home / "elsewhere"))
     assert path.read_bytes().count(b"elsewhere") == 4 and b'"env": {"A": "1"}' in path.read_bytes()
     install("--yes", "--remove")
     assert json.loads(path.read_bytes()) == {"hooks": {"BeforeAgent": [{"hooks": [{"command": "mine"}]}]}}

@@ -115,9 +115,10 @@ def test_what_is_told_nothing_uses_the_variable_then_the_users_own_store(
     assert "There is no database yet" in memoradb("status").stdout
     assert not (tmp_path / "home").exists()
     assert memoradb("shell", stdin="CREATE (:Own);").exit_code == 0
-    assert json.loads(memoradb("query", "MATCH (n) RETURN labels(n) AS l", "--format", "json").stdout) == {"l": ["Own"]}
+    stored = "MATCH (n:Own|Named) RETURN labels(n) AS l"  # another node may hold the machine's time zone
+    assert json.loads(memoradb("query", stored, "--format", "json").stdout) == {"l": ["Own"]}
     (store,) = (tmp_path / "home").rglob("memoradb.json")
-    assert store.parent.parts[-2:] == ("memoradb", "memory")
+    assert store.parent.parts[-2:] == (".memoradb" if os.name == "nt" else "memoradb", "memory")
     assert os.name == "nt" or store.parents[1].stat().st_mode & 0o777 == 0o700
     assert not (tmp_path / "of-an-editor").exists()
 
@@ -219,7 +220,7 @@ def test_check_saves_what_is_whole_elsewhere_and_says_what_is_lost(data: Path, t
     segment.write_bytes(whole)
     with pytest.raises(CorruptionError) as raised:
         package.open(data)
-    assert str(segment) in str(raised.value)
+    assert segment.as_posix() in str(raised.value).replace(os.sep, "/")
     assert "--salvage" in str(raised.value)
     found = memoradb("check", "--data", data, "--salvage", tmp_path / "saved")
     assert found.exit_code == 1
