@@ -35,11 +35,11 @@ def test_the_default_store_is_empty_until_something_is_stored(home, line):
 
 @pytest.mark.parametrize("where", [[], ["--data", "new"]])
 def test_statements_create_a_store_with_the_first_write(home, where):
-    count = "MATCH (n) RETURN count(n)"
+    count = "MATCH (n:Note) RETURN count(n)"  # outside UTC, the own store also has a node for the time zone
     for done in (memoradb("query", count, *where), memoradb("shell", *where, stdin=f"{count}; {count};")):
         assert done.exit_code == 0 and done.stderr.count("There is no database in") == 1
     assert memoradb("query", "CRATE ()", *where).exception and not os.listdir(home)
-    assert "│ 1 " in memoradb("shell", *where, stdin=f"{count}; CREATE (); {count};").stdout
+    assert "│ 1 " in memoradb("shell", *where, stdin=f"{count}; CREATE (:Note); {count};").stdout
     assert memoradb("query", count, "--format", "csv", *where).output == "count(n)\n1\n"
 
 
