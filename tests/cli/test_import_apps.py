@@ -48,6 +48,7 @@ def test_a_dry_run_names_the_month_masks_secrets_and_makes_no_store():
     "time",
     [
         "21.03.2024, 10:14:00 MEZ",
+        "21. 3. 2024 10:14:00 SEČ",
         "21 de mar. de 2024, 06:14:00 BRT",
         "2024. 3. 21. 오후 6:14:00 KST",
         "21 Mar 2024, 14:44:00 GMT+05:30",

@@ -12,6 +12,7 @@ from typing import Any, Final
 from msgspec.structs import replace
 
 from .files import READ_ERRORS, File, start_of
+from .formats import signal_export
 from .formats.note_apps import ENCRYPTED, KEEP_MARKS, TRASH
 
 SPARE: Final = "indexes, settings and second copies in exports"
@@ -32,6 +33,7 @@ class Layout:
         self._spare: set[PurePosixPath] = set()
         """Files and whole folders."""
         self._simplenote: set[PurePosixPath] = set()
+        self._signal_pages: set[PurePosixPath] = set()
         self._keep_pages: dict[PurePosixPath, File] = {}
         self.channels: dict[str, str] = {}
         """The names of Discord's channels, by id."""
@@ -50,6 +52,8 @@ class Layout:
             self._spare |= {name, folder.parent / "tags.json", folder.parent / "backup.json"}
         elif name.name == "channel.json" and re.fullmatch(r"c?\d+", folder.name):
             self._survey_discord(folder)
+        elif name.name in ("chat.md", "index.md") and folder / "index.html" in self._files:
+            self._survey_signal(file)
         elif name.suffix == ".json" and (page := self._files.get(name.with_suffix(".html"))):
             if self._json(name).keys() >= KEEP_MARKS:
                 self._keep_pages[name] = page
@@ -64,6 +68,12 @@ class Layout:
             for name in _DISCORD_FOLDERS:
                 self._spare |= {root / name, root / name.title()}
 
+    def _survey_signal(self, chat: File) -> None:
+        folder, start = chat.name.parent, _start(chat).decode(errors="replace")
+        if signal_export.is_chat(start) or (not start and chat.name.stem == "chat"):  # a contact who never wrote
+            self._signal_pages.add(folder / "index.html")
+            self._spare |= {folder / "data.json", folder.parent / "style.css", folder.parent / "chat.js"}
+
     def reason_to_skip(self, file: File) -> str | None:
         """Return what a file is, for the report, if it must not be read."""
         name = file.name
@@ -71,6 +81,8 @@ class Layout:
             name.suffix == ".txt" and name.parent in self._simplenote
         ):
             return SPARE
+        if name in self._signal_pages:  # not SPARE, so that what earlier releases made of the page ends
+            return "web pages that repeat a chat"
         if name.suffix.lower() not in _NOTE_SUFFIXES:
             return None
         bear = self._bear(name.parent.parent if name.parent.name == "assets" else name.parent)

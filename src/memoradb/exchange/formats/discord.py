@@ -28,6 +28,10 @@ class _Named(Struct, rename="camel"):
     is_bot: bool = False
 
 
+class _Forwarded(Struct):
+    content: str | None = None
+
+
 class _Message(Struct, rename="camel"):
     id: str | int
     author: _Named
@@ -36,6 +40,7 @@ class _Message(Struct, rename="camel"):
     type: str | int = "Default"
     content: str | None = None
     attachments: Any = None
+    forwarded_message: _Forwarded | None = None
 
 
 class _Sent(Struct, rename={"id": "ID", "at": "Timestamp", "text": "Contents", "attachments": "Attachments"}):
@@ -59,15 +64,17 @@ def _messages(values: Iterator[Any], reading: Reading) -> Iterator[Message]:
         if str(message.type) not in _SAID:
             reading.report.skipped.add(NOTICES)
             continue
-        reading.report.skipped.add(NOT_TEXT, count=bool(message.attachments or not message.content))
-        if message.content:
+        forwarded = message.forwarded_message.content if message.forwarded_message else None
+        text = "\n\n".join(filter(None, (message.content, forwarded)))
+        reading.report.skipped.add(NOT_TEXT, count=bool(message.attachments or not text))
+        if text:
             author = message.author
             yield Message(
                 ("discord", str(message.id)),
                 author.nickname or author.name,
                 reading.time(message.timestamp),
-                message.content,
-                reading.is_me(author.name, author.nickname),
+                text,
+                reading.is_me(author.name, author.nickname) and not forwarded,
                 edited=message.timestamp_edited,
                 is_bot=author.is_bot,
             )

@@ -30,10 +30,14 @@ _CELL: Final = re.compile(r'<div\s+class="content-cell[^>]*>')
 _BREAK: Final = re.compile(r"<br ?/?>")
 _ANSWER: Final = re.compile(r"<(?:p|h\d|ul|ol|pre|table|blockquote)[ >]|\Z")
 _ATTACHED: Final = re.compile(r"\s*-(?:\s|&nbsp;)+<a ")
-_STAMP: Final = re.compile(rf"{DATE},? {CLOCK} (?P<zone>[A-Z]{{3,5}}(?:[+-]\d\d?(?::?\d\d)?)?)")
+_SUBTITLE: Final = re.compile(
+    r"\d+ generated (?:image|video)s?\.|Attached \d+ files?\.|.* was used in this chat\. Manage your .*"
+)
+"""What Google notes below a prompt. Only JSON keeps that apart."""
+_STAMP: Final = re.compile(rf"{DATE},? {CLOCK} (?P<zone>[A-ZČ]{{3,5}}(?:[+-]\d\d?(?::?\d\d)?)?)")
 _CONVERSATION: Final = re.compile(r"gemini\.google\.com/app/(\w+)")
 _PROMPTED: Final = re.compile(
-    r"\A(?:Prompted|Eingegebener Prompt:|送信したメッセージ:)(?:\s|\Z)| 항목을 검색함$", re.MULTILINE
+    r"\A(?:Prompted|Branched|Pokyn|Eingegebener Prompt:|送信したメッセージ:)(?:\s|\Z)| 항목을 검색함$", re.MULTILINE
 )
 
 
@@ -127,6 +131,8 @@ def _parts(cell: str, reading: Reading) -> tuple[re.Match[str], str, str] | None
             attached = [number for number in range(2, place) if _ATTACHED.match(lines[number])]
             reading.report.skipped.add(NOT_TEXT, count=len(attached))
             typed = lines[: attached[0] - 1 if attached else place]  # the line above the files counts them
+            while len(typed) > 1 and _SUBTITLE.fullmatch(" ".join(_plain(typed[-1]).split())):
+                typed.pop()
             return stamp, _plain("\n".join(typed)), "<br>".join(lines[place + 1 :]) + cell[end:]
     return None
 

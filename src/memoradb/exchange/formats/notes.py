@@ -111,6 +111,8 @@ class Vault:
             path = self._resolved(piece.path, keys)[:PATH_MAX]
             for part in [*parts(self._resolved(piece.text, keys))] or [""] * (not piece.text):
                 prose = _CODE.sub(" ", content := f"{path}\n{part}".strip("\n"))
+                if has_meaning:
+                    prose, part = map(self._linked_names.resolve_links, (prose, part))
                 about, concepts = [*titles, *self._links(prose)], [*tags, *_TAG.findall(prose)]
                 options: dict[str, Any] = {"concepts": concepts}
                 if has_meaning:
@@ -174,6 +176,12 @@ class Vault:
             return self._resolved(block[:TEXT_MAX], keys, depth - 1)[:TEXT_MAX]
 
         return _REFERENCE.sub(replacement, text).rstrip()
+
+    @cached_property
+    def _linked_names(self) -> basic_memory.Names:
+        return basic_memory.Names(
+            name_of(file)[:NAME_MAX] for file in self._files if file.name.suffix.lower() in SUFFIXES
+        )
 
     @cached_property
     def _blocks(self) -> dict[str, tuple[str, set[str]]]:

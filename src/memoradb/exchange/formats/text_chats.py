@@ -30,10 +30,16 @@ _LINE_MEDIA: Final = re.compile(
 )
 
 _DISCORD_TITLE: Final = re.compile(r"\s*={20,}\s+Guild: [^\r\n]*\s+Channel: ([^\r\n]*)")
-_DISCORD_MESSAGE: Final = re.compile(r"\[(?P<time>[^]]{8,40})\] (?P<speaker>.{1,40}?)(?:#\d{4})?(?: \(pinned\))?")
-_DISCORD_EXTRAS: Final = re.compile(r"^\{(Attachments|Embed|Stickers|Reactions)\}$|^={20,}\n+Exported \d", re.MULTILINE)
+_DISCORD_MESSAGE: Final = re.compile(r"\[(?P<time>[^]]{8,40})\] (?P<speaker>.{1,80}?)(?P<tag>#\d{4})?(?: \(pinned\))?")
+_DISCORD_EXTRAS: Final = re.compile(r"^\{(Attachments|Embed|Components|Stickers|Reactions)\}$", re.MULTILINE)
+_DISCORD_FORWARDED: Final = re.compile(r"^\{Forwarded Message\}$|^Originally sent: .*\s*\Z", re.MULTILINE)
+_DISCORD_END: Final = re.compile(r"(?<=[\r\n])={20,}\s+Exported (\d[^\r\nm]{0,15})message\(s\)\s+={20,}")
+_DISCORD_COUNT: Final = re.compile(r"[\r\n]Messages: (\d[^\r\n]{0,15})\s+Range:")
+"""Until 2019, the exporter counted the messages above them."""
 _DISCORD_NOTICE: Final = re.compile(
-    r"(?:Joined the server|Pinned a message|Started a (?:thread|call that lasted .*))\."
+    r"(?:Joined the server|Pinned a message|Started a (?:thread|call that lasted .*)|(?:Added|Removed) a recipient"
+    r"|(?:Added .{1,32} to|Removed .{1,32} from|Left) the group|Changed the channel (?:name|icon))\."
+    r"|Changed the channel name: .*"
 )
 
 
@@ -61,6 +67,8 @@ def chat(app: str, text: str, reading: Reading) -> Iterator[Document]:
     entries = _discord_entries(text) if channel else _line_entries(text)
     if not entries and re.search(r"^\[", text, re.MULTILINE):
         raise ArgumentError("its times are in an unknown form")
+    if channel:
+        _check_count(text, len(entries), reading)
     order = order_of([entry.stamp["date"] for entry in entries], reading, is_chat=True)
     yield from sessions(reading, f"{app.lower()}/{title}", title, _messages(app, entries, order, reading))
 
@@ -69,7 +77,7 @@ def _messages(app: str, entries: list[_Entry], order: str, reading: Reading) -> 
     seen = Counter[object]()
     for stamp, speaker, lines in entries:
         written = "\n".join(line.rstrip() for line in lines).strip()
-        text = _line_text(written) if app == "LINE" else _DISCORD_EXTRAS.split(written)[0].strip()
+        text, is_forwarded = (_line_text(written), False) if app == "LINE" else _discord_text(written)
         if not speaker or not text or (app == "Discord" and _DISCORD_NOTICE.fullmatch(text)):
             reading.report.skipped.add(NOTICES if text else NOT_TEXT)
             continue
@@ -80,7 +88,7 @@ def _messages(app: str, entries: list[_Entry], order: str, reading: Reading) -> 
             continue
         same = app, f"{at:%Y-%m-%dT%H:%M}", speaker, text  # messages have no id
         seen[same] += 1
-        yield Message((same, seen[same]), speaker, at, text, reading.is_me(speaker))
+        yield Message((same, seen[same]), speaker, at, text, reading.is_me(speaker) and not is_forwarded)
 
 
 def _lines(text: str) -> list[str]:
@@ -119,13 +127,32 @@ def _line_text(written: str) -> str:
     return "" if _LINE_MEDIA.fullmatch(written) else written
 
 
+def _check_count(text: str, found: int, reading: Reading) -> None:
+    """Report if DiscordChatExporter counted other messages than were found."""
+    counts = _DISCORD_END.findall(text) or _DISCORD_COUNT.findall(text[:4096])
+    stated = sum(int(re.sub(r"\D", "", count)) for count in counts)
+    example = f"{reading.place}: {found} instead of {stated}"
+    if found < stated:
+        reading.report.failed.add("chats with fewer messages than they state; export JSON", example)
+    elif counts and found > stated:
+        reading.report.failed.add("chats in which pasted lines were read as messages; export JSON", example)
+
+
+def _discord_text(written: str) -> tuple[str, bool]:
+    """Return the text of a message, and whether it was forwarded."""
+    text = _DISCORD_EXTRAS.split(written)[0].strip()
+    if "{Forwarded Message}" in text.split("\n"):
+        return _DISCORD_FORWARDED.sub("", text).strip(), True
+    return text, False
+
+
 def _discord_entries(text: str) -> list[_Entry]:
     entries: list[_Entry] = []
-    for line in _lines(text):
+    for line in _lines(_DISCORD_END.sub("", text)):
         message = _DISCORD_MESSAGE.fullmatch(line.rstrip())
         if (
             message
-            and ": " not in message["speaker"]
+            and (message["tag"] or re.fullmatch(r"(?!.*: ).{1,40}", message["speaker"]))  # not a pasted log
             and (stamp := _STAMP.fullmatch(with_numeric_date(message["time"])))
         ):
             entries.append(_Entry(stamp, message["speaker"], []))

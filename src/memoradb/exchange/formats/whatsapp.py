@@ -14,6 +14,7 @@ from typing import Final
 from memoradb.core.errors import ArgumentError
 from memoradb.memory.operations.transfer import Document
 
+from . import signal_export
 from .chats import NOTICES, Message, sessions
 from .conversations import NOT_TEXT
 from .documents import Reading
@@ -54,8 +55,6 @@ _NOTICE_WORDS: Final = re.compile(
     r"|(?:omitted|weggelassen|omitid[oa]|omise?|absente?|omess[oa]|ocultad[oa]|weggelaten)\Z",
     re.IGNORECASE,
 )
-_SIGNAL_EXTRAS: Final = re.compile(r"!?\[[^]\n]*\]\(\./media/[^)\n]*\)|^\(- .* -\)$|^>.*", re.MULTILINE)
-"""Attachments, reactions, and the words of others that a reply quotes."""
 _TITLE_LINES_MAX: Final = 3
 
 
@@ -81,10 +80,11 @@ def is_export(head: str) -> bool:
 
 def is_of_signal(head: str) -> bool:
     """Return whether a Markdown file is a chat, and no diary: each of its times in brackets has a speaker."""
+    has_line_breaks = signal_export.is_chat(head) and re.search(r"  \r?\n", head)  # its messages end in two spaces
     lines = _lines(head[:4096])
     bodies = [line[found.end() :] for line in lines if (found := _STARTS[0].match(line))]
     named = [body for body in bodies if _SPEAKER.match(body)]
-    return len(named) >= max(2, 0.9 * len(bodies)) and is_export(head)
+    return len(named) >= max(1 if has_line_breaks else 2, 0.9 * len(bodies)) and is_export(head)
 
 
 def chat(text: str, reading: Reading, is_signal: bool = False) -> Iterator[Document]:
@@ -105,12 +105,14 @@ def chat(text: str, reading: Reading, is_signal: bool = False) -> Iterator[Docum
     title = re.sub(r"(?: \(\d+\))?(?:\.zip|\.txt)?$", "", path.parent.name if path.stem == "_chat" else path.name)
     if is_signal:
         title = path.parent.name if path.stem in ("chat", "index") else path.stem
-        entries = [(found, [_SIGNAL_EXTRAS.sub("", line) for line in lines]) for found, lines in entries]
     app = "signal" if is_signal else "whatsapp"
-    yield from sessions(reading, f"{app}/{title}", title, _messages(entries, order, reading))
+    messages = _messages(entries, order, reading, is_signal and signal_export.is_chat(text))
+    yield from sessions(reading, f"{app}/{title}", title, messages)
 
 
-def _messages(entries: list[tuple[re.Match[str], list[str]]], order: str, reading: Reading) -> Iterator[Message]:
+def _messages(
+    entries: list[tuple[re.Match[str], list[str]]], order: str, reading: Reading, is_signal: bool
+) -> Iterator[Message]:
     seen = Counter[object]()
     group = _group(entries)
     for found, lines in entries:
@@ -122,7 +124,12 @@ def _messages(entries: list[tuple[re.Match[str], list[str]]], order: str, readin
         if is_ios and not is_attachment and named[1] != group and _is_typed_with_mark(written, speaker):
             written = written.lstrip(_MARK)
             reading.report.warnings.add("messages kept although they are marked like WhatsApp's notices", reading.place)
-        if text := _text(written, is_ios, reading):
+        if is_signal:
+            text = signal_export.text_of(body.partition(":")[2], reading)
+            speaker = None if speaker == signal_export.NO_SENDER else speaker
+        else:
+            text = _text(written, is_ios, reading)
+        if text:
             try:
                 at = time_of(found, order)
             except ArgumentError as error:
@@ -131,7 +138,8 @@ def _messages(entries: list[tuple[re.Match[str], list[str]]], order: str, readin
             # Messages have no id, the chat has no stable name, and only iOS writes seconds.
             same = "whatsapp", f"{at:%Y-%m-%dT%H:%M}", speaker, text
             seen[same] += 1
-            yield Message((same, seen[same]), speaker, at, text, reading.is_me(speaker))
+            has_time = not is_signal or at.year > 1970  # signal-export writes the epoch for a missing time
+            yield Message((same, seen[same]), speaker, at if has_time else None, text, reading.is_me(speaker))
 
 
 def _group(entries: list[tuple[re.Match[str], list[str]]]) -> str | None:

@@ -39,8 +39,8 @@ _NAMED_DATES: Final = (
 )
 _ZONES: Final = {
     -10: "HST", -9: "AKST", -8: "PST AKDT", -7: "PDT MST", -6: "MDT", -5: "EST CDT COT", -4: "EDT", -3: "BRT ART ADT",
-    0: "UTC GMT WET", 1: "CET MEZ BST WEST WAT", 2: "CEST MESZ EET SAST", 3: "EEST MSK TRT EAT", 5: "PKT", 7: "WIB ICT",
-    8: "SGT HKT AWST", 9: "JST KST", 10: "AEST", 11: "AEDT", 12: "NZST", 13: "NZDT",
+    0: "UTC GMT WET", 1: "CET MEZ SEČ BST WEST WAT", 2: "CEST MESZ SELČ EET SAST", 3: "EEST MSK TRT EAT", 5: "PKT",
+    7: "WIB ICT", 8: "SGT HKT AWST", 9: "JST KST", 10: "AEST", 11: "AEDT", 12: "NZST", 13: "NZDT",
 }  # fmt: skip
 """Abbreviations by their hours ahead of UTC."""
 _BUDDHIST_YEARS: Final = 543
