@@ -13,7 +13,7 @@ from typing import Any, Final
 from memoradb.storage.erasure.scope import scope_note
 
 from ..call import Call
-from ..graph.erased import PLACEHOLDER, Erased, Mark, by_id, by_length, ids_in, in_log, marks_of, source_of
+from ..graph.erased import PLACEHOLDER, Erased, Identity, Mark, by_id, ids_in, in_log, source_of
 from ..graph.names import key_of
 from ..model.changing import settle
 from ..schema import RESTS_ON
@@ -120,7 +120,7 @@ def _marks_of_item(node: Node) -> Iterator[Mark]:
         times = node.values.get("at", times)
     for form in forms:
         for at in times:
-            yield from marks_of(form | {"at": at}, places)
+            yield from Identity.of(form, places, at).marks()
 
 
 def _aliases(choice: Choice) -> Iterator[tuple[Node, dict[str, Any]]]:
@@ -151,7 +151,8 @@ def _documents(choice: Choice, marks: list[Mark]) -> Iterator[tuple[Node, dict[s
     for node in choice.past.of("ImportedDocument"):
         keys = {key for text in node.texts("keys", "left_out") for key in text.split() if (key, node.space) in erased}
         if keys:
-            marks += (by_length(_as_stored(erased[key, node.space]), node.last("id")) for key in sorted(keys))
+            for key in sorted(keys):
+                marks += Identity.of(_as_stored(erased[key, node.space]), [node.last("id")]).marks()
             pairs = [pair for pair in node.last("left_out") or () if keys.isdisjoint(pair.split())]
             kept = [PLACEHOLDER if key in keys else key for key in node.last("keys")]
             yield node, {"keys": kept, "left_out": pairs or None}

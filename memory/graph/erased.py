@@ -1,14 +1,17 @@
 """Remember where erased memories came from, so that they are not captured or imported again.
 
-A graph note for each source lists positions in it: ids, times, or lengths where the source has neither. Nothing here is
-computed from the words of a text, so it cannot confirm a guess. The notes' names are hashes of the sources' names.
+An item of a source is known by its ``Identity``, which erasure writes and which import, capture and sync look up. It
+has nothing that is computed from the words of a text, so it cannot confirm a guess.
+
+Identities and ids are stored as *marks*: a graph note for each source, named by a hash, lists positions in it. Sync
+sends these notes as they are, and machines of earlier releases look items up in them, so their spelling must stay.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from hashlib import blake2b
-from typing import Any, Final, TypeAlias
+from typing import Any, Final, NamedTuple, TypeAlias
 
 from memoradb.core.calendar import SECOND_NS
 from memoradb.core.temporal import DateTime
@@ -40,33 +43,45 @@ def ids_in(space: str) -> str:
     return source_of("ids", space)
 
 
-def by_time(item: Mapping[str, Any], at: DateTime) -> Mark:
-    """Return the mark of what was said at a time. Forks of a session have the same times, so the session is omitted."""
-    is_exact = at.utc_ns() % SECOND_NS
-    detail = item.get("speaker") == "user" if is_exact else len(str(item["content"]))
-    return source_of("times", item.get("space") or ""), f"{at.utc_ns()}/{detail}"
-
-
-def by_length(item: Mapping[str, Any], source: object) -> Mark:
-    """Return the mark of a text in a session, file or document that gives no times."""
-    return source_of(source, item.get("space") or "", item.get("speaker")), str(len(str(item["content"])))
-
-
-def marks_of(item: Mapping[str, Any], places: Iterable[object]) -> list[Mark]:
-    """Return the marks of an item at its time, and in some sessions, files or documents."""
-    marks = [by_length(item, place) for place in places]
-    if isinstance(at := item.get("at"), DateTime):
-        marks.append(by_time(item, at))
-    return marks
-
-
 def in_log(log: str, position: str) -> Mark:
     """Return the mark of a message of ``add``, for the machines that have its chat but not its ``MessageLog``."""
     return source_of("messages", log), position
 
 
-def _forms(item: Mapping[str, Any]) -> list[dict[str, Any]]:
-    return [{**item, "content": content} for content in stored_forms(str(item["content"]))]
+class Identity(NamedTuple):
+    """Where an item stands in its source. Two items are the same if they agree at their time, or in one place."""
+
+    space: str
+    speaker: object
+    lengths: tuple[object, ...]
+    """Of its text, in each form that a store may have had."""
+    at: DateTime | None
+    places: tuple[object, ...]
+    """The names of the sessions, files and documents that have it."""
+
+    @staticmethod
+    def of(item: Mapping[str, Any], places: Iterable[object] = (), at: object = None) -> Identity:
+        """Return an item's identity in some places and at a time."""
+        lengths = tuple(map(len, stored_forms(str(item["content"]))))
+        time = at if isinstance(at, DateTime) else None
+        return Identity(item.get("space") or "", item.get("speaker"), lengths, time, tuple(filter(None, places)))
+
+    @staticmethod
+    def of_new(item: Mapping[str, Any], file: str | None = None, documents: Iterable[object] = ()) -> Identity:
+        """Return the identity of a captured or imported item. Its session or file counts only if it has no time."""
+        if isinstance(at := item.get("at"), DateTime):
+            return Identity.of(item, documents, at)
+        return Identity.of(item, (item.get("session") or file, *documents))
+
+    def marks(self) -> Iterator[Mark]:
+        """Spell it as marks. Forks of a session have the same times, so the mark of a time names no place."""
+        for length in self.lengths:
+            for place in self.places:
+                yield source_of(place, self.space, self.speaker), str(length)
+            if self.at is not None:
+                is_exact = self.at.utc_ns() % SECOND_NS
+                detail = self.speaker == "user" if is_exact else length
+                yield source_of("times", self.space), f"{self.at.utc_ns()}/{detail}"
 
 
 class Erased:
@@ -88,22 +103,16 @@ class Erased:
             self._positions[source] = dict.fromkeys(str(self._notes.get(source, "")).split())
         return self._positions[source]
 
-    def has(self, item: Mapping[str, Any], file: str | None = None) -> bool:
-        """Return whether a captured or imported item was erased: by its time, or else in its session or file."""
-        if not self:
-            return False
-        if not isinstance(at := item.get("at"), DateTime):
-            return self.has_in(item, [item.get("session") or file])
-        return any(by_time(form, at) in self for form in _forms(item))
+    def has(self, identity: Identity) -> bool:
+        """Return whether an item was erased."""
+        return any(mark in self for mark in identity.marks())
 
-    def has_in(self, item: Mapping[str, Any], places: Iterable[str | None]) -> bool:
-        """Return whether an item was erased from a session, file or document that has one of these names."""
-        marked = [place for place in places if place and self.positions(by_length(item, place)[0])]
-        return any(by_length(form, place) in self for place in marked for form in _forms(item))
-
-    def has_length(self, item: Mapping[str, Any], places: Iterable[str | None], length: object) -> bool:
-        """Return whether an item was erased from one of these places while its text had another length."""
-        return any(str(length) in self.positions(by_length(item, place)[0]) for place in places if place)
+    def characters_beside(self, identities: Iterable[Identity]) -> int:
+        """Return the sum of the different lengths that were erased in the places of some items."""
+        sources: set[str] = set()
+        for identity in identities:
+            sources.update(source for source, _ in identity._replace(at=None).marks())
+        return sum(sum(map(int, self.positions(source))) for source in sources)
 
     def has_said(self, space: str, after_ns: int, before_ns: int) -> bool:
         """Return whether a message of a space that was said between two times was erased."""

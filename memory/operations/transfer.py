@@ -7,7 +7,7 @@ from typing import Annotated, Any, Final, TypedDict
 from msgspec import Struct
 
 from ..call import Call
-from ..graph.erased import Erased
+from ..graph.erased import Erased, Identity
 from ..graph.spaces import written
 from ..inputs import Item, Moment
 from ..operation import operation
@@ -185,10 +185,29 @@ class Among(Struct):
 @operation(writes=False)
 def erased_among(call: Call, items: Annotated[list[Item], "Messages that are about to be captured."]) -> Among:
     """Find the messages that were erased, by their times or sessions."""
-    erased, rights = Erased(call), call.context.caller.spaces
+    if not (erased := Erased(call)):
+        return Among([], False)
+    return Among([place for place, identity in _identities(call, items).items() if erased.has(identity)], True)
+
+
+class Beside(Struct):
+    """The result of ``erased_beside``."""
+
+    characters: Annotated[int, "The sum of the different lengths of the erased texts."]
+
+
+@operation(writes=False)
+def erased_beside(call: Call, items: Annotated[list[Item], "Items with a session and without a time."]) -> Beside:
+    """Measure what was erased in the sessions of some items."""
+    return Beside(Erased(call).characters_beside(_identities(call, items).values()))
+
+
+def _identities(call: Call, items: list[Item]) -> dict[int, Identity]:
+    """Return the identities of the items in spaces that the caller may read, by position."""
+    rights = call.context.caller.spaces
     spaced = ({"space": rights and rights.home, **{k: v for k, v in item.items() if v is not None}} for item in items)
     own = ((place, item) for place, item in enumerate(spaced) if not rights or item["space"] in rights.read)
-    return Among([place for place, item in own if erased.has(item)], bool(erased))
+    return {place: Identity.of_new(item) for place, item in own}
 
 
 @operation(writes=False)

@@ -5,10 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from typing import Any
 
-from memoradb.core.temporal import DateTime
-
 from ..call import Call
-from ..graph.erased import Erased, by_time
+from ..graph.erased import Erased, Identity
 from ..graph.facts import KEY_PREFIX
 from ..graph.membership import entries_of
 from ..transfer.held import held_under, key_of
@@ -35,8 +33,8 @@ def erased_among(call: Call, erased: Erased, arrived: Mapping[Name, Record]) -> 
 def _is_erased(erased: Erased, item: Any, is_in_shared_session: bool) -> bool:
     """The other machine erases it too, so a time alone, or a session's name alone, is not enough here."""
     places = [item.get("imported_from"), *(entry for entry in entries_of(item) if "/" in entry)]
-    if isinstance(at := item.get("at"), DateTime) and by_time(item, at) in erased:
+    if erased.has(Identity.of(item, at=item.get("at"))):
         places += (item["session"], *entries_of(item))
     elif is_in_shared_session and not item.get("speaker"):  # a note's time is that of each machine's file
         places.append(item["session"])
-    return erased.has_in(item, places)
+    return erased.has(Identity.of(item, places))

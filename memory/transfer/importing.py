@@ -22,7 +22,7 @@ from zlib import crc32
 from ..call import Call
 from ..editing.changes import link_names
 from ..editing.stored_memory import StoredMemory
-from ..graph.erased import PLACEHOLDER, Erased, Mark, marks_of, source_of
+from ..graph.erased import PLACEHOLDER, Erased, Identity, Mark, source_of
 from ..graph.facts import hold
 from ..graph.membership import IS_UNTOUCHED, entries_of, entry_of
 from ..graph.projects import placed
@@ -188,14 +188,15 @@ def _leave_out_erased(call: Call, documents: Sequence[Any], revisions: _Revision
                 continue
             is_edited_in_place = len(before) == len(document["items"]) and before[place] == PLACEHOLDER
             file = _file_of(document)
-            is_marked = erased.has(item, file) or erased.has_in(item, names)
+            is_marked = erased.has(Identity.of_new(item, file, names))
             earlier = None if is_marked else earlier_form(call, document, item)
-            if earlier and (erased.has(earlier, file) or erased.has_in(earlier, names)):
+            if earlier and erased.has(Identity.of_new(earlier, file, names)):
                 is_marked = True
-                carried += marks_of(item, sorted(filter(None, {item.get("session"), file, *names})))
+                places = sorted(filter(None, {item.get("session"), file, *names}))
+                carried += Identity.of(item, places, item.get("at")).marks()
             lengths = (document.get("former_lengths") or {}).get(item["key"])
-            for length in lengths if isinstance(lengths, list | tuple) else ():
-                is_marked = is_marked or erased.has_length(item, names, length)
+            if isinstance(lengths, list | tuple):
+                is_marked |= erased.has(Identity.of(item, names)._replace(lengths=tuple(lengths)))
             if is_edited_in_place or is_marked:
                 if document.get("former"):  # these keys are hashes of texts too
                     document["former"] = {old: new for old, new in document["former"].items() if item["key"] not in new}

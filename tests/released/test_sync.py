@@ -12,6 +12,7 @@ import pytest
 import memoradb
 from tests.cli.command import memoradb as command
 from tests.docs.doc_runner import ROOT
+from tests.exchange.source_files import ADA, CHAT
 
 RELEASE = "4312983"
 SERVE = """
@@ -90,3 +91,20 @@ def test_both_converge_and_new_fields_pass_through_the_old_one(old, tmp_path):
         old("db.sync.join('target', key_file='key')")
         third.sync.join("target", key_file="key")
         assert settle(third, old) == settle(new, old) == second
+
+
+@pytest.mark.slow
+def test_an_old_machine_that_joins_later_keeps_out_what_was_erased(old, tmp_path):
+    (tmp_path / "chat.txt").write_text(CHAT)
+    (tmp_path / "Ada.md").write_text(ADA)
+    (tmp_path / "table.csv").write_text("content\nElm sinks\nMy locker is numbat\n")
+    importing = ["memory", "import", "chat.txt", "Ada.md", "table.csv", "--dates", "day-first", "--data"]
+    with memoradb.open("new") as new:
+        assert command(*importing, "new").exit_code == 0
+        new.memory.erase(text="locker")
+        new.sync.init("target")
+        old("db.sync.join('target')")
+        left = settle(new, old).keys()
+        os.utime("Ada.md", (1_700_000_000, 1_700_000_000))
+        assert command(*importing, "old").exit_code == 0  # the release holds that store, and does the storing
+        assert settle(new, old).keys() == left
