@@ -94,14 +94,16 @@ class Import:
         """Import everything at a path, which may be a decrypted copy of ``original``."""
         self._source = SourceOfImport(self._db, self._reading, path, original or path)
         self._batch = _Batch(self._db, self._reading, self._source, self._ends_of)
+        misread = MisreadChats(self._db, self._reading)
         with ExitStack() as stack:
-            reader = PathReader(path, stack, self._reading, self, self._progress, MisreadChats(self._db, self._reading))
+            reader = PathReader(path, stack, self._reading, self, self._progress, misread)
             reader.run()
         for node, is_linked in self._names.values():
             if not is_linked:
                 self._batch.add("nodes", node, str(path), 1, 0)
         self._batch.flush()
         reader.notes.finish(self._db, self._entries)
+        misread.finish()
         self._source.finish()
 
     def add_session(self, name: str, turns: Iterator[Turn], file: File) -> None:

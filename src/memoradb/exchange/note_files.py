@@ -9,9 +9,11 @@ import re
 from collections.abc import Collection, Iterator, Sequence
 from contextlib import suppress
 from functools import cache
-from pathlib import Path
+from pathlib import Path, PurePosixPath
 from typing import Any, Final
 from urllib.parse import unquote
+
+from msgspec.structs import replace
 
 from memoradb.core.extras import extra_hint
 from memoradb.core.repository import place_of
@@ -241,8 +243,13 @@ def entry_path(origin: str) -> str:
     return notes.path_of(origin) + _ENTRY
 
 
-def as_note(file: File, text: str | None, reading: Reading) -> Document | None:
-    """Read a text, or else a web page, as a note without reporting on it. Return None if that is impossible."""
+def as_note(file: File, text: str | None, reading: Reading, name: str | None) -> Document | None:
+    """Read a text, or else a web page, as a note without reporting on it. Return None if that is impossible.
+
+    ``name`` is one that the file had before, on which the keys of its items depend.
+    """
+    if name:
+        file = replace(file, name=PurePosixPath(name))
     quiet = Reading(space=reading.space, project=reading.project, encoding=reading.encoding)
     if text is not None:
         return notes.Vault([file], quiet).read(file, text)

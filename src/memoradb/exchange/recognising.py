@@ -37,7 +37,7 @@ from .formats.documents import Reading
 from .formats.pages import Unreadable
 from .json_records import Partial, is_json, records
 from .layouts import SPARE, Layout
-from .misread_chats import KEPT_OUT, MisreadChats
+from .misread_chats import AsNote, HeldChat, MisreadChats
 from .note_files import BINARY_SUFFIXES, ELSEWHERE, TEXT_SUFFIXES, Notes, as_note, without_extra
 from .off_record import Screen
 from .transcripts import Turn, turns
@@ -326,23 +326,19 @@ class PathReader:
 
     def _add_chat(self, file: File, text: str | None, messages: Iterable[Document]) -> None:
         """Add a chat that earlier releases may have stored as a note. A web page has no ``text``."""
-        is_out = self._misread and self._misread.test_for(lambda: as_note(file, text, self._reading))
-        self._add(messages, is_out)
+        self._add(messages, lambda name: as_note(file, text, self._reading, name))
 
-    def _add(self, documents: Iterable[Document], is_out: Callable[[str], bool] | None = None) -> None:
-        def deliver(document: Document, place: str, left_out: list[Any]) -> None:
-            # Only after the screen, which needs a private prompt to leave out its answer.
-            if is_out and any(is_out(item["content"]) for item in document["items"]):
-                self._report.warnings.add(KEPT_OUT, place)
-            else:
-                self._sink.add_document(document, place, left_out)
-
-        screen = Screen(deliver)
+    def _add(self, documents: Iterable[Document], reread: AsNote | None = None) -> None:
+        chat = self._misread and HeldChat(self._misread, reread, self._reading, self._sink.add_document)
+        # The screen comes first, since it needs a private prompt to leave out its answer.
+        screen = Screen(chat.add if chat else self._sink.add_document)
         try:
             for document in documents:
                 screen.add(document, self._reading.place)
         finally:  # what was read before an error is kept
             screen.flush()
+            if chat:
+                chat.flush()
 
 
 def _may_be_history(file: File) -> bool:
