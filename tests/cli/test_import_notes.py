@@ -1,14 +1,11 @@
 """``memoradb memory import`` of vaults and documents, also into a store that an earlier release filled."""
 
-import io
 import shutil
 import sys
 import zipfile
 from pathlib import Path
 
-import pypdf
 import pytest
-from pypdf.generic import DecodedStreamObject, DictionaryObject, NameObject
 
 from memoradb import open as open_database
 from memoradb.exchange.formats import pages
@@ -17,6 +14,7 @@ from memoradb.memory.local_time import set_zone
 from memoradb.server.app import running
 from memoradb.server.config import ServerConfig
 from tests.cli.test_memory_import import bring, current
+from tests.exchange.documents import pdf, word
 from tests.ports import free_port
 
 ID = "0123456789abcdef" * 2
@@ -177,29 +175,6 @@ def test_a_note_that_was_deleted_after_an_earlier_release_imported_it_is_ended(d
     Path("v/A.md").unlink()
     bring("v", "--end-deleted")
     assert list(current(db)) == ["B\nTwo"]
-
-
-def pdf(*texts, password=None):
-    writer, out = pypdf.PdfWriter(), io.BytesIO()
-    for text in texts:
-        page, commands = writer.add_blank_page(300, 300), DecodedStreamObject()
-        lines = text.replace("\n", ") Tj 0 -12 Td (")
-        commands.set_data(f"BT /F 9 Tf 9 99 Td ({lines}) Tj ET".encode() if text else b"0 0 9 9 re f")
-        page.replace_contents(commands.flate_encode())
-        font = DictionaryObject({NameObject("/Subtype"): NameObject("/Type1")})
-        fonts = DictionaryObject({NameObject("/F"): font})
-        page[NameObject("/Resources")] = DictionaryObject({NameObject("/Font"): fonts})
-    if password is not None:
-        writer.encrypt(password, "owner", algorithm="AES-128")
-    writer.write(out)
-    return out.getvalue()
-
-
-def word(body):
-    out, space = io.BytesIO(), "http://schemas.openxmlformats.org/wordprocessingml/2006/main"
-    with zipfile.ZipFile(out, "w", zipfile.ZIP_DEFLATED) as archive:
-        archive.writestr("word/document.xml", f'<document xmlns="{space}"><body>{body}</body></document>')
-    return out.getvalue()
 
 
 def test_a_pdf_names_its_pages_and_a_text_that_moves_stays_retracted(db):

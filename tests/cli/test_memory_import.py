@@ -42,16 +42,26 @@ def current(db):
     return dict(db.execute("MATCH (m:Memory {status: 'active'}) RETURN m.content, m.id ORDER BY m.id").rows)
 
 
-def graph(db, with_sources=True):
-    """An export becomes the source of what it brings, so its copy differs in that."""
+def graph(db, of_source=None):
+    """Describe all of a store, or else its memory graph as it would be with one source for every memory."""
 
     def shown(element):
-        values = {name: value for name, value in element.properties.items() if with_sources or name != "sources"}
-        return sorted(getattr(element, "labels", None) or [element.type]), sorted(values.items())
+        labels, values = sorted(getattr(element, "labels", None) or [element.type]), dict(element.properties)
+        if of_source and "Memory" in labels:
+            values["sources"] = [of_source]
+        return labels, sorted(values.items())
 
-    nodes = "a" if with_sources else "a:!MemorySource"
+    nodes = "a:!MemorySource" if of_source else "a"
     rows = db.execute(f"MATCH ({nodes}) OPTIONAL MATCH (a)-[r]->(b) RETURN a, r, b").rows
     return sorted(repr([shown(one) for one in row if one is not None]) for row in rows)
+
+
+def check_restored(copy, expected, export):
+    """Check that a copy differs from its original only in that the export is the one source of all its memories."""
+    (source,) = copy.memory.sources()
+    assert (source.name, copy.execute("MATCH (s:MemorySource) RETURN s.id").column("s.id")) == (export, [source.id])
+    assert copy.execute("MATCH (m:Memory) RETURN DISTINCT m.sources").column("m.sources") == [[source.id]]
+    assert graph(copy, of_source=export) == expected
 
 
 @pytest.mark.parametrize("name", EXPORTS)
@@ -189,7 +199,7 @@ def test_an_export_is_lossless_even_if_it_first_arrives_cut(db, monkeypatch):
     with open_database("copy", durability="relaxed") as copy:
         bring(write("e", b"\n".join(whole.split(b"\n")[:-9])), to=("--data", "copy"), status=3)
         bring(write("e", whole), to=("--data", "copy"))
-        assert graph(copy, with_sources=False) == graph(db, with_sources=False)
+        check_restored(copy, graph(db, of_source="e"), "e")
         assert [m.id for m in copy.memory.recall("Malmö")] == [m.id for m in db.memory.recall("Malmö")]
 
 
@@ -222,11 +232,11 @@ def test_import_and_export_work_on_a_server(db):
         for scheme, port in ports.items():
             url = ("--url", f"{scheme}://127.0.0.1:{port}")
             assert "2 added" in bring(write("c.json", [chat(scheme, "One", "Two")]), to=url)
-            before = graph(db, with_sources=False)
+            before = graph(db, of_source=scheme)
             memoradb("memory", "export", scheme, *url)
             db.execute("MATCH (n) DETACH DELETE n")
             bring(scheme, to=url)
-            assert graph(db, with_sources=False) == before
+            check_restored(db, before, scheme)
 
 
 LINKED = {

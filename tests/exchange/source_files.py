@@ -4,7 +4,8 @@ import json
 import os
 
 from .app_exports import APP_EXPORTS
-from .exports import AT, EXPORTS, MAILBOX, NOTE, SERVER_MEMORY
+from .documents import pdf, word
+from .exports import AT, EXPORTS, MAILBOX, MEM0, NOTE, SERVER_MEMORY
 
 CHAT = """\
 02/11/2020, 09:14 - Ana: The boat is ready
@@ -19,6 +20,7 @@ USERS = [
 ]
 _TURN = {"sessionId": "s", "timestamp": AT, "cwd": "/gone", "uuid": "u", "type": "user"}
 _SAID = {"id": 1, "type": "message", "date": AT[:19], "from": "Ana", "text": "Tar the hull"}
+_POSTED = {"type": "message", "user": "U1", "text": "Hoist the jib", "ts": "1711026301.1"}
 
 FILES = {f"{name}.json": json.dumps(export) for name, (export, _) in EXPORTS.items()} | {
     "chat.txt": CHAT,
@@ -34,6 +36,13 @@ FILES = {f"{name}.json": json.dumps(export) for name, (export, _) in EXPORTS.ite
     "telegram.json": json.dumps({"name": "Ana", "type": "personal_chat", "id": 7, "messages": [_SAID]}),
     "session.jsonl": json.dumps(_TURN | {"message": {"role": "user", "content": "Caulk the seams"}}),
     "page.html": "<title>Keel</title><p>It is made of lead.</p>",
+    "manual.pdf": pdf("Oil the winch.", "Dry the sails."),
+    "plan.docx": word("<p><r><t>Launch in May.</t></r></p><p><r><t>Haul out in October.</t></r></p>"),
+    "slack/users.json": json.dumps([{"id": "U1", "name": "ana", "profile": {"real_name": "Ana"}}]),
+    "slack/channels.json": json.dumps([{"id": "C1", "name": "boat", "created": 1, "members": []}]),
+    "slack/boat/2024-03-21.json": json.dumps([_POSTED]),
+    "tuning.jsonl": json.dumps({"messages": [{"role": "user", "content": "Which rope?"}]}),
+    "mem0-results.json": json.dumps([{"results": [MEM0 | {"id": "m", "memory": "Splices rope"}]}]),
 }
 for app, (files, _) in APP_EXPORTS.items():
     FILES |= {f"{app}/{name}": text for name, text in files.items()}
@@ -44,6 +53,6 @@ def write_all(folder, modified=1_700_000_000):
     for name, text in FILES.items():
         path = folder / name
         path.parent.mkdir(parents=True, exist_ok=True)
-        path.write_bytes(text.encode())
+        path.write_bytes(text if isinstance(text, bytes) else text.encode())
         os.utime(path, (modified, modified))
     return folder

@@ -1,15 +1,21 @@
 """Sources can be removed and read again, and an item is one memory wherever it is imported."""
 
+import inspect
+import pkgutil
 import random
+import sys
 import tarfile
 from contextlib import ExitStack
+from importlib import import_module
 from pathlib import Path
 
 import pytest
 
 import memoradb
 from memoradb.core.errors import ArgumentError, Cancelled, EntityNotFound
-from memoradb.exchange import importing, json_lines
+from memoradb.exchange import formats, importing, json_lines, note_files
+from memoradb.exchange.earlier_reading import Forms
+from memoradb.exchange.formats.documents import Reading
 from memoradb.exchange.importing import import_source
 from memoradb.exchange.report import Remarks
 from tests.campaigns import seeds
@@ -79,6 +85,27 @@ def settle(*stores):
         db.sync.run()
 
 
+def readers():
+    """Yield each public function of a format's module that gives documents."""
+    for module in pkgutil.iter_modules(formats.__path__, f"{formats.__name__}."):
+        for name, function in inspect.getmembers(import_module(module.name), inspect.isfunction):
+            if not name.startswith("_") and "[Document]" in str(function.__annotations__.get("return")):
+                yield function
+
+
+def test_the_sources_of_the_property_tests_reach_every_reader(files):
+    called, reading, before = set(), Reading(dates="day-first"), sys.getprofile()
+    sys.setprofile(lambda frame, *_: called.add(frame.f_code))
+    try:
+        for name in SOURCES:
+            Forms(files / name, reading)
+    finally:
+        sys.setprofile(before)
+    assert not [f"{reader.__module__}.{reader.__name__}" for reader in readers() if reader.__code__ not in called]
+    assert not {format.name for format in formats.FORMATS} - reading.report.read.keys()
+    assert not {*note_files.BINARY_SUFFIXES} - {".htm"} - {path.suffix for path in files.rglob("*")}
+
+
 @pytest.mark.parametrize("name", SOURCES)
 def test_import_remove_and_import_again_leaves_what_one_import_leaves(db, files, name):
     first = read(db, files / name)
@@ -110,6 +137,16 @@ def test_two_machines_end_with_what_one_import_leaves_in_any_order(store, tmp_pa
             a.sync.init(folder / "shared")
             b.sync.join(folder / "shared")
             check_any_order(random.Random(seed), alone, (a, b), folder)
+
+
+@pytest.mark.slow
+def test_two_machines_that_both_import_every_format_have_each_memory_once(pair, files, copies):
+    for name in SOURCES:
+        for machine, folder in zip(pair, (files, copies), strict=True):
+            read(machine, folder / name)
+    once = in_use(pair[0])
+    settle(*pair)
+    assert in_use(pair[0]) == in_use(pair[1]) == once
 
 
 def check_any_order(rng, db, pair, root):
