@@ -39,9 +39,7 @@ def outline(call: Call, space: Space, filters: list[Filter], session: int, sourc
     """
     view = space.view
     members = _in_order(space, view.far_ends(np.array([session]), ("IN_SESSION",), Direction.IN))
-    if source:
-        sources = view.property(Element.NODE, members, "sources").values()
-        members = members.compress([not isinstance(own, list) or source in own for own in sources])
+    members = _of_one_file(space, members, source)
     places, slots = _with_replacements(space, members)
     rows = passing(space.rows_of(slots)[1], [*filters, lambda rows: ~have_lapsed(space, call, rows)])
     is_given = np.isin(slots, space.version.slots.take(rows)) & are_admitted(view, slots)
@@ -74,6 +72,19 @@ def title_of(space: Space, slot: int, session: int) -> str:
         return ""
     heading = heading_of(item(slot, "content"), item(session, "id"), key, item(slot, "heading"))
     return (heading or "").partition(SEPARATOR)[0]
+
+
+def _of_one_file(space: Space, members: IntArray, source: object) -> IntArray:
+    """Keep the items with an entry of ``sources``, or else those that an earlier release stored, which have none."""
+    sources = space.view.property(Element.NODE, members, "sources").values()
+    is_earlier = np.array([not isinstance(entries, list) for entries in sources], np.bool_)
+    is_own = np.array([isinstance(entries, list) and source in entries for entries in sources], np.bool_)
+    if not source:
+        return members.compress(is_earlier)
+    # A corrected list stays without an entry when its file is read again. Other earlier items are of another file.
+    corrections = space.view.property(Element.NODE, members, "checked_at").values()
+    is_corrected = np.array([at is not None for at in corrections], np.bool_)
+    return members.compress(is_own | (is_earlier & is_corrected))
 
 
 def _in_order(space: Space, members: IntArray) -> IntArray:

@@ -103,12 +103,15 @@ def test_forgotten_expired_and_foreign_items_are_neither_given_nor_counted(db):
         assert "caraway" in text and not re.search("|".join([*DOUGH[:5], "artial"]), text)
 
 
-def test_two_notes_of_one_name_are_not_mixed(db):
+@pytest.mark.parametrize("history", ["new", "earlier release"])
+def test_two_notes_of_one_name_are_not_mixed(db, history):
     for folder, listed in (("home", DOUGH), ("work", TOPPING)):
         Path(folder).mkdir()
         Path(folder, "Shopping.md").write_text("".join(f"- {item}\n" for item in listed))
         bring(f"{folder}/Shopping.md")
-    assert items(db, "cold butter") == DOUGH
+        if history == "earlier release" and folder == "home":
+            db.execute("MATCH (m:Memory) REMOVE m.position, m.sources")
+    assert (items(db, "cold butter"), items(db, "dark honey")) == (DOUGH, TOPPING)
 
 
 @pytest.mark.parametrize("words", [0, 25, 45, 60, 90])
