@@ -67,8 +67,9 @@ def test_a_relation_goes_to_its_user_or_stays_out(db):
 
 
 @pytest.mark.parametrize("last_day", ["2024-01-01", "2025-02-01"])
-def test_what_has_expired_in_mem0_is_not_recalled(db, last_day):
-    bring(write("a.json", [ADA | {"expiration_date": last_day}]))
+@pytest.mark.parametrize("times", [{}, {"created_at": None, "updated_at": None}])
+def test_what_has_expired_in_mem0_is_not_recalled(db, last_day, times):
+    bring(write("a.json", [ADA | times | {"expiration_date": last_day}]))
     assert db.memory.recall("allergic") == []
 
 

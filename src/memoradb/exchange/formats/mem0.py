@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from datetime import MAXYEAR, UTC, datetime, timedelta
+from datetime import MAXYEAR, timedelta
 from typing import Any, Final
 
 from msgspec import Struct, convert
@@ -77,7 +77,7 @@ def memory(record: Any, reading: Reading) -> Iterator[Document]:
     options["session"] = session_in(found.run_id, space) if found.run_id and space else session
     if (last_day := reading.time(found.expiration_date)) and last_day.year < MAXYEAR:
         options["valid_to"] = last_day + timedelta(days=1)
-        if options["valid_to"] <= (at or datetime.now(UTC)):
+        if at and options["valid_to"] <= at:
             options["valid_from"] = last_day
     yield _in_space(reading.document([reading.item(id, text, at, **options)], id=found.id and id, revised=at), space)
 
