@@ -163,9 +163,8 @@ class GraphImport:
         if done.finished:
             note = "This import had already finished, so nothing was added"
             return Imported(done.nodes, done.relationships, done.bad, done.relationship_parts, (note,))
-        marks = {file: _marks_of(file) for file in self._source.files}
-        known = self._engine.snapshot().notes
-        repeated = [file for file in marks if any(mark in known for mark in marks[file])]
+        marks = list(chain.from_iterable(map(_marks_of, self._source.files)))  # a file may change while it is read
+        repeated = imported_before(self._engine, dict.fromkeys(self._source.files))
         again = [f"{file}: already imported before; its rows were added again" for file in repeated]
         self._bad.begin(done.bad, done.bad_size)
         try:
@@ -181,7 +180,7 @@ class GraphImport:
             with signals.held(), self._engine.begin(exclusive=True) as transaction:
                 transaction.view.put_note(self._name, done.note())
                 if done.nodes or done.relationships:
-                    for mark in chain.from_iterable(marks.values()):
+                    for mark in marks:
                         transaction.view.put_note(mark, True)
                 transaction.commit()
         finally:
