@@ -45,6 +45,10 @@ def test_a_signal_export_gives_each_message_once_even_in_a_chat_of_one(db):
     assert said(db, "m.speaker, m.content") == [("Bo", "Tea?")]
 
 
+def test_a_page_of_signal_alone_is_refused(db):
+    assert "chats as web pages" in bring(write("index.html", SIGNAL_PAGE), status=1)
+
+
 def test_signals_placeholders_are_no_speaker_and_no_time(db):
     bring(write("chat.md", "[1970-01-01 01:00:00] No-Sender: Tea?  \n"))
     assert said(db, "m.speaker, m.at.year > 1970") == [(None, True)]

@@ -56,15 +56,15 @@ _JSON_SUFFIXES: Final = (".json", ".jsonl", ".ndjson", ".af", ".json.gz", ".json
 _TABLE_SUFFIXES: Final = (".csv", ".tsv", ".csv.gz", ".tsv.gz")
 _HISTORY_SUFFIXES: Final = (*_JSON_SUFFIXES, *_TABLE_SUFFIXES, ".txt", ".txt.gz", ".enex", ".ics", ".ical")
 _CHAT_PAGE: Final = re.compile(
-    rb'(class="(?:page_wrap|chatlog|pam [^"]*uiBoxWhite noborder|[^"<>]{0,40}_a6-g)")'
+    rb'(class="(?:page_wrap|chatlog|pam [^"]*uiBoxWhite noborder|[^"<>]{0,40}_a6-g)"|class="page" id="pg0")'
     rb"|var jsonData ?=|<title>ChatGPT Data Export"
 )
-"""Marks a page of Telegram, Discord or Meta, or else that in which ChatGPT's export repeats its conversations."""
+"""Marks a page of Telegram, Discord, Meta or Signal, or that in which ChatGPT's export repeats its conversations."""
 _TAKEOUT_INDEX: Final = re.compile(rb'\.service_tile_list\b|class="(?:service_tile_list|job-id hidden)"')
 _START_BYTES: Final = 1 << 19
 """What is read to recognise a file. Google's pages begin with some hundred KB of styles."""
 _DAMAGED: Final = "damaged places; the whole records before them were read"
-_PAGES: Final = "chats as web pages; import the export in JSON instead"
+_PAGES: Final = "chats as web pages; import the export in JSON instead, or Signal's chat.md"
 _LINKED: Final = "archives that Claude's manifest links to; download them into one folder, and import that"
 _WORKING: Final = "transcripts of sub-agents, and other working files of assistants"
 
