@@ -24,13 +24,14 @@ from ..text.normalising import fold
 KEYS: Final = ("retracted_text", "retracted_fact")
 """The indexed properties that hold the ``claims`` of a retracted memory, or those that a person corrected."""
 
-_SHOWN: Final = """\
+COMPARED: Final = """\
 {.id, .content, .speaker, .space, .project, .subject, .predicate, .object, .valid_from, .valid_to, .hidden}"""
+"""The properties of a stored memory that ``Rejections`` reads."""
 _RETRACTED: Final = {
     key: f"""\
 UNWIND $values AS value MATCH (m:Memory {{{key}: value}}) WHERE m.status IN {["retracted", *CURRENT]}
-RETURN m {_SHOWN}, m {{.status, .{", .".join(KEYS)}}},
-  [(m)<-[:SUPERSEDES]-(n) WHERE n.status <> 'retracted' | n {_SHOWN}]"""
+RETURN m {COMPARED}, m {{.status, .{", .".join(KEYS)}}},
+  [(m)<-[:SUPERSEDES]-(n) WHERE n.status <> 'retracted' | n {COMPARED}]"""
     for key in (*KEYS, "id")
 }
 

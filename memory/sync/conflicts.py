@@ -17,7 +17,7 @@ from ..graph.names import key_of
 from ..graph.said import LIVES
 from ..model.visibility import HIDDEN, WAITING
 from ..schema import CURRENT
-from ..storing.rejection import KEYS, retraction
+from ..storing.rejection import COMPARED, KEYS, Rejections, retraction
 from .nodes import Node, Nodes, decoded, name_of, parts
 from .records import BORN, CLAIM, Cell, Name, Record, Vector, entries, winners
 
@@ -36,13 +36,11 @@ UNION
 UNWIND $ids AS id MATCH (a:Memory)-[:SUPERSEDES]-(b:Memory)
 WHERE id(a) = id AND a.content = b.content AND 'retracted' IN [a.status, b.status] RETURN id, id(b)"""
 """Memories of one key, conflict copies, and duplicates that were merged, which may since have changed their project."""
-_RETRACTED_TWINS: Final = f"""\
-MATCH (a:Memory {{status: 'retracted'}}) WHERE a.speaker IS NULL
-MATCH (b:Memory) WHERE b.content = a.content AND b.speaker IS NULL AND b.status IN {list(CURRENT)}
-  AND coalesce(a.space, '') = coalesce(b.space, '') AND coalesce(a.project = b.project, true)
-  AND (a.valid_from IS NULL OR a.valid_from = b.valid_from)
-UNWIND [[id(a), id(b)], [id(b), id(a)]] AS pair WITH pair WHERE pair[0] IN $ids RETURN pair[0], pair[1]"""
-"""Notes that one store would have refused as retracted, although they differ in key or project."""
+_SAME_TEXT: Final = f"""\
+MATCH (old:Memory {{status: 'retracted'}})
+MATCH (new:Memory) WHERE new.content = old.content AND new.status IN {list(CURRENT)}
+  AND (id(old) IN $ids OR id(new) IN $ids)
+RETURN id(old), old.id, id(new), new {COMPARED}"""
 _SUCCESSORS: Final = """\
 UNWIND $ids AS id MATCH (a:Memory)-[:SUPERSEDES]->(old:Memory)<-[:SUPERSEDES]-(b:Memory)
 WHERE id(a) = id AND b <> a AND old.status <> 'archived' RETURN id, id(b), old.id, coalesce(old.space, '')"""
@@ -169,7 +167,7 @@ class Repairs:
         replacing = sorted({ids[name] for name, cell in self._arrived if cell != CLAIM and name in ids})
         related: list[Any] = self._call.rows(_PAIRS, ids=claims) if claims else []
         if claims and KEYS[0] in self._call.context.view.property_keys():
-            related = [*related, *self._call.rows(_RETRACTED_TWINS, ids=claims)]
+            related = [*related, *self._rejected(claims)]
         forks: list[Any] = self._call.rows(_SUCCESSORS, ids=replacing) if replacing else []
         involved: set[int] = set()
         for a, b, *_ in related + forks:
@@ -184,6 +182,14 @@ class Repairs:
             linked: list[Any] = self._call.rows(_DISPUTE, rows=[list(pair) for pair in sorted(self._disputes)])
             self.changed.update(id for (id,) in linked)
             self.conflicts += len(linked)
+
+    def _rejected(self, arrived: list[int]) -> Iterator[tuple[int, int]]:
+        """Pair each memory that a single store would have refused with its retracted twin, in both orders."""
+        twins: list[Any] = self._call.rows(_SAME_TEXT, ids=arrived)
+        rejections = Rejections(self._call, [], sorted({old_id for _, old_id, _, _ in twins}))
+        for old, old_id, new, values in twins:
+            if old_id in dict(rejections.of(values)):
+                yield from ((old, new), (new, old))
 
     def _concurrent_pairs(self, related: list[Any], nodes: Mapping[int, Node]) -> list[list[Node]]:
         """Return the related memories whose claims are concurrent, in an order that all stores agree on."""

@@ -120,6 +120,16 @@ def test_a_retraction_reaches_a_concurrent_note_with_other_metadata(pair):
     assert not a.memory.recall("lift") and not b.memory.recall("lift")
 
 
+@pytest.mark.parametrize("speaker", ["Bo", "Cy"])
+def test_a_concurrent_note_is_retracted_if_a_single_store_rejects_it(pair, speaker):
+    a, b = pair
+    note = {"content": "I have no car", "speaker": speaker, "metadata": {"team": "x"}}
+    a.memory.forget(a.memory.store(note["content"], speaker="Bo").id)
+    b.memory.store(**note)
+    settle(a, b)
+    assert bool(a.memory.recall("car")) == bool(b.memory.recall("car")) == (speaker == "Cy")
+
+
 def test_a_key_is_added_and_changed_while_another_machine_erases(pair, folder, key, tmp_path):
     a, b = pair
     a.memory.erase(text="Lisbon")
