@@ -1,6 +1,6 @@
-"""Backups, against a folder and against moto on loopback.
+"""Backups and sync, against a folder and against moto on loopback.
 
---only takes parts (sent, behind, others, speed, campaign) and targets (folder, moto), separated by commas.
+--only takes parts (sent, behind, others, speed, opening, campaign) and targets (folder, moto), separated by commas.
 """
 
 from __future__ import annotations
@@ -43,6 +43,13 @@ WRITES_PER_SECOND: Final = 1_000
 WRITERS: Final = 4
 ROUNDS: Final = 3
 MOTO: Final = "import sys, tests.backup.stores as s\nwith s.moto() as port: print(port, flush=True); sys.stdin.read()"
+OPENINGS: Final = 9
+OPEN: Final = """\
+import sys, time, memoradb, memoradb.local
+started = time.process_time()
+with memoradb.open(sys.argv[1]) as database:
+    database.memory.recall("greenhouse")
+print(time.process_time() - started)"""
 
 
 @dataclass
@@ -184,6 +191,24 @@ def speed(setup: Setup) -> list[Row]:
     ]
 
 
+def opening(setup: Setup) -> list[Row]:
+    """Measure the processor time that sync adds to a new process that opens a store, recalls and closes it."""
+    stores = {"alone": setup.folder(), "synced": setup.folder()}
+    notes = [{"content": f"Ada ordered part {n} for the greenhouse."} for n in range(math.ceil(1_000 * setup.scale))]
+    for name, path in stores.items():
+        with memoradb.open(path) as database:
+            database.memory.store_all(notes)
+            if name == "synced":
+                database.sync.init(setup.target())
+            database.checkpoint()
+
+    def open_ms(path: str) -> float:
+        return 1e3 * float(subprocess.run([sys.executable, "-c", OPEN, path], check=True, capture_output=True).stdout)
+
+    took = alternate({name: partial(open_ms, path) for name, path in stores.items()}, OPENINGS)
+    return [Row("sync adds to opening, with nothing new", took["synced"] - took["alone"], 20, "target", "ms")]
+
+
 class Killed(BaseException):
     """Ends a backup or restore without running its error handlers."""
 
@@ -240,7 +265,7 @@ def main() -> None:
     parser.add_argument("--scale", type=float, default=1)
     given = parser.parse_args()
     only, kinds = set(given.only.split(",")) - {""}, ["folder", "moto"]
-    parts = {part.__name__: part for part in (sent, behind, others, speed, campaign)}
+    parts = {part.__name__: part for part in (sent, behind, others, speed, opening, campaign)}
     if unknown := only - {*kinds, *parts}:
         parser.error(f"--only does not know {', '.join(unknown)}")
     rows: list[Row] = []
