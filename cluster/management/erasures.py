@@ -6,11 +6,13 @@ from contextlib import suppress
 from typing import Final
 
 import msgspec
+from msgspec.structs import replace
 
+from memoradb.core.clock import Clock
 from memoradb.core.errors import StorageError
 from memoradb.storage.disk.backup_targets import known_targets
 from memoradb.storage.disk.vfs import Vfs
-from memoradb.storage.erasure.register import Copy, Kind, Register, backups
+from memoradb.storage.erasure.register import PRECISION_US, Copy, Kind, Register, backups
 
 from ..replica import Replica
 from .status import Copies, Status
@@ -18,16 +20,26 @@ from .status import Copies, Status
 _FILE: Final = "metadata/members.json"
 
 
-def _stored_reports(vfs: Vfs, path: str) -> dict[int, Copies]:
+class _Heard(Copies, frozen=True):
+    """A member's report, and when the member was last known to be caught up."""
+
+    followed_us: int = 0
+
+    def copy(self, number: int) -> Copy:
+        """Return the member's entry in the register."""
+        return Copy(Kind.MEMBER, str(number), self.purged, self.followed_us)
+
+
+def _stored_reports(vfs: Vfs, path: str) -> dict[int, _Heard]:
     with suppress(StorageError, ValueError):
-        return msgspec.json.decode(vfs.read(f"{path}/{_FILE}"), type=dict[int, Copies])
+        return msgspec.json.decode(vfs.read(f"{path}/{_FILE}"), type=dict[int, _Heard])
     return {}
 
 
 def last_reported(vfs: Vfs, path: str) -> Register:
     """Return a member's register, with what the others last reported. It needs neither the member nor a quorum."""
     reports = _stored_reports(vfs, path)
-    members = [Copy(Kind.MEMBER, str(number), report.purged) for number, report in reports.items()]
+    members = [report.copy(number) for number, report in reports.items()]
     targets = [*known_targets(vfs, path), *(target for report in reports.values() for target in report.targets)]
     register = Register(vfs, path)
     register.sources |= {Kind.MEMBER: lambda: members, Kind.BACKUP: lambda: backups(targets)}
@@ -37,7 +49,8 @@ def last_reported(vfs: Vfs, path: str) -> Register:
 class Followers:
     """The members' latest reports of their ``Copies``. They are stored, so that a member may be down afterwards."""
 
-    def __init__(self, vfs: Vfs, path: str, replica: Replica) -> None:
+    def __init__(self, vfs: Vfs, path: str, replica: Replica, clock: Clock) -> None:
+        self._clock = clock
         self._vfs, self._path, self._replica = vfs, path, replica
         self._known = _stored_reports(vfs, path)
         self._reachable: set[int] = set()
@@ -50,8 +63,14 @@ class Followers:
 
     def hear(self, status: Status) -> None:
         """Take the members' reports."""
-        reported = {n: report.condition.copies for n, report in status.reports.items() if n != status.member}
-        known = self._known | {number: copies for number, copies in reported.items() if copies is not None}
+        known = self._known.copy()
+        now_us = self._clock.now_ns() // 1000
+        for number, report in status.reports.items():
+            if number != status.member and (copies := report.condition.copies) is not None:
+                followed_us = known.get(number, _Heard()).followed_us
+                if status.state(number) in ("ok", "drained") and abs(now_us - followed_us) >= PRECISION_US:
+                    followed_us = now_us
+                known[number] = _Heard(copies.purged, copies.targets, followed_us)
         self._reachable = set(status.reports)
         if known != self._known:
             self._known = known
@@ -68,11 +87,11 @@ class Followers:
         reports = self._reports()
         for number, report in self._known.items():
             if number not in reports:  # it was removed, and its directory may still exist
-                copies.append(Copy(Kind.MEMBER, str(number), report.purged, is_given_up=True))
+                copies.append(replace(report.copy(number), is_given_up=True))
         for number, report in reports.items():
             if number != self._replica.id:
                 problem = "" if number in self._reachable else "unreachable"
-                copies.append(Copy(Kind.MEMBER, str(number), report.purged, problem=problem))
+                copies.append(replace(self._known.get(number, _Heard()).copy(number), problem=problem))
             elif report.purged < self._replica.engine.purger.purged:
                 copies.append(Copy(Kind.MEMBER, str(number), report.purged))
         return copies

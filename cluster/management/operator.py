@@ -54,7 +54,9 @@ class Operator:
         self._status, self._status_at = Status(member.number), 0.0
         self._waiting: dict[int, Future[Outcome]] = {}
         self._salt, self._keeping = "", threading.Lock()
-        self._followers = Followers(member.replica.engine.vfs, member.path, member.replica)
+        self._followers = Followers(
+            member.replica.engine.vfs, member.path, member.replica, member.database.query_engine.clock
+        )
         member.replica.on_managed = self._hear
         member.on_join = self._admit
         member.database.query_engine.procedures.further["cluster"] = partial(procedures, self)

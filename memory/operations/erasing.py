@@ -90,7 +90,6 @@ def erase(
     from ..erasing.past import Past
     from ..erasing.removing import remove, remove_questions
     from ..erasing.selecting import Conditions, names_of, selected
-    from ..sync.state import groups
 
     words = [one for one in (text, about, session, project, source) if one is not None]
     if not (ids or words or until or space) or (ids is not None and not ids) or not all(one.strip() for one in words):
@@ -132,8 +131,7 @@ def erase(
         notes.append("Each space that this touches loses the texts of all its recorded questions, and its projections.")
     if text or names:
         notes += of_other_programs(call, [text] if text else names, space)
-    if text and groups(call.layer.engine.storage.store.notes):
-        notes.append("Other machines follow, but may have it in their own history or questions. Erase it there too.")
+    notes += _of_other_machines(call, is_by_text=bool(text))
     is_whole_space = not (ids or words or until)  # a user who said nothing yet can still close their account
     if not (dry_run or gone or others.total() or is_whole_space):
         raise ArgumentError("Nothing matches the selection, so nothing was erased.", hint=" ".join(notes[1:]) or None)
@@ -150,6 +148,21 @@ def erase(
     if others.total() and not (gone or dry_run):
         erasure = remove_questions(call, choice, reason)
     return Erasure(erasure, len(memories), going, +others, related, notes)
+
+
+def _of_other_machines(call: Call, is_by_text: bool) -> list[str]:
+    """Say how far an erasure reaches in the store's sync groups."""
+    from ..sync.state import groups
+
+    sends = [not state.settings.get("receive_only") for state in groups(call.layer.engine.storage.store.notes)]
+    notes: list[str] = []
+    if any(sends) and is_by_text:
+        notes.append("Other machines follow, but may have it in their own history or questions. Erase it there too.")
+    if any(sends):
+        notes.append("The receipt cannot know a machine that has only ever synced with --receive-only. Check there.")
+    if not all(sends):
+        notes.append("A sync group from which this store only receives keeps its copies. Erase there too.")
+    return notes
 
 
 def _of_source(call: Call, past: Past, nodes: list[Node], name: str, space: str | None) -> list[Node]:

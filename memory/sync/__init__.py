@@ -9,6 +9,7 @@
 - ``versions`` tells a copy's old value from a concurrent edit, and ``earlier`` reads such values from the history.
 - ``deletions`` remembers what was deleted, and not erased.
 - ``removals`` erases and deletes as other stores did, and ``undecided`` keeps that back if it is most of a store.
+- ``kept`` reopens the receipts of erasures that a person has declined there.
 - ``moves`` lets an edit follow a memory to another space.
 - ``erased_items`` keeps out what was erased here, and imported elsewhere.
 - ``replica`` runs a round in one transaction.

@@ -31,7 +31,7 @@ def confirm(call: Call, state: State) -> bool:
     """Confirm what earlier rounds have brought, if it is purged. Return whether the others must hear of it."""
     if has_confirmed(state, state.store) or call.layer.engine.storage.purger.is_due or undecided.holds_erased(call):
         return False
-    state.confirmed[state.store] = dict(state.erasing)
+    state.confirmed[state.store] = merged(state.confirmed.get(state.store, {}), state.erasing)
     return True
 
 

@@ -25,6 +25,7 @@ from .deletions import Deletions
 from .earlier import Earlier
 from .edits import edited
 from .erased_items import erased_among
+from .kept import announce, update_receipts
 from .moves import follow_moves
 from .nodes import KINDS, NAMED, Nodes, Survey, claim_of, count_records, name_of, parts
 from .records import BORN, CLAIM, EMPTY, Cell, Entry, Name, Record, Vector, covers, winners
@@ -61,6 +62,7 @@ def exchange(
     repairs: bool = False,
     new_store: str | None = None,
     replaces: bool = False,
+    followed: Mapping[str, int] | None = None,
     given_up: Vector | None = None,
     settings: dict[str, Any] | None = None,
     allow_deleting: bool = False,
@@ -76,6 +78,7 @@ def exchange(
         repairs: whether segments with a number that was seen are rivals of those, from a store that was set back.
         new_store: the id under which a copied or restored store goes on.
         replaces: whether it has taken its original's place. That may only be set aside, so it is given up, not clean.
+        followed: the last erasure here that each other store has confirmed.
         given_up: the stores that the user has given up, each with its last segment at that time.
         settings: replaces those of the state.
         allow_deleting: whether to remove most memories if another store has, instead of leaving them ``undecided``.
@@ -108,6 +111,8 @@ def exchange(
         confirmations.give_up(current, {before.store: current.seen.get(before.store, 0)})
     if sends and given_up:
         confirms |= confirmations.give_up(current, given_up)
+    confirms |= announce(call, current)
+    update_receipts(call, before, current, followed or {})
 
     # Stores that have seen the same segments must have the same records.
     differs = any(segment.seen == current.seen and segment.digest != current.digest for segment in ready)

@@ -59,14 +59,15 @@ class State(msgspec.Struct):
         self.position = None
 
 
-def _states(notes: Mapping[str, Value]) -> list[State]:
+def all_states(notes: Mapping[str, Value]) -> list[State]:
+    """Return the states of the groups that a store is in, or has left."""
     texts = (str(notes[name]) for name in sorted(notes) if name.startswith(PREFIX))
     return [msgspec.json.decode(text, type=State) for text in texts]
 
 
 def groups(notes: Mapping[str, Value]) -> list[State]:
     """Return the states of the groups that a store is in."""
-    return [state for state in _states(notes) if not state.has_left]
+    return [state for state in all_states(notes) if not state.has_left]
 
 
 def read(call: Call, group: str) -> State:
@@ -91,7 +92,7 @@ def start(call: Call, group: str, store: str, machine: str, spaces: list[str] | 
     if spaces is not None:
         spaces = sorted(set(spaces))
     new = State(group, store, machine, member=store, spaces=spaces, settings=settings)
-    states = _states(_notes(call))
+    states = all_states(_notes(call))
     for old in states:
         if old.group == group and old.has_left and old.spaces == spaces:  # it goes on from what it had seen
             new = msgspec.structs.replace(

@@ -7,7 +7,7 @@ has the cause, and for a memory the properties that hiding has replaced.
 from __future__ import annotations
 
 from collections.abc import Iterable
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final, cast
 
 import msgspec
 
@@ -15,18 +15,22 @@ from ..call import Call
 from ..graph.erased import Erased, by_id
 from ..model.visibility import HIDDEN
 
+if TYPE_CHECKING:
+    from memoradb.storage.overlay import Overlay
+
 PROPERTY: Final = "undecided"
 UNASKED_MAX: Final = 10
 """A round may always remove this many memories, even if they are all."""
 REASON: Final = "as on another machine"
 
+_KEPT_NOTE: Final = "memory.kept"
 _HIDING: Final = {"status": "retracted", **HIDDEN}
 _WAITING: Final = f"""\
 MATCH (n:Memory|Episode|Trace|Step|ToolCall|Session|Entity|Concept|Predicate|MemoryProject)
 WHERE n.{PROPERTY} IS NOT NULL"""
 _SHOWN: Final = f"""\
 RETURN n {{node: id(n), is_memory: n:Memory, is_named: NOT n:Memory|Episode|Trace|Step|ToolCall,
-  .id, .{", .".join(_HIDING)}, .sources, .{PROPERTY}}} ORDER BY n.id"""
+  .id, .{", .".join(_HIDING)}, .sources, .space, .{PROPERTY}}} ORDER BY n.id"""
 _EACH: Final = "UNWIND $nodes AS node MATCH (n) WHERE id(n) = node"
 _SET: Final = "UNWIND $rows AS row MATCH (n) WHERE id(n) = row[0] SET n += row[1]"
 _RENAME_ENDS: Final = "MATCH (m:Memory) WHERE m.ended_by IN keys($ids) SET m.ended_by = $ids[m.ended_by]"
@@ -111,6 +115,24 @@ def restore(call: Call, nodes: list[Waiting]) -> None:
         call.rows(_SET, rows=rows)
     if new_ids:
         call.rows(_RENAME_ENDS, ids=new_ids)
+        _note_kept(call, [node for node in nodes if node.values["id"] in new_ids])
+
+
+def kept_nodes(call: Call) -> dict[str, list[int]]:
+    """Return the erased nodes that were brought back here, under the id that the store then had in their group."""
+    written = cast("Overlay", call.context.overlay).changes.notes  # a round may restore nodes more than once
+    note = written.get(_KEPT_NOTE) or call.layer.engine.storage.store.notes.get(_KEPT_NOTE, "{}")
+    return msgspec.json.decode(str(note))
+
+
+def _note_kept(call: Call, nodes: list[Waiting]) -> None:
+    from .state import all_states  # a store that does not sync never loads it
+
+    kept = kept_nodes(call)
+    for state in all_states(call.layer.engine.storage.store.notes):
+        if ids := [node.node for node in nodes if state.has(node.values["space"] or "")]:
+            kept.setdefault(state.store, []).extend(ids)
+    call.context.writer.put_note(_KEPT_NOTE, msgspec.json.encode(kept).decode())
 
 
 def restore_used(call: Call, edited: Iterable[int] | None) -> bool:

@@ -110,8 +110,10 @@ def erasures(context: Context) -> Rows:
     """
     past = past_of(context)
     known = past.purger.register.copies()
+    reopened = receipts.reopened(past.snapshot().notes)
     for one in _visible(context):
-        waiting = past.purger.waiting_for(one.number, known)
+        needed, keepers = receipts.outstanding(reopened, one.number)
+        waiting = past.purger.waiting_for(needed, known) + register.keeping(keepers)
         ids = (Element.NODE, one.nodes), (Element.RELATIONSHIP, one.relationships)
         yield {
             "erasure": one.number,
@@ -121,7 +123,7 @@ def erasures(context: Context) -> Rows:
             "elements": [element_id(element, id, past.uuid) for element, some in ids for id in some.tolist()],
             "state": "pending" if waiting else "purged",
             "waiting_for": [*waiting],
-            "given_up": [*register.given_up(known, one.number)],
+            "given_up": [*register.given_up(known, needed)],
         }
 
 

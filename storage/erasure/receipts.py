@@ -6,7 +6,7 @@ from collections.abc import Iterable, Mapping
 from typing import Any, Final
 
 import numpy as np
-from msgspec import Struct
+from msgspec import Struct, json
 from msgspec.structs import replace
 
 from memoradb.core.columns import IntArray
@@ -16,6 +16,7 @@ from memoradb.core.values import Value
 from ..view import ERASURES
 
 _PREFIX: Final = "erasure."
+_REOPENED: Final = "reopened erasures"
 
 
 class Erasure(Struct, frozen=True):
@@ -36,6 +37,18 @@ class Erased(Struct, frozen=True):
     relationships: frozenset[int]
 
 
+class Reopened(Struct, frozen=True):
+    """A span of erasures that a machine of a sync group has undone, by keeping their elements."""
+
+    group: str
+    machine: str
+    after: int
+    last: int | None = None
+    """None while later erasures belong to it too."""
+    erased_by: int | None = None
+    """The erasure by which all that was kept is gone again."""
+
+
 def latest(notes: Mapping[str, Any]) -> int:
     """Return the number of the latest erasure, or 0."""
     return notes.get(ERASURES, 0)
@@ -49,6 +62,28 @@ def erasures(notes: Mapping[str, Any], after: int = 0) -> list[Erasure]:
         ids = np.frombuffer(nodes, "<i8"), np.frombuffer(relationships, "<i8")
         found.append(Erasure(number, time_us, principal, reason, *ids))
     return found
+
+
+def reopened(notes: Mapping[str, Any]) -> list[Reopened]:
+    """Return the spans of erasures that were undone, oldest first."""
+    return json.decode(notes.get(_REOPENED, "[]"), type=list[Reopened])
+
+
+def reopened_note(spans: list[Reopened]) -> tuple[str, Value]:
+    """Return the name and value of the note that ``reopened`` reads."""
+    return _REOPENED, json.encode(spans).decode()
+
+
+def outstanding(spans: Iterable[Reopened], number: int) -> tuple[int, list[str]]:
+    """Return the erasure that a copy must have followed to be clean of this one, and the machines that have kept it."""
+    keepers: set[str] = set()
+    for span in spans:
+        if span.after < number and (span.last is None or number <= span.last):
+            if span.erased_by is None:
+                keepers.add(span.machine)
+            else:
+                number = span.erased_by
+    return number, sorted(keepers)
 
 
 def receipt(notes: Mapping[str, Value], new: Erasure) -> tuple[Erasure, dict[str, Value]] | None:

@@ -64,6 +64,13 @@ class Copy(msgspec.Struct, frozen=True):
     """Tells copies of one name apart."""
     segment: int = 0
     """A machine's last segment. It is given up only until it sends another."""
+    is_upstream: bool = False
+    """Whether the database only receives from it. No erasure reaches it, so receipts list it as given up."""
+
+    @property
+    def is_awaited(self) -> bool:
+        """Whether receipts wait for it."""
+        return not (self.is_given_up or self.is_upstream)
 
     @property
     def key(self) -> str:
@@ -77,7 +84,7 @@ class Copy(msgspec.Struct, frozen=True):
 
     def row(self, erasure: int) -> dict[str, str | None]:
         """Describe the copy, given the database's latest erasure."""
-        state = "pending" if self.erasure < erasure else "ok"
+        state = "pending" if self.erasure < erasure and self.is_awaited else "ok"
         if self.is_given_up:
             state = "given up"
         elif self.problem:
@@ -89,15 +96,20 @@ def pending(copies: Iterable[Copy], erasure: int) -> list[str]:
     """Describe the copies that keep an erasure's receipt from saying ``purged``."""
     lines: list[str] = []
     for copy in copies:
-        if copy.erasure < erasure and not copy.is_given_up:
+        if copy.erasure < erasure and copy.is_awaited:
             reason = copy.problem or _WHY_BEHIND.get(copy.kind)
             lines.append(f"{copy.title}: {reason}" if reason else copy.title)
     return lines
 
 
+def keeping(machines: Iterable[str]) -> list[str]:
+    """Describe the machines that have kept what was erased. Giving one up is no help, since all copies got it back."""
+    return [f"{Kind.MACHINE} {name}: it has kept the memories, so they must be erased again" for name in machines]
+
+
 def given_up(copies: Iterable[Copy], erasure: int) -> list[str]:
     """Name the copies that may hold what an erasure took, and for which no receipt waits."""
-    return [copy.title for copy in copies if copy.erasure < erasure and copy.is_given_up]
+    return [copy.title for copy in copies if copy.erasure < erasure and not copy.is_awaited]
 
 
 def backups(targets: Collection[KnownTarget]) -> list[Copy]:

@@ -17,6 +17,7 @@ from memoradb.storage.opening.check import check
 from memoradb.storage.opening.directory import Seat, write_identity
 from tests.backup.sites import Store
 from tests.backup.test_erasure import ERASE, MARKER, holds
+from tests.cli.command import memoradb as command
 from tests.cluster.replicas import GRAPH, PATH, Pair, Replicas, values
 from tests.cluster.test_replica import damage
 from tests.consensus.cores import learner
@@ -260,3 +261,23 @@ def test_erasing_is_refused_before_finalize(tmp_path: Path) -> None:
         db.execute("CREATE (:Secret)")
         with pytest.raises(MemoraDBError, match="finalize"):
             db.execute(ERASE)
+
+
+@pytest.mark.slow
+def test_recorded_questions_go_on_every_member(tmp_path: Path) -> None:
+    with LocalCluster(tmp_path, port=free_port) as cluster:
+        leader, followers = cluster.leader(), cluster.followers()
+        with memoradb.connect(leader.wire) as db:
+            db.memory.store("Ada keeps bees")
+            cluster.settle()
+            for member in followers:
+                assert command("memory", "recall", f"Does {MARKER} keep bees?", "--data", member.data).exit_code == 0
+            wait_for(lambda: all(traces(member.data / "questions", [MARKER]) for member in followers), seconds=20)
+            assert not traces(leader.data, [MARKER])
+            followers[0].kill()
+            db.memory.erase(text=MARKER)
+            assert db.execute("CALL db.erasures()").column("state") == ["pending"]
+            followers[0].start()
+            db.execute("CALL db.awaitErasures(30)")
+            assert not traces(tmp_path, [MARKER])
+            assert all(db.execute("CALL db.copies()").column("followed"))

@@ -73,6 +73,8 @@ def join(target: str, data: str | None, as_json: bool, **options: Any) -> None:
     Join again if the target or the key file has moved.
     """
     _round(data, as_json, lambda sync: sync.join(target, **options), creates=True)
+    if options["receive_only"] and not as_json:
+        click.echo("This machine follows erasures but cannot confirm them, so only its own receipts speak for it.")
 
 
 @sync.command()

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from functools import partial
+
 from msgspec.structs import replace
 
 from memoradb.memory.sync.confirmations import has_confirmed, is_given_up
@@ -9,20 +11,20 @@ from memoradb.memory.sync.state import State, groups
 from memoradb.storage.engine import Engine
 from memoradb.storage.erasure.register import Copy, Kind, Register
 
-_ALL_ERASURES = 2**53
-"""What a target has followed to which this store sends nothing."""
+
+def _only_receives(state: State) -> bool:
+    return bool(state.settings.get("receive_only"))
 
 
 def target(state: State) -> Copy:
     """Return a group's target, as it is before any round."""
-    return Copy(Kind.TARGET, state.settings["target"], _ALL_ERASURES if state.settings.get("receive_only") else 0)
+    return Copy(Kind.TARGET, state.settings["target"], is_upstream=_only_receives(state))
 
 
 def _machines(state: State) -> list[Copy]:
-    if state.settings.get("receive_only"):
-        return []
+    machine = partial(Copy, Kind.MACHINE, is_upstream=_only_receives(state))
     return [
-        Copy(Kind.MACHINE, name, followed_us=time_us, id=store, segment=state.seen.get(store, 0))
+        machine(name, followed_us=time_us, id=store, segment=state.seen.get(store, 0))
         for store, (name, time_us) in state.machines.items()
         if store != state.store
     ]
@@ -34,9 +36,12 @@ def of_groups(storage: Engine) -> list[Copy]:
 
 
 def _known_target(register: Register, state: State) -> Copy:
-    new = target(state)
-    known = register.get(new)
-    return replace(known, erasure=new.erasure) if _ALL_ERASURES in (new.erasure, known.erasure) else known
+    return replace(register.get(target(state)), is_upstream=_only_receives(state))
+
+
+def followed(register: Register, state: State) -> dict[str, int]:
+    """Return the last erasure here that each other store has confirmed."""
+    return {copy.id: copy.erasure for copy in map(register.get, _machines(state))}
 
 
 def given_up(register: Register, state: State) -> dict[str, int]:
@@ -47,12 +52,13 @@ def given_up(register: Register, state: State) -> dict[str, int]:
 def record_round(register: Register, state: State, erasure: int, now_us: int) -> None:
     """Record a round that has succeeded, and has left nothing of ``erasure`` in the target."""
     known = _known_target(register, state)
-    register.record(Copy(Kind.TARGET, known.name, max(erasure, known.erasure), now_us))
+    erasure = known.erasure if known.is_upstream else max(erasure, known.erasure)
+    register.record(replace(target(state), erasure=erasure, followed_us=now_us))
     for machine in _machines(state):
         known = register.get(machine)
-        followed = state.erasure if has_confirmed(state, machine.id) else known.erasure
+        confirmed = state.erasure if has_confirmed(state, machine.id) else known.erasure
         is_gone = is_given_up(state, machine.id) or (known.is_given_up and known.segment == machine.segment)
-        register.record(replace(machine, erasure=followed, is_given_up=is_gone))
+        register.record(replace(machine, erasure=confirmed, is_given_up=is_gone))
 
 
 def record_failure(register: Register, state: State, problem: str) -> None:

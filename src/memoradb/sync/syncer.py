@@ -408,6 +408,7 @@ class Syncer:
             sends=round.sends,
             new_store=self._new_id() if is_twin or is_copied else None,
             replaces=replaces,
+            followed=copies.followed(self._register, round.state),
             given_up=copies.given_up(self._register, round.state),
             settings=None if settings == round.state.settings else settings,
             **options,

@@ -97,7 +97,7 @@ def member(_, place):
         with memoradb.connect(leader.wire) as db:
             db.memory.store(f"The safe opens with {MARKER}")
             wait_for(lambda: holds(down.data))
-            wait_for(lambda: f"member {down.number}: ok" in command("status", "--data", leader.data).output)
+            wait_for(lambda: f"member {down.number}: last followed" in command("status", "--data", leader.data).output)
             down.kill()
             yield Case(db, ("--data", leader.data), down.data, down.start)
 
@@ -266,3 +266,61 @@ def test_a_machine_that_joins_again_is_awaited_once_and_confirms_no_undecided_er
         other.sync.run(allow_deleting=True)
         db.sync.run()
         assert receipt(db) == ("purged", [], []) and not holds(tmp_path / "other")
+
+
+def states(db):
+    return db.execute("CALL db.erasures()").column("state")
+
+
+@pytest.mark.parametrize("keeps", ["all", "one"])
+def test_a_receipt_is_pending_while_a_machine_has_kept_what_it_erased(db, tmp_path, keeps):
+    db.memory.store_all([{"content": f"Locker {n} opens with {MARKER}", "session": "s"} for n in range(12)])
+    db.sync.init(tmp_path / "shared", name="desk")
+    with memoradb.open(tmp_path / "laptop") as laptop, memoradb.open(tmp_path / "third") as third:
+
+        def settle(**options):
+            for store in (db, laptop, third) * 3:
+                store.backend.local().storage.purger.run()
+                store.sync.run(**options)
+
+        laptop.sync.join(tmp_path / "shared", name="laptop")
+        third.sync.join(tmp_path / "shared", name="third")
+        db.memory.erase(text="bees")
+        settle()
+        erase(db)
+        settle()
+        shown = laptop.memory.review().cases[0].memories[0].id
+        laptop.memory.decide([shown], "keep") if keeps == "all" else laptop.memory.revive(shown)
+        settle()
+        settle(allow_deleting=True)
+        db.memory.erase(db.memory.store("Bo rows").id)
+        settle()
+        db.execute("CALL db.giveUpCopy('laptop')")
+        assert holds(tmp_path / "db") and states(db) == ["purged", "pending", "purged"]
+        assert states(third) == ["purged", "pending"]  # it never had the last memory
+        assert "machine laptop: it has kept" in db.execute("CALL db.erasures()").column("waiting_for")[1][0]
+        erase(db)
+        for store in (db, laptop, db):
+            store.sync.run(allow_deleting=True)
+        assert holds(tmp_path / "third") and states(db)[1] == "pending"
+        settle(allow_deleting=True)
+        assert {*states(db), *states(laptop), *states(third)} == {"purged"} and not holds(tmp_path)
+
+
+def test_receipts_tell_of_machines_that_only_receive(db, tmp_path):
+    shared = tmp_path / "shared"
+    db.sync.init(shared, name="desk")
+    with memoradb.open(tmp_path / "reader") as reader:
+        reader.sync.join(shared, name="reader")
+        assert (
+            "cannot confirm" in command("sync", "join", shared, "--receive-only", "--data", tmp_path / "reader").output
+        )
+        assert "only receives" in reader.memory.erase(text=MARKER, dry_run=True).notes[-1]
+        erase(reader)
+        sync(reader, db)
+        assert holds(shared) and receipt(reader) == ("purged", [], [f"sync target {shared}", "machine desk"])
+        assert set(reader.execute("CALL db.copies()").column("state")) == {"ok"}
+        assert "--receive-only" in db.memory.erase(text=MARKER, dry_run=True).notes[-1]
+        erase(db)
+        sync(db, reader, db)
+        assert receipt(db) == ("pending", ["machine reader: it has not confirmed the erasure"], [])
