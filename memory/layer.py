@@ -11,7 +11,9 @@ import msgspec
 
 from memoradb.core.spaces import ALL, Spaces
 from memoradb.core.values import Value
+from memoradb.memql.notifications import NotificationKind
 from memoradb.memql.options import Options
+from memoradb.memql.past import CatchUp
 from memoradb.memql.procedures.registry import Procedure, make_procedure
 
 from .activity.conversations import Conversations
@@ -229,6 +231,8 @@ class MemoryLayer:
             if call.given is not None and (client := call.client) and not call.is_by_window:
                 asked = {**inputs, **call.recorded}
                 call.layer.question_log.add(Asked(context.now_ns // 1_000, client, operation.name, asked, call.given))
+            if call.given is not None and not operation.postpones:  # a briefing says it in its text
+                self._tell_if_outdated(context)
             results = answer if operation.is_list else [answer]
             if any(secrets) and "masked" in operation.fields:
                 for result, count in zip(results, secrets if operation.is_list else [sum(secrets)], strict=True):
@@ -252,7 +256,12 @@ class MemoryLayer:
             optional=optional,
             stages=operation.stages and partial(operation.stages, self),
             action=operation.action,
+            catch_up=CatchUp.BRIEFLY if operation.postpones else CatchUp.ALWAYS,
         )
+
+    def _tell_if_outdated(self, context: Context) -> None:
+        if self.engine.arrivals is not None and (notice := self.engine.arrivals.notice()):
+            context.notify(NotificationKind.CHANGES_MAY_WAIT, f"{notice.capitalize()}.")
 
 
 def _joined(given: Mapping[str, Value], options: Mapping[str, Value] | None) -> dict[str, Value]:

@@ -108,7 +108,9 @@ class Operation(Generic[P, R]):
         stages: Stages | None,
         action: Action,
         prepare: Prepare | None = None,
+        postpones: bool = False,
     ) -> None:
+        self.postpones = postpones
         self._prepare = prepare
         self.stages, self.action = stages, action
         self.function = function
@@ -306,6 +308,7 @@ def operation(
     stages: Stages | None = None,
     prepare: Prepare | None = None,
     action: Action = Action.READ,
+    postpones: bool = False,
 ) -> Callable[[Callable[Concatenate[Call, P], R]], Operation[P, R]]:
     """Declare a function as an operation.
 
@@ -319,8 +322,9 @@ def operation(
         stages: yields the names and descriptions that EXPLAIN lists below a call.
         action: what its caller must be allowed, apart from writing.
         prepare: converts required inputs, by name, before the client sends them.
+        postpones: whether it answers with a notice while changes from other machines are being applied.
     """
-    return lambda function: Operation(function, writes, rows, stages, action, prepare)
+    return lambda function: Operation(function, writes, rows, stages, action, prepare, postpones)
 
 
 def _parameters(function: Callable[..., Any], hints: Mapping[str, Any]) -> Iterator[Parameter]:

@@ -104,6 +104,13 @@ class NotificationKind(Enum):
         "GENERIC",
         "A projection with nodes that no longer exist",
     )
+    CHANGES_MAY_WAIT = _Kind(
+        "Neo.ClientNotification.Statement.ChangesMayWait",
+        "01M01",
+        "WARNING",
+        "GENERIC",
+        "An answer that may lack changes from other machines",
+    )
     EMBEDDER_LATE = _Kind(
         "Neo.ClientNotification.Statement.EmbedderLate",
         "01N42",

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from enum import IntEnum
 from typing import TYPE_CHECKING, Final, Protocol
 
 from memoradb.core.clock import Clock
@@ -88,10 +89,21 @@ class Present(GraphView, Protocol):
     def guarded(self, spaces: Spaces) -> GraphView: ...
 
 
+class CatchUp(IntEnum):
+    """When a statement waits for changes that have arrived by sync. Of several procedures, the greatest counts."""
+
+    NEVER = 0
+    AT_FIRST = 1
+    """Only after the store was opened."""
+    BRIEFLY = 2
+    """Each time, but not for long if the statement has a time limit."""
+    ALWAYS = 3
+
+
 class Arrivals(Protocol):
     """Changes from other machines that a statement should see; implemented by ``sync.arrivals``."""
 
-    def wait(self, statement: str, timeout_ms: float | None) -> None: ...
+    def wait(self, catch_up: CatchUp, timeout_ms: float | None) -> None: ...
 
     @property
     def is_behind(self) -> bool: ...

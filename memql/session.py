@@ -66,7 +66,7 @@ from .optimize.feedback import SLOW_NS
 from .optimize.planner import PhysicalPlan
 from .options import PLAIN_OPTIONS, Options
 from .parameters import normalise, normalise_parameters
-from .past import Arrivals, Moments
+from .past import Arrivals, CatchUp, Moments
 from .preparation import Preparation, Prepared
 from .procedures.registry import Procedure, ProcedureRegistry
 from .result import Shown, StatementResult, Summary
@@ -170,7 +170,7 @@ class QueryEngine:
     ) -> Transaction | NestedTransaction:
         """Begin an explicit transaction. Inside a procedure, it is nested in the calling statement."""
         if self.arrivals is not None and self.running.context is None:
-            self.arrivals.wait("", timeout_ms)
+            self.arrivals.wait(CatchUp.AT_FIRST, timeout_ms)
         caller = self.running.context
         if caller is None:
             if spaces is not None and spaces.is_partial:
@@ -210,15 +210,12 @@ class QueryEngine:
         Raises:
             MemoraDBError: any error from ``core.errors``.
         """
-        options = options or PLAIN_OPTIONS
+        options = asked = options or PLAIN_OPTIONS
         if type(text) is not str:
             text = statement_text(text)
         started = self.clock.monotonic_ns()
         if transaction is None:
             caller = caller or self.running.context
-            if caller is None and self.arrivals is not None:
-                left_ms = options.cancellation.left_ms if options.cancellation else None
-                self.arrivals.wait(text, options.timeout_ms or left_ms)
             if caller is None and options.caller.spaces is not None and options.caller.is_restricted:
                 self.before_guard()
         elif isinstance(transaction, NestedTransaction):
@@ -237,6 +234,8 @@ class QueryEngine:
                 previous = CURRENT.set(statement)
             given = {} if not parameters else parameters if options.is_subquery else normalise_parameters(parameters)
             if is_past:
+                if caller is None and transaction is None:  # an erasure also changes the past
+                    self._catch_up(CatchUp.ALWAYS, asked)
                 result, compiled = self._in_the_past(text, given, transaction, options)
             elif caller is not None:
                 result, compiled = nested.run(self, caller, text, given, options)
@@ -252,6 +251,12 @@ class QueryEngine:
             else:
                 snapshot = self.storage.snapshot(options.caller.spaces)
                 prepared = self.preparation.prepare(text, snapshot, options.disabled_rules, given=given)
+                if self.arrivals is not None:
+                    schema, snapshot = snapshot.schema_version, None  # it would keep files mapped that a purge removes
+                    self._catch_up(self._catch_up_of(prepared), asked)
+                    snapshot = self.storage.snapshot(options.caller.spaces)
+                    if snapshot.schema_version != schema:
+                        prepared = self.preparation.prepare(text, snapshot, options.disabled_rules, given=given)
                 compiled = self.clock.monotonic_ns()
                 if statement is None and prepared.plan.line is None:  # point statements are too short to register
                     statement, options = self._register(text, None, options, started)
@@ -284,6 +289,15 @@ class QueryEngine:
             if summary.time_ns > SLOW_NS and options.caller.spaces is None:
                 self.preparation.feedback.took(prepared.plan, summary.time_ns - summary.compile_ns)
         return result
+
+    def _catch_up_of(self, prepared: Prepared) -> CatchUp:
+        called = map(self.procedures.lookup, prepared.plan.logical.procedures)
+        return max((procedure.catch_up for procedure in called if procedure), default=CatchUp.AT_FIRST)
+
+    def _catch_up(self, catch_up: CatchUp, options: Options) -> None:
+        if self.arrivals is not None:
+            left_ms = options.cancellation.left_ms if options.cancellation else None
+            self.arrivals.wait(catch_up, options.timeout_ms or left_ms)
 
     def _only_awaits_purge(self, prepared: Prepared) -> bool:
         name = prepared.plan.logical.sole_call

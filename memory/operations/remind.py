@@ -12,7 +12,7 @@ from ..graph.projects import present_names
 from ..graph.spaces import Further, Searched
 from ..operation import Range, operation
 from ..reminding import CAPTURED
-from ..reminding.offer import Offer, Situation
+from ..reminding.offer import POSTPONED, Offer, Situation, remark_line
 from ..schema import CURRENT
 from ..selection import spaces_of
 from ..text.redacting import without_private
@@ -41,7 +41,7 @@ class Briefing(msgspec.Struct):
     ids: Annotated[list[str], "Ids of the included memories."]
 
 
-@operation()
+@operation(postpones=True)
 def briefing(
     call: Call,
     *,
@@ -74,7 +74,7 @@ class Reminder(Briefing):
     fit: Annotated[float, "How well the best memory fits the prompt, from 0 to 1."]
 
 
-@operation()
+@operation(postpones=True)
 def remind(
     call: Call,
     prompt: Annotated[str, "What the user wrote."],
@@ -111,11 +111,7 @@ def remind(
 def _postponed(call: Call) -> str:
     """Return the notice that replaces all memories while arrived changes, which may retract any, are being applied."""
     arrivals = call.layer.engine.arrivals
-    if arrivals is None or not arrivals.is_behind:
-        return ""
-    offer = Offer(call, Conversation())
-    offer.remark("that changes from another machine are being applied; memories follow with the next prompt")
-    return offer.hand_over()[0]
+    return remark_line(POSTPONED) if arrivals is not None and arrivals.is_behind else ""
 
 
 def _for_action(call: Call, setting: Any, command: str, files: list[str], output: str) -> Reminder:

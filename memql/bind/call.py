@@ -35,6 +35,8 @@ class CallBuilder:
     """Whether the statement calls a procedure that does not declare its mode."""
     actions: frozenset[Action] = frozenset()
     """The actions of the procedures that it calls."""
+    procedures: frozenset[str] = frozenset()
+    """Their names."""
     _committing: frozenset[str] = frozenset()
 
     def __init__(self, builder: StatementBuilder) -> None:
@@ -57,6 +59,7 @@ class CallBuilder:
             raise ProcedureError(f"There is no procedure `{clause.procedure}`.", span=clause.span, hint=hint)
         self.calls_undeclared |= found.mode == UNDECLARED
         self.actions |= {found.action}
+        self.procedures |= {found.name}
         if found.commits:
             self._committing |= {found.name}
         return found

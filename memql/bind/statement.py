@@ -345,4 +345,5 @@ def plan_statement(
         is_batched=builder.stages > 0 or builder.calls.only_commits(root),
         calls=builder.calls.actions | builder.expressions.actions,
         reads_files=builder.reads_files or Action.READ_FILES in builder.calls.actions,
+        procedures=builder.calls.procedures,
     )

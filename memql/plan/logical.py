@@ -31,6 +31,8 @@ class LogicalPlan(Struct, frozen=True):
     calls: frozenset[Action] = frozenset()
     """The actions of the procedures that it calls; empty only if it calls none."""
     reads_files: bool = False
+    procedures: frozenset[str] = frozenset()
+    """The names of the procedures in its CALL clauses."""
 
     @property
     def can_restart(self) -> bool:

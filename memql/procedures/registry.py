@@ -21,6 +21,7 @@ from memoradb.storage.view import Element, GraphView
 
 from ..exec.runtime.calls import Table
 from ..functions.registry import FAMILIES, family_of, load_family
+from ..past import CatchUp
 from ..types import Type
 
 if TYPE_CHECKING:
@@ -150,6 +151,7 @@ class Procedure(Struct, frozen=True):
     """Keys of its rows that are no outputs. The SHOW command that calls it has them as columns for YIELD."""
     awaits_purge: bool = False
     """Whether it may wait for a purge, and never reads the view of its statement."""
+    catch_up: CatchUp = CatchUp.AT_FIRST
 
     @property
     def is_void(self) -> bool:
@@ -351,6 +353,7 @@ def make_procedure(
     stages: Callable[[GraphView], Iterable[tuple[str, str]]] | None = None,
     action: Action = Action.READ,
     awaits_purge: bool = False,
+    catch_up: CatchUp = CatchUp.AT_FIRST,
 ) -> Procedure:
     """Build a procedure whose inputs and outputs are given as (name, type text) pairs."""
     return Procedure(
@@ -365,6 +368,7 @@ def make_procedure(
         stages,
         action,
         awaits_purge=awaits_purge,
+        catch_up=catch_up,
     )
 
 

@@ -18,3 +18,5 @@ SAID, NOTHING_SAID = b"+", b"-"
 """The second byte: whether the event has something to capture. The text follows."""
 PROBE = "MemoraDBDoctor"
 """The name of the event of ``memoradb doctor``, and the holder's whole reply to it."""
+DELIVERY_MS = 50
+"""Time kept for the reply to reach the hook. What is ready later does not count as given."""

@@ -6,7 +6,7 @@ import asyncio
 from contextlib import closing, suppress
 from socket import socket
 from time import monotonic
-from typing import Any, Final
+from typing import Any
 
 from memoradb.core.errors import MemoraDBError
 from memoradb.core.repository import place_of
@@ -21,11 +21,8 @@ from ..endpoint import Endpoint
 from ..mcp.calls import REMINDER_MS, reminder
 from ..options import restricted
 from ..session import Session
-from . import NOTHING_SAID, PRINT, PROBE, SAID
+from . import DELIVERY_MS, NOTHING_SAID, PRINT, PROBE, SAID
 from .events import Event, parse
-
-DELIVERY_MS: Final = 50
-"""Time kept for the reply to reach the hook. What is ready later does not count as given."""
 
 
 async def serve(endpoint: Endpoint, connection: socket, address: str) -> None:

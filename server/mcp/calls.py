@@ -35,7 +35,8 @@ from .replies import first_part, model_value, shortened
 REMINDER_MS: Final = 3_000
 """The time limit of a reminder, for which the user's prompt waits."""
 NOTHING_FOUND: Final = "Nothing was found. Try other words, or give no `question` to list what is remembered."
-_LATE: Final = NotificationKind.EMBEDDER_LATE.value[0]
+_LATE: Final = NotificationKind.EMBEDDER_LATE.value.code
+_NOTED: Final = (_LATE, NotificationKind.CHANGES_MAY_WAIT.value.code)
 
 T = TypeVar("T")
 
@@ -162,8 +163,8 @@ def _operation(tool: Tool, arguments: Mapping[str, Any], place: Place, conversat
             first = rows[0] if rows else {}
             answer = brief(answer, first.get("here", ()))
             remarks = {"fit": first["fit"]} if first.get("parts") else {}
-        if late := [n.description for n in result.summary.notifications if n.code == _LATE]:
-            remarks["note"] = late[0]
+        if notes := [n.description for n in result.summary.notifications if n.code in _NOTED]:
+            remarks["note"] = " ".join(notes)
         if not is_paged:
             short, cut = shortened(answer, "")
             if is_brief and given.get("everywhere") is False and not place.projects:
@@ -180,7 +181,8 @@ def _operation(tool: Tool, arguments: Mapping[str, Any], place: Place, conversat
                     arguments, "limit", tool.input_schema["properties"]["limit"]["default"]
                 )
             elif not rows and given.get("question") and not start:
-                remarks.setdefault("note", NOTHING_FOUND)
+                if not any(note.code == _LATE for note in result.summary.notifications):  # that is the likelier cause
+                    remarks["note"] = " ".join([NOTHING_FOUND, *notes])
         return {operation.rows: kept, **_parts(end if has_more else None, cut), **remarks}
 
     text, parameters = operation.statement, operation.statement_parameters(given)

@@ -1,7 +1,7 @@
 """Apply what has arrived in a folder before a statement answers.
 
-Names of files tell whether anything is new, so the rest of sync is not even loaded if nothing is. A thread of its own
-touches the folder, since a mount may hang. Waits count from that thread's start, so a hang delays callers only once.
+Names of files tell whether anything is new, so the rest of sync is not even loaded if nothing is. One worker thread
+touches the folder, since a mount may hang. Waits count from the start of a look, so a hang delays callers only once.
 """
 
 from __future__ import annotations
@@ -16,7 +16,8 @@ from collections.abc import Callable
 from typing import TYPE_CHECKING, Any, Final
 
 from memoradb.core.errors import DatabaseClosed
-from memoradb.storage.erasure.register import Kind
+from memoradb.memql.past import CatchUp
+from memoradb.storage.erasure.register import Copy, Kind
 
 if TYPE_CHECKING:
     from memoradb.storage.engine import Engine
@@ -27,6 +28,8 @@ LISTING_SECONDS: Final = 2.0
 APPLYING_SECONDS: Final = 60.0
 HOOK_SECONDS: Final = 0.6
 """The longest wait of a briefing or reminder that has a time limit."""
+IDLE_SECONDS: Final = 5.0
+"""Time without a look after which the worker ends."""
 _MAY_WAIT: Final = "changes from other machines may still wait"
 
 _log: Final = logging.getLogger("memoradb.sync")
@@ -56,28 +59,26 @@ class Arrivals:
 
     def __init__(self, storage: Engine, apply: Callable[[], object]) -> None:
         self._storage, self._apply = storage, apply
-        self._lock = threading.Lock()
+        self._asked = threading.Condition()
         self._look: _Look | None = None
+        """The look that is asked for or running."""
+        self._has_worker = False
+        self._has_looked = False
         self._tried: set[object] = set()
         """What the last listing found. A damaged file must not cost each statement a round."""
         self._caller = threading.local()
         self._has_warned = False
         self.is_on = False
 
-    def wait(self, statement: str, timeout_ms: float | None) -> None:
-        """Catch up before the first statement, and before each that calls the memory layer."""
-        is_of_memory = "memory." in statement
+    def wait(self, catch_up: CatchUp, timeout_ms: float | None) -> None:
+        """Catch up before a statement, for at most half of the time that it has left."""
+        is_of_memory = catch_up > CatchUp.AT_FIRST
         self._caller.is_behind = False
-        is_looked = self._look is not None and self._look.done.is_set()
-        if not self.is_on or statement.startswith("CALL sync.") or (is_looked and not is_of_memory):
+        if not self.is_on or catch_up is CatchUp.NEVER or (self._has_looked and not is_of_memory):
             return
-        with self._lock:
-            if self._look is None or self._look.done.is_set():
-                self._look = _Look()
-                threading.Thread(target=self._run, args=(self._look,), name="memoradb-arrivals", daemon=True).start()
-            look = self._look
+        look = self._current_look()
         seconds = APPLYING_SECONDS if timeout_ms is None else timeout_ms / 2e3
-        if timeout_ms is not None and statement.startswith(("CALL memory.briefing", "CALL memory.remind")):
+        if timeout_ms is not None and catch_up is CatchUp.BRIEFLY:
             seconds = min(seconds, HOOK_SECONDS)
         look.wait(seconds)
         self._caller.is_behind = look.is_busy
@@ -99,7 +100,8 @@ class Arrivals:
         return _MAY_WAIT if self._may_wait() else None
 
     def _has_stopped(self) -> bool:
-        targets = self._storage.purger.register.copies([Kind.TARGET])
+        register = self._storage.purger.register
+        targets = (register.get(Copy(Kind.TARGET, group["settings"]["target"])) for group in self._groups())
         return any(target.problem and not target.is_given_up for target in targets)
 
     def _may_wait(self) -> bool:
@@ -112,6 +114,25 @@ class Arrivals:
         notes = self._storage.snapshot().notes
         states = [json.loads(str(notes[name])) for name in list(notes) if name.startswith("memory.sync.")]
         return [state for state in states if state.get("settings", {}).get("target")]
+
+    def _current_look(self) -> _Look:
+        """Return the look that is running, or else ask for one."""
+        with self._asked:
+            if not self._has_worker:
+                threading.Thread(target=self._work, name="memoradb-arrivals", daemon=True).start()
+                self._has_worker = True
+            self._look = self._look or _Look()
+            self._asked.notify()
+            return self._look
+
+    def _work(self) -> None:
+        while True:
+            with self._asked:
+                look = self._asked.wait_for(lambda: self._look, IDLE_SECONDS)
+                if look is None:
+                    self._has_worker = False
+                    return
+            self._run(look)
 
     def _run(self, look: _Look) -> None:
         try:
@@ -126,6 +147,8 @@ class Arrivals:
         except Exception as error:  # the statement answers from what the store has, and the background tries again
             _log.warning("Sync has stopped: %s", error)
         finally:
+            with self._asked:
+                self._look, self._has_looked = None, True
             look.done.set()
             look.listed.set()
 

@@ -12,6 +12,7 @@ import msgspec
 from memoradb.core.caller import Action
 from memoradb.core.errors import ArgumentError
 from memoradb.memql.exec.runtime.context import Context
+from memoradb.memql.past import CatchUp
 from memoradb.memql.procedures.registry import Procedure, Rows, make_procedure
 
 from .api import Round
@@ -84,7 +85,9 @@ def procedures(background: Background) -> Iterator[Procedure]:
         syncer.leave(address(target))
         yield {"target": address(target)}
 
-    make = partial(make_procedure, wants_context=True, action=Action.ADMINISTER, awaits_purge=True)
+    make = partial(
+        make_procedure, wants_context=True, action=Action.ADMINISTER, awaits_purge=True, catch_up=CatchUp.NEVER
+    )
     choose = partial(make, action=Action.CALL)
     inputs = target, options = ("target", "STRING"), ("options", "MAP?")
     text = "Begin a sync group in an empty target. Options: `spaces`, `key_file`, `name`, `plain`."

@@ -6,7 +6,7 @@ import sys
 import time
 
 from memoradb.core.model_marks import VARIABLE
-from memoradb.server.hook import NOTHING_SAID, OPTIONS, PRINT, REMOTE, SAID, SPACES, UNABLE, WRITE
+from memoradb.server.hook import DELIVERY_MS, NOTHING_SAID, OPTIONS, PRINT, REMOTE, SAID, SPACES, UNABLE, WRITE
 from memoradb.sharing.knock import knock
 from memoradb.sharing.store import directory, is_switched_off, own_store
 
@@ -14,6 +14,8 @@ ANSWER_SECONDS = 1.2
 """How long to wait for the holder. Claude Code allows 1.5 seconds at the end of a session."""
 POLL_SECONDS = 0.03
 """Time between looks for a holder that this process has started."""
+LATE_SECONDS = 0.15
+"""Time without an answer after which the hook prepares a notice of its own."""
 LIFE_SECONDS = 3.0
 """Time after which the process ends, even if its input is incomplete."""
 EVENT_BYTES_MAX = 32 << 20
@@ -93,13 +95,42 @@ def _ask(store: str, event: bytes, deadline: float) -> bytes | None:
         return b""
 
 
+class _Notice:
+    """Prepares ``late.notice`` in a thread, since a sync folder may hang."""
+
+    def __init__(self, store: str, event: bytes) -> None:
+        self._reply = b""
+        self._unanswered = _thread.allocate_lock()
+        self._unanswered.acquire()
+        _thread.start_new_thread(self._prepare, (store, event))
+
+    def _prepare(self, store: str, event: bytes) -> None:
+        if not self._unanswered.acquire(timeout=LATE_SECONDS):
+            from contextlib import suppress
+
+            from .late import notice
+
+            with suppress(Exception):  # as in ``run``
+                self._reply = notice(store, event)
+
+    def take(self) -> bytes:
+        """Return the notice, or nothing if there is none yet."""
+        self._unanswered.release()
+        return self._reply
+
+
 def _answer(store: str, event: bytes, capture: bool, deadline: float) -> None:
+    notice = _Notice(store, event)
     if (reply := _ask(store, event, deadline)) is None:
         start_background(store, event if capture else b"")
         capture = False
         while not reply and time.monotonic() < deadline - POLL_SECONDS:
             time.sleep(POLL_SECONDS)
             reply = _ask(store, event, deadline)
+    # A holder that runs out of time replies without a text, just before the deadline.
+    is_late = not (reply and reply[2:]) and time.monotonic() >= deadline - DELIVERY_MS / 1e3 - POLL_SECONDS
+    if (own_reply := notice.take()) and is_late:
+        reply = own_reply
     # Without an answer, Goose's file is emptied, and the background process looks for something to capture.
     answer = reply or WRITE + SAID
     if capture and answer[1:2] == SAID:
