@@ -562,6 +562,14 @@ class MemoryLimitExceeded(LimitError):
     gqlstatus = "54003"
 
 
+class QuotaExceeded(LimitError):
+    """A database or user sends more requests than its quota allows. The request had no effect."""
+
+    code = "Neo.TransientError.Transaction.MaximumTransactionLimitReached"
+    gqlstatus = "54004"
+    retryable = True
+
+
 class ProtocolError(MemoraDBError):
     """Communication between client and server failed."""
 

@@ -33,7 +33,7 @@ async def administer(
     if command.kind.startswith("show"):
         await system.route.freshen(request.options, task)
         return show(command, authority.catalogue, caller, user)
-    if identity is None and not caller.is_local:
+    if identity is None and not caller.is_local and not command.kind.endswith("_quota"):
         raise ConfigurationError(
             "The first user turns authentication on, which would lock this client out.",
             hint="Run this with --data on the server's machine, or with a token from `memoradb token add`.",

@@ -21,6 +21,7 @@ from msgspec import Struct
 from memoradb.core.errors import AuthenticationError, DatabaseClosed
 from memoradb.core.values import Value
 from memoradb.memql.administration.catalogue import ALL_RIGHTS, Catalogue, Rights, Token, User, refused
+from memoradb.memql.administration.quotas import PROVIDED
 from memoradb.memql.administration.secrets import is_password, token_hash
 
 from .config import ServerConfig
@@ -115,9 +116,9 @@ class Authority:
         self._required = self._provider is not None
         self.trusted_until_ns: int | None = None
         """If the catalogue is a copy, the time after which it is too old to admit a client."""
-        self._notes: Mapping[str, Value] = {}
-        self._catalogue = Catalogue({})
+        self._decoded: tuple[Mapping[str, Value], Catalogue] = {}, Catalogue({})
         self._rights: dict[tuple[Identity, str], Rights] = {}
+        self._rights_from: Catalogue | None = None
         self._salt, self._verified = os.urandom(32), dict[str, bytes]()
         """A quick hash of each right password by its stored hash, because HTTP sends it with every request."""
         self._failures: dict[tuple[str, str], tuple[int, int]] = {}
@@ -126,10 +127,12 @@ class Authority:
 
     @property
     def catalogue(self) -> Catalogue:
-        """The latest committed catalogue."""
-        if (notes := self._storage.store.snapshot().notes) is not self._notes:
-            self._catalogue, self._notes, self._rights = Catalogue(notes), notes, {}
-        return self._catalogue
+        """The latest committed catalogue. Any thread may ask for it."""
+        known, catalogue = self._decoded
+        if (notes := self._storage.store.snapshot().notes) is not known:
+            catalogue = Catalogue(notes)
+            self._decoded = notes, catalogue
+        return catalogue
 
     @property
     def required(self) -> bool:
@@ -231,6 +234,8 @@ class Authority:
         if identity is None:
             return ALL_RIGHTS
         catalogue, user, token = self.catalogue, identity.user, identity.token
+        if catalogue is not self._rights_from:
+            self._rights, self._rights_from = {}, catalogue
         if (rights := self._rights.get((identity, database))) is None:
             rights = catalogue.rights(identity.name, user, database) if user else ALL_RIGHTS
             if token:
@@ -261,7 +266,7 @@ def _claimed(given: dict[str, Any], roles_claim: str) -> Identity:
         expires = datetime.fromtimestamp(claims.exp, UTC)
     except (ValueError, OverflowError, OSError, msgspec.ValidationError) as error:
         raise AuthenticationError(f"The token is refused: {error}.") from None
-    name, databases = f"oidc:{claims.sub}", None if claims.database is None else (claims.database,)
+    name, databases = PROVIDED + claims.sub, None if claims.database is None else (claims.database,)
     spaces = None if claims.spaces is claims.read_spaces is None else claims.spaces or ()
     token = Token(name, "", False, "", spaces, claims.read_spaces or (), databases, expires)
     return Identity(

@@ -290,8 +290,8 @@ class Databases:
         if database is None:
             return False
         database.storage.memory.join(self.memory)
-        endpoint = Endpoint(database, self._system.config, self._system)
-        endpoint.name = database.query_engine.name = name
+        endpoint = Endpoint(database, self._system.config, self._system, name)
+        database.query_engine.name = name
         self.store.attach(self, endpoint)
         self._open[name] = _Open(endpoint, loop.time())
         self._opened += 1

@@ -24,6 +24,7 @@ if TYPE_CHECKING:
     from memoradb.backup.follower import Status
 
     from .databases import Databases
+    from .quotas import Quotas
 
 POLL_SECONDS: Final = 0.005
 
@@ -31,7 +32,13 @@ POLL_SECONDS: Final = 0.005
 class Endpoint:
     """The settings, tokens and workers for the sessions on one event loop."""
 
-    def __init__(self, database: Database, config: ServerConfig | None = None, system: Endpoint | None = None) -> None:
+    def __init__(
+        self,
+        database: Database,
+        config: ServerConfig | None = None,
+        system: Endpoint | None = None,
+        name: str = ONLY_DATABASE,
+    ) -> None:
         """Without ``config``, clients are local processes with access to the directory, and need no token.
 
         On a server with several databases, ``system`` is the endpoint of the one that holds users and tokens.
@@ -42,8 +49,14 @@ class Endpoint:
         self.authority: Authority = system.authority if system else Authority(database, config)
         self.config.check(self.authority.required)
         database.query_engine.settings |= self.config.shown
-        self.name = ONLY_DATABASE
-        """The database's name in grants and tokens."""
+        self.name = name
+        """The database's name in grants, tokens and quotas."""
+        self.quotas: Quotas | None = None
+        if config is not None:
+            from . import quotas
+
+            self.quotas = (system and system.quotas) or quotas.Quotas(self.authority, database.query_engine.clock)
+            database.storage.size_quota = self.quotas.size_quota(name)
         self.statements: dict[str, Callable[[Any, Command, Request], Awaitable[StatementResult]]] = (
             system.statements if system else {}
         )
@@ -114,6 +127,8 @@ class Endpoint:
         """End the worker threads and readers, and flush the log."""
         self.is_draining = self.is_stopped = True
         self.workers.close()
+        if self.quotas is not None:
+            self.core.database.storage.size_quota = None
         if self.readers is not None:
             self.readers.close()
         self.log.close()

@@ -26,7 +26,7 @@ Metrics: TypeAlias = Mapping[str, int | float | dict[str, int]]
 
 _COUNTER: Final = re.compile(
     r"statements(?!_running).*|statement_.*|.*_(hits|misses|failures|replayed|replaced|corrected)"
-    r"|commits|checkpoints|log_bytes|log_syncs|backup_sent_bytes|databases_opened"
+    r"|commits|checkpoints|log_bytes|log_syncs|backup_sent_bytes|databases_opened|quota_refusals"
 )
 """The names of the metrics that only grow. All others are gauges."""
 
@@ -72,6 +72,8 @@ def collect(endpoint: Endpoint, history_horizon: int) -> Metrics:
         "statements_running": core.running,
         "statements_on_loop": served.on_loop,
         "statements_in_readers": readers.answered if readers else 0,
+        "quota_refusals": endpoint.quotas.refusals if endpoint.quotas else 0,
+        "quota_used_bytes": storage.size_quota.bytes if storage.size_quota else 0,
         "readers_ready": len(readers.ready) if readers else 0,
         "readers_replaced": readers.replaced if readers else 0,
         "statements_slow": endpoint.log.slow,

@@ -23,6 +23,8 @@ HELP: Final = {
     "statements_slow": "Statements that took slow_statement_ms or longer",
     "statements_running": "Requests running or waiting for a worker",
     "statement_log_dropped": "Entries that the statement log lost",
+    "quota_refusals": "Requests that a quota refused, in all databases",
+    "quota_used_bytes": "Size that counts towards a quota; 0 until the first write under one",
     "readers_ready": "Reader processes that keep up with the log",
     "readers_replaced": "Reader processes that died or were stuck",
     "transactions_open": "Explicit transactions of clients",

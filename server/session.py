@@ -356,6 +356,13 @@ class Session:
             request = structs.replace(request, owner=self._owner)
         return structs.replace(request, read_only=True) if self.caller.is_read_only else request
 
+    def _within_quota(self, start: Callable[[], Awaitable[T]]) -> Awaitable[T]:
+        """Start a request that counts towards the quotas. In a fleet, it counts at the database's owner."""
+        quotas = self._endpoint.quotas
+        if quotas is None or not self.has_engine or not quotas.exist:
+            return start()
+        return quotas.run(self._endpoint.name, self.caller.user, start)
+
     def task(self, timeout_ms: int | None = None, is_capped: bool = True) -> Task:
         """Return the cancellation token for one request. If ``is_capped``, the server's time limit applies too."""
         task = Task(
@@ -417,7 +424,8 @@ class Session:
             return present(await self._administer(Command("probe", {}, request.text), request, task))
         if self._endpoint.databases is not None and names_databases(request):
             return present(await recall_in_each(request, task, partial(self.run, present=lambda result: result)))
-        return await self._run(self._admitted(request, request.transaction is not None), present, task)
+        request = self._admitted(request, request.transaction is not None)
+        return await self._within_quota(partial(self._run, request, present, task))
 
     async def _administer(self, command: Command, request: Request, task: Task) -> StatementResult:
         started, endpoint = self._engine.clock.monotonic_ns(), self._endpoint
@@ -476,7 +484,7 @@ class Session:
         self._admit()
         task = self.task(is_capped=is_capped)
         await self._awaited(task, self._route.freshen(self.options, task))
-        return await self._in_worker(task, partial(work, Access(self, task)))
+        return await self._within_quota(partial(self._in_worker, task, partial(work, Access(self, task))))
 
     async def call(self, work: Callable[[], T]) -> T:
         """Run a function that needs no database, such as encoding, within the client's share of the workers."""
@@ -657,7 +665,7 @@ class _Here:
         await wait_for_changes(storage, after, wait_ms, lambda: session.is_closed or session._endpoint.is_draining)
         session._admit(continues=True)
         spaces = session._within(options or session.options).spaces
-        return await session.call(lambda: present(page(storage, after, limit, spaces)))
+        return await session._within_quota(partial(session.call, lambda: present(page(storage, after, limit, spaces))))
 
 
 class _Elsewhere:

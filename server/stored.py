@@ -25,7 +25,7 @@ from memoradb.core.errors import ConfigurationError, DatabaseNotFound
 from memoradb.core.origin import Origin
 from memoradb.core.values import Value
 from memoradb.database import Database, open_here
-from memoradb.memql.administration.catalogue import PREFIX
+from memoradb.memql.administration.catalogue import PREFIX, QUOTA_PREFIX
 from memoradb.memql.result import StatementResult
 from memoradb.storage.disk.vfs import RealVfs
 from memoradb.storage.engine import Engine
@@ -113,7 +113,8 @@ class StoredDatabases:
                 return
             with self.front.storage.begin(exclusive=True) as transaction:
                 for name in sorted({*notes, *self.front.storage.store.notes}):
-                    if name.startswith(PREFIX) and notes.get(name) != self.front.storage.store.notes.get(name):
+                    is_entry = name.startswith((PREFIX, QUOTA_PREFIX))
+                    if is_entry and notes.get(name) != self.front.storage.store.notes.get(name):
                         transaction.overlay.put_note(name, notes.get(name))
                 transaction.commit()
             self.catalogue_position = position

@@ -84,6 +84,7 @@ from .view import ERASURES, Statistics
 
 if TYPE_CHECKING:
     from .erasure.purger import Purger
+    from .transactions.size_quota import SizeQuota
 
 PACED_BYTES_MIN = 64 << 10
 """Log bytes from which a commit lets a server answer reads while it is applied."""
@@ -136,6 +137,8 @@ class Engine:
         self.memory.decrypted_bytes = self.cipher and self.cipher.decrypted_bytes
         self.memory.measure(store)
         self.space = DiskSpace(vfs, path) if path is not None else None
+        self.size_quota: SizeQuota | None = None
+        """Set while a server serves the database."""
         self._sequencer = sequencer
         self.is_finalized: Callable[[], bool] = lambda: True
         """Whether migrations may begin. A cluster waits until no member can go back to an earlier release."""
@@ -635,6 +638,8 @@ class Engine:
         past, sequencer = self.memory_records, self._sequencer
         if self.space is not None:
             self.space.admit(changeset, len(payload))
+        quota = self.size_quota
+        growth = None if quota is None else quota.admit(self.store, transaction, changeset)
         logged = payload if self.cipher is None else self.cipher.seal(payload)
         position = None
         try:
@@ -659,6 +664,8 @@ class Engine:
         if self.checkpointer is not None:
             self.checkpointer.add_replay(prepared_ns + self._clock.monotonic_ns() - began)
         self.memory.committed(transaction.overlay.memory, self.store)
+        if quota is not None and growth is not None:
+            quota.applied(growth, position)
         self.commits += 1
         return position, number
 
@@ -778,6 +785,8 @@ class Engine:
             with self._timing:
                 self.store, self._appended = store, store.position
             self.memory.measure(store)
+            if self.size_quota is not None:
+                self.size_quota.forget()
 
     @property
     def purger(self) -> Purger:

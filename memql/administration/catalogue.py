@@ -1,4 +1,4 @@
-"""The catalogue of users, roles and tokens, and the rights that follow from it.
+"""The catalogue of users, roles, tokens and quotas, and the rights that follow from it.
 
 Each entry is JSON in one of the graph's notes. So the log replicates it and backups hold it, but queries, history, the
 change feed and exports do not see it.
@@ -17,8 +17,13 @@ from memoradb.core.caller import Caller, Need
 from memoradb.core.spaces import ALL, DEFAULT_SPACE, NONE, Spaces, SpaceSet, narrowed
 from memoradb.core.values import Value
 
+from .quotas import EACH, NO_QUOTA, Quota
+
 PREFIX: Final = "access."
 """The start of the names of the catalogue's notes."""
+
+QUOTA_PREFIX: Final = "quota."
+"""The same for quotas. Version 0.3.0 fails on an unknown entry under ``PREFIX``, and may be part of the same fleet."""
 
 ONLY_DATABASE: Final = ""
 """The name of a server's only database. It holds the catalogue, so a grant means it whatever name the grant gives."""
@@ -113,19 +118,35 @@ class Catalogue:
         self.users: dict[str, User] = {}
         self.roles: dict[str, tuple[Grant, ...]] = {PUBLIC: ()}
         self.tokens: dict[str, Token] = {}
+        self.quotas: dict[tuple[str, str], Quota] = {}
+        """By ``database`` or ``user``, and name."""
         for note, text in notes.items():
-            if note.startswith(PREFIX):
+            if note.startswith(QUOTA_PREFIX):
+                holder, name = note.removeprefix(QUOTA_PREFIX).split(".", 1)
+                self.quotas[holder, name] = msgspec.json.decode(str(text), type=Quota)
+            elif note.startswith(PREFIX):
                 kind, name = note.removeprefix(PREFIX).split(".", 1)
                 getattr(self, kind)[name] = msgspec.json.decode(str(text), type=_ENTRIES[kind])
         self.by_hash = {token.sha256: token for token in self.tokens.values()}
 
     def notes(self) -> dict[str, str]:
         """Return the notes that store the entries."""
-        return {
+        notes = {
             f"{PREFIX}{kind}.{name}": msgspec.json.encode(entry).decode()
             for kind in _ENTRIES
             for name, entry in getattr(self, kind).items()
         }
+        for (holder, name), quota in self.quotas.items():
+            notes[f"{QUOTA_PREFIX}{holder}.{name}"] = msgspec.json.encode(quota).decode()
+        return notes
+
+    def quota(self, holder: str, *names: str) -> Quota:
+        """Return the limits that hold for the ``database`` or ``user`` with these names."""
+        quota = NO_QUOTA
+        for name in (*names, EACH):
+            if (holder, name) in self.quotas:
+                quota = quota.over(self.quotas[holder, name])
+        return quota
 
     @property
     def has_administrator(self) -> bool:

@@ -17,6 +17,7 @@ from memoradb.core.errors import ArgumentError, ConfigurationError, WriteConflic
 from ..procedures.registry import Procedure, Rows, make_procedure
 from ..syntax.suggest import did_you_mean
 from .catalogue import BUILT_IN, PUBLIC, Catalogue, Grant, Token, User
+from .quotas import EACH, NO_QUOTA, PROVIDED
 from .secrets import check_name
 
 if TYPE_CHECKING:
@@ -77,6 +78,7 @@ def _apply(catalogue: Catalogue, kind: str, fields: dict[str, Any]) -> None:
             users[name] = _with_settings(users[name], fields)
         case "drop_user" if exists(name, users, "user", fields):
             del users[name]
+            catalogue.quotas.pop(("user", name), None)
             catalogue.tokens = {key: token for key, token in tokens.items() if token.user != name}
         case "create_role" if _is_new(name, roles | BUILT_IN, "role", fields):
             roles[name] = ()
@@ -103,8 +105,23 @@ def _apply(catalogue: Catalogue, kind: str, fields: dict[str, Any]) -> None:
                 tokens[f"{user}:{name}"] = msgspec.convert(fields["token"], Token)
             elif exists(name, owned, "token", fields):
                 del tokens[f"{user}:{name}"]
+        case "set_quota" | "remove_quota":
+            for name in fields["names"]:
+                _change_quota(catalogue, kind, name, fields)
         case _:
             pass  # IF EXISTS or IF NOT EXISTS left nothing to do
+
+
+def _change_quota(catalogue: Catalogue, kind: str, name: str, fields: Mapping[str, Any]) -> None:
+    holder = "user" if fields["holder"] == "USER" else "database"
+    if holder == "database":
+        name = name.lower()
+    elif name != EACH and not name.startswith(PROVIDED):
+        exists(name, catalogue.users, "user")
+    if kind == "set_quota":
+        catalogue.quotas[holder, name] = catalogue.quotas.get((holder, name), NO_QUOTA).changed(fields)
+    elif catalogue.quotas.pop((holder, name), None) is None:
+        raise ArgumentError(f"The {holder} `{name}` has no quota of its own.", hint="SHOW QUOTAS lists them.")
 
 
 def exists(name: str, entries: Mapping[str, object], noun: str, fields: Mapping[str, object] = {}) -> bool:

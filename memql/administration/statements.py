@@ -177,6 +177,9 @@ def show(command: Command, catalogue: Catalogue, caller: Caller, current: User |
             for grant in roles[role]
         ]
         return table(command, ("access", "action", "graph", "space", "role"), rows)
+    if command.kind == "show_quotas":
+        rows = [[*key, *msgspec.structs.astuple(catalogue.quota(*key))] for key in sorted(catalogue.quotas)]
+        return table(command, ("type", "name", "size", "requests", "statements"), rows)
     if command.kind == "show_tokens":
         sees_all = refusal(caller, Action.ADMINISTER) is None
         rows = [

@@ -51,6 +51,10 @@ PATTERNS: Final = {
     "show_roles": "SHOW ROLES",
     "show_privileges": "SHOW [USER <user> | ROLE <role>] PRIVILEGES",
     "show_tokens": "SHOW TOKENS",
+    "set_quota": "ALTER (DATABASE | USER:holder) <names> SET QUOTA [SIZE <size>] [REQUESTS <requests>] "
+    "[STATEMENTS <statements>]",
+    "remove_quota": "ALTER (DATABASE | USER:holder) <names> REMOVE QUOTA",
+    "show_quotas": "SHOW QUOTAS",
 }
 """By kind. ``[]`` is optional and ``(|)`` a choice; either records its words in a field if it ends with ``:field``."""
 
@@ -64,11 +68,16 @@ _LISTS: Final = {
     "roles": _NAMES,
     "users": _NAMES,
     "databases": f"<STAR> |{_NAMES}",
+    "names": f"<STAR> |{_NAMES}",
     "spaces": _TEXTS,
     "read_spaces": _TEXTS,
 }
+_NUMBERS: Final = ("size", "requests", "statements")
 _FIELDS: Final = (
-    _LISTS | dict.fromkeys(("password", "old_password", "space", "expires", "server"), _TEXT) | {"seconds": "<INT> "}
+    _LISTS
+    | dict.fromkeys(_NUMBERS, f"<INT> |{_TEXT}")
+    | dict.fromkeys(("password", "old_password", "space", "expires", "server"), _TEXT)
+    | {"seconds": "<INT> "}
 )
 """The tokens that a field accepts, as ``_shape`` writes them. Other fields take one name."""
 
@@ -77,7 +86,7 @@ _START: Final = re.compile(
     rf"{_GAP}*+(?:CYPHER\s++\d++\s++)?(?P<explain>EXPLAIN{_GAP}++)?"
     rf"(?:(?P<use>USE){_GAP}++(?P<name>\w+|`[^`]+`|\$\w+)(?=[\s;/]|$)"
     rf"|(?P<alone>GRANT|DENY|REVOKE|ALTER)\b|(?P<verb>CREATE|DROP|SHOW){_GAP}++(?:(?:OR|REPLACE|HOME|DEFAULT)\s++){{0,2}}"
-    rf"(?P<noun>USER(?!\s+DEFINED)|ROLE|TOKEN|DATABASE|SERVER|PRIVILEGE|CURRENT)S?\b"
+    rf"(?P<noun>USER(?!\s+DEFINED)|ROLE|TOKEN|DATABASE|SERVER|PRIVILEGE|QUOTA|CURRENT)S?\b"
     rf"(?!{_GAP}*+=))",  # `CREATE user = (a)` names a path
     re.IGNORECASE,
 )
@@ -190,6 +199,8 @@ def _field(name: str, tokens: list[Token], parameters: Mapping[str, Any]) -> Any
             values += given if name in _LISTS and isinstance(given, list | tuple) else [given]
         elif token.type not in ("COMMA", "LSQB", "RSQB"):
             values.append(unescape(token) if token.type == "STRING" else name_of(token))
+    if name in _NUMBERS and type(values[0]) is not str:
+        return str(values[0])
     if name != "expires" and not all(
         type(value) is str and not re.search("[\ud800-\udfff]", value) for value in values
     ):

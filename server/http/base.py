@@ -268,7 +268,7 @@ class Handler(BodyHandler):
         if status == HTTPStatus.UNAUTHORIZED:
             metadata = f' resource_metadata="{self.base_url}{METADATA_PATH}{self.resource_path}"'
             self.set_header("WWW-Authenticate", f"Bearer{metadata if self.endpoint.config.oidc_issuer else ''}")
-        if status == HTTPStatus.SERVICE_UNAVAILABLE and error.retryable:
+        if status in (HTTPStatus.SERVICE_UNAVAILABLE, HTTPStatus.TOO_MANY_REQUESTS) and error.retryable:
             self.set_header("Retry-After", "1")
         self.finish(problem(error, status))
 

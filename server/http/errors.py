@@ -20,6 +20,7 @@ _STATUS: tuple[tuple[type[errors.MemoraDBError], int], ...] = (
     (errors.Cancelled, CLIENT_CLOSED_REQUEST),
     (errors.TransactionError, 409),
     (errors.QueryMemoryExceeded, 503),
+    (errors.QuotaExceeded, 429),
     (errors.LimitError, 400),
     (errors.EntityNotFound, 404),
     (errors.HistoryUnavailable, 410),
@@ -39,7 +40,7 @@ _STATUS: tuple[tuple[type[errors.MemoraDBError], int], ...] = (
 )
 
 _CODE_STATUS: Final = {FORBIDDEN: 403, THROTTLED: 429, "Neo.TransientError.Security.AuthProviderFailed": 503}
-_LIMIT_STATUS: Final = {"HTTP_BODY_BYTES_MAX": 413, "STALL_SECONDS": 408, "CONNECTIONS_MAX": 503}
+_LIMIT_STATUS: Final = {"HTTP_BODY_BYTES_MAX": 413, "STALL_SECONDS": 408, "CONNECTIONS_MAX": 503, "QUOTA SIZE": 507}
 
 
 def status_of(error: errors.MemoraDBError) -> int:
