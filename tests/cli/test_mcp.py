@@ -20,6 +20,7 @@ from memoradb.cli import mcp, mcp_standby
 from memoradb.server.mcp.relay import Client
 from memoradb.sharing.call import call
 from memoradb.sharing.holder import holder_of
+from tests.windows.skips import IS_WINDOWS
 
 GREETING = {"protocolVersion": "2025-11-25", "capabilities": {}, "clientInfo": {"name": "a test", "version": "1"}}
 
@@ -105,7 +106,10 @@ def test_assistants_share_a_store_and_outlive_each_other(assistants: Any) -> Non
     assert [answer["rows"] for answer in answers[:3]] == [[[0]], [[1]], [[2]]]
     assert answers[3]["memories"] == [found]
 
-    second.process.terminate()
+    if IS_WINDOWS:  # a process cannot catch its termination there
+        second.process.communicate(timeout=30)
+    else:
+        second.process.terminate()
     assert second.process.wait(30) == 0
 
 
