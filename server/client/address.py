@@ -31,7 +31,7 @@ def connect(
     database: str | None = None,
     timeout: float = TIMEOUT_SECONDS,
     read: str = "bookmark",
-    retry_seconds: float = 10.0,
+    retry_seconds: float | None = None,
 ) -> Database:
     """Return the database of the server at ``url``: ``http://host:8080`` or ``memoradb://host:7688``.
 
@@ -45,7 +45,8 @@ def connect(
         database: its name on a server with several. The address may also end with ``/db/NAME``.
         timeout: seconds to wait for the server's next byte.
         read: the level of reads in a cluster: ``bookmark``, ``linearizable`` or ``stale:MILLISECONDS``.
-        retry_seconds: how long a request to a cluster is sent again after its first failure.
+        retry_seconds: how long a request to a cluster is sent again after its first failure; 10 by default. If it is
+            given, or there are several addresses, the client also waits that long for a first server to answer.
 
     Raises:
         ConfigurationError: a scheme or port is invalid.

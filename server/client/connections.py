@@ -20,10 +20,17 @@ def dial(host: str, port: int, timeout: float) -> socket.socket:
     try:
         connection = socket.create_connection((host, port), timeout=timeout)
     except OSError as error:
-        raise ProtocolError(f"No server answers at {host}:{port}: {error}.") from error
+        raise no_answer(f"No server answers at {host}:{port}: {error}.") from error
     connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
     keep_from_children(connection)
     return connection
+
+
+def no_answer(message: str) -> ProtocolError:
+    """Return the error for a request that was not sent, because no server could be reached."""
+    error = ProtocolError(message, code="Neo.TransientError.General.DatabaseUnavailable")
+    error.retryable = True
+    return error
 
 
 class Patient:

@@ -61,7 +61,7 @@ class HttpBackend(RoutingBackend):
         token: Credential,
         timeout: float,
         read: str = "bookmark",
-        retry_seconds: float = 0,
+        retry_seconds: float | None = 0,
         database: str = "",
     ) -> None:
         """Each of the ``dials`` is ``connections.dial`` with a host and port. See ``connect`` for the rest."""

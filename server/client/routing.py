@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING, Any, Final, NoReturn, TypeVar
 
 from memoradb.core.errors import (
     ConnectionLost,
+    DatabaseClosed,
     DatabaseLocked,
     MemoraDBError,
     ProtocolError,
@@ -27,7 +28,7 @@ from memoradb.memql.result import StatementResult
 
 from ..attempts import Attempts, lost_transaction
 from ..options import DEFAULT_OPTIONS, RequestOptions, ServerStatus, max_age_ms, restricted
-from .connections import Patient, WatchedSocket
+from .connections import Patient, WatchedSocket, no_answer
 from .remote import FeedPage, RemoteBackend, RemoteTransaction
 
 if TYPE_CHECKING:
@@ -53,6 +54,9 @@ SURVEY_SECONDS: Final = 30.0
 HOLD_MS: Final = 2_000
 """How long a member without a leader may hold the request of a client that has other addresses."""
 
+RETRY_SECONDS: Final = 10.0
+"""The default of ``retry_seconds``."""
+
 PAUSE_SECONDS: Final = 0.05
 """Pause between attempts, from the second on."""
 
@@ -71,13 +75,16 @@ class RoutingBackend(RemoteBackend):
         token: Credential,
         timeout: float,
         read: str,
-        retry_seconds: float,
+        retry_seconds: float | None,
         database: str = "",
     ) -> None:
         max_age_ms(read)
         self.bookmark = 0
         self._token, self._database_name = token, database
-        self._dials, self._timeout, self._read, self._retry_seconds = list(dials), timeout, read, retry_seconds
+        self._retry_seconds = RETRY_SECONDS if retry_seconds is None else retry_seconds
+        self._awaits_first = len(dials) > 1 or bool(retry_seconds)
+        """Whether to wait for a first answer. A lone address at which nobody answers is more often a mistake."""
+        self._dials, self._timeout, self._read = list(dials), timeout, read
         """The first of the dials is in use."""
         self._lock = threading.RLock()
         self._open: set[Hashable] = set()
@@ -194,6 +201,8 @@ class RoutingBackend(RemoteBackend):
         max_age_ms(read)
         with self._lock:
             self.check_open()
+            if self._standing is None and self._awaits_first:
+                self._reach_first()
             if len(self._dials) == 1 and not (self._is_clustered and self._retry_seconds):
                 self._connect()
                 is_single = self._standing is not None and not self._is_clustered
@@ -215,6 +224,19 @@ class RoutingBackend(RemoteBackend):
                     self._choose()
                     self._connect()
                     return send(attempts.sending(self._standing and self._standing.bookmark))
+
+    def _reach_first(self) -> None:
+        """Connect, trying for ``retry_seconds`` while no server answers. Nothing has been sent, so this is safe."""
+        end = time.monotonic() + self._retry_seconds
+        while True:
+            try:
+                self._choose()
+                return self._connect()
+            except (ProtocolError, DatabaseClosed) as error:
+                is_passing = error.retryable or isinstance(error, (ConnectionLost, DatabaseClosed))
+                if not is_passing or time.monotonic() >= end or self.is_closed:
+                    raise
+            time.sleep(PAUSE_SECONDS)
 
     def _within(self, transaction: Hashable, send: Callable[[], T]) -> T:
         """Send a request of an open transaction, which cannot move to another member."""
@@ -290,7 +312,7 @@ class RoutingBackend(RemoteBackend):
     def _survey(self) -> tuple[Dial, ServerStatus]:
         """Return the leader, or else a member that knows one, or else any that answers."""
         found: list[tuple[Dial, ServerStatus]] = []
-        problems, now = [], time.monotonic()
+        problems, now = list[ProtocolError](), time.monotonic()
         others_first = self._dials[1:] + self._dials[:1] if self._standing else self._dials
         for dial in sorted(others_first, key=lambda dial: max(now, self._shunned.get(dial, now))):
             if found and self._shunned.get(dial, now) > now:
@@ -298,11 +320,14 @@ class RoutingBackend(RemoteBackend):
             try:
                 standing = self._probe(dial)
             except ProtocolError as error:
-                problems.append(error.message)
+                problems.append(error)
                 continue
             if standing.member == standing.leader:
                 return dial, standing
             found.append((dial, standing))
         if not found:
-            raise ProtocolError(f"No member answers. {' '.join(problems)}")
+            message = f"No member answers. {' '.join(problem.message for problem in problems)}"
+            if all(problem.hint for problem in problems):  # TLS has failed, which waiting does not mend
+                raise ProtocolError(message, hint=problems[0].hint)
+            raise no_answer(message)
         return max(found, key=lambda pair: pair[1].leader > 0)

@@ -71,7 +71,7 @@ class WireBackend(RoutingBackend):
         token: Credential = None,
         timeout: float = math.inf,
         read: str = "bookmark",
-        retry_seconds: float = 0.0,
+        retry_seconds: float | None = 0.0,
         *,
         watch: Callable[[], None] | None = None,
         import_directory: str = "",
