@@ -193,9 +193,9 @@ class Server:
         self._backup = contextlib.AsyncExitStack()
         self._fleet: Fleet | None = None
 
-    def add_databases(self, store: DatabaseStore, open_max: int) -> None:
+    def add_databases(self, store: DatabaseStore, open_max: int, grace_days: int = 0) -> None:
         """Before ``start``, make the database the ``system`` of those in a store. See ``Databases``."""
-        offer_statements(self.endpoint, Databases(self.endpoint, store, open_max))
+        offer_statements(self.endpoint, Databases(self.endpoint, store, open_max, grace_days))
 
     def join_fleet(self, members: Members) -> None:
         """After ``add_databases`` with those of an object store, share them with other servers."""
@@ -223,6 +223,8 @@ class Server:
         except MemoraDBError:
             self._close()
             raise
+        if self.endpoint.databases is not None:
+            self.endpoint.databases.start()
         QUICK_SWITCHES.acquire()
         sockets = iter(self._sockets)
         loop = asyncio.get_running_loop()

@@ -9,6 +9,7 @@ from typing import Final, cast
 
 from memoradb.core.caller import Action, Caller, Need
 from memoradb.core.errors import ConfigurationError, OutcomeUnknown
+from memoradb.core.temporal import from_python
 from memoradb.memql.administration.statements import ALIAS, databases_table, on_empty_graph, table
 from memoradb.memql.options import Options
 from memoradb.memql.result import StatementResult
@@ -18,6 +19,7 @@ from memoradb.memql.syntax.parser import parse
 from .attempts import COMMITTED
 from .databases import Databases, not_found
 from .endpoint import Endpoint
+from .grace import Dropped, Grace, not_kept
 from .options import DEFAULT_OPTIONS
 from .request import Request
 from .session import Session, at_owner
@@ -30,6 +32,11 @@ def offer_statements(system: Endpoint, databases: Databases) -> None:
     """Let the sessions of all databases run the statements."""
     system.statements.update(
         create_database=_change, drop_database=_change, show_databases=partial(_show, system, databases), probe=_probe
+    )
+    system.statements.update(
+        restore_database=_restore,
+        drop_dropped=partial(_destroy, databases.grace),
+        show_dropped=partial(_show_dropped, databases.grace),
     )
 
 
@@ -47,28 +54,38 @@ async def _probe(session: Session, command: Command, request: Request) -> Statem
     return await session.call(answer)
 
 
-async def _change(session: Session, command: Command, request: Request) -> StatementResult:
+def _check_may_change(session: Session, request: Request) -> None:
     session.authorize(Action.ADMINISTER, request)
     if request.transaction is not None or request.as_of is not None:
         raise ConfigurationError("A database is created or dropped outside transactions, and without AS OF.")
+
+
+async def _change(session: Session, command: Command, request: Request) -> StatementResult:
+    _check_may_change(session, request)
     if command.fields.keys() >= {"replaces", "if_not_exists"}:
         raise ConfigurationError("OR REPLACE and IF NOT EXISTS contradict each other.")
     name = command.fields["name"]
     options = session.options if request.options is DEFAULT_OPTIONS else request.options
     if "replaces" in command.fields:
         await session.ask_owner(_apply, "drop_database", name, options=options, writes=True, about=name)
-    (has_changed,) = await session.ask_owner(_apply, command.kind, name, options=options, writes=True, about=name)
+    # An owner of an earlier release takes no third argument.
+    arguments = (command.kind, name, True) if "destroys" in command.fields else (command.kind, name)
+    (has_changed,) = await session.ask_owner(_apply, *arguments, options=options, writes=True, about=name)
     if command.kind == "drop_database":
         if not has_changed and "if_exists" not in command.fields:
             raise not_found(name)
     elif not has_changed and "if_not_exists" not in command.fields:
-        code = "Neo.ClientError.Database.ExistingDatabaseFound"
-        raise ConfigurationError(f"The database `{name}` exists.", hint="Add IF NOT EXISTS to accept that.", code=code)
+        raise _exists(name, "Add IF NOT EXISTS to accept that.")
     return table(command)
 
 
+def _exists(name: str, hint: str) -> ConfigurationError:
+    code = "Neo.ClientError.Database.ExistingDatabaseFound"
+    return ConfigurationError(f"The database `{name}` exists.", hint=hint, code=code)
+
+
 @at_owner
-async def _apply(session: Session, kind: str, name: str) -> list[bool]:
+async def _apply(session: Session, kind: str, name: str, destroys: bool = False) -> list[bool]:
     databases = cast(Databases, session.server.databases)
     if kind == "drop_database" and session.options.repeated and await asyncio.to_thread(databases.names, name):
         raise OutcomeUnknown(
@@ -76,8 +93,39 @@ async def _apply(session: Session, kind: str, name: str) -> list[bool]:
             hint="Check that it is still the database that you mean, and drop it again.",
             detail=COMMITTED,
         )
-    has_changed = await (databases.drop(name) if kind == "drop_database" else databases.create(name))
+    has_changed = await (databases.drop(name, destroys) if kind == "drop_database" else databases.create(name))
     return [has_changed or session.options.repeated]  # an earlier attempt may have done it
+
+
+async def _restore(session: Session, command: Command, request: Request) -> StatementResult:
+    _check_may_change(session, request)
+    name, dropped = command.fields["name"], command.fields["dropped"]
+    options = session.options if request.options is DEFAULT_OPTIONS else request.options
+    (is_back,) = await session.ask_owner(_bring_back, name, dropped, options=options, writes=True, about=name)
+    if not is_back:
+        raise _exists(name, "Bring the dropped one back under another name, or drop this one first.")
+    return table(command)
+
+
+@at_owner
+async def _bring_back(session: Session, name: str, dropped: str) -> list[bool]:
+    # If an earlier attempt may have done it, the client reports a refusal as an unknown outcome.
+    return [await cast(Databases, session.server.databases).restore(name, dropped)]
+
+
+async def _destroy(grace: Grace, session: Session, command: Command, request: Request) -> StatementResult:
+    _check_may_change(session, request)
+    name = command.fields["name"]
+    if not await session.call(partial(grace.destroy, name)) and "if_exists" not in command.fields:
+        raise not_kept(name)
+    return table(command)
+
+
+async def _show_dropped(grace: Grace, session: Session, command: Command, request: Request) -> StatementResult:
+    session.authorize(Action.ADMINISTER, request)
+    found = await session.call(grace.find)
+    rows = [(name, from_python(dropped), from_python(expires), id) for name, dropped, expires, id in found]
+    return table(command, Dropped._fields, rows)
 
 
 async def _show(

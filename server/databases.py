@@ -15,6 +15,7 @@ import shutil
 from collections.abc import Callable, Coroutine
 from contextlib import nullcontext
 from dataclasses import dataclass, field
+from functools import partial
 from pathlib import Path
 from typing import Any, Final, Protocol, TypeVar
 
@@ -23,11 +24,12 @@ from memoradb.core.mappings import unmap_unused
 from memoradb.database import Database
 from memoradb.memql.administration.statements import ALIAS
 from memoradb.storage.disk.vfs import RealVfs, translate
-from memoradb.storage.erasure.register import Register
+from memoradb.storage.erasure.register import Kind, Register
 from memoradb.storage.memory_limit import MemoryTotal
 from memoradb.storage.opening.directory import read_identity
 
 from .endpoint import POLL_SECONDS, Endpoint
+from .grace import Grace
 from .sync_directory import SyncDirectory
 
 T = TypeVar("T")
@@ -38,7 +40,7 @@ IDLE_SECONDS: Final = 600.0
 """Time without a request after which a database closes."""
 
 REVIEW_SECONDS: Final = 60.0
-"""Interval at which idle databases are looked for."""
+"""Interval at which idle databases, and dropped ones whose grace has ended, are looked for."""
 
 ROOM_SECONDS: Final = 5.0
 """How long a request waits while all open databases are in use."""
@@ -49,6 +51,7 @@ MEMORY_FRACTION: Final = 0.75
 _NAME: Final = re.compile(r"[a-z0-9](?:[a-z0-9_.-]{0,61}[a-z0-9])?")
 _DEVICE: Final = re.compile(r"(?:con|prn|aux|nul|com\d|lpt\d)(?:\..*)?")
 _DROPPED: Final = ".dropped-"
+_GRACE: Final = ".grace-"
 _log = logging.getLogger("memoradb.server")
 
 
@@ -87,8 +90,20 @@ class DatabaseStore(Protocol):
 
     def close(self, name: str, database: Database) -> None: ...
 
-    def drop(self, name: str) -> None:
-        """Delete a database that is not open here."""
+    def drop(self, name: str, keep_as: str | None = None) -> None:
+        """Delete a database that is not open here, or keep it among the ``dropped`` under an id."""
+        ...
+
+    def dropped(self) -> list[str]:
+        """List the ids of the dropped databases that are kept."""
+        ...
+
+    def restore(self, id: str, name: str) -> bool:
+        """Bring a dropped database back as ``name``. Return False if that exists."""
+        ...
+
+    def destroy(self, id: str) -> None:
+        """Delete a dropped database."""
         ...
 
 
@@ -118,10 +133,25 @@ class Subfolders:
     def close(self, name: str, database: Database) -> None:
         database.close()
 
-    def drop(self, name: str) -> None:
+    def dropped(self) -> list[str]:
+        return [name.removeprefix(_GRACE) for name in RealVfs().list(str(self._folder)) if name.startswith(_GRACE)]
+
+    def restore(self, id: str, name: str) -> bool:
+        if self.exists(name):
+            return False
+        _rename(self._folder / f"{_GRACE}{id}", name)
+        return True
+
+    def destroy(self, id: str) -> None:
+        _delete(self._folder / f"{_GRACE}{id}")
+
+    def drop(self, name: str, keep_as: str | None = None) -> None:
         path = self._folder / name
         copies = Register(RealVfs(), str(path)).copies() if (path / "metadata").is_dir() else []
-        _delete(path)
+        if keep_as is None:
+            _delete(path)
+        else:
+            _rename(path, f"{_GRACE}{keep_as}")
         if copies:
             titles = ", ".join(copy.title for copy in copies)
             logging.getLogger("memoradb.server").warning("`%s` is dropped. Its copies remain: %s.", name, titles)
@@ -142,7 +172,7 @@ class _Open:
 class Databases:
     """The registry of one server."""
 
-    def __init__(self, system: Endpoint, store: DatabaseStore, open_max: int) -> None:
+    def __init__(self, system: Endpoint, store: DatabaseStore, open_max: int, grace_days: int = 0) -> None:
         storage = system.core.database.storage
         self.memory, self._memory_limit = MemoryTotal(), storage.memory.limit
         self._system, self.store, self._open_max = system, store, open_max
@@ -157,11 +187,22 @@ class Databases:
         self.sync_directory = None if root is None else SyncDirectory(root, store.uuid_of)
         self._places = 0
         """The databases that are opening, open or closing."""
-        self._opened = 0
+        self._opened = self._dropped = 0
+        self.grace = Grace(store, grace_days, system.core.database.query_engine.clock)
+        self._expiry: asyncio.Task[None] | None = None
         self._review: asyncio.TimerHandle | None = None
         storage.memory.join(self.memory)
         system.name, system.databases = SYSTEM, self
         store.attach(self, system)
+
+    def start(self) -> None:
+        """Begin to destroy the dropped databases whose grace ends."""
+
+        async def expire() -> None:
+            while await asyncio.to_thread(self.grace.expire):
+                await asyncio.sleep(REVIEW_SECONDS)
+
+        self._expiry = asyncio.get_running_loop().create_task(expire())
 
     def names(self, only: str | None = None) -> list[str]:
         """List the databases, or ``only`` that one if it exists. It reads the store, so call it in a worker."""
@@ -183,6 +224,8 @@ class Databases:
         return {
             "databases_open": len(self._open),
             "databases_opened": self._opened,
+            "databases_dropped": self._dropped,
+            "databases_in_grace": self.grace.count,
             "databases_bytes": self.memory.bytes,
         }
 
@@ -219,13 +262,27 @@ class Databases:
         await self._settled(name)
         return name not in self._open and await asyncio.shield(self._change(name, self._opening(name, create=True)))
 
-    async def drop(self, name: str) -> bool:
-        """Cancel a database's requests, roll back its transactions and delete it. Return False if there is none."""
+    async def restore(self, name: str, dropped: str) -> bool:
+        """Create a database from a dropped one, given by its name or id. Return False if it exists."""
+
+        def restore() -> bool:
+            return not self.store.exists(name) and self.grace.restore(dropped, name)
+
+        check_name(name)
+        await self._settled(name)
+        return name not in self._open and await asyncio.shield(self._change(name, asyncio.to_thread(restore)))
+
+    async def drop(self, name: str, destroys: bool = False) -> bool:
+        """Cancel a database's requests, roll back its transactions and delete it. Return False if there is none.
+
+        With ``destroys``, it gets no days of grace.
+        """
         check_name(name)
         if name == SYSTEM:
             raise ConfigurationError("The database `system` holds the users and tokens, and cannot be dropped.")
         await self._settled(name)
-        return await asyncio.shield(self._change(name, self._dropping(name, self._open.pop(name, None))))
+        keep_as = None if destroys else self.grace.new_id(name)
+        return await asyncio.shield(self._change(name, self._dropping(name, self._open.pop(name, None), keep_as)))
 
     def hand_over(self, name: str, grace_seconds: float) -> asyncio.Task[None] | None:
         """Begin to close a database if it is open, like ``Endpoint.drain``. The next request opens it again."""
@@ -249,6 +306,8 @@ class Databases:
             await asyncio.wait(self._changing.values())
         if self._review is not None:
             self._review.cancel()
+        if self._expiry is not None:
+            self._expiry.cancel()
 
     # --- changes
 
@@ -292,6 +351,7 @@ class Databases:
         database.storage.memory.join(self.memory)
         endpoint = Endpoint(database, self._system.config, self._system, name)
         database.query_engine.name = name
+        database.storage.purger.register.sources[Kind.DROPPED] = partial(self.grace.copies, name)
         self.store.attach(self, endpoint)
         self._open[name] = _Open(endpoint, loop.time())
         self._opened += 1
@@ -342,36 +402,48 @@ class Databases:
         finally:
             self._places -= 1
 
-    async def _dropping(self, name: str, found: _Open | None) -> bool:
+    async def _dropping(self, name: str, found: _Open | None, keep_as: str | None) -> bool:
         exists = found is not None or await asyncio.to_thread(self.store.exists, name)
         if found is not None:
             found.endpoint.is_dropped = True
             found.endpoint.core.database.storage.memory.join(MemoryTotal())
             await self._closing(found.endpoint)
         try:
-            await asyncio.to_thread(self._drop_stored, name, exists)
+            await asyncio.to_thread(self._drop_stored, name, exists, keep_as)
         finally:
             self.on_drop()
+        self._dropped += exists
+        if exists and keep_as:
+            self.grace.count += 1
+            _log.warning("`%s` is dropped, and can be brought back for %d days.", name, self.grace.days)
         return exists
 
-    def _drop_stored(self, name: str, exists: bool) -> None:
+    def _drop_stored(self, name: str, exists: bool, keep_as: str | None = None) -> None:
         """Delete a closed database with its sync files. If it does not exist, version 0.2.0 may have left those."""
         with self.sync_directory.dropping(name) if self.sync_directory else nullcontext():
             if exists:
-                self.store.drop(name)
+                self.store.drop(name, keep_as)
 
 
 def _delete(path: Path) -> None:
-    """Rename first, so that a crash leaves the whole database or none. Raise ``DatabaseLocked`` if it is open."""
+    """Rename first, so that a crash leaves the whole database or none. Raises like ``_rename``."""
+    _rename(path, gone := f"{_DROPPED}{secrets.token_hex(8)}")
+    try:
+        shutil.rmtree(path.with_name(gone))
+    except OSError as error:
+        raise translate(error, str(path)) from error
+
+
+def _rename(path: Path, name: str) -> None:
+    """Durably rename a database's folder. Raise ``DatabaseLocked`` if it is open."""
     if path.is_symlink():
         raise ConfigurationError(f"The folder of `{path.name}` is a link.", hint="Delete it on the server's machine.")
-    vfs, gone = RealVfs(), path.with_name(f"{_DROPPED}{secrets.token_hex(8)}")
+    vfs = RealVfs()
     try:
         vfs.lock(str(path / "lock")).release()
         unmap_unused(str(path))  # of reads that outlasted the closing
-        path.rename(gone)
+        path.rename(path.with_name(name))
         vfs.sync_directory(str(path.parent))
-        shutil.rmtree(gone)
     except OSError as error:
         raise translate(error, str(path)) from error
 

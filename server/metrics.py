@@ -26,7 +26,7 @@ Metrics: TypeAlias = Mapping[str, int | float | dict[str, int]]
 
 _COUNTER: Final = re.compile(
     r"statements(?!_running).*|statement_.*|.*_(hits|misses|failures|replayed|replaced|corrected)"
-    r"|commits|checkpoints|log_bytes|log_syncs|backup_sent_bytes|databases_opened|quota_refusals"
+    r"|commits|checkpoints|log_bytes|log_syncs|backup_sent_bytes|databases_opened|databases_dropped|quota_refusals"
 )
 """The names of the metrics that only grow. All others are gauges."""
 

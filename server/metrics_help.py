@@ -30,6 +30,8 @@ HELP: Final = {
     "transactions_open": "Explicit transactions of clients",
     "databases_open": "Databases that are open, apart from system",
     "databases_opened": "Times that a database was opened",
+    "databases_dropped": "Databases that this server has dropped",
+    "databases_in_grace": "Dropped databases that can still be brought back",
     "databases_bytes": "Memory of the graphs and transactions of all open databases",
     "nodes": "Nodes in the graph",
     "relationships": "Relationships in the graph",

@@ -118,6 +118,7 @@ _DECLARED: Final = (
     Setting("databases", None, "Serve each subfolder of this folder as a database, instead of --data.", "DIRECTORY"),
     Setting("store", None, "Keep the databases in this object store or folder; --databases is then a cache.", "TARGET"),
     Setting("open_databases", 500, "With --databases, how many may be open at once.", bounds=(1, 100_000)),
+    Setting("drop_grace_days", 0, "Days for which a dropped database can be brought back.", bounds=(0, 3_650)),
     Setting("host", _SERVER.host, "Address to listen on; needs a token unless loopback."),
     Setting("http_port", _SERVER.http_port, "HTTP port; 0 turns it off.", bounds=_PORT),
     Setting("wire_port", _SERVER.wire_port, "Port of the memoradb:// protocol; 0 turns it off.", bounds=_PORT),

@@ -176,8 +176,17 @@ class StoredDatabases:
         finally:
             self.bucket.release(name, self._owners.pop(name))
 
-    def drop(self, name: str) -> None:
-        self.bucket.drop(name)
+    def drop(self, name: str, keep_as: str | None = None) -> None:
+        self.bucket.drop(name, keep_as)
+
+    def dropped(self) -> list[str]:
+        return self.bucket.dropped.ids()
+
+    def restore(self, id: str, name: str) -> bool:
+        return self.bucket.restore(id, name)
+
+    def destroy(self, id: str) -> None:
+        self.bucket.dropped.destroy(id)
 
 
 class StoredRoute(LocalRoute):

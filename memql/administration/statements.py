@@ -34,7 +34,9 @@ ONLY_NAME: Final = "memoradb"
 ALIAS: Final = "neo4j"
 """Another name of the default database. Programs that were written for Neo4j ask for it."""
 
-ON_DATABASES: Final = frozenset(("use", "create_database", "drop_database", "show_databases"))
+ON_DATABASES: Final = frozenset(
+    ("use", "create_database", "drop_database", "show_databases", "restore_database", "drop_dropped", "show_dropped")
+)
 
 _SEVERAL: Final = "`memoradb serve --databases` serves several. A cluster has only one."
 _OF_TOKENS: Final = ("create_token", "drop_token", "show_tokens")

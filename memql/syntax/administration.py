@@ -29,7 +29,10 @@ _PRIVILEGE: Final = (
 _WAIT: Final = "[WAIT [<seconds> [SECONDS]] | NOWAIT]"
 PATTERNS: Final = {
     "create_database": "CREATE [OR REPLACE:replaces] DATABASE <name> [IF NOT EXISTS:if_not_exists] " + _WAIT,
-    "drop_database": "DROP DATABASE <name> [IF EXISTS:if_exists] [DESTROY DATA] " + _WAIT,
+    "drop_database": "DROP DATABASE <name> [IF EXISTS:if_exists] [DESTROY DATA:destroys] " + _WAIT,
+    "restore_database": "CREATE DATABASE <name> FROM DROPPED <dropped>",
+    "drop_dropped": "DROP DROPPED DATABASE <name> [IF EXISTS:if_exists]",
+    "show_dropped": "SHOW DROPPED DATABASES",
     "show_databases": "SHOW [HOME | DEFAULT:only] (DATABASES | DATABASE) [<name>]",
     "show_servers": "SHOW SERVERS",
     "alter_server": "ALTER SERVER <server> (DRAIN | RESUME:verb)",
@@ -85,7 +88,8 @@ _GAP: Final = r"(?:\s++|//[^\n]*+|/\*(?s:.*?)\*/)"
 _START: Final = re.compile(
     rf"{_GAP}*+(?:CYPHER\s++\d++\s++)?(?P<explain>EXPLAIN{_GAP}++)?"
     rf"(?:(?P<use>USE){_GAP}++(?P<name>\w+|`[^`]+`|\$\w+)(?=[\s;/]|$)"
-    rf"|(?P<alone>GRANT|DENY|REVOKE|ALTER)\b|(?P<verb>CREATE|DROP|SHOW){_GAP}++(?:(?:OR|REPLACE|HOME|DEFAULT)\s++){{0,2}}"
+    rf"|(?P<alone>GRANT|DENY|REVOKE|ALTER)\b|(?P<verb>CREATE|DROP|SHOW){_GAP}++"
+    rf"(?:(?:OR|REPLACE|HOME|DEFAULT|DROPPED)\s++){{0,2}}"
     rf"(?P<noun>USER(?!\s+DEFINED)|ROLE|TOKEN|DATABASE|SERVER|PRIVILEGE|QUOTA|CURRENT)S?\b"
     rf"(?!{_GAP}*+=))",  # `CREATE user = (a)` names a path
     re.IGNORECASE,

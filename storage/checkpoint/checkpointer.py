@@ -49,6 +49,7 @@ if TYPE_CHECKING:
     from ..log.groups import GroupState
     from ..properties.column import PropertyColumn
     from ..store.graph_store import GraphStore
+    from .shipping import Shipping
 
 STATE_HASH_ELEMENTS: Final = 100_000
 """Maximum elements for which a manifest gets a state hash. Hashing more takes longer than writing the changes."""
@@ -155,6 +156,7 @@ class Checkpointer:
         """Whether an index was built since the latest checkpoint began."""
         self._expects_takeover = False
         self._time_at_last_us = 0
+        self._shipping: Shipping | None = None
         self.count = 0
         self.failures = 0
 
@@ -188,12 +190,22 @@ class Checkpointer:
             or self._store.position - self._position_at_last > limits.CHECKPOINT_LOG_RECORDS
             or self._replay_ns > limits.CHECKPOINT_REPLAY_MS * 1_000_000
             or self._lacks_index
+            or self._has_long_tail()
             or (
                 self._expects_takeover
                 and self._replay_ns > TAKEOVER_REPLAY_NS
                 and self._clock.now_ns() // 1_000 - self._time_at_last_us > TAKEOVER_SPACING_US
             )
         )
+
+    def _has_long_tail(self) -> bool:
+        return self._shipping is not None and self._writer.bytes - self._bytes_at_last > self._shipping.tail_bytes_max
+
+    def ship_with(self, shipping: Shipping, replayed_bytes: int) -> None:
+        """Follow ``shipping`` from now on. ``replayed_bytes`` is the log that opening found after the checkpoint."""
+        self._shipping = shipping
+        if not self.count:
+            self._bytes_at_last = self._bytes_counted = -replayed_bytes
 
     def expect_takeover(self) -> None:
         """Keep recovery short from now on, because clients would wait for it: checkpoint early, without state hash."""
@@ -220,6 +232,8 @@ class Checkpointer:
         if self._thread is not None:
             if self.due() or self._fold_is_due():
                 self._wanted.set()
+            if self._shipping is not None:
+                self._shipping.throttle(self._has_long_tail)
         elif self.due():
             self._try()
 
@@ -310,6 +324,8 @@ class Checkpointer:
                 return None
             self._fold(at_rest=True)
             with self._lock:
+                if self._shipping is not None:
+                    self._shipping.prepare(self._store)
                 point = self._writer.point_at(self._store.position)
                 pin = Pin(self._store)
                 replay_ns, lacked_index = self._replay_ns, self._lacks_index
@@ -339,6 +355,8 @@ class Checkpointer:
             self._time_at_last_us = written.manifest.time_us
             self.count += 1
             self._writer.mark()
+            if self._shipping is not None:
+                self._shipping.ship(written.manifest)
             self._forget()
             give_back_freed_memory()  # the deltas and arrays that files have replaced
             return written.manifest
@@ -420,11 +438,14 @@ class Checkpointer:
         first = min(segment_numbers(self._vfs.list(f"{self._path}/log")), default=1)
         horizon = self._horizon([manifest for manifest in manifests if manifest.place.segment >= first])
         kept = self._kept(manifests, horizon)
+        if self._shipping is not None:
+            kept |= {m.number for m in manifests if horizon <= m.position == self._shipping.opened_at}
         newest = manifest_numbers(self._vfs, self._path)[-KEPT:]  # keep damaged ones too, for diagnosis
         collect(self._vfs, self._path, {*kept, *newest})
         if not self.retention.is_all:
             self._writer.forget(horizon)
-        if self.cipher is None:  # encrypted files do not compress
+        # Encrypted files do not compress, and shipped ones might have to be fetched first.
+        if self.cipher is None and self._shipping is None:
             pack_cold(self._vfs, self._path, sorted(kept), self.give_way)
 
     def _horizon(self, manifests: list[Manifest]) -> int:

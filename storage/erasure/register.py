@@ -36,6 +36,7 @@ class Kind(StrEnum):
     MACHINE = "machine"
     CACHE = "cache"
     TABLES = "tables"
+    DROPPED = "dropped database"
 
 
 AWAITED: Final = (Kind.MEMBER, Kind.BACKUP, Kind.TARGET)
@@ -46,6 +47,7 @@ _WHY_BEHIND: Final = {
     Kind.MACHINE: "it has not confirmed the erasure",
     Kind.CACHE: "its server has not removed it",
     Kind.TABLES: "they have not been exported since",
+    Kind.DROPPED: "it is kept until its days of grace end, or DROP DROPPED DATABASE",
 }
 
 

@@ -11,7 +11,7 @@ from typing import Final
 from msgspec import Struct
 
 from memoradb.core.cancellation import check_cancelled
-from memoradb.core.errors import CorruptionError, HistoryUnavailable, StorageError
+from memoradb.core.errors import BackupError, CorruptionError, HistoryUnavailable, StorageError
 from memoradb.core.limits import HISTORY_MARK_RECORDS
 
 from ..checkpoint.beginning import beginning
@@ -19,6 +19,7 @@ from ..checkpoint.manifest import Manifest, manifest_numbers, read_manifest
 from ..checkpoint.opener import open_store
 from ..checkpoint.packed import cold_cache
 from ..disk.vfs import Vfs
+from ..log.groups import GroupState
 from ..log.place import START, LogPlace, place_of
 from ..log.reader import LogReader
 from ..log.record import RecordKind
@@ -118,8 +119,9 @@ class LogRecords:
     def _place(self, after: int) -> LogPlace:
         """Return the last retained location before the entries after a position."""
         kept = self._kept()
+        begun = self._begun(lambda place: place.index <= after) if after or kept.first > 1 else []
         with self._lock:
-            places = [place for place in (*self._places, *self._begun()) if place.segment >= kept.first]
+            places = [place for place in (*self._places, *begun) if place.segment >= kept.first]
         places = [place for place in places if place.index <= after]
         # The place of another member's checkpoint is where the replaced log ended, whatever its index.
         places += (manifest.place for manifest in kept.manifests if manifest.position <= after)
@@ -131,11 +133,11 @@ class LogRecords:
         """Return the last retained mark with ``key(mark) <= most``, or else the oldest one."""
         kept = self._kept()
         with self._lock:
-            states = [place.group(0) for place in (START, *self._begun()) if place.segment >= kept.first]
             marks = self._marks.copy()
-        states = [state for state in states if not state.term or state.committed >= state.index]  # others may be cut
+        begun = self._begun(lambda place: _is_final(place) and key(_mark_of(place.group(0))) <= most)
+        states = [place.group(0) for place in (START, *begun) if place.segment >= kept.first and _is_final(place)]
         states += (manifest.at or manifest.place.group(0) for manifest in kept.manifests)
-        marks += (Mark(state.index, state.transaction, state.time_us) for state in states)
+        marks += map(_mark_of, states)
         horizon = kept.horizon
         marks = sorted((mark for mark in marks if mark.position >= horizon), key=_position)
         if not marks:
@@ -145,19 +147,23 @@ class LogRecords:
     def _baseless(self) -> CorruptionError:
         return CorruptionError(f"{self._path} has neither a log from its beginning nor a checkpoint.")
 
-    def _begun(self) -> list[LogPlace]:
-        """Return the start location of each segment, read from its header."""
+    def _begun(self, suffices: Callable[[LogPlace], bool]) -> list[LogPlace]:
+        """Return the starts of the segments, from the last that ``suffices`` on. Reading older ones may fetch them."""
         found: list[LogPlace] = []
-        for number in segment_numbers(self._vfs.list(f"{self._path}/log")):
+        for number in reversed(segment_numbers(self._vfs.list(f"{self._path}/log"))):
             place = self._begins.get(number)
             if place is None:
                 path = f"{self._path}/log/{segment_name(number)}"
                 try:
                     place = self._begins[number] = place_of(decode_header(self._vfs.map(path), path))
+                except BackupError:
+                    raise  # the object store has failed
                 except StorageError:
                     continue  # preallocated but unused, or deleted since the listing
             found.append(place)
-        return found
+            if suffices(place):
+                break
+        return found[::-1]
 
     # --- checkpoints
 
@@ -271,6 +277,16 @@ def _forgotten(after: int, horizon: int) -> HistoryUnavailable:
         horizon=horizon,
         hint="The setting `history` says how much of the past is kept.",
     )
+
+
+def _is_final(place: LogPlace) -> bool:
+    """Return whether the entry before a location can no longer be cut."""
+    state = place.group(0)
+    return not state.term or state.committed >= state.index
+
+
+def _mark_of(state: GroupState) -> Mark:
+    return Mark(state.index, state.transaction, state.time_us)
 
 
 def _index(place: LogPlace) -> int:

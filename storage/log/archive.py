@@ -43,6 +43,12 @@ class Archive:
         self._in_use: set[int] = set()
         """Segments that could not be replaced. They are tried again with the next one."""
         self._sizes: dict[int, int] = {}
+        self._unread_before = 0
+
+    def leave_unread(self, before_segment: int) -> None:
+        """Keep maintenance from reading the segments before that of the latest checkpoint, which would fetch them."""
+        self._unread_before = before_segment
+        self._packed = max(self._packed, before_segment - 1)
 
     @property
     def compressed_bytes(self) -> int:
@@ -129,11 +135,17 @@ class Archive:
             StorageError: a segment cannot be removed. One that is only in use is left to the next call.
         """
         with self._lock, unless_in_use():
-            for (header, _), (after, _) in pairwise(segments(self._vfs, self._directory)):
+            found, path = segments(self._vfs, self._directory, self._unread_before), self._directory.rpartition("/")[0]
+            for number in range(self.oldest, self._unread_before):
+                if not found or any(state.index > floors.get(state.group, 0) for state in found[0][0].groups):
+                    return
+                if not remove_unless_held(self._vfs, path, number, self._remove):
+                    return
+            for (header, _), (after, _) in pairwise(found):
                 # Only segments that end strictly earlier go: a checkpoint may point to a segment's very end.
                 if any(state.index >= floors.get(state.group, 0) for state in after.groups):
                     return
-                if not remove_unless_held(self._vfs, self._directory.rpartition("/")[0], header.number, self._remove):
+                if not remove_unless_held(self._vfs, path, header.number, self._remove):
                     return
 
     def drop_before(self, number: int) -> None:

@@ -510,8 +510,10 @@ class LogWriter:
                 self._write(RecordKind.CUT, log, audit, payload_digest(audit), index, term, time_us, transaction)
                 log.cut(entry)
 
-    def begin_segment(self) -> LogPlace:
+    def begin_segment(self, size: int = 0) -> LogPlace:
         """Start a new segment and return its position. Its header and all earlier records are durable.
+
+        ``size`` is its size in bytes, by default twice that of the current one.
 
         Raises:
             ReadOnlyDatabase: the writer has stopped.
@@ -521,7 +523,7 @@ class LogWriter:
             self._check()
             header = self._segment.header
             if header.number == 1 or header.sequence < self._sequence:  # otherwise an earlier attempt has begun one
-                self._roll(0)
+                self._roll(0, size)
             self._sync_file(self._segment.file)  # a checkpoint is about to refer to this segment
         return self.place
 

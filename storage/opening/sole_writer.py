@@ -17,6 +17,7 @@ from memoradb.core.lock_file import DirectoryLock, LockHeld
 
 from ..disk.vfs import Lock, Vfs
 from ..log.place import segments
+from ..log.segment import segment_numbers
 from ..log.writer import LogWriter
 
 KNOWN_LOCK: Final = ".lock-inode"
@@ -44,9 +45,17 @@ def fence(vfs: Vfs, path: str, lock: Lock) -> Generator[None]:
             vfs.write_atomically(known, inode, sync_directory=False)
 
 
+def _active_segment(vfs: Vfs, log: str) -> str | None:
+    """Return the path of the last started segment, without reading the earlier ones."""
+    for number in reversed(segment_numbers(vfs.list(log))):
+        if found := segments(vfs, log, number):
+            return found[-1][1]
+    return None
+
+
 def _replace_active_segment(vfs: Vfs, log: str) -> None:
     replaced = None
-    while (found := segments(vfs, log)) and (path := found[-1][1]) != replaced:  # the writer may begin another one
+    while (path := _active_segment(vfs, log)) and path != replaced:  # the writer may begin another one
         former = vfs.map(path)
         vfs.write_atomically(path, copied := bytes(former))
         if (final := bytes(former)) != copied:  # commits that were acknowledged during the copy

@@ -81,6 +81,12 @@ STRING_MEAN_MAX = 200
 DISTINCT_MIN = 4_096
 """Number of distinct strings below which dictionary encoding is always kept."""
 
+UNUSED_SHARE = 8
+"""A dictionary is worth rebuilding once unused strings are one part in this many of its column's files."""
+
+STRING_OVERHEAD_BYTES = 12
+"""The offset and the hash of a string in a dictionary's file."""
+
 RUN_MIN = 64
 """Minimum number of slots worth testing for contiguity."""
 
@@ -423,6 +429,30 @@ class PropertyColumn(ReadLater):
             self.state = replace(state, data=data, present=present, rest=rest, writable=True)
         elif not state.writable:
             self.state = replace(state, writable=True)
+
+    def drop_unused_strings(self) -> None:
+        """Rebuild the dictionary if overwritten strings make up much of it. Writer only, between checkpoints.
+
+        Readers keep the old codes with the old dictionary, and undo holds values.
+        """
+        if not self._dirty or (dictionary := self.state.dictionary) is None:
+            return
+        state = self.state
+        slots = np.flatnonzero(state.present[: self.length])
+        codes = state.data[slots]
+        is_used = np.zeros(len(dictionary), np.bool_)
+        is_used[codes] = True
+        is_used[:1] |= not len(slots)  # empty slots have the code 0, which must stay valid
+        unused = dictionary.decode(np.flatnonzero(~is_used).tolist())
+        unused_bytes = sum(map(len, unused)) + STRING_OVERHEAD_BYTES * len(unused)
+        if unused_bytes * UNUSED_SHARE <= sum(section.file.size for section in self._files if section.file):
+            return
+        data = np.zeros_like(state.data)
+        data[slots] = (np.cumsum(is_used) - 1)[codes]
+        used = StringDictionary(dictionary.decode(np.flatnonzero(is_used).tolist()))
+        self._dirty.update(chunks_of(self.length))
+        self._mapped = set()
+        self.state = replace(state, data=data, dictionary=used)
 
     def _to_list(self) -> None:
         self._dirty.update(chunks_of(self.length))

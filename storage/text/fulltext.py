@@ -39,6 +39,8 @@ class FulltextIndex:
         self._cached = Cached(Table(len(definition.fields)))
         self._prepared = Prepared()
         self._compaction: Generator[None, None, Table] | None = None
+        self.dumped_dead_max = 1.0
+        """The share of dead rows above which ``dump`` takes the time to leave them out."""
         self._dumped: Table | None = None
         """The table that the checkpoint in progress holds."""
         self._pending: list[Section] = []
@@ -160,8 +162,13 @@ class FulltextIndex:
         if pending[-1].name == prefix if pending else self._fill is not None:
             return pending
         self.settle()
-        table = self._dumped = self._cached.table
-        return list(table.dump(prefix, LATEST if position is None else position, self._settings.origin))
+        table, position = self._cached.table, LATEST if position is None else position
+        rows, deaths = table.extent(position)
+        if deaths > self.dumped_dead_max * rows:
+            table = table.living(position)
+        else:
+            self._dumped = table
+        return list(table.dump(prefix, position, self._settings.origin))
 
     def installed(self, sections: Mapping[str, Section], prefix: str) -> None:
         """Replace segments in memory with the files written for the last ``dump``. Writer only."""

@@ -198,6 +198,12 @@ class Table:
         copy.deaths = len(copy.dead)
         return copy
 
+    def living(self, position: int) -> Table:
+        """Return a new table with only the rows that are alive at ``position``. Any thread may call it."""
+        copy, version = Table(self.fields), self.at(position)
+        copy.extend(map(version.row, np.flatnonzero(version.alive()).tolist()))
+        return copy
+
     @staticmethod
     def forked(version: Version) -> Table:
         """Return a table that has ``version`` at position 0, and copies what it shares before changing it."""

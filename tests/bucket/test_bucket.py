@@ -142,7 +142,7 @@ def test_a_fenced_owner_neither_commits_nor_confirms_and_waits_before_it_claims(
 def test_a_fenced_owner_leaves_its_rival_the_time_to_open_a_large_database(servers, monkeypatch):
     def slowly(*arguments):
         servers.clock.advance(10 * PAUSE_NS)
-        copy_latest(*arguments)
+        return copy_latest(*arguments)
 
     servers.open(create=True).close()
     monkeypatch.setattr("memoradb.bucket.bucket.copy_latest", slowly)

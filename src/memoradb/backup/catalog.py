@@ -118,6 +118,13 @@ class Catalog(Struct, omit_defaults=True):
         marks = {stretch.first, *self.marks(stretch.number, "metadata").values()}
         return sorted(marks, key=lambda mark: mark.checkpoint)
 
+    def past_log(self) -> set[str]:
+        """Return the names of the newest stretch's segments before its latest checkpoint."""
+        if not self.stretches:
+            return set()
+        base = self.bases(self.newest)[-1]
+        return {name for name, mark in self.marks(self.newest.number, "log").items() if mark.segment < base.segment}
+
     def name_of(self, stretch: int, path: str) -> str:
         """Return the name under which a file of the data directory is, or would be, listed."""
         if path.partition("/")[0] not in FOLDERS:

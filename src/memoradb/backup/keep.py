@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from contextlib import suppress
+from typing import Final
 
 from msgspec.structs import replace
 
@@ -14,6 +15,9 @@ from memoradb.storage.log.boundaries import Boundary
 
 from .catalog import RUNS_MAX, Catalog, File, Mark, Stretch
 from .repository import Repository
+
+THINNED_BYTES: Final = 16 << 20
+"""Bytes of log between the old checkpoints that ``thinned`` keeps."""
 
 
 class Keep:
@@ -55,7 +59,27 @@ class Keep:
                 stretches[number] = replace(stretch, first=old[-1]) if old[-1].segment > 1 else stretch
         if stretches == catalog.stretches:
             return None
-        files: dict[str, File] = {}
-        for number, stretch in stretches.items():
-            files |= repository.needed(catalog, number, stretch.first, stretch.end)
-        return replace(catalog, stretches=stretches, files=files)
+        return _with_stretches(repository, catalog, stretches)
+
+
+def thinned(repository: Repository) -> Catalog:
+    """Return the catalog without the checkpoints that closely follow another, except the latest. No moment is lost."""
+    catalog = repository.catalog
+    bases = catalog.bases(catalog.newest)
+    kept = bases[:1]
+    for base in bases[1:]:
+        if base == bases[-1] or base.log_bytes - kept[-1].log_bytes >= THINNED_BYTES:
+            kept.append(base)
+    needless = {name for name, mark in catalog.marks(catalog.newest.number, "metadata").items() if mark not in kept}
+    if not needless:
+        return catalog
+    catalog = replace(catalog, files={name: file for name, file in catalog.files.items() if name not in needless})
+    return _with_stretches(repository, catalog, catalog.stretches)
+
+
+def _with_stretches(repository: Repository, catalog: Catalog, stretches: dict[int, Stretch]) -> Catalog:
+    """Return the catalog with only the files that ``stretches`` need."""
+    files: dict[str, File] = {}
+    for number, stretch in stretches.items():
+        files |= repository.needed(catalog, number, stretch.first, stretch.end)
+    return replace(catalog, stretches=stretches, files=files)

@@ -93,6 +93,8 @@ class Repository:
         self._is_reader, self._is_owner = is_reader, is_owner
         self._inline: dict[str, bytes] = {}
         """The objects inside the epoch's manifests, oldest first, and those that wait for the next manifest."""
+        self._paths: dict[tuple[str | Piece, ...], list[str]] = {}
+        """The parts of checkpoints, by the name and pieces of their manifest. An owner needs them at each epoch."""
         self.catalog = Catalog()
         self.sent_bytes = self.sent_objects = self.removed_objects = 0
         self._number = self._epoch = 0
@@ -156,8 +158,9 @@ class Repository:
             BackupError: the backup is of a newer version, and was not changed; or it is damaged.
         """
         seen = number = self._newest()
+        read = cache(self._manifest)
         try:
-            last = self._manifest(seen)[0]  # refuses a newer format
+            last = read(seen)[0]  # refuses a newer format
             for _ in range(CLAIMS):
                 claims = last.claims + 1 if number == seen and not last.epoch else 0
                 raw = _encoded(
@@ -165,7 +168,7 @@ class Repository:
                 )
                 if self.target.create(manifest_names(number + 1)[0], raw):
                     if self._newest() == (number := number + 1):  # see ``_create``
-                        return self._load(number)
+                        return self._load(number, read)
                 number = self._newest()
         except Damaged:
             if self._newest() == number:  # otherwise the epoch ended while it was read
@@ -294,8 +297,9 @@ class Repository:
         """Return the newest inline objects of a catalog that fit into its manifest, and store the others."""
         listed = self._listed(catalog) if self._inline else {}
         kept, room, others = dict[str, bytes](), INLINE_BYTES if self._is_owner else 0, list[str]()
+        past = catalog.past_log()  # each opening reads the manifest, and needs none of these
         for name in reversed([name for name in self._inline if name in listed]):
-            if len(data := self._inline[name]) <= room:
+            if len(data := self._inline[name]) <= room and listed[name][0] not in past:
                 kept[name], room = data, room - len(data)
             else:
                 others.append(name)
@@ -316,6 +320,7 @@ class Repository:
         catalog = msgspec.structs.replace(catalog, files=files)
         self._create(catalog, self._number + 1)
         self.catalog = catalog
+        self._paths = {key: paths for key, paths in self._paths.items() if key[0] in files}
 
     def _merged(self, name: str, file: File) -> File:
         groups: list[list[Piece]] = []
@@ -444,8 +449,13 @@ class Repository:
         log = [name for name, mark in catalog.marks(stretch, "log").items() if first <= mark.segment <= end.segment]
 
         def paths(name: str) -> list[str]:
-            raw = self.read(name, catalog.files[name])
-            return checkpoint_parts(decode_manifest(raw, name, checkpoints[name].checkpoint))
+            file = catalog.files[name]
+            if (key := (name, *file.pieces)) not in self._paths:
+                manifest = decode_manifest(self.read(name, file), name, checkpoints[name].checkpoint)
+                if not self._is_owner:  # the others must notice damage
+                    return checkpoint_parts(manifest)
+                self._paths[key] = checkpoint_parts(manifest)
+            return self._paths[key]
 
         names = (
             catalog.name_of(stretch, path) for found in in_threads(paths, checkpoints, self.threads) for path in found

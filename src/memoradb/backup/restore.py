@@ -96,16 +96,22 @@ def restore(
     return Restored(directory, end.position, end.transaction, end.time_us, size, lost, users, tokens)
 
 
-def copy_latest(repository: Repository, directory: str, vfs: Vfs) -> None:
-    """Fill a new directory that continues the backup: all history, but only the first and the latest checkpoint."""
+def copy_latest(repository: Repository, directory: str, vfs: Vfs) -> dict[str, File]:
+    """Fill a new directory that continues the backup, with the latest checkpoint and the log after it.
+
+    Return the files that its history also needs: the earlier log, and the data of the checkpoint at which that begins.
+    """
     catalog = repository.catalog
     stretch = catalog.newest
-    files = repository.parts(catalog, stretch.number, {stretch.first, catalog.bases(stretch)[-1]}, stretch.end)
+    files = repository.parts(catalog, stretch.number, {catalog.bases(stretch)[-1]}, stretch.end)
+    history = repository.parts(catalog, stretch.number, {stretch.first}, stretch.end)
+    files |= {name: history[name] for name in catalog.names(stretch.number, "metadata") if name in history}
     files |= {name: catalog.files[name] for kind in ("questions", PAST) for name in catalog.names(stretch.number, kind)}
     _download(repository, files, directory, None, vfs=vfs)
     _complete(vfs, directory, catalog.database, stretch.end, catalog.timeline)
     if catalog.purged:
         write_purged(vfs, directory, catalog.purged)
+    return {name: file for name, file in history.items() if name not in files}
 
 
 def _complete(vfs: Vfs, directory: str, database: str, end: Boundary, timeline: str) -> None:

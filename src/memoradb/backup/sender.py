@@ -23,7 +23,7 @@ from memoradb.storage.erasure.register import PRECISION_US
 from memoradb.storage.log.boundaries import Boundary, uncompressed
 
 from .catalog import Catalog, File, Piece, path_of
-from .keep import Keep
+from .keep import Keep, thinned
 from .plan import Plan, diverged
 from .repository import PIECE_BYTES, Damaged, Overtaken, Repository
 from .scrub import Depth, Scrub
@@ -119,6 +119,8 @@ class Sender:
         """Whether the next round looks for objects that an interrupted backup has left."""
         self.purged = 0
         """The source's last purged erasure in the latest round."""
+        self.may_forget: Callable[[], bool] = lambda: True
+        """Whether ``keep`` applies. It does not while the directory relies on the target for its own history."""
 
     def send(self, depth: Depth = "round") -> None:
         """Run one round, which counts as a backup for ``keep`` unless it is a "round". Do not reuse after a failure."""
@@ -152,7 +154,9 @@ class Sender:
         replaces = plan.base is not self.repository.catalog
         self._transfer(plan, set(), False)
         self.segment, self.purged = plan.segment, source.purged
-        if self._tidy(replaces) or is_news:
+        # The next owner reads the epoch's manifests, with the log in them that a checkpoint has made needless.
+        has_checkpoint = any(part.mark and part.mark.checkpoint for part in plan.parts.values())
+        if self._tidy(replaces, has_checkpoint and not replaces) or is_news:
             try:
                 self._confirm()
             except _Undeleted as error:  # it keeps the erasure waiting until the next epoch, but not the writers
@@ -263,11 +267,13 @@ class Sender:
         if change != Catalog() or self.repository.is_replaced:
             self.repository.commit(change)
 
-    def _tidy(self, collects: bool) -> bool:
+    def _tidy(self, collects: bool, ends_epoch: bool = False) -> bool:
         """Drop what is old, and bound the number of objects. Return whether an epoch was due."""
         repository = self.repository
         try:
-            remainder = self._keep and self._keep.remainder(repository)
+            remainder = self._keep.remainder(repository) if self._keep and self.may_forget() else None
+            if ends_epoch and remainder is None:  # under ``keep``, history may come to begin at any checkpoint
+                remainder = repository.catalog if self._keep else thinned(repository)
             if is_due := remainder is not None or repository.is_epoch_over:
                 repository.begin_epoch(remainder or repository.catalog)
         except Damaged:

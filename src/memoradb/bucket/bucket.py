@@ -29,6 +29,7 @@ from memoradb.core.clock import Clock, SystemClock
 from memoradb.core.errors import ConfigurationError, DatabaseClosed, MemoraDBError, ProposalDropped
 from memoradb.core.mappings import unmap_unused
 from memoradb.core.values import Value
+from memoradb.storage.checkpoint.manifest import newest_manifests
 from memoradb.storage.checkpoint.retention import Retention
 from memoradb.storage.disk.holds import Hold
 from memoradb.storage.engine import Engine
@@ -37,7 +38,9 @@ from memoradb.storage.log.writer import LogWriter
 from memoradb.storage.opening.recovery import recover
 
 from .caches import Caches
+from .dropped import DroppedCopies
 from .owner import Owner
+from .past import FetchingVfs
 from .places import CacheVfs, below
 
 SYSTEM: Final = "system"
@@ -75,6 +78,9 @@ class Bucket:
         self._readers: dict[str, Repository] = {}
         self._watched: dict[str, Repository] = {}
         """The repositories of ``catalog``. Those of ``notes`` must not be refreshed by others."""
+        self._file_systems: dict[str, FetchingVfs] = {}
+        """Those of the open databases."""
+        self.dropped = DroppedCopies(root, key)
         self._caches = Caches(root, self._cache)
         left = os.listdir(self._copies) if os.path.isdir(self._copies) else []
         shutil.rmtree(self._copies, ignore_errors=True)
@@ -182,7 +188,7 @@ class Bucket:
                 if not repository.catalog.stretches:
                     self.root.delete([f"names/{name}"])  # a drop was interrupted
                     return None
-            return self._opened(name, repository, options | {"create": create, "durability": "relaxed", "vfs": _vfs})
+            return self._opened(name, repository, options | {"create": create, "durability": "relaxed"})
         except BaseException as error:
             self._discard(name)
             self._caches.leave(name)
@@ -195,23 +201,30 @@ class Bucket:
     def _opened(self, name: str, repository: Repository, options: dict[str, Any]) -> Claimed:
         path, clock, owners = self.directory(name), self._clock, list[Owner]()
         keep = keep_for(options.get("history", "all"), clock)
-        sender = Sender(_vfs, path, repository.target, keep, int, Scrub(clock, lambda: None, self._threads), None)
-        sender.repository = repository
+        vfs = FetchingVfs(repository, path)
+        sender = Sender(vfs, path, repository.target, keep, int, Scrub(clock, lambda: None, self._threads), None)
+        sender.repository, sender.may_forget = repository, vfs.is_complete
 
         def sequencer(writer: LogWriter) -> Owner:
+            writer.archive.leave_unread(latest.place.segment if latest else 0)
             owners.append(Owner(writer, sender, lambda segment: Hold(_vfs, path, segment=segment)))
             return owners[0]
 
         started_ns = clock.monotonic_ns()
         self._discard(name)
+        self._file_systems[name] = vfs
         self._caches.enter(name, repository.catalog.purged, clock.now_ns() // 1000)
         if repository.catalog.stretches:
             try:
-                copy_latest(repository, path, _vfs)
+                if remainder := keep and keep.remainder(repository):  # later, the copy relies on these files
+                    repository.begin_epoch(remainder)
+                    repository.collect()
+                vfs.defer(copy_latest(repository, path, _vfs))
             except Damaged:
                 repository.confirm()  # a later owner may have removed the piece
                 raise
-        engine = Engine.open(path, sequencer=sequencer, **options)
+        latest = next(newest_manifests(vfs, path), None)
+        engine = Engine.open(path, vfs=vfs, sequencer=sequencer, **options)
         # The rival needs as long to open it. A claim before then would keep both from ever serving.
         owner, pause_ns = owners[0], PAUSE_NS + PAUSE_OPENINGS * (clock.monotonic_ns() - started_ns)
 
@@ -227,6 +240,9 @@ class Bucket:
             with suppress(MemoraDBError):
                 engine.close()
             raise owner.failure or error from None
+
+        assert engine.checkpointer is not None
+        owner.ship_checkpoints(engine.checkpointer, latest)
 
         def send_purged() -> None:
             with suppress(ProposalDropped):  # the next owner purges again
@@ -251,20 +267,52 @@ class Bucket:
         self._caches.leave(name)
 
     def _discard(self, name: str) -> None:
+        if vfs := self._file_systems.pop(name, None):
+            vfs.close()
         unmap_unused(self.directory(name))  # of reads that outlasted the closing
         shutil.rmtree(self.directory(name), ignore_errors=True)
 
-    def drop(self, name: str) -> None:
-        """Fence a database's owner, and replace all its objects by a tombstone. Raises like ``open``."""
+    def drop(self, name: str, keep_as: str | None = None) -> None:
+        """Fence a database's owner, and replace all its objects by a tombstone. Raises like ``open``.
+
+        With ``keep_as``, it is first copied to ``dropped`` under that id.
+        """
+        uuid = None
         try:
             if below(self.root, f"databases/{name}").list("manifests") and (repository := self._repository(name)):
                 repository.claim()
+                if keep_as and repository.catalog.stretches:
+                    uuid = repository.catalog.database
+                    self.dropped.keep(keep_as, repository)
                 repository.begin_epoch(Catalog())
                 repository.collect()
         except Overtaken:
             if (repository := self._repository(name)) and repository.refresh() and repository.catalog.stretches:
+                if keep_as and repository.catalog.database == uuid:  # it was not dropped
+                    self.dropped.destroy(keep_as)
                 raise _contested(name) from None
         self.root.delete([f"names/{name}"])
+
+    def restore(self, id: str, name: str) -> bool:
+        """Bring a dropped database back as ``name``, or return False if that exists. Raises like ``open``."""
+        # An owner would hold all small pieces in memory.
+        repository = self._repository(name, create=True, is_owner=False)
+        assert repository is not None
+        repository.refresh()
+        if repository.catalog.stretches:
+            return False
+        try:
+            self.dropped.restore(id, repository)
+        except Overtaken:
+            raise _contested(name) from None
+        except MemoraDBError:
+            with suppress(MemoraDBError, Overtaken):  # unless the manifest has arrived, remove the pieces
+                repository.begin_epoch(Catalog())
+                repository.collect()
+            raise
+        self.root.write(f"names/{name}", b"", durable=True)
+        self.dropped.destroy(id)
+        return True
 
 
 def keep_for(history: str, clock: Clock) -> Keep | None:

@@ -16,8 +16,12 @@ from memoradb.backup.repository import Overtaken
 from memoradb.backup.sender import Sender
 from memoradb.core.cancellation import uninterrupted
 from memoradb.core.errors import BackupError, ConsensusError, MemoraDBError, OutcomeUnknown, ProposalDropped
+from memoradb.storage.checkpoint.checkpointer import Checkpointer
+from memoradb.storage.checkpoint.manifest import Manifest
+from memoradb.storage.checkpoint.shipping import Shipping
 from memoradb.storage.disk.holds import Hold
 from memoradb.storage.log.group_commit import GroupCommit
+from memoradb.storage.log.place import START
 from memoradb.storage.log.writer import LogWriter
 
 CLOSING_MANIFESTS: Final = 4
@@ -94,6 +98,18 @@ class Owner:
                 if old is not None:
                     old.release()
         return reached
+
+    def ship_checkpoints(self, checkpointer: Checkpointer, latest: Manifest | None) -> None:
+        """Have checkpoints written and sent early enough that the next owner fetches little, even after a crash."""
+
+        def send() -> None:
+            with suppress(ProposalDropped):  # the listeners have been told
+                self.send()
+
+        catalog, place = self._sender.repository.catalog, latest.place if latest else START
+        log = catalog.marks(catalog.newest.number, "log")
+        size = sum(catalog.files[name].size for name, mark in log.items() if mark.segment >= place.segment)
+        checkpointer.ship_with(Shipping(self._writer, latest, send), max(0, size - place.offset_bytes))
 
     def _confirm(self) -> int:
         with self._owning():

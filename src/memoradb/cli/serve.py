@@ -167,7 +167,7 @@ async def _serve_several(
             )
             place, database, system = root.location, store.front, f"{cache}/{FRONT}"
         server = Server(database, replace(config, mcp_memory_file=""), listeners)
-        server.add_databases(store, settings.values["open_databases"])
+        server.add_databases(store, settings.values["open_databases"], settings.values["drop_grace_days"])
         title, *lines = announcement(config, system, contents_of(database), place)
         members = None
         if isinstance(store, StoredDatabases) and settings.values["listen"]:

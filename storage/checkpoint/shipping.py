@@ -1,0 +1,70 @@
+"""When a database needs checkpoints if each opening downloads the latest one, and the log after it."""
+
+from __future__ import annotations
+
+import threading
+from collections.abc import Callable
+from typing import Final
+
+from memoradb.core.limits import SEGMENT_BYTES, SEGMENT_BYTES_FIRST
+
+from ..log.writer import LogWriter
+from ..store.graph_store import GraphStore
+from ..store.search_indexes import is_fulltext
+from .manifest import Manifest
+
+TAIL_FRACTION: Final = 0.75
+"""The log after a checkpoint, as a share of its size, at which the next one is due."""
+TAIL_BYTES_MIN: Final = 128 << 10
+HISTORY_SHARE: Final = 256
+"""The tail may also be one part in this many of the whole log, so that a long history has few segments."""
+SEGMENT_SHARE: Final = 4
+"""A checkpoint begins a segment if the current one holds more than one part in this many of a full tail."""
+DEAD_FRACTION: Final = 1 / 3
+"""The most of a full-text index in a checkpoint that may be earlier versions of texts."""
+LARGE_COMMIT_BYTES: Final = 64 << 10
+WAIT_SECONDS: Final = 1.0
+"""How long a large commit waits for a checkpoint that is due. Otherwise such commits would outrun the checkpoints."""
+
+
+class Shipping:
+    """The part of a ``Checkpointer`` that keeps that download in proportion to the present state."""
+
+    def __init__(self, writer: LogWriter, latest: Manifest | None, send: Callable[[], None]) -> None:
+        """``send`` is called after each checkpoint."""
+        self._writer, self._send = writer, send
+        self.tail_bytes_max = TAIL_BYTES_MIN if latest is None else _tail_bytes_max(latest)
+        self.opened_at = latest.position if latest else None
+        """The checkpoint here is kept, so that later moments need no download, and retention can pass the earlier."""
+        self._sent = threading.Condition()
+        self._bytes_seen = writer.bytes
+
+    def prepare(self, store: GraphStore) -> None:
+        """Separate the present from the past, just before a checkpoint pins it. Requires the writer lock."""
+        for columns in store.columns.values():
+            for column in columns.values():
+                column.drop_unused_strings()
+        for index in store.indexes.values():
+            if is_fulltext(index):
+                index.dumped_dead_max = DEAD_FRACTION
+        if self._writer.place.offset_bytes > self.tail_bytes_max // SEGMENT_SHARE:
+            self._writer.begin_segment(SEGMENT_BYTES_FIRST)
+
+    def ship(self, manifest: Manifest) -> None:
+        """Send a new checkpoint, and wake the commits that wait for it."""
+        self.tail_bytes_max = _tail_bytes_max(manifest)
+        self._send()
+        with self._sent:
+            self._sent.notify_all()
+
+    def throttle(self, is_due: Callable[[], bool]) -> None:
+        """After a commit, wait for a due checkpoint if the commit was large."""
+        before, self._bytes_seen = self._bytes_seen, self._writer.bytes
+        if self._bytes_seen - before >= LARGE_COMMIT_BYTES:
+            with self._sent:
+                self._sent.wait_for(lambda: not is_due(), WAIT_SECONDS)
+
+
+def _tail_bytes_max(manifest: Manifest) -> int:
+    size = sum(file.size for file in manifest.files)
+    return max(TAIL_BYTES_MIN, int(TAIL_FRACTION * size), min(SEGMENT_BYTES, manifest.log_bytes // HISTORY_SHARE))
