@@ -176,6 +176,15 @@ CONNECTIONS_MAX: Final = 4_096
 IN_FLIGHT_BYTES_MAX: Final = 512 << 20
 """Bytes of other clients' requests and unsent results at which a message of more than 64 KiB is refused."""
 
+STREAMED_BYTES_MIN: Final = 1 << 20
+"""Size in memory from which a server sends a result in parts, as its client takes them."""
+
+RESULT_OVERHEAD_BYTES: Final = 128 << 20
+"""Bytes that all paused results may hold beyond the memory limit, so that a full database can still be read."""
+
+RESULT_IDLE_SECONDS: Final = 600
+"""Seconds after which a streamed result ends if its client asks for no more rows."""
+
 STALL_SECONDS: Final = 30
 """Seconds in which a request or result must end or advance by 256 KiB. Otherwise its connection is closed."""
 

@@ -11,6 +11,7 @@ plans. ``functions`` and ``procedures`` declare what queries can call, in terms 
 - ``lower`` turns a reading statement into SQL for DuckDB or Spark.
 - ``apoc`` has the library of that name, and ``gds`` the graph algorithms.
 - ``nested`` runs the statements that procedures issue.
+- ``streamed`` hands the rows of a large read to a server while it runs.
 - ``batched`` runs CALL { } IN TRANSACTIONS; ``carried`` keeps its rows valid between transactions.
 - ``as_of`` and ``past`` implement time travel, and ``changes`` the change feed; ``visible_changes`` filters both.
 """

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection
+from collections.abc import Callable, Collection, Mapping
 from typing import TYPE_CHECKING, Final, Literal, TypeAlias
 
 from msgspec import Struct
@@ -12,7 +12,7 @@ from memoradb.core.cancellation import Cancellation
 from memoradb.core.origin import Origin
 from memoradb.core.values import Value
 
-from .result import StatementResult
+from .result import RowSink, StatementResult
 
 if TYPE_CHECKING:  # a client has options, and must not load the engine
     from .exec.runtime.context import KernelUse
@@ -39,6 +39,8 @@ class Options(Struct):
         caller: who runs the statement, which decides what it may do.
         is_subquery: a procedure runs the statement on behalf of its caller. Its parameters and results are engine
             values, with references for elements, and it has no more rights than the caller.
+        sink: takes the rows of a large read without procedures. Its result then has only their count.
+        metadata: what a Bolt client has attached to the transaction, for ``tx.getMetaData``.
     """
 
     timeout_ms: int | None = None
@@ -56,6 +58,8 @@ class Options(Struct):
     commit: CommitMode = "wait"
     caller: Caller = OWNER
     is_subquery: bool = False
+    sink: RowSink | None = None
+    metadata: Mapping[str, Value] | None = None
 
 
 PLAIN_OPTIONS: Final = Options()

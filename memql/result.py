@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
 from itertools import chain
-from typing import TYPE_CHECKING, TypeAlias
+from typing import TYPE_CHECKING, Protocol, TypeAlias
 
 from msgspec import Struct
 
@@ -45,6 +45,17 @@ Shown: TypeAlias = Column | list[Value]
 """A chunk of one result column: a list of client-ready values, or a ``Column`` that holds only such values."""
 
 
+class RowSink(Protocol):
+    """Takes the rows of a large read while it runs."""
+
+    has_begun: bool
+    """Whether it has taken rows, so that the statement cannot start again."""
+
+    def put(self, columns: Sequence[str], pieces: Sequence[Sequence[Shown]], held_bytes: int) -> None:
+        """Take some rows. This may block, while the statement keeps ``held_bytes`` of memory."""
+        ...
+
+
 class StatementResult:
     """A statement's rows, stored by column. Array values are converted to Python objects on demand."""
 
@@ -73,7 +84,7 @@ class StatementResult:
         found = self._values
         if found is None:
             assert self._pieces is not None
-            found = [list(chain.from_iterable(map(_values, parts))) for parts in zip(*self._pieces, strict=True)]
+            found = [list(chain.from_iterable(map(values_of, parts))) for parts in zip(*self._pieces, strict=True)]
             self._values, self._pieces = found or [[] for _ in self.columns], None
             return self._values
         return found
@@ -89,9 +100,10 @@ class StatementResult:
         return chain.from_iterable(map(_rows, self._pieces))
 
 
-def _values(part: Shown) -> list[Value]:
+def values_of(part: Shown) -> list[Value]:
+    """Return a chunk of a column as Python values."""
     return part if isinstance(part, list) else part.values()
 
 
 def _rows(piece: Sequence[Shown]) -> Iterator[tuple[Value, ...]]:
-    return zip(*map(_values, piece), strict=True)
+    return zip(*map(values_of, piece), strict=True)

@@ -499,6 +499,8 @@ class QueryEngine:
                 notifications = prepared.current(overlay or view)
                 summary = Summary(text, logical.statement_type, counters, notifications=notifications)
                 return StatementResult(logical.columns, values, len(values[0]) if values else 1, summary)
+        if options.sink is not None and (caller is not None or logical.calls):  # nested statements keep their rows
+            options = structs.replace(options, sink=None)
         is_measured = physical.runs.watched or logical.mode is StatementMode.PROFILE
         profile = Profile(time.perf_counter_ns) if is_measured else None
         context = self._context(view, parameters, options, profile, _position(overlay or view), caller)
@@ -576,11 +578,18 @@ class QueryEngine:
     def _drain(
         self, physical: PhysicalPlan, context: Context, columns: tuple[str, ...]
     ) -> tuple[list[list[Shown]], int]:
+        options, logical = context.options or PLAIN_OPTIONS, physical.logical
+        batches = unweighted(context.batches(physical.root, Frame.top()), context)
+        # A write or a procedure may hold a lock, which must not wait for a client.
+        if options.sink is not None and columns and logical.read_only and logical.can_restart:
+            from .streamed import stream  # only servers need it
+
+            return stream(batches, context, columns, options.sink)
         pieces: list[list[Shown]] = []
         count = 0
         meter = Meter(context.hold)
-        keeps_references = context.options is not None and context.options.is_subquery
-        for batch in unweighted(context.batches(physical.root, Frame.top()), context):
+        keeps_references = options.is_subquery
+        for batch in batches:
             count += batch.length
             context.hold(batch_bytes(batch))  # the buffered result counts towards the memory limit
             # The root yields its columns in result order, so their names are not needed.

@@ -10,6 +10,8 @@ from dataclasses import dataclass, field
 from typing import Final
 from weakref import WeakValueDictionary
 
+from msgspec import structs
+
 from memoradb.database import Database
 from memoradb.memql.options import Options
 from memoradb.memql.result import StatementResult
@@ -123,6 +125,11 @@ class SessionCore:
     ) -> StatementResult:
         """Run a statement in this thread, and remember whether it is a short read that can be restarted."""
         text, engine = request.text, self.database.query_engine
+        if (stream := request.stream) is not None and task.thread is not None:  # the loop must not wait for a client
+            if inside is not None:
+                stream.reads_in(inside)
+            if stream.takes_running:
+                options = structs.replace(options, sink=stream)
         result = engine.execute(text, request.parameters, transaction=inside, options=options)
         summary, plan = result.summary, result.plan
         if options.commit != "submit":  # a failure would tell the client that the write had no effect

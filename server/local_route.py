@@ -73,6 +73,7 @@ class LocalRoute:
             import_directory=caller.import_directory,
             commit=self._commits,
             caller=caller,
+            metadata=request.metadata,
         )
 
     async def presented(self, result: StatementResult, task: Task, present: Callable[[StatementResult], T]) -> T:

@@ -16,6 +16,7 @@ from memoradb.storage.transactions.transaction import Committed
 
 from .options import DEFAULT_OPTIONS, RequestOptions, ServerStatus
 from .scheduler import Task
+from .streaming import ResultStream
 from .transactions import Owner
 
 T = TypeVar("T")
@@ -39,6 +40,10 @@ class Request(Struct, frozen=True):
     """The longest pause between the statements of the transaction that begins."""
     owner: Owner = Owner(None, None, None)
     """Whose transaction it is. The session sets this."""
+    stream: ResultStream[Any] | None = None
+    """Takes the rows if there are many."""
+    metadata: Mapping[str, Value] | None = None
+    """See ``Options.metadata``."""
 
     @property
     def has_id(self) -> bool:

@@ -102,6 +102,32 @@ class Task(Cancellation):
         task.is_shielded = True
         return task
 
+    @contextmanager
+    def asleep(self) -> Generator[None]:
+        """Give up the turn while the task's thread waits for its client."""
+        self._scheduler._lane(self).leave(self)
+        yield
+        self.looked_ns = self._clock.monotonic_ns()
+
+    @contextmanager
+    def untimed(self) -> Generator[None]:
+        """Leave a block out of the time limit."""
+        deadline_ns, self._deadline_ns, started_ns = self._deadline_ns, None, self._clock.monotonic_ns()
+        try:
+            yield
+        finally:
+            self._deadline_ns = deadline_ns and deadline_ns + self._clock.monotonic_ns() - started_ns
+
+    @property
+    def clock(self) -> Clock:
+        """The clock of its time limit."""
+        return self._clock
+
+    @property
+    def is_cancelled(self) -> bool:
+        """Whether it was cancelled, even if it is shielded."""
+        return self._cancelled
+
     @property
     def is_stopped(self) -> bool:
         """Whether ``check_stopped`` would raise."""

@@ -423,6 +423,7 @@ class Session:
             self._admit(needs_access=False)
             return present(await self._administer(Command("probe", {}, request.text), request, task))
         if self._endpoint.databases is not None and names_databases(request):
+            request = structs.replace(request, stream=None)  # the results are merged first
             return present(await recall_in_each(request, task, partial(self.run, present=lambda result: result)))
         request = self._admitted(request, request.transaction is not None)
         return await self._within_quota(partial(self._run, request, present, task))
@@ -450,6 +451,8 @@ class Session:
         return result
 
     def _run(self, request: Request, present: Callable[[StatementResult], T], task: Task) -> Awaitable[T]:
+        if request.stream is not None:
+            present = request.stream.attach(self._endpoint, self._engine.storage, present)
         return self._place.run(self, request, present, task)
 
     def _record(

@@ -10,6 +10,7 @@ commit never fails for lack of memory. Deletes reserve nothing, so a graph at it
 
 from __future__ import annotations
 
+import math
 import re
 import sys
 import threading
@@ -114,6 +115,11 @@ class MemoryPool:
     def graph_bytes(self) -> int:
         """The last measured size of the graph plus its estimated growth since."""
         return self._measured + self._grown + self._decrypted
+
+    @property
+    def free_bytes(self) -> float:
+        """What the graphs and transactions under this limit leave of it."""
+        return math.inf if self.limit is None else max(0, self.limit - self._total.bytes)
 
     def metrics(self) -> dict[str, int | float]:
         """Return the memory gauges for ``Engine.metrics``."""

@@ -1,6 +1,6 @@
 """Measures how long clients of a ``memoradb serve`` process wait for one another. Linux only.
 
-    python -m bench served [--only statements,load,texts,uploads,workers]
+    python -m bench served [--only statements,load,texts,uploads,workers,streams]
 
 ``--only`` also takes the beginning of statement names, such as ``sort``. Such a run is not saved, since the rows
 of ``bench/results/served.json`` sum up all statements.
@@ -11,6 +11,7 @@ of ``bench/results/served.json`` sum up all statements.
 - ``texts`` reports the time per token of long list literals, and the time to plan 1,000 conditions.
 - ``uploads`` reports the growth of resident memory after uploads that break off.
 - ``workers`` compares ``serve --workers 2`` with a server without reader processes.
+- ``streams`` times the first and last of 5 million rows, and measures the server beside three paused results.
 """
 
 from __future__ import annotations
@@ -269,7 +270,8 @@ def main() -> None:
     parts: list[Callable[[Server], list[Row]]] = [partial(statements, names=names, details=details)] if names else []
     parts += [part for part in (load, texts, uploads) if not only or part.__name__ in only]
     with_workers = not only or "workers" in only
-    if not parts and not with_workers:
+    with_streams = not only or "streams" in only
+    if not (parts or with_workers or with_streams):
         parser.error("--only names no part and no statement")
     rows: list[Row] = []
     with tempfile.TemporaryDirectory() as folder:
@@ -282,6 +284,10 @@ def main() -> None:
                 rows += part(server)
         if with_workers:
             rows += workers(original)
+        if with_streams:
+            from .streams import streams  # it builds on this module
+
+            rows += streams(Path(folder, "streams"))
     extra: dict[str, object] = {"statements": details} if names else {}
     publish(
         "served", "Clients of one server", rows, extra, write=len(names) in (0, len(STATEMENTS)), partial=bool(only)

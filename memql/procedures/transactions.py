@@ -59,6 +59,12 @@ def _list(context: Context, ids: Value = None) -> Rows:
         }
 
 
+@procedure("tx.getMetaData", inputs=[], outputs=[("metadata", "MAP")])
+def _metadata(context: Context) -> Rows:
+    """Return the metadata that a Bolt client has attached to the transaction."""
+    yield {"metadata": dict((context.options and context.options.metadata) or {})}
+
+
 @procedure(
     "dbms.killTransactions",
     inputs=[("ids", "LIST")],

@@ -1,4 +1,4 @@
-"""What Bolt says about a statement: counters, plans, notifications and failures, in the form of a version 5.x."""
+"""What Bolt says about a statement: counters, plans, notifications and failures, in the form of its version."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ from memoradb.memql.notifications import Notification, NotificationKind
 from memoradb.memql.result import StatementResult
 
 from ..attempts import COMMITTED
-from .framing import chunked
+from .framing import Version, chunked
 from .packing import Packer
 
 AGENT: Final = "Neo4j/5.26.0"
@@ -70,7 +70,7 @@ def _flat_success(*entries: tuple[str, Any]) -> bytes:
     return chunked(Packer().structure("\x70", dict(entries)))
 
 
-def failure(error: MemoraDBError, minor: int, is_routed: bool = False, is_overdue: bool = False) -> bytes:
+def failure(error: MemoraDBError, version: Version, is_routed: bool = False, is_overdue: bool = False) -> bytes:
     """Encode a FAILURE. Drivers decide by its code whether to run a managed transaction again.
 
     ``is_overdue`` says that the time limit which the client has set is over.
@@ -81,7 +81,7 @@ def failure(error: MemoraDBError, minor: int, is_routed: bool = False, is_overdu
     for is_placed, start, theirs, words in _KNOWN_ERRORS if isinstance(error, SchemaError | ProcedureError) else ():
         if is_placed == (error.position is not None) and (found := re.match(start, error.message)):
             code, message = theirs, f"{message}\n{printable(words.format(found[1]))}"
-    if minor < 7:
+    if version < (5, 7):
         return chunked(Packer().structure("\x7f", {"code": code, "message": message}))
     record = {"_classification": code.split(".")[1].upper().replace("ERROR", "_ERROR")} | _at(error.position, "_")
     status = {"gql_status": error.gqlstatus, "description": f"error: {error.message}", "diagnostic_record": record}
@@ -103,7 +103,7 @@ def code_of(error: MemoraDBError, is_routed: bool = False) -> str:
     return _UNAVAILABLE if isinstance(error, DatabaseClosed) else error.code
 
 
-def summary(result: StatementResult, minor: int, wishes: Mapping[str, Any], has_vectors: bool) -> dict[str, Any]:
+def summary(result: StatementResult, version: Version, wishes: Mapping[str, Any], has_vectors: bool) -> dict[str, Any]:
     """Return the metadata that ends a result. ``wishes`` has the client's filters for notifications."""
     told = result.summary
     metadata: dict[str, Any] = {"type": told.query_type, "t_last": 0}
@@ -118,7 +118,7 @@ def summary(result: StatementResult, minor: int, wishes: Mapping[str, Any], has_
     # Without notifications, drivers derive the status of the outcome themselves.
     notes = (*told.notifications, _AS_LISTS) if has_vectors else told.notifications
     if notes := notes and [note for note in notes if _is_wished(note, wishes)]:
-        if minor < 6:
+        if version < (5, 6):
             metadata["notifications"] = [_notification(note) for note in notes]
         else:
             metadata["statuses"] = _statuses(result, notes)

@@ -35,7 +35,9 @@ from ..scheduler import Task
 from ..session import Session
 from . import routing
 from .answers import AGENT, success, summary
-from .packing import Records
+from .framing import Version
+from .packing import Packer
+from .records import Records
 from .unpacking import malformed
 
 HELLO, GOODBYE, RESET, RUN, BEGIN, COMMIT, ROLLBACK = 0x01, 0x02, 0x0F, 0x10, 0x11, 0x12, 0x13
@@ -73,16 +75,17 @@ class _Transaction:
 class Conversation:
     """The state of one connection after its handshake. An error leaves the rest to ``reset``."""
 
-    def __init__(self, endpoint: Endpoint, minor: int, address: str, own_address: str) -> None:
-        self._endpoint, self._minor, self._address, self._dialled = endpoint, minor, address, own_address
+    def __init__(self, endpoint: Endpoint, version: Version, address: str, own_address: str) -> None:
+        self._endpoint, self._version, self._address, self._dialled = endpoint, version, address, own_address
         self._hello: dict[str, Any] | None = None
         self.is_python = False
+        self._has_utc = version >= (5, 0)
         self.session: Session | None = None
         """None until the client has signed in."""
         self._asked: str | None = None
         """The database that the session was made for, as the client calls it."""
         self._transaction: _Transaction | None = None
-        self._results: dict[int, tuple[Records, dict[str, Any]]] = {}
+        self._results: dict[int, Records] = {}
         self._query_id = -1
         self._task: Task | None = None
         self._is_interrupted = False
@@ -102,9 +105,15 @@ class Conversation:
             case (0x01, dict(extra)) if self._hello is None:
                 self._hello = extra
                 self.is_python = "neo4j-python" in str(extra.get("bolt_agent") or extra.get("user_agent"))
-                if not self._minor:
+                if self._version < (5, 1):
                     await self._sign_in(extra)
                 metadata = {"server": AGENT, "connection_id": f"bolt-{next(_numbers)}", "hints": {}}
+                if (
+                    (4, 3) <= self._version < (5, 0)
+                    and type(asked := extra.get("patch_bolt")) is list
+                    and "utc" in asked
+                ):
+                    self._has_utc, metadata = True, metadata | {"patch_bolt": ["utc"]}
             case (0x6A, dict(extra)) if self._hello is not None and session is None:
                 metadata = await self._sign_in(extra)
             case (0x10, str(text), dict(parameters), dict(extra)) if session and (is_idle or self._transaction):
@@ -116,13 +125,15 @@ class Conversation:
             case (0x12,) if session and self._transaction:
                 metadata = await self._commit(session, self._transaction)
             case (0x0F,) | (0x13,) if session and (tag == RESET or self._transaction):
-                self.reset()
+                await self.reset()
                 metadata = {}
             case (0x66, dict(context), list(bookmarks), dict(extra)) if session and is_idle:
                 metadata = await self._route(context, extra | {"bookmarks": bookmarks})
-            case (0x54, int()) if session and is_idle and self._minor >= 4:
+            case (0x66, dict(context), list(bookmarks), name) if session and is_idle and self._version == (4, 3):
+                metadata = await self._route(context, {"db": name, "bookmarks": bookmarks})
+            case (0x54, int()) if session and is_idle and self._version >= (5, 4):
                 metadata = {}
-            case (0x6B,) if session and is_idle and self._minor:
+            case (0x6B,) if session and is_idle and self._version >= (5, 1):
                 self.close()
                 self.session, metadata = None, {}
             case _:
@@ -150,18 +161,25 @@ class Conversation:
         if self._task is not None:
             self._task.cancel()
 
-    def reset(self) -> None:
+    async def reset(self) -> None:
         """Drop the results, and roll back the transaction."""
-        self._results.clear()
+        for records in self._close_results():
+            await records.wait_closed()
         self._transaction, self._query_id, self._is_interrupted = None, -1, False
         if self.session is not None:
             with suppress(TransactionClosed):
                 self.session.rollback(0)
             self.session.leave()
 
+    def _close_results(self) -> list[Records]:
+        results, self._results = list(self._results.values()), {}
+        for records in results:
+            records.close()
+        return results
+
     def close(self) -> None:
         """Cancel and roll back everything."""
-        self._results.clear()
+        self._close_results()
         if self.session is not None:
             self.session.close()
             self.session.leave()
@@ -212,6 +230,7 @@ class Conversation:
             read_only=terms.mode == "r",
             origin=Origin(reason=reason) if type(reason) is str else None,
             options=self._after(session, terms.bookmarks) if terms.bookmarks else DEFAULT_OPTIONS,
+            metadata=terms.tx_metadata,
         )
 
     async def _database(self, session: Session, asked: str) -> str:
@@ -268,27 +287,36 @@ class Conversation:
             request = structs.replace(request, text=text, parameters=parameters)
         else:
             request = _inside(inside, text, parameters)
+            for earlier in list(self._results.values()):
+                await earlier.buffer()
         if self._asked == SYSTEM and not is_administration(text):  # such as CALL dbms.components()
             request = structs.replace(request, transaction=None, read_only=True)
         wishes = (self._hello or {}) | (inside.wishes if inside else extra)
+        records = Records(session.task(request.timeout_ms), Packer(self._version >= (5, 0), self._has_utc))
+        request = structs.replace(request, stream=records)
 
-        def present(result: StatementResult) -> tuple[StatementResult, Records, dict[str, Any]]:
-            records = Records(result)
-            return result, records, summary(result, self._minor, wishes, records.packer.has_vectors)
+        def present(result: StatementResult) -> dict[str, Any]:
+            records.keep(result)
+            return summary(result, self._version, wishes, records.packer.has_vectors)
 
-        try:
-            result, records, ending = await self._statement(session, request, present)
-            ending |= {"db": self._name(session)} | ({} if inside else self._bookmark(session))
-        finally:
-            if inside is None:
-                session.leave()
+        async def statement() -> dict[str, Any]:
+            try:
+                ending = await self._statement(session, request, present, records.task)
+                return ending | {"db": self._name(session)} | ({} if inside else self._bookmark(session))
+            finally:
+                if inside is None:
+                    session.leave()
+
         self._query_id += 1
-        self._results[self._query_id] = records, ending
-        metadata = {"fields": result.columns, "t_first": result.summary.time_ns // 1_000_000}
-        return metadata | ({"qid": self._query_id} if inside else {})
+        self._results[self._query_id] = records
+        await records.start(statement())
+        waited_ms = (self._clock.monotonic_ns() - records.task.arrived_ns) // 1_000_000
+        return {"fields": records.columns, "t_first": waited_ms} | ({"qid": self._query_id} if inside else {})
 
-    async def _statement(self, session: Session, request: Request, present: Callable[[StatementResult], Any]) -> Any:
-        self._task = session.task(request.timeout_ms)
+    async def _statement(
+        self, session: Session, request: Request, present: Callable[[StatementResult], Any], task: Task
+    ) -> Any:
+        self._task = task
         if self._is_interrupted:
             self._task.cancel()
         try:
@@ -304,14 +332,13 @@ class Conversation:
         number = self._query_id if number == -1 else number
         if type(number) is not int or number not in self._results:
             raise RemoteProtocolError("No result with this qid is open.")
-        records, ending = self._results[number]
-        for piece in records.take(wanted, send is not None):
-            if send is not None:
-                await send(piece)
-        if records.left:
+        records = self._results[number]
+        if await records.take(wanted, send):
             return {"has_more": True}
         self._results.pop(number, None)
-        return ending
+        records.close()
+        assert records.ending is not None, "the statement has succeeded"
+        return records.ending
 
     async def _begin(self, extra: dict[str, Any]) -> dict[str, Any]:
         session, request = await self._enter(extra)
@@ -321,12 +348,14 @@ class Conversation:
         return {}
 
     async def _commit(self, session: Session, inside: _Transaction) -> dict[str, Any]:
+        for records in list(self._results.values()):
+            await records.take(-1, None)
         if inside.command is not None:
-            await self._statement(session, inside.command, lambda result: None)
+            await self._statement(session, inside.command, lambda result: None, session.task())
         elif inside.request.transaction is not None:
             await session.commit(inside.request)
         bookmark = self._bookmark(session)
-        self.reset()
+        await self.reset()
         return bookmark
 
 

@@ -16,21 +16,24 @@ MAGIC: Final = b"\x60\x60\xb0\x17"
 HANDSHAKE_BYTES: Final = 20
 CHUNK_BYTES_MAX: Final = 0xFFFF
 END: Final = b"\0\0"
-MINORS: Final = (8, 7, 6, 4, 3, 2, 1, 0)
-"""The versions 5.x that are spoken. 5.5 was withdrawn."""
+
+Version = tuple[int, int]
+
+VERSIONS: Final = (*((5, minor) for minor in (8, 7, 6, 4, 3, 2, 1, 0)), *((4, minor) for minor in (4, 3, 2, 1, 0)))
+"""The versions that are spoken. 5.5 was withdrawn, and Rust's driver offers at most 4.1 before its version 0.9."""
 
 
-def chosen_minor(handshake: bytes) -> int | None:
-    """Return the newest version 5.x of the first proposal that has one. A proposal is a range of versions.
+def chosen_version(handshake: bytes) -> Version | None:
+    """Return the newest version of the first proposal that has one. A proposal is a range of versions.
 
-    >>> chosen_minor(MAGIC + bytes([0, 0, 1, 255, 0, 2, 5, 5]) + bytes(8))
-    4
+    >>> chosen_version(MAGIC + bytes([0, 0, 1, 255, 0, 2, 5, 5]) + bytes(8))
+    (5, 4)
     """
     for start in range(len(MAGIC), HANDSHAKE_BYTES, 4):
         _, below, newest, major = handshake[start : start + 4]
-        for minor in MINORS:
-            if major == 5 and newest - below <= minor <= newest:
-                return minor
+        for version in VERSIONS:
+            if (major, newest - below) <= version <= (major, newest):
+                return version
     return None
 
 

@@ -14,7 +14,7 @@ from ..endpoint import Endpoint
 from ..transport.traffic import SMALL_BYTES, Payload, Watchdog, admit, connections, no_room, stalled
 from .answers import IGNORED, failure
 from .conversation import GOODBYE, RESET, Conversation
-from .framing import HANDSHAKE_BYTES, MAGIC, Messages, chosen_minor
+from .framing import HANDSHAKE_BYTES, MAGIC, Messages, chosen_version
 from .unpacking import unpack
 
 if TYPE_CHECKING:
@@ -29,13 +29,13 @@ _log = logging.getLogger("memoradb.bolt")
 
 def bolt_refusal(error: MemoraDBError) -> bytes:
     """Encode an error for a connection that is closed before it is served. All drivers of Bolt 5 speak 5.0."""
-    return bytes([0, 0, 0, 5]) + failure(error, 0)
+    return bytes([0, 0, 0, 5]) + failure(error, (5, 0))
 
 
 @cache
 def _report_old_driver() -> None:
     """Log once what the handshake has no words for."""
-    _log.warning("A client was refused because it does not speak Bolt 5. Neo4j's drivers do since their version 5.")
+    _log.warning("A client was refused because it does not speak Bolt 4 or 5, as Neo4j's drivers do since version 4.")
 
 
 class BoltConnection(asyncio.Protocol):
@@ -45,7 +45,7 @@ class BoltConnection(asyncio.Protocol):
 
     def __init__(self, endpoint: Endpoint, others: set[BoltConnection]) -> None:
         self._endpoint, self._others = endpoint, others
-        self._greeting, self._minor = b"", 0
+        self._greeting, self._version = b"", (5, 0)
         self._websocket: WebSocket | None = None
         self._conversation: Conversation | None = None
         self._messages, self._waiting, self._waiting_bytes = Messages(), deque[bytes | Payload](), 0
@@ -121,16 +121,16 @@ class BoltConnection(asyncio.Protocol):
             return rest and self._greet(rest)
         if len(data) < HANDSHAKE_BYTES:
             return b""
-        minor, self._greeting = chosen_minor(data), b""
-        self._write(bytes(4) if minor is None else bytes([0, 0, minor, 5]))
-        if minor is None:
+        version, self._greeting = chosen_version(data), b""
+        self._write(bytes(4) if version is None else bytes([0, 0, *reversed(version)]))
+        if version is None:
             _report_old_driver()
             return None
         address, (host, port, *_) = (
             self._transport.get_extra_info(name) or ("", 0) for name in ("peername", "sockname")
         )
         own = f"[{host}]:{port}" if ":" in host else f"{host}:{port}"
-        self._minor, self._conversation = minor, Conversation(self._endpoint, minor, address[0], own)
+        self._version, self._conversation = version, Conversation(self._endpoint, version, address[0], own)
         self._worker = asyncio.create_task(self._work(self._conversation))
         return data[HANDSHAKE_BYTES:]
 
@@ -208,8 +208,8 @@ class BoltConnection(asyncio.Protocol):
             if isinstance(error, RemoteProtocolError) or conversation.session is None:
                 return self._refuse(error)
             self._has_failed = True
-            conversation.reset()
-            await self._send(failure(error, self._minor, conversation.is_routed, conversation.is_overdue))
+            await conversation.reset()
+            await self._send(failure(error, self._version, conversation.is_routed, conversation.is_overdue))
         except Exception:
             _log.exception("A statement failed inside the server.")
             self._refuse(MemoraDBError("The server failed; its log says why."))
@@ -236,7 +236,7 @@ class BoltConnection(asyncio.Protocol):
         """Send an error and close the connection."""
         self._messages.partial.abandon()
         if self._conversation is not None:
-            self._unsent += failure(error, self._minor)
+            self._unsent += failure(error, self._version)
         self.close()
 
     @property

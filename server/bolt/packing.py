@@ -3,9 +3,7 @@
 from __future__ import annotations
 
 import struct
-from array import array
-from collections import deque
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from functools import partial
 from itertools import chain, repeat
 from operator import attrgetter, itemgetter
@@ -22,9 +20,7 @@ from memoradb.core.spatial import Point
 from memoradb.core.temporal import Date, DateTime, LocalDateTime, LocalTime, Time
 from memoradb.core.values import INTEGER_MAX, INTEGER_MIN, Node, Path, Relationship
 from memoradb.core.vectors import Vector
-from memoradb.memql.result import StatementResult
 
-from ..transport.runs import checked, is_short, runs
 from .framing import CHUNK_BYTES_MAX, END, chunked
 
 MARKED_FLOAT: Final = np.dtype([("marker", "u1"), ("value", ">f8")])
@@ -85,6 +81,13 @@ class Packer:
     _nodes = ""
     """What the element ids of its nodes begin with, once an element has shown that."""
 
+    def __init__(self, has_element_ids: bool = True, has_utc: bool = True) -> None:
+        """Bolt 4 has no element ids, and counts a datetime's seconds in local time unless it is patched."""
+        self._has_element_ids, self._has_utc = has_element_ids, has_utc
+
+    def _element(self, tag: str, fields: Sequence[Any], *element_ids: str) -> bytes:
+        return self.structure(tag, *fields, *(element_ids if self._has_element_ids else ()))
+
     def pack(self, value: Any) -> bytes:
         """Return the encoding of a value."""
         if plain := _PLAIN.get(type(value)):
@@ -109,13 +112,13 @@ class Packer:
     def _node(self, node: Node) -> bytes:
         if node.id >= 0 and not self._nodes:
             self._nodes = node.element_id.removesuffix(str(node.id))
-        return self.structure("N", node.id, node.labels, node.properties, node.element_id)
+        return self._element("N", (node.id, node.labels, node.properties), node.element_id)
 
     def _relationship(self, one: Relationship) -> bytes:
         if one.id >= 0 and not self._nodes:
             self._nodes = "n" + one.element_id[1:].removesuffix(str(one.id))
         ends = (f"{self._nodes * (id >= 0)}{id}" for id in (one.start, one.end))  # a virtual node's is its number
-        return self.structure("R", one.id, one.start, one.end, one.type, one.properties, one.element_id, *ends)
+        return self._element("R", (one.id, one.start, one.end, one.type, one.properties), one.element_id, *ends)
 
     def _path(self, path: Path) -> bytes:
         nodes = {node: i for i, node in enumerate(dict.fromkeys(path.nodes))}
@@ -123,7 +126,7 @@ class Packer:
         steps: list[int] = []
         for before, one, after in zip(path.nodes, path.relationships, path.nodes[1:], strict=False):
             steps += hops[one] if one.start == before.id else -hops[one], nodes[after]
-        unbound = (self.structure("r", one.id, one.type, one.properties, one.element_id) for one in paced(hops))
+        unbound = (self._element("r", (one.id, one.type, one.properties), one.element_id) for one in paced(hops))
         return b"".join([b"\xb3P", self._list([*nodes]), _LIST[len(hops)], *unbound, self._list(steps)])
 
     def _vector(self, vector: Vector) -> bytes:
@@ -132,7 +135,10 @@ class Packer:
 
     def _datetime(self, value: DateTime) -> bytes:
         zone = value.offset if value.zone is None else value.zone
-        return self.structure("I" if value.zone is None else "i", *divmod(value.utc_ns(), SECOND_NS), zone)
+        seconds, ns = divmod(value.utc_ns(), SECOND_NS)
+        if self._has_utc:
+            return self.structure("I" if value.zone is None else "i", seconds, ns, zone)
+        return self.structure("F" if value.zone is None else "f", seconds + value.offset, ns, zone)
 
     def records(self, columns: Sequence[Sequence[Any]]) -> list[bytes]:
         """Return a RECORD message for each row, in chunks."""
@@ -162,8 +168,10 @@ class Packer:
             self._node(max(values, key=attrgetter("id")))  # notes how element ids begin
             ids, labels, properties, element_ids = zip(*map(structs.astuple, values), strict=True)
             labelled = {names: self._list(names) for names in set(labels)}
-            tail = map(labelled.__getitem__, labels), *self._column(properties), *self._column(element_ids)
-            return [repeat(b"\xb4N"), *self._column(ids), *tail]
+            fields = *self._column(ids), map(labelled.__getitem__, labels), *self._column(properties)
+            if self._has_element_ids:
+                return [repeat(b"\xb4N"), *fields, *self._column(element_ids)]
+            return [repeat(b"\xb3N"), *fields]
         return [list(map(self.pack, values))]
 
 
@@ -191,34 +199,3 @@ _NESTED: Final[dict[type, Callable[[Packer, Any], bytes]]] = {
     Duration: lambda to, value: to.structure("E", value.months, value.days, value.seconds, value.nanoseconds),
     Point: lambda to, value: to.structure("XY"[len(value.coordinates) - 2], value.srid, *map(float, value.coordinates)),
 }
-
-
-class Records:
-    """The encoded rows of a result, which a client takes some at a time. They count as in flight until it has all."""
-
-    def __init__(self, result: StatementResult) -> None:
-        self.left = result.row_count if result.columns else 0
-        self.packer = Packer()
-        self._sizes: array[int] = array("q")
-        self._payload = checked(self._encoded(result), is_owed=result.summary.query_type != "r")
-        self._steps, self._rest = self._payload.steps(), deque[bytes]()
-
-    def _encoded(self, result: StatementResult) -> Iterator[bytes]:
-        for run, _ in () if not self.left else [(result.values, True)] if is_short(result) else runs(result.values):
-            self._sizes.extend(map(len, records := self.packer.records(run)))
-            yield b"".join(records)
-
-    def take(self, count: int, is_wanted: bool = True) -> Iterator[bytes]:
-        """Yield the next rows, or all for -1, in pieces of bounded size. Unless they are wanted, skip them."""
-        count = self.left if count < 0 else min(count, self.left)
-        first, self.left = len(self._sizes) - self.left, self.left - count
-        missing = sum(self._sizes[first : first + count]) if is_wanted or self.left else 0
-        while missing:
-            step = self._rest.pop() if self._rest else next(self._steps)
-            if len(step) > missing:
-                self._rest.append(step[missing:])
-            if is_wanted:
-                yield step[:missing]
-            missing -= min(missing, len(step))
-        if not self.left:
-            self._payload.close()

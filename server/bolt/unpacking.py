@@ -14,7 +14,7 @@ from memoradb.core.duration import Duration
 from memoradb.core.errors import LimitError, RemoteProtocolError, TypeMismatch
 from memoradb.core.limits import IN_FLIGHT_BYTES_MAX, VALUE_DEPTH_MAX
 from memoradb.core.spatial import point_from_map
-from memoradb.core.temporal import Date, DateTime, LocalDateTime, LocalTime, Time, at_instant
+from memoradb.core.temporal import Date, DateTime, LocalDateTime, LocalTime, Time, at_instant, at_zone
 from memoradb.core.values import Value
 
 from ..transport.traffic import no_room
@@ -160,6 +160,8 @@ _STRUCTURES: Final[dict[str, tuple[tuple[type, ...], Callable[..., Value]]]] = {
     "d": ((int, int), _local),
     "I": ((int, int, int), _zoned),
     "i": ((int, int, str), _zoned),
+    "F": ((int, int, int), lambda seconds, ns, offset: _zoned(seconds - offset, ns, offset)),  # Bolt 4's, in local time
+    "f": ((int, int, str), lambda seconds, ns, zone: at_zone(_local(seconds, ns), zone)),
     "E": ((int,) * 4, lambda months, days, seconds, ns: Duration.of(months, days, seconds * SECOND_NS + ns)),
     "X": ((int, float, float), _point),
     "Y": ((int, float, float, float), _point),

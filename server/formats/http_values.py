@@ -18,7 +18,7 @@ a lone surrogate in a string        U+FFFD
 from __future__ import annotations
 
 import math
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from itertools import chain
 from typing import Any, Final
 
@@ -134,17 +134,32 @@ def json_result(result: StatementResult) -> Payload:
     """Encode a result as ``{"columns": [...], "rows": [[...]], "summary": {...}}``."""
 
     def pieces() -> Iterator[bytes]:
-        yield b'{"columns":%b,"rows":[' % json_bytes(result.columns)
+        yield json_opening(result.columns)
         for number, (run, light) in enumerate(runs(result.values)):
             if number:
                 yield b","
-            if light:
-                yield json_bytes(list(zip(*map(_json_column, run), strict=True)))[1:-1]
-            else:
-                yield from json_pieces([values[0] for values in run])
-        yield b'],"summary":%b}' % json_bytes(summary_value(result))
+            yield from json_run(run, light)
+        yield json_ending(result)
 
     return encoded(pieces(), result)
+
+
+def json_opening(columns: Sequence[str]) -> bytes:
+    """Encode what comes before the rows."""
+    return b'{"columns":%b,"rows":[' % json_bytes(columns)
+
+
+def json_run(run: list[list[Value]], light: bool) -> Iterator[bytes]:
+    """Encode one of the ``runs`` of a result."""
+    if light:
+        yield json_bytes(list(zip(*map(_json_column, run), strict=True)))[1:-1]
+    else:
+        yield from json_pieces([values[0] for values in run])
+
+
+def json_ending(result: StatementResult) -> bytes:
+    """Encode what comes after the rows."""
+    return b'],"summary":%b}' % json_bytes(summary_value(result))
 
 
 def msgpack_pieces(result: StatementResult) -> Iterator[bytes]:

@@ -88,6 +88,10 @@ class Run(msgspec.Struct, tag=True):
     as_of: Any = None
     terms: RequestOptions | None = None
     client: Client | None = None
+    paced: bool | msgspec.UnsetType = msgspec.UNSET
+    """Between servers: each part of a large result ends with ``Progress``, and the next waits for one in return."""
+    metadata: dict[str, Any] | msgspec.UnsetType = msgspec.UNSET
+    """Between servers: the metadata of a Bolt transaction."""
 
 
 class Begin(msgspec.Struct, tag=True):
@@ -158,7 +162,7 @@ class Call(msgspec.Struct, tag=True):
 
 
 class Progress(msgspec.Struct, tag=True):
-    """News of a running ``Call``, from either side."""
+    """News of a running ``Call`` or a paced ``Run``, from either side."""
 
     id: int
     value: dict[str, Any]

@@ -40,17 +40,23 @@ def answer_frames(number: int, result: StatementResult, standing: ServerStatus |
 def row_frames(number: int, columns: list[list[Value]]) -> Iterator[bytes]:
     """Encode the rows of request ``number``. Raise ``LimitError`` if one row exceeds a frame."""
     for run, light in runs(columns, ROWS_A_FRAME):
-        if light:
-            yield from _halved(number, run)
-            continue
-        pieces = [encode_value(Rows(number, 1, []))[:-1]]  # the last byte is the empty list of columns
-        size = len(pieces[0])
-        for piece in column_pieces(run):
-            check_length(FrameType.ROWS, size := size + len(piece))
-            pieces.append(piece)
-            yield b""
-        yield frame_header(FrameType.ROWS, pieces)
-        yield from pieces
+        yield from run_frames(number, run, light)
+
+
+def run_frames(number: int, run: list[list[Value]], is_light: bool) -> Iterator[bytes]:
+    """Encode one of the ``runs`` of a result."""
+    if is_light:
+        for start in range(0, len(run[0]), ROWS_A_FRAME):
+            yield from _halved(number, [values[start : start + ROWS_A_FRAME] for values in run])
+        return
+    pieces = [encode_value(Rows(number, 1, []))[:-1]]  # the last byte is the empty list of columns
+    size = len(pieces[0])
+    for piece in column_pieces(run):
+        check_length(FrameType.ROWS, size := size + len(piece))
+        pieces.append(piece)
+        yield b""
+    yield frame_header(FrameType.ROWS, pieces)
+    yield from pieces
 
 
 def _halved(number: int, run: list[list[Value]]) -> list[bytes]:

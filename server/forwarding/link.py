@@ -101,15 +101,23 @@ class Link(asyncio.Protocol):
         self.send(encode_frame(to_frame(Cancel(number))))
 
     def has_answered(self, number: int) -> bool:
-        """Return whether the answer to a request is complete."""
+        """Return whether the answer to a request is complete, or has a part that waits to be taken."""
         frames = self._answers[number]
         return bool(frames) and frames[-1].type is not FrameType.ROWS
 
+    def take_part(self, number: int) -> list[Frame]:
+        """Remove and return the waiting part of a paced result, if there is one."""
+        frames = self._answers[number]
+        if not frames or frames[-1].type is not FrameType.PROGRESS:
+            return []
+        self._answers[number] = []
+        return frames
+
     def take(self, number: int) -> list[Frame]:
         """Remove and return the answer to a request. Cancel the request if the answer is incomplete."""
-        if not self.has_answered(number):
+        if self.take_part(number) or not self.has_answered(number):
             self.cancel(number)
-        return self._answers.pop(number)
+        return [frame for frame in self._answers.pop(number) if frame.type is not FrameType.PROGRESS]
 
     def close(self) -> None:
         """Disconnect. The peer then cancels the requests and rolls back the transactions."""

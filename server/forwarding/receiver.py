@@ -7,10 +7,12 @@ import asyncio
 from memoradb.core.errors import RemoteProtocolError
 
 from ..endpoint import Endpoint
-from ..formats.messages import Begin, Cancel, Client, Commit, Message, RequestMessage, Rollback, Run
+from ..formats.frames import encode_frame
+from ..formats.messages import Begin, Cancel, Client, Commit, Message, Progress, RequestMessage, Rollback, Run, to_frame
 from ..session import Session
 from ..transport.traffic import SMALL_BYTES, Payload
 from ..wire.listener import WireConnection
+from ..wire.rows import RowFrames
 from .link import Outbox
 
 
@@ -22,6 +24,8 @@ class Receiver(WireConnection):
         self._welcomed = self._packed_lists = True
         self._transactions: dict[int | None, Session] = {}
         self._running: set[asyncio.Task[None]] = set()
+        self._taken: dict[int, asyncio.Event] = {}
+        """By request, set when the peer's client has taken the latest part of the result."""
         self._streaming = asyncio.Lock()
         self._outbox = Outbox(super()._write)
 
@@ -37,6 +41,9 @@ class Receiver(WireConnection):
             case Cancel(id=number):
                 if (task := self._pending.get(number)) is not None:
                     task.cancel()
+            case Progress(id=number):
+                if number in self._taken:
+                    self._taken[number].set()
             case Rollback(transaction=number):
                 self._answered()
                 if (session := self._transactions.pop(number, None)) is not None:
@@ -62,6 +69,9 @@ class Receiver(WireConnection):
         """Return a session for a client of the peer. It never forwards in turn."""
         raise NotImplementedError
 
+    def _rows(self, session: Session, message: Run) -> RowFrames | None:
+        return _PacedRows(self, session, message.id) if message.paced else None
+
     async def _stream(self, frames: Payload) -> None:
         if frames.size <= SMALL_BYTES and self._sending is None:
             self._write(frames.take())
@@ -75,3 +85,21 @@ class Receiver(WireConnection):
     def close(self) -> None:
         self._outbox.flush()
         super().close()
+
+
+class _PacedRows(RowFrames):
+    """Rows that wait for the peer's word instead of its socket, which all its clients share."""
+
+    def __init__(self, receiver: Receiver, session: Session, number: int) -> None:
+        super().__init__(receiver._pending[number], number, True, receiver._stream)
+        self._taken, self._session = receiver._taken, session
+
+    async def send(self, part: Payload) -> None:
+        news = {"columns": self.columns, "committed": self.has_committed, "position": self._session.status().bookmark}
+        part.add(encode_frame(to_frame(Progress(self._number, news))))
+        taken = self._taken[self._number] = asyncio.Event()
+        try:
+            await super().send(part)
+            await taken.wait()
+        finally:
+            del self._taken[self._number]

@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
+from contextlib import suppress
 from dataclasses import dataclass
 from functools import partial
-from typing import cast
+from typing import Any, cast
 
 from msgspec import structs
 
@@ -20,14 +21,27 @@ from memoradb.memql.result import StatementResult
 from memoradb.storage.transactions.transaction import Committed, Transaction
 from memoradb.storage.view import Counters
 
-from ..attempts import REFUSALS, lost_transaction
+from ..attempts import REFUSALS, is_in_doubt, lost_transaction
 from ..core import SessionCore
 from ..formats.answers import Answer, check_text, collect, sendable
-from ..formats.frames import encode_frame
-from ..formats.messages import Begin, Client, Commit, Done, Rollback, Run, for_peer, from_frame, to_frame, to_wire
+from ..formats.frames import Frame, encode_frame
+from ..formats.messages import (
+    Begin,
+    Client,
+    Commit,
+    Done,
+    Progress,
+    Rollback,
+    Run,
+    for_peer,
+    from_frame,
+    to_frame,
+    to_wire,
+)
 from ..options import RequestOptions, restricted
 from ..request import Request
 from ..scheduler import Task
+from ..streaming import ResultStream, broken_off
 from ..transport.decoding import ON_LOOP_BYTES
 from ..transport.runs import is_light
 from ..workers import Workers
@@ -45,6 +59,10 @@ class Remote:
     def rollback(self) -> None:
         """Tell the other server to roll back, without waiting."""
         self.link.send(encode_frame(to_frame(Rollback(0, self.number))))
+
+
+class _SourceEnded(Exception):
+    """The peer has ended a result of which a part still waits for the client."""
 
 
 class Sender:
@@ -78,20 +96,68 @@ class Sender:
         """Run a statement on the peer, within the rest of the task's time."""
         check_text(run.query)
         run.id, run.client = next(link.numbers), self._client(caller)
+        stream = request.stream if request.stream and request.stream.takes_running else None
+        if stream is not None:
+            run.paced = True
+        if request.metadata:
+            run.metadata = sendable(request.metadata)
 
         def encode() -> bytes:
             run.parameters, run.timeout_ms = for_peer(True, sendable, request.parameters), task.left_ms
             return encode_frame(to_frame(run))
 
         frame = encode() if is_light(request.parameters) else await self._workers.run(task, encode)
-        return (await self._ask(link, run.id, frame, task, wait, run.query)).result(run.query)
+        try:
+            answer = await self._ask(link, run.id, frame, task, wait, run.query, stream)
+        except MemoraDBError as error:
+            if stream is None or not stream.has_begun:
+                raise
+            # The route must not try again, since the client would get the first rows twice.
+            is_lost = isinstance(error, (ConnectionLost, *REFUSALS)) or is_in_doubt(error)
+            raise stream.reported(broken_off("the server that sent it is gone") if is_lost else error) from None
+        if stream is not None and stream.has_begun:
+            answer = answer._replace(row_count=answer.summary["rows"])
+        return answer.result(run.query)
 
-    async def _ask(self, link: Link, number: int, frame: bytes, task: Task, wait: Hold, query: str = "") -> Answer:
+    async def _relay(self, link: Link, frames: list[Frame], stream: ResultStream[Any]) -> None:
+        """Pass a part of a result to the client, and ask for the next."""
+        news = cast(Progress, from_frame(frames.pop()))
+        stream.has_begun, stream.columns, stream.has_committed = True, news.value["columns"], news.value["committed"]
+        stream.task.is_shielded |= stream.has_committed
+        self._heard(news.value["position"])
+
+        def recode() -> list[Any]:
+            messages = iter([*map(from_frame, frames), Done(news.id, [], {})])
+            return list(stream.parts([collect(messages.__next__, news.id, "").values]))
+
+        def check_source() -> None:
+            if link.is_closed or link.has_answered(news.id):
+                raise _SourceEnded
+
+        with suppress(_SourceEnded):  # the caller finds the peer's error, or the closed link
+            for part in await self._workers.run(stream.task.shielded(), recode):
+                await stream.deliver(part, check_source)
+            stream.task.check_stopped()
+            link.send(encode_frame(to_frame(Progress(news.id, {}))))
+
+    async def _ask(
+        self,
+        link: Link,
+        number: int,
+        frame: bytes,
+        task: Task,
+        wait: Hold,
+        query: str = "",
+        stream: ResultStream[Any] | None = None,
+    ) -> Answer:
         if link.is_closed:
             raise self._unreachable()
         link.send(frame, number)
         try:
             await self._answered(link, number, task, wait)
+            while stream is not None and (part := link.take_part(number)):
+                await self._relay(link, part, stream)
+                await self._answered(link, number, task, wait)
         finally:
             frames = link.take(number)
         last = cast(Done, from_frame(frames.pop()))

@@ -2,14 +2,33 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable
+from contextlib import suppress
+from itertools import chain
 from typing import Final
 
-from memoradb.core.errors import RemoteProtocolError
+from memoradb.core.errors import Cancelled, MemoraDBError, RemoteProtocolError
+from memoradb.core.values import Value
+from memoradb.memql.result import StatementResult
 
-from ..formats.http_values import JSON, MSGPACK, json_result, msgpack_result
+from ..formats.http_values import (
+    JSON,
+    MSGPACK,
+    json_ending,
+    json_opening,
+    json_result,
+    json_run,
+    msgpack_pieces,
+    msgpack_result,
+)
 from ..request import Request
+from ..scheduler import Task
+from ..streaming import ResultStream
+from ..transport.runs import checked
+from ..transport.traffic import Payload
 from . import shapes
 from .base import Handler
+from .errors import problem, status_of
 from .transactions import origin_in
 
 _FIELDS: Final = frozenset(shapes.Query.__annotations__)
@@ -43,8 +62,78 @@ class QueryHandler(Handler):
         name = body.get("transaction")
         if name is not None and not isinstance(name, str):
             raise RemoteProtocolError("`transaction` must be a string.")
-        typed = self.accepts(MSGPACK)
-        present = msgpack_result if typed else json_result
-        request = Request(query, parameters, name, timeout, read_only, body.get("as_of"), origin_in(body))
-        answer = await self.session.run(request, present)
-        await self.send(answer, MSGPACK if typed else JSON)
+        rows = (_MsgpackBody if self.accepts(MSGPACK) else _JsonBody)(self, self.session.task(timeout))
+        request = Request(query, parameters, name, timeout, read_only, body.get("as_of"), origin_in(body), stream=rows)
+        try:
+            rest = await self.session.run(request, rows.rest, rows.task)
+        except Exception as error:
+            if not self._headers_written:
+                raise
+            await self._break_off(rows.failure(error) if isinstance(error, MemoraDBError) else b"")
+            if not isinstance(error, MemoraDBError):
+                raise
+        else:
+            if rows.has_begun:
+                self.finish(rest.take())
+            else:
+                await self.send(rest, rows.media_type)
+
+    async def _break_off(self, reason: bytes) -> None:
+        """Hang up without the last chunk. The status was 200, so only that keeps the rows from looking complete."""
+        self.session.leave()
+        with suppress(Cancelled, OSError):
+            await self.send_step(reason)
+        self._finished = True
+        self._stream.close()
+        self.on_finish()
+
+
+class _Body(ResultStream[Payload]):
+    """A response that is chunked if the result is large."""
+
+    media_type: str
+
+    def __init__(self, handler: Handler, task: Task) -> None:
+        super().__init__(task)
+        self._handler = handler
+
+    async def send(self, part: Payload) -> None:
+        self._handler.set_header("Content-Type", self.media_type)
+        try:
+            for step in part.steps():
+                await self._handler.send_step(step)
+        except OSError:
+            raise Cancelled("The client has disconnected.") from None
+        finally:
+            part.close()
+        self._handler._watchdog.stop()  # the statement may take long to find its next row
+
+
+class _JsonBody(_Body):
+    media_type = JSON
+    _separator = b""
+
+    def encode(self, run: list[list[Value]], is_light: bool) -> Payload:
+        before, self._separator = self._separator or json_opening(self.columns), b","
+        return checked(chain((before,), json_run(run, is_light)), is_owed=is_light or self.has_committed)
+
+    def rest(self, result: StatementResult) -> Payload:
+        return Payload((json_ending(result),), is_owed=True) if self.has_begun else json_result(result)
+
+    def failure(self, error: MemoraDBError) -> bytes:
+        """Return a last line with the problem document, which leaves the body invalid as JSON."""
+        return b"\n" + problem(error, status_of(error))
+
+
+class _MsgpackBody(_Body):
+    media_type = MSGPACK
+    takes_running = False  # the format has the count first, and then one column after another
+
+    def parts_of_whole(self, result: StatementResult) -> Iterable[Payload]:
+        return (Payload((piece,), is_owed=True) for piece in msgpack_pieces(result))
+
+    def rest(self, result: StatementResult) -> Payload:
+        return Payload() if self.has_begun else msgpack_result(result)
+
+    def failure(self, error: MemoraDBError) -> bytes:
+        return b""  # any bytes could pass for values

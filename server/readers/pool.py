@@ -147,14 +147,18 @@ class ReaderPool:
         engine, text, task = self._engine, statement.text, statement.options.cancellation
         if isinstance(task, Task) and task.thread is not None:  # an event loop must not wait for a reader
             budget_ns = self._budgets.get(hash(text), TRIAL_NS)
-            trial = _Trial(engine.clock, statement, budget_ns, lambda: bool(self.ready) and _is_movable(prepared))
+
+            def may_move() -> bool:
+                return bool(self.ready) and not (options.sink and options.sink.has_begun) and _is_movable(prepared)
+
+            trial = _Trial(engine.clock, statement, budget_ns, may_move)
             previous = CURRENT.set(trial)
             try:
                 with suppress(_Moved):
                     return engine.run(text, prepared, given, view, structs.replace(options, cancellation=trial))
             finally:
                 CURRENT.reset(previous)
-            plain = structs.replace(options, cancellation=None, timeout_ms=None, answer=None, read_only=True)
+            plain = structs.replace(options, cancellation=None, timeout_ms=None, answer=None, sink=None, read_only=True)
             run = Run(statement.number, engine.storage.position, task.client, text, given, plain)
             reader = min(self.ready, key=lambda reader: len(reader.statements), default=None)
             if reader is not None and (result := reader.run(run, statement.check)) is not None:

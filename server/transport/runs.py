@@ -22,6 +22,8 @@ CHARACTERS: Final = 32
 OBJECT_WEIGHT: Final = 8
 """Additional weight of a value that Python code converts, such as a map or a date."""
 
+SAMPLE_ROWS: Final = 8
+
 _NUMBERS: Final = frozenset((type(None), bool, int, float))
 
 
@@ -62,6 +64,17 @@ def is_short(result: StatementResult) -> bool:
     if not result.columns:
         return True
     return result.row_count <= 1 and _weight([*chain(*result.values)], SHORT_WEIGHT) <= SHORT_WEIGHT
+
+
+def estimated_bytes(result: StatementResult) -> int:
+    """Estimate the memory of a result's values from a few rows of each batch."""
+    weight = 0
+    for part in chain.from_iterable(result.pieces()):
+        sample = (
+            part[:: len(part) // SAMPLE_ROWS + 1] if isinstance(part, list) else part.slice(0, SAMPLE_ROWS).values()
+        )
+        weight += _weight(sample, SAMPLE_ROWS * RUN_WEIGHT) * len(part) // max(1, len(sample))
+    return weight * CHARACTERS
 
 
 def runs(columns: Sequence[Sequence[Any]], rows_max: int = RUN_WEIGHT) -> Iterator[tuple[list[Any], bool]]:

@@ -55,6 +55,7 @@ from ..transport.runs import checked
 from ..transport.traffic import Payload
 from .calls import Handler, Running
 from .connection import FrameConnection
+from .rows import RowFrames
 
 T = TypeVar("T")
 
@@ -270,5 +271,18 @@ class WireConnection(FrameConnection):
             return for_peer(self._packed_lists, answer_frames, message.id, result, session.status())
 
         fields = message.transaction, None, message.read_only, message.as_of, message.origin
-        request = Request(message.query, message.parameters, *fields, message.terms or DEFAULT_OPTIONS)
-        await self._stream(await session.run(request, present, self._pending[message.id]))
+        options, rows = message.terms or DEFAULT_OPTIONS, self._rows(session, message)
+        request = Request(
+            message.query, message.parameters, *fields, options, stream=rows, metadata=message.metadata or None
+        )
+        try:
+            ending = await session.run(request, present, self._pending[message.id])
+        except MemoraDBError:
+            if rows is not None and rows.sending is not None:
+                session.leave()
+                await rows.sending
+            raise
+        await self._stream(ending)
+
+    def _rows(self, session: Session, message: Run) -> RowFrames | None:
+        return RowFrames(self._pending[message.id], message.id, self._packed_lists, self._stream)

@@ -161,13 +161,13 @@ def test_a_summary_has_counters_plans_and_notifications(driver):
         assert outcome.gql_status == "02000"
 
 
-@pytest.mark.parametrize("minor", framing.MINORS)
-def test_every_version_has_its_own_forms(shared, minor, monkeypatch):
-    monkeypatch.setattr(framing, "MINORS", (minor,))
+@pytest.mark.parametrize("version", [version for version in framing.VERSIONS if version >= (4, 3)])
+def test_every_version_has_its_own_forms(shared, version, monkeypatch):
+    monkeypatch.setattr(framing, "VERSIONS", (version,))
     with neo4j.GraphDatabase.driver(shared[0].bolt_url.replace("bolt", "neo4j")) as driver:
         summary = driver.execute_query("MATCH (n:Nothing) RETURN n").summary
         (warning,) = [status for status in summary.gql_status_objects if status.is_notification]
-        assert (summary.server.protocol_version, warning.raw_classification) == ((5, minor), "UNRECOGNIZED")
+        assert (summary.server.protocol_version, warning.raw_classification) == (version, "UNRECOGNIZED")
         with pytest.raises(errors.CypherSyntaxError, match="Undefined variable `x`"):
             driver.execute_query("RETURN x")
 

@@ -11,6 +11,7 @@ import pytest
 from memoradb.cluster.local import LocalCluster, LocalFleet, LocalMember
 from tests.campaigns import seeds
 from tests.ports import free_port
+from tests.server.paused import paused_reader
 
 pytestmark = pytest.mark.slow
 
@@ -68,7 +69,8 @@ def survive_all(servers, committer, settle, database, seed):
         with routed(first, database) as driver:
             driver.verify_connectivity()
             was_spared = committer() is first  # the driver then sends it no transaction
-            assert not (write_through(driver, lambda first=first, end=end: end(first)) and was_spared)
+            with paused_reader(driver), paused_reader(driver, in_transaction=True):
+                assert not (write_through(driver, lambda first=first, end=end: end(first)) and was_spared)
     settle()
     first, second = rng.sample([server for server in servers if server is not committer()], 2)
     bookmarks_hold(first, second, database)

@@ -11,6 +11,7 @@ import pytest
 from wsproto import ConnectionType, WSConnection, events
 
 from memoradb.core.errors import ArithmeticOverflow
+from memoradb.server import streaming
 from memoradb.server.bolt import framing, listener
 from memoradb.server.bolt.conversation import Conversation
 from memoradb.server.bolt.framing import MAGIC, chunked
@@ -221,7 +222,7 @@ def test_a_message_without_end_is_cut_off(served, opening, most, monkeypatch):
 
 def test_other_versions_and_protocols_are_refused(served):
     for opening, answer in [
-        (MAGIC + bytes([0, 2, 4, 4, 0, 0, 5, 5]) + bytes(8), bytes(4)),
+        (MAGIC + bytes([0, 0, 0, 3, 0, 0, 5, 5]) + bytes(8), bytes(4)),
         (b"POST / HTTP/1.1\r\nHost: localhost\r\n\r\n", b"HTTP/1.1 400"),
         (bytes(10), b"HTTP/1.1 400"),
         (b"GET / HTTP/1.1\r\nHost: localhost\r\n\r\n", b"HTTP/1.1 400"),
@@ -233,9 +234,9 @@ def test_other_versions_and_protocols_are_refused(served):
 def test_the_log_says_once_why_old_drivers_are_refused(served, caplog):
     listener._report_old_driver.cache_clear()
     for _ in range(2):
-        with closing(Client(served, MAGIC + bytes([0, 2, 4, 4]) + bytes(12))) as client:
+        with closing(Client(served, MAGIC + bytes([0, 0, 0, 3]) + bytes(12))) as client:
             client.file.read()
-    assert caplog.text.count("does not speak Bolt 5") == 1
+    assert caplog.text.count("does not speak Bolt 4 or 5") == 1
 
 
 @pytest.mark.parametrize(("origin", "status"), [(b"https://elsewhere.example", b"403"), (None, b"101")])
@@ -275,7 +276,8 @@ def test_reset_cancels_a_statement_that_still_waits_for_its_database(client, mon
 
 def test_a_client_that_does_not_read_holds_up_only_itself_and_then_loses_its_result(served, client, monkeypatch):
     client.send(run("UNWIND range(1, 120) AS i RETURN $x", x="x" * 500_000), PULL, run("CREATE (:Later)"))
-    eventually(lambda: bytes_in_flight() > 60_000_000)
+    eventually(lambda: streaming._paused)
+    assert bytes_in_flight() < 2_000_000
     with closing(Client(served)) as other:
         assert other.value("RETURN COUNT { (:Later) }") == 0
     monkeypatch.setattr(traffic, "STALL_SECONDS", 0.02)

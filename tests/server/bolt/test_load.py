@@ -10,6 +10,7 @@ import pytest
 import memoradb
 from tests.campaigns import SOAK, SOAK_SEED
 from tests.end_to_end.processes import Ports, served
+from tests.server.paused import paused_reader
 
 resource = pytest.importorskip("resource")
 
@@ -76,7 +77,9 @@ def test_a_mixed_load(tmp_path, seconds):
     try:
         with served(tmp_path / "data", ports := Ports(bolt=True)) as server:
             resource.setrlimit(resource.RLIMIT_NOFILE, (max(limits[0], 2 * CONNECTIONS), limits[1]))
-            asyncio.run(load(f"bolt://127.0.0.1:{ports.bolt}", seconds))
+            url = f"bolt://127.0.0.1:{ports.bolt}"
+            with neo4j.GraphDatabase.driver(url, auth=AUTH) as driver, paused_reader(driver, may_end=False):
+                asyncio.run(load(url, seconds))
             assert server.terminate() == 0
     finally:
         resource.setrlimit(resource.RLIMIT_NOFILE, limits)

@@ -9,6 +9,7 @@ from http.client import HTTPConnection
 import pytest
 
 from memoradb.core.errors import QueryMemoryExceeded
+from memoradb.server import streaming
 from memoradb.server.formats.frames import encode_frame
 from memoradb.server.formats.messages import Hello, Run, to_frame
 from memoradb.server.mcp.large import attached
@@ -80,7 +81,8 @@ def test_a_half_sent_request_times_out(served, protocol, sent, monkeypatch):
 def test_a_client_that_does_not_read_loses_its_result(served, protocol, monkeypatch):
     with dial(served, protocol) as connection:
         connection.sendall(upload(protocol, "UNWIND range(1, 120) AS i RETURN $x"))
-        eventually(lambda: bytes_in_flight() > 60_000_000)
+        eventually(lambda: streaming._paused)
+        assert bytes_in_flight() < 2_000_000
         monkeypatch.setattr(traffic, "STALL_SECONDS", 0.02)
         with suppress(ConnectionError), connection.makefile("rb") as file:
             file.read(10_000_000)
