@@ -27,7 +27,8 @@ def stream(
     for batch in batches:
         start, size = 0, batch_bytes(batch)
         while start < batch.length:
-            stop, before = min(start + step, batch.length), context.held_bytes
+            stop = batch.length if batch.length - start <= 4 * step else start + step  # small results stay whole
+            before = context.held_bytes
             rows = batch if stop - start == batch.length else batch.slice(start, stop)
             context.hold(size * rows.length // batch.length)
             pieces.append([shown(column, context.view, meter) for column in rows.columns.values()])

@@ -107,7 +107,7 @@ class Task(Cancellation):
         """Give up the turn while the task's thread waits for its client."""
         self._scheduler._lane(self).leave(self)
         yield
-        self.looked_ns = self._clock.monotonic_ns()
+        self.looked_ns = self.started_ns = self._clock.monotonic_ns()  # it need not stand back for its own sending
 
     @contextmanager
     def untimed(self) -> Generator[None]:

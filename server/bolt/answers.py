@@ -107,6 +107,8 @@ def summary(result: StatementResult, version: Version, wishes: Mapping[str, Any]
     """Return the metadata that ends a result. ``wishes`` has the client's filters for notifications."""
     told = result.summary
     metadata: dict[str, Any] = {"type": told.query_type, "t_last": 0}
+    if version < (5, 0):
+        metadata["has_more"] = False  # pymgclient crashes without it
     if told.query_type != "r":
         counts = {name.replace("_", "-"): count for name, count in asdict(told.counters).items() if count}
         if counts:

@@ -11,13 +11,14 @@ from contextlib import suppress
 from itertools import accumulate
 from typing import Any
 
+from memoradb.core.cancellation import check_cancelled
 from memoradb.core.errors import MemoraDBError
 from memoradb.core.values import Value
 from memoradb.memql.result import Shown, StatementResult
 
 from ..scheduler import Task
 from ..streaming import ResultStream
-from ..transport.runs import encoded, is_short, runs
+from ..transport.runs import is_short, runs
 from ..transport.traffic import STEP_BYTES, Payload
 from .packing import Packer
 
@@ -78,13 +79,12 @@ class Records(ResultStream[_Run]):
             self._runs.append(self.encode(result.values, True))
             return
         kept: list[_Run] = []  # an attempt on the loop may run out of time half-way
-
-        def pieces() -> Generator[bytes]:
-            for run in runs(result.values):
-                kept.append(self.encode(*run))
-                yield kept[-1].data
-
-        self._in_flight = encoded(pieces(), result)
+        self._in_flight = in_flight = Payload(is_owed=result.summary.query_type != "r")
+        for run in runs(result.values):
+            if result.summary.query_type == "r":  # a write has happened, and gets its answer
+                check_cancelled()
+            kept.append(self.encode(*run))
+            in_flight.count(kept[-1].size)
         self._runs += kept
 
     async def _complete(self, statement: Awaitable[dict[str, Any]]) -> None:

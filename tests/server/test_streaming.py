@@ -50,6 +50,12 @@ def session(served):
         yield session
 
 
+def raised(kind, function, *arguments):
+    with pytest.raises(kind) as caught:
+        function(*arguments)
+    return caught.value
+
+
 # Each of these starts a statement, and yields a function that reads on and returns the message of its error.
 
 
@@ -58,7 +64,7 @@ def over_bolt(served, text, database=None):
     with neo4j.GraphDatabase.driver(served.bolt_url) as driver, driver.session(database=database) as session:
         result = session.begin_transaction().run(text)
         try:
-            yield lambda: pytest.raises(Neo4jError, list, result).value.message
+            yield lambda: raised(Neo4jError, list, result).message
         finally:
             session._connection and session._connection.kill()
 
@@ -70,14 +76,14 @@ def over_wire(served, text, database=""):
         decoder, chunks = FrameDecoder(), iter(lambda: connection.recv(1 << 20), b"")
         messages = (from_frame(frame) for chunk in chunks for frame in decoder.receive(chunk))
         next(messages)
-        yield lambda: pytest.raises(errors.MemoraDBError, collect, messages.__next__, 1, text).value.message
+        yield lambda: raised(errors.MemoraDBError, collect, messages.__next__, 1, text).message
 
 
 @contextmanager
 def over_http(served, text, database=""):
     def read_on():
-        body = pytest.raises(http.client.IncompleteRead, response.read).value.partial
-        pytest.raises(ValueError, json.loads, body)
+        body = raised(http.client.IncompleteRead, response.read).partial
+        raised(ValueError, json.loads, body)
         return json.loads(body.rpartition(b"\n")[2])["detail"]
 
     with closing(http.client.HTTPConnection("127.0.0.1", served.config.http_port, timeout=30)) as connection:
@@ -149,7 +155,7 @@ def test_messagepack_that_is_ended_is_incomplete(served):
         connection.request("POST", "/query", json.dumps({"query": f"{ENDLESS} LIMIT 60000"}), {"Accept": MSGPACK})
         wait_until_paused()
         served.database.execute(ERASE)
-        pytest.raises(http.client.IncompleteRead, connection.getresponse().read)
+        raised(http.client.IncompleteRead, connection.getresponse().read)
 
 
 def test_a_purge_ends_a_small_result_too(served, session):
@@ -165,7 +171,7 @@ def test_a_write_whose_result_is_ended_does_not_invite_a_retry(served, session):
     result = session.run(WRITE)
     served.database.execute(ERASE)
     eventually(lambda: not served.running)
-    error = pytest.raises(Neo4jError, list, result).value
+    error = raised(Neo4jError, list, result)
     assert "has committed" in error.message and not error.is_retryable()
     assert session.run("MATCH (n:Made) RETURN count(n)").value() == [2_000]
 

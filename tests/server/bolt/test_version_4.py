@@ -37,4 +37,5 @@ def test_the_handshake_of_rusts_driver_has_two_proposals_too_many(served):
         assert rust.file.read(4) == bytes([0, 0, 4, 4])
         rust.send(message(0x01, {"scheme": "none", "patch_bolt": ["utc"]}), run("RETURN 1"), PULL)
         assert unpack(rust.receive())[1][0]["patch_bolt"] == ["utc"]
-        assert rust.tags(3) == [SUCCESS, RECORD, SUCCESS]
+        assert rust.tags(2) == [SUCCESS, RECORD]
+        assert unpack(rust.receive())[1][0]["has_more"] is False
