@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING, Any, Final, Generic, Protocol, TypeVar
 from memoradb.core import limits
 from memoradb.core.cancellation import CURRENT, Cancellation, check_cancelled
 from memoradb.core.errors import Cancelled, LimitError, MemoraDBError, QueryMemoryExceeded, TransactionLost
+from memoradb.core.heap import give_back_freed_memory
 from memoradb.core.values import Value
 from memoradb.memql.result import Shown, StatementResult, values_of
 from memoradb.storage.erasure.receipts import latest
@@ -35,6 +36,9 @@ REVIEW_SECONDS: Final = 0.05
 
 PAUSED_NS: Final = 500_000_000
 """Total wait for its client after which a result counts as paused, and so against the memory limit."""
+
+UNWIND_SECONDS: Final = 0.25
+"""Time in which a statement that was ended has freed its values."""
 
 CLIENT_PAUSED_MAX: Final = 128
 """Paused results of one client. Each has a thread, and its other statements need the rest of its share."""
@@ -202,6 +206,7 @@ class ResultStream(Generic[Part]):
         sizes = {stream: stream._held_bytes + stream.buffered_bytes for stream in paused}
         room = pool.free_bytes + limits.RESULT_OVERHEAD_BYTES
         if sum(sizes.values()) > room and sizes[self] == max(sizes.values()):
+            self._loop.call_later(UNWIND_SECONDS, give_back_freed_memory)
             raise QueryMemoryExceeded(
                 f"The result holds {sizes[self]:,} bytes while it waits for its reader, and memory is short.",
                 limit="memory_limit",
