@@ -348,6 +348,8 @@ class Checkpointer:
                 with self._lock:
                     step()
                 self.give_way()
+            if self._shipping is not None:
+                self._shipping.ship(written.manifest)
             self._checkpointed = pin.snapshot.position
             self._bytes_at_last = self._bytes_counted = bytes_then
             self._position_at_last = self._checkpointed
@@ -356,7 +358,7 @@ class Checkpointer:
             self.count += 1
             self._writer.mark()
             if self._shipping is not None:
-                self._shipping.ship(written.manifest)
+                self._shipping.wake()
             self._forget()
             give_back_freed_memory()  # the deltas and arrays that files have replaced
             return written.manifest

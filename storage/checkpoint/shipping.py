@@ -38,6 +38,7 @@ class Shipping:
         """The checkpoint here is kept, so that later moments need no download, and retention can pass the earlier."""
         self._sent = threading.Condition()
         self._bytes_seen = writer.bytes
+        self._is_throttling = False
 
     def prepare(self, store: GraphStore) -> None:
         """Separate the present from the past, just before a checkpoint pins it. Requires the writer lock."""
@@ -51,18 +52,23 @@ class Shipping:
             self._writer.begin_segment(SEGMENT_BYTES_FIRST)
 
     def ship(self, manifest: Manifest) -> None:
-        """Send a new checkpoint, and wake the commits that wait for it."""
-        self.tail_bytes_max = _tail_bytes_max(manifest)
+        """Send a new checkpoint."""
         self._send()
+        self.tail_bytes_max = _tail_bytes_max(manifest)
+
+    def wake(self) -> None:
+        """Let the commits in ``throttle`` look again."""
         with self._sent:
             self._sent.notify_all()
 
     def throttle(self, is_due: Callable[[], bool]) -> None:
-        """After a commit, wait for a due checkpoint if the commit was large."""
+        """After a commit, wait for a due checkpoint if this one or a concurrent one was large."""
         before, self._bytes_seen = self._bytes_seen, self._writer.bytes
-        if self._bytes_seen - before >= LARGE_COMMIT_BYTES:
+        if self._is_throttling or self._bytes_seen - before >= LARGE_COMMIT_BYTES:
             with self._sent:
+                self._is_throttling = True
                 self._sent.wait_for(lambda: not is_due(), WAIT_SECONDS)
+                self._is_throttling = False
 
 
 def _tail_bytes_max(manifest: Manifest) -> int:

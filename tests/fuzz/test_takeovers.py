@@ -21,6 +21,7 @@ def test_nothing_acknowledged_is_lost_or_doubled_and_no_read_is_stale(seeds, mon
         # Small limits make epochs end, and pieces leave the manifests, within a run.
         monkeypatch.setattr("memoradb.backup.repository.EPOCH_MANIFESTS", (5, 128)[seed % 3 == 2])
         monkeypatch.setattr("memoradb.backup.repository.INLINE_BYTES", (2_000, 256 << 10)[seed % 2])
+        monkeypatch.setattr("memoradb.storage.checkpoint.shipping.TAIL_BYTES_MIN", (500, 128 << 10)[seed % 5 == 4])
         report = run(seed)
         assert not report.faults, "\n".join([f"seed {seed}", *report.faults])
         counts += report.counts
