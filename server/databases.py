@@ -29,7 +29,7 @@ from memoradb.storage.memory_limit import MemoryTotal
 from memoradb.storage.opening.directory import read_identity
 
 from .endpoint import POLL_SECONDS, Endpoint
-from .grace import Grace
+from .grace import Grace, GraceStore
 from .sync_directory import SyncDirectory
 
 T = TypeVar("T")
@@ -69,7 +69,7 @@ def check_name(name: str) -> None:
     raise ConfigurationError(f"{name[:100]!r} is not a valid name for a database.", hint=hint)
 
 
-class DatabaseStore(Protocol):
+class DatabaseStore(GraceStore, Protocol):
     """Where databases are kept. All methods but ``attach`` block, and get valid names."""
 
     def names(self) -> list[str]: ...
@@ -92,18 +92,6 @@ class DatabaseStore(Protocol):
 
     def drop(self, name: str, keep_as: str | None = None) -> None:
         """Delete a database that is not open here, or keep it among the ``dropped`` under an id."""
-        ...
-
-    def dropped(self) -> list[str]:
-        """List the ids of the dropped databases that are kept."""
-        ...
-
-    def restore(self, id: str, name: str) -> bool:
-        """Bring a dropped database back as ``name``. Return False if that exists."""
-        ...
-
-    def destroy(self, id: str) -> None:
-        """Delete a dropped database."""
         ...
 
 

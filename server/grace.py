@@ -8,19 +8,32 @@ from __future__ import annotations
 import logging
 import re
 from datetime import UTC, datetime, timedelta
-from typing import TYPE_CHECKING, Final, NamedTuple
+from typing import Final, NamedTuple, Protocol
 
 from memoradb.core.clock import Clock
 from memoradb.core.errors import ConfigurationError, DatabaseNotFound, MemoraDBError
 from memoradb.storage.erasure.register import Copy, Kind
 
-if TYPE_CHECKING:
-    from .databases import DatabaseStore
-
 _ID: Final = re.compile(r"(.+)~(\d{1,17})~(\d{1,4})d")
 """The name, the time of the drop in microseconds, and the days. No name has a tilde."""
 _EPOCH: Final = datetime.fromtimestamp(0, UTC)
 _log = logging.getLogger("memoradb.server")
+
+
+class GraceStore(Protocol):
+    """The part of a ``DatabaseStore`` that holds dropped databases."""
+
+    def dropped(self) -> list[str]:
+        """List the ids of the dropped databases that are kept."""
+        ...
+
+    def restore(self, id: str, name: str) -> bool:
+        """Bring a dropped database back as ``name``. Return False if that exists."""
+        ...
+
+    def destroy(self, id: str) -> None:
+        """Delete a dropped database."""
+        ...
 
 
 class Dropped(NamedTuple):
@@ -35,7 +48,7 @@ class Dropped(NamedTuple):
 class Grace:
     """The dropped databases of a store. The methods block, and raise what the store raises."""
 
-    def __init__(self, store: DatabaseStore, days: int, clock: Clock) -> None:
+    def __init__(self, store: GraceStore, days: int, clock: Clock) -> None:
         self._store, self.days, self.clock = store, days, clock
         self.count = 0
         """How many there were at the latest listing."""

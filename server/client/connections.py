@@ -29,7 +29,7 @@ def dial(host: str, port: int, timeout: float) -> socket.socket:
 def no_answer(message: str) -> ProtocolError:
     """Return the error for a request that was not sent, because no server could be reached."""
     error = ProtocolError(message, code="Neo.TransientError.General.DatabaseUnavailable")
-    error.retryable = True
+    error.retryable = True  # pyright: ignore[reportAttributeAccessIssue] - a subclass would change the reported name
     return error
 
 
