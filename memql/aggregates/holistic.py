@@ -233,6 +233,11 @@ def deviation(values: list[Value], population: bool) -> Value:
         return math.nan  # undefined if any value is infinite or NaN
     try:
         mean = math.fsum(weighed(numbers)) / count
-        return math.sqrt(math.fsum((n - mean) ** 2 for n in weighed(numbers)) / (count if population else count - 1))
+        # The mean is rounded, which matters if the values are large and close together.
+        rounding = math.fsum(n - mean for n in weighed(numbers)) / count
+        if math.isinf(rounding):
+            return math.inf
+        squares = math.fsum((n - mean - rounding) ** 2 for n in weighed(numbers))
+        return math.sqrt(squares / (count if population else count - 1))
     except OverflowError:
         return math.inf

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import math
+from fractions import Fraction
 from typing import Any
 
 from memoradb.core.arithmetic import add
@@ -79,8 +80,10 @@ def _deviation(values: list[float], lost: int) -> float:
     if any(not math.isfinite(v) for v in values):
         return math.nan
     try:
-        mean = math.fsum(values) / len(values)
-        return math.sqrt(math.fsum((v - mean) ** 2 for v in values) / (len(values) - lost))
+        math.fsum(values)  # the engine's sum may overflow
+        exact = [Fraction(float(value)) for value in values]
+        mean = sum(exact) / len(exact)
+        return math.sqrt(float(sum((value - mean) ** 2 for value in exact)) / (len(exact) - lost))
     except OverflowError:
         return math.inf
 

@@ -15,6 +15,7 @@ from memoradb.core.semantics import equivalence_key, order_key
 from memoradb.core.temporal import Date, at_instant
 from memoradb.core.values import INTEGER_MAX, NodeRef, RelationshipRef
 from memoradb.memql.aggregates.factory import aggregator
+from memoradb.memql.aggregates.holistic import deviation
 
 small = st.one_of(st.none(), st.integers(-9, 9))
 halves = st.one_of(st.none(), st.integers(-9, 9).map(lambda n: n / 2))
@@ -149,3 +150,8 @@ def test_a_percentile_from_sorted_runs_is_that_of_all_values(parts, share, name,
         typed.update(None, [lift(part), shares], None, len(part))
         listed.update(None, [ListColumn(part), shares], None, len(part))
     assert repr(typed.result().values()) == repr(listed.result().values())
+
+
+@pytest.mark.parametrize("offset", [10**15, 2**53])
+def test_a_deviation_does_not_depend_on_the_distance_from_zero(offset):
+    assert deviation([offset, offset + 10, offset + 10], True) == pytest.approx(deviation([0, 10, 10], True), rel=1e-12)
