@@ -26,7 +26,7 @@ from .config import ServerConfig
 from .database_statements import offer_statements
 from .databases import Databases, DatabaseStore
 from .endpoint import POLL_SECONDS, Endpoint
-from .http.admin import HealthHandler, MetricsHandler, SnapshotHandler
+from .http.admin import HealthHandler, LiveHandler, MetricsHandler, ReadyHandler, SnapshotHandler
 from .http.backup import BackupCommandHandler, BackupHandler
 from .http.base import Handler, Routes
 from .http.body import DISCARD_BYTES_MAX
@@ -88,6 +88,8 @@ def make_application(endpoint: Endpoint) -> Application:
             (METADATA, ResourceHandler, base),
             (r"/query", QueryHandler, base),
             (r"/api/v1/health", HealthHandler, base),
+            (r"/api/v1/health/live", LiveHandler, base),
+            (r"/api/v1/health/ready", ReadyHandler, base),
             (r"/api/v1/metrics", MetricsHandler, base),
             (r"/metrics", MetricsHandler, base),
             (r"/api/v1/cluster", ClusterStatusHandler, base),
@@ -182,6 +184,8 @@ class Server:
         self.config = config
         self._certificate = None if is_proxied else certificate_of(config)
         self.endpoint = Endpoint(database, config)
+        with contextlib.suppress(ConfigurationError):  # a proxy may be using one whose files are gone
+            self.endpoint.certificate = self._certificate or certificate_of(config)
         self.core = self.endpoint.core
         self._http: list[HttpListener] = []
         self._accepting: list[asyncio.Server | TlsListener] = []
@@ -238,6 +242,7 @@ class Server:
             self._accepting.append(await self._fleet.listen())
             self._in_background(self._fleet.follow_catalogue())
             self._in_background(self._fleet.follow_drops())
+            self._in_background(self._fleet.follow_cache())
         if self.endpoint.core.make_route is not None:
             from .cluster.forwarded import accept_links
 

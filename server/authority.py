@@ -197,9 +197,9 @@ class Authority:
                 raise AuthenticationError("The user's name or password is wrong.")
         return Identity(name, f"{name}:", user)
 
-    def identify(self, secret: Secret) -> Identity | None:
+    def identify(self, secret: Secret, accepts_stale: bool = False) -> Identity | None:
         """Return who a secret stands for now, or None if none is required. Raise ``AuthenticationError``."""
-        if not self.is_trusted:
+        if not (self.is_trusted or accepts_stale):
             hint = "The request had no effect. Ask another server; this one's log says why."
             raise DatabaseClosed("This server cannot read the users and tokens from the store.", hint=hint)
         if not self.required:

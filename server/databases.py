@@ -30,6 +30,7 @@ from memoradb.storage.opening.directory import read_identity
 
 from .endpoint import POLL_SECONDS, Endpoint
 from .grace import Grace, GraceStore
+from .metrics_help import Metrics
 from .sync_directory import SyncDirectory
 
 T = TypeVar("T")
@@ -70,7 +71,9 @@ def check_name(name: str) -> None:
 
 
 class DatabaseStore(GraceStore, Protocol):
-    """Where databases are kept. All methods but ``attach`` block, and get valid names."""
+    """Where databases are kept. All methods but ``attach`` and ``metrics`` block, and get valid names."""
+
+    def metrics(self) -> Metrics: ...
 
     def names(self) -> list[str]: ...
 
@@ -102,6 +105,9 @@ class Subfolders:
         self._folder, self._opener = Path(folder).absolute(), opener
         for leftover in self._folder.glob(f"{_DROPPED}*"):
             shutil.rmtree(leftover, ignore_errors=True)
+
+    def metrics(self) -> Metrics:
+        return {}
 
     def names(self) -> list[str]:
         return [name for name in os.listdir(self._folder) if _NAME.fullmatch(name) and self.exists(name)]
@@ -175,7 +181,7 @@ class Databases:
         self.sync_directory = None if root is None else SyncDirectory(root, store.uuid_of)
         self._places = 0
         """The databases that are opening, open or closing."""
-        self._opened = self._dropped = 0
+        self._opened = self._dropped = self._open_failures = self._handed_over = 0
         self.grace = Grace(store, grace_days, system.core.database.query_engine.clock)
         self._expiry: asyncio.Task[None] | None = None
         self._review: asyncio.TimerHandle | None = None
@@ -207,9 +213,16 @@ class Databases:
         files = self.sync_directory
         return files is None or files.tidy(filter(_NAME.fullmatch, files.names()))
 
-    def metrics(self) -> dict[str, int]:
+    def endpoints(self) -> list[Endpoint]:
+        """Return those of the open databases."""
+        return [found.endpoint for found in self._open.values()]
+
+    def metrics(self) -> Metrics:
         """Return the metrics of the whole server."""
         return {
+            **self.store.metrics(),
+            "database_open_failures": self._open_failures,
+            "databases_handed_over": self._handed_over,
             "databases_open": len(self._open),
             "databases_opened": self._opened,
             "databases_dropped": self._dropped,
@@ -282,7 +295,8 @@ class Databases:
             self._check_owned(name)
 
     def _check_owned(self, name: str) -> None:
-        if name not in self._changing and not self.owns(name):
+        if name in self._open and name not in self._changing and not self.owns(name):
+            self._handed_over += 1
             self.hand_over(name, self._system.config.grace_seconds)
 
     async def close(self, grace_seconds: float) -> None:
@@ -332,6 +346,11 @@ class Databases:
         self._places += 1
         try:
             database = await asyncio.to_thread(self.store.open, name, create)
+        except MemoraDBError as error:
+            if not isinstance(error, DatabaseClosed):  # a refusal, which is sent again
+                self._open_failures += 1
+                _log.warning("The database %s cannot be opened: %s", name, error.message)
+            raise
         finally:
             self._places -= database is None
         if database is None:

@@ -25,6 +25,7 @@ if TYPE_CHECKING:
 
     from .databases import Databases
     from .quotas import Quotas
+    from .transport.tls import Certificate
 
 POLL_SECONDS: Final = 0.005
 
@@ -85,6 +86,7 @@ class Endpoint:
         self.is_draining = False
         """Whether only open transactions may start further work."""
         self.is_stopped = self.is_dropped = False
+        self.certificate: Certificate | None = None
         self.backup_status: Callable[[], Status] | None = None
         self.route: Route = (self.core.make_route or LocalRoute)(self.core, self.workers)
 

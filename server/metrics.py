@@ -4,16 +4,21 @@ from __future__ import annotations
 
 import re
 from collections import Counter
-from collections.abc import Mapping
+from collections.abc import Awaitable, Callable, Mapping
+from contextlib import suppress
 from itertools import accumulate
-from typing import TYPE_CHECKING, Final, TypeAlias
+from typing import TYPE_CHECKING, Final
 
+from memoradb.core.errors import StorageError
 from memoradb.core.printable import printable
 from memoradb.core.version import __version__
+from memoradb.storage.engine import Engine
+from memoradb.storage.erasure.receipts import latest
+from memoradb.storage.erasure.register import AWAITED
 
 from .core import BUCKETS_MS
 from .endpoint import Endpoint
-from .metrics_help import HELP
+from .metrics_help import HELP, Metrics
 
 if TYPE_CHECKING:
     from memoradb.backup.follower import Status
@@ -21,11 +26,9 @@ if TYPE_CHECKING:
 BEHIND_SECONDS: Final = 5.0
 """The lag from which health reports a backup as behind."""
 
-Metrics: TypeAlias = Mapping[str, int | float | dict[str, int]]
-"""Values by name. A name that ends in ``_by_LABEL`` has one count per value of that label."""
-
 _COUNTER: Final = re.compile(
     r"statements(?!_running).*|statement_.*|.*_(hits|misses|failures|replayed|replaced|corrected)"
+    r"|store_(requests.*|time_ms|takeovers)|fleet_(forwarded|retries)|databases_(fenced|handed_over)"
     r"|commits|checkpoints|log_bytes|log_syncs|backup_sent_bytes|databases_opened|databases_dropped|quota_refusals"
 )
 """The names of the metrics that only grow. All others are gauges."""
@@ -56,8 +59,32 @@ def _backup_metrics(status: Status) -> Metrics:
     return {"backup_failing": int(bool(status.error))} | {f"backup_{name}": getattr(status, name) for name in names}
 
 
-def collect(endpoint: Endpoint, history_horizon: int) -> Metrics:
-    """Return all metrics. The caller reads ``history_horizon`` in a worker, since that reads files."""
+def _pending_erasures(storage: Engine, asks_copies: bool) -> int:
+    if not (number := latest(storage.store.snapshot().notes)):
+        return 0
+    with suppress(StorageError):
+        copies = storage.purger.register.copies(AWAITED) if asks_copies else []
+        followed = [copy.erasure for copy in copies if copy.is_awaited]
+        return number - min(number, storage.purger.purged, *followed)
+    return number  # a failed disk must not take the other metrics with it
+
+
+async def collect(endpoint: Endpoint, in_worker: Callable[[Callable[[], Metrics]], Awaitable[Metrics]]) -> Metrics:
+    """Return all metrics. Those of a server with a store need no worker, since all may be waiting for that."""
+    storage = endpoint.core.database.storage
+    has_files, engines = storage.path is not None, [storage]
+    if endpoint.databases and endpoint.system is endpoint:
+        engines += [other.core.database.storage for other in endpoint.databases.endpoints()]
+
+    def from_files() -> Metrics:
+        pending = sum(_pending_erasures(engine, asks_copies=has_files) for engine in engines)
+        return {"history_horizon": storage.history.horizon, "erasures_pending": pending}
+
+    found = await in_worker(from_files) if has_files else from_files()
+    return {**_from_memory(endpoint), **found}
+
+
+def _from_memory(endpoint: Endpoint) -> Metrics:
     core, readers = endpoint.core, endpoint.readers
     served, storage = core.served, core.database.storage
     return {
@@ -66,8 +93,8 @@ def collect(endpoint: Endpoint, history_horizon: int) -> Metrics:
         **endpoint.route.metrics(),
         **(endpoint.databases.metrics() if endpoint.databases and endpoint.system is endpoint else {}),
         **(_backup_metrics(endpoint.backup_status()) if endpoint.backup_status else {}),
+        **(endpoint.certificate.metrics() if endpoint.certificate else {}),
         "healthy": int(health(endpoint)["status"] == "healthy"),
-        "history_horizon": history_horizon,
         "statements": served.statements,
         "statements_running": core.running,
         "statements_on_loop": served.on_loop,

@@ -2,7 +2,11 @@
 
 from __future__ import annotations
 
-from typing import Final
+from collections.abc import Mapping
+from typing import Final, TypeAlias
+
+Metrics: TypeAlias = Mapping[str, int | float | dict[str, int]]
+"""Values by name. A name that ends in ``_by_LABEL`` has one count per value of that label."""
 
 _CACHES: Final = {
     "history_view": "past states",
@@ -33,6 +37,25 @@ HELP: Final = {
     "databases_dropped": "Databases that this server has dropped",
     "databases_in_grace": "Dropped databases that can still be brought back",
     "databases_bytes": "Memory of the graphs and transactions of all open databases",
+    "database_open_failures": "Openings that a disk, the store or damage made fail",
+    "databases_handed_over": "Open databases that were closed because they had a new owner",
+    "databases_fenced": "Databases that another server took over while they were open here",
+    "store_takeovers": "Existing databases that this server has claimed and fetched",
+    "store_requests": "Finished requests of databases to the object store, each with its retries",
+    "store_requests_by_method": "Finished requests to the object store, by method",
+    "store_failures": "Requests to the object store that failed in spite of retries",
+    "store_time_ms": "Total elapsed time of requests to the object store, in milliseconds",
+    "store_waiting_seconds": "Age of the oldest request that the object store has not answered",
+    "cache_failing": "1 if the cache's disk fails or hangs, else 0",
+    "fleet_members": "Servers that this one knows, including itself",
+    "fleet_members_suspect": "Servers that have missed a probe",
+    "fleet_members_drained": "Servers that are drained, by an operator or by themselves",
+    "fleet_forwarded": "Attempts sent to other servers; statements within a transaction do not count",
+    "fleet_retries": "Attempts that were repeated because the owner refused or was away",
+    "fleet_forward_failures": "Requests that found no owner in time",
+    "erasures_pending": "Erasures that the open databases, or their backups, members or sync targets, still hold",
+    "certificate_age_seconds": "Time since the TLS certificate for clients became valid",
+    "certificate_remaining_seconds": "Time until that certificate expires",
     "nodes": "Nodes in the graph",
     "relationships": "Relationships in the graph",
     "commits": "Commits since the database was opened",

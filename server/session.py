@@ -100,6 +100,7 @@ class Session:
         needs_access: bool = True,
         database: str = "",
         import_hosts: str = "",
+        accepts_stale: bool = False,
     ) -> None:
         """Authenticate a client.
 
@@ -117,6 +118,7 @@ class Session:
             needs_access: whether to refuse at once a client that may not use the database. If not, each request does.
             database: the database that the client names. The default is its home, if it has one.
             import_hosts: the hosts that go with ``import_directory``.
+            accepts_stale: whether the last known users and tokens will do while the store is away. Only for metrics.
 
         Raises:
             AuthenticationError: a credential is required, and this one is not valid or has no access.
@@ -127,7 +129,8 @@ class Session:
         if protocol != WINDOW:
             self._core.scheduler.note_activity()
         self.secret, self._connection = secret, object() if is_connection else None
-        identity = self.identity = None if forwarded else endpoint.authority.identify(secret)
+        self._accepts_stale = accepts_stale
+        identity = self.identity = None if forwarded else endpoint.authority.identify(secret, accepts_stale)
         name = identity.name if identity else name[:NAME_MAX].encode("utf-8", "replace").decode() or protocol
         tool = WINDOW_TOOL if protocol == WINDOW else MODEL_TOOL if is_model else None
         self._unlimited = forwarded or Caller(
@@ -321,7 +324,7 @@ class Session:
         """Check the secret and its rights again. If either has changed, roll back the caller's transactions."""
         authority = self._endpoint.authority
         try:
-            self.identity = authority.identify(self.secret if self.identity else None)
+            self.identity = authority.identify(self.secret if self.identity else None, self._accepts_stale)
         except AuthenticationError:
             self._core.transactions.roll_back(self._owner)
             raise
@@ -553,7 +556,7 @@ class Session:
         if not is_monitor:
             self._check_access()
             authorize(self._within(self.options), Action.WATCH_SERVER)
-        return collect(self._endpoint, await self.call(lambda: self._engine.storage.history.horizon))
+        return await collect(self._endpoint, self.call)
 
     @property
     def directory(self) -> str | None:

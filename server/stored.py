@@ -17,11 +17,15 @@ from typing import Any, Final, Self, TypeVar
 
 from msgspec import structs
 
+from memoradb.backup.repository import Overtaken
 from memoradb.backup.target import Target
 from memoradb.bucket.bucket import Bucket, Claimed
+from memoradb.bucket.disk import FAILED, CacheDisk
+from memoradb.bucket.meter import Meter, Metered
 from memoradb.bucket.owner import Owner
 from memoradb.core.caller import Caller
-from memoradb.core.errors import ConfigurationError, DatabaseNotFound
+from memoradb.core.clock import SystemClock
+from memoradb.core.errors import BackupError, ConfigurationError, DatabaseClosed, DatabaseNotFound, StorageError
 from memoradb.core.origin import Origin
 from memoradb.core.values import Value
 from memoradb.database import Database, open_here
@@ -34,6 +38,7 @@ from memoradb.storage.history import Answered
 from .databases import SYSTEM, Databases, not_found
 from .endpoint import Endpoint
 from .local_route import LocalRoute
+from .metrics_help import Metrics
 from .options import RequestOptions, max_age_ms
 from .request import Request
 from .scheduler import Task
@@ -68,15 +73,19 @@ class StoredDatabases:
         """The position of ``system`` whose catalogue the front has."""
         self.on_catalogue: list[Callable[[int], None]] = []
         """Called in any thread when that position grows."""
+        vfs, clock = RealVfs(), SystemClock()
+        self._meter, self._cache = Meter(clock), os.path.abspath(cache)
+        self._takeovers = self._lost = 0
         with ExitStack() as stack:
-            (vfs := RealVfs()).make_directory(cache)
-            stack.callback(vfs.lock(f"{cache}/.lock").release)
-            self.bucket = Bucket(root, cache, key)
+            self.disk = CacheDisk(vfs, self._cache, clock)
+            stack.callback(self.disk.close)
+            self.bucket = Bucket(Metered(root, self._meter), cache, key)
             self._begin(Path(cache, LOCATION))
             self._key_directory = os.path.abspath(f"{cache}/{FRONT}")
             vfs.make_directory(self._key_directory)
             self.front = stack.enter_context(open_here(None, **settings))
             self.refresh_catalogue()
+            stack.enter_context(self.disk.watched(self._tidy_cache))
             self._opened = stack.pop_all()
 
     def __enter__(self) -> Self:
@@ -97,6 +106,25 @@ class StoredDatabases:
                 self.close(SYSTEM, database)
         root.write(f"names/{SYSTEM}", b"", durable=True)  # its creator may have ended just before
         served.write_text(root.location, "utf-8")
+
+    def _tidy_cache(self) -> None:
+        """Give a new disk what the start has put on the old one, and clear one that has come back."""
+        vfs, served = RealVfs(), f"{self._cache}/{LOCATION}"
+        if not vfs.exists(served):
+            vfs.make_directory(self._key_directory)
+            vfs.write_atomically(served, self.bucket.root.location.encode())
+        self.bucket.sweep()
+
+    def _check_cache(self) -> None:
+        """If the disk is at fault, raise a refusal. A fleet then holds the request for the next owner."""
+        if error := self.disk.check():
+            hint = "The request had no effect. Send it again later."
+            raise DatabaseClosed(f"The server's cache cannot hold databases. {error.message}", hint=hint)
+
+    @property
+    def state(self) -> str:
+        """The state for the health report. A full cache still serves reads and deletes."""
+        return FAILED if self.disk.fault == FAILED else "ok"
 
     # --- the catalogue
 
@@ -123,6 +151,10 @@ class StoredDatabases:
 
     # --- DatabaseStore
 
+    def metrics(self) -> Metrics:
+        counts = {"store_takeovers": self._takeovers, "databases_fenced": self._lost}
+        return {**self._meter.metrics(), **self.disk.metrics(), **counts}
+
     def names(self) -> list[str]:
         return self.bucket.names()
 
@@ -135,6 +167,8 @@ class StoredDatabases:
         return catalog.database if catalog.stretches else DROPPED
 
     def open(self, name: str, create: bool) -> Database | None:
+        if self.disk.fault == FAILED:  # a claim would fence an owner that can serve
+            self._check_cache()
         claimed: list[Claimed] = []
 
         def opener(_path: str, **options: Any) -> Engine:
@@ -147,12 +181,15 @@ class StoredDatabases:
             database = open_here(self.bucket.directory(name), create=create, opener=opener, **self._settings)
         except DatabaseNotFound:
             return None
-        except BaseException:
+        except BaseException as error:
             for engine, owner in claimed:
                 engine.close()
                 self.bucket.release(name, owner)
+            if isinstance(error, StorageError | OSError) and not isinstance(error, BackupError | DatabaseClosed):
+                self._check_cache()
             raise
         self._owners[name] = claimed[0].owner
+        self._takeovers += not create
         return database
 
     def attach(self, databases: Databases, endpoint: Endpoint) -> None:
@@ -164,6 +201,7 @@ class StoredDatabases:
 
         def give_up() -> None:
             if self._owners.get(name) is owner and databases.hand_over(name, FENCED_SECONDS):
+                self._lost += isinstance(owner.failure, Overtaken)
                 _log.warning("The database %s is closed: %s", name, owner.reason)
 
         owner.on_failure.append(lambda: loop.call_soon_threadsafe(give_up))
@@ -269,3 +307,6 @@ class SystemRoute(LocalRoute):
 
     async def freshen(self, options: RequestOptions, task: Task, position: int = 0) -> None:
         await asyncio.to_thread(self._stored.refresh_catalogue)
+
+    def health(self) -> dict[str, object]:
+        return super().health() | {"state": self._stored.state}

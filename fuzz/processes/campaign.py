@@ -45,11 +45,15 @@ class Findings(msgspec.Struct, frozen=True):
     """The linearizability checker's verdict, with its explanation."""
     states: int
     """Distinct state hashes among the members at the end."""
+    pasts: int = 0
+    """Reads with ``AS OF`` of a state from before a fault."""
+    changed_pasts: int = 0
+    """Those that answered otherwise than at the time."""
 
     @property
     def is_sound(self) -> bool:
         """Whether the cluster kept all its promises."""
-        return (self.lost, self.doubled, self.verdict, self.states) == (0, 0, "valid", 1)
+        return (self.lost, self.doubled, self.changed_pasts, self.verdict, self.states) == (0, 0, 0, "valid", 1)
 
 
 def draw(seed: int, total: int, among: Iterable[str] = KINDS) -> list[str]:

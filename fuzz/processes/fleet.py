@@ -2,6 +2,8 @@
 
 A round holds one or two faults, sometimes for longer than gossip needs to give a server up. A partition leaves the
 store within reach of both sides, so that two servers believe that they own a database.
+
+In each round a reader of each database pauses within a result. After it, all earlier states must read as they did.
 """
 
 from __future__ import annotations
@@ -18,12 +20,15 @@ from pathlib import Path
 from typing import Final, NamedTuple
 
 import msgspec
+from msgspec.structs import replace
 
-from memoradb.cluster.local import LocalFleet, LocalMember
+from memoradb.cluster.local import LocalFleet, LocalMember, wait_for
 from memoradb.server.client import connect
 
 from .campaign import Findings, judge, recover
 from .faults import host_of
+from .pasts import Pasts
+from .paused import paused_reader
 from .sandbox import Sandbox, group_of, run_isolated
 from .store import Store, environment, running_store
 from .workload import Workload
@@ -89,6 +94,7 @@ KINDS: Final[dict[str, Callable[[_Scene], AbstractContextManager[None]]]] = {
     "killed and wiped fleet": lambda scene: _killed(scene, len(scene.servers), wipes=True),
     "stopped server": _stopped,
     "paused server": _paused,
+    "broken cache": lambda scene: scene.sandbox.hiding(scene.servers[0].data),
     "isolation": lambda scene: _partition(scene, 1),
     "partition": lambda scene: _partition(scene, 2),
     "deafness": lambda scene: scene.dropping(slice(1, None), slice(1)),
@@ -123,28 +129,58 @@ def _run(root: Path, seed: int, kinds: list[str]) -> dict[str, Findings]:
         (root / "rounds.log").open("w", buffering=1, encoding="utf-8") as log,
     ):
         workloads = {name: _workload(fleet, name, choice) for name in DATABASES}
+        pasts = {name: Pasts([f"{server.wire}/db/{name}" for server in fleet.servers], choice) for name in DATABASES}
         with ExitStack() as clients:
             for workload in workloads.values():
                 clients.enter_context(workload.running())
             recover(fleet.servers, *workloads.values())
             while kinds:
-                owners = fleet.owners()
+                owners, count = fleet.owners(), choice.randint(1, 2)
+                chosen, kinds = kinds[:count], kinds[count:]
                 with ExitStack() as faults:
-                    for _ in range(min(len(kinds), choice.randint(1, 2))):
-                        kind, victim = kinds.pop(0), owners[choice.choice(DATABASES)]
+                    for name in DATABASES:
+                        pasts[name].note()
+                        faults.enter_context(_reading(choice.choice(fleet.running), name, choice.random() < 0.5))
+                    for kind in chosen:
+                        victim = owners[choice.choice(DATABASES)]
                         servers = sorted(choice.sample(fleet.servers, 5), key=lambda server: server is not victim)
                         print(f"{time.strftime('%X')} {kind}: {victim.number}", file=log)
                         faults.enter_context(KINDS[kind](_Scene(sandbox, store, servers)))
+                    if set(chosen) == {"broken cache"}:  # the fleet must not need the repair
+                        print(f"drained in {recover(fleet.servers, *workloads.values()):.2f} s", file=log)
                     time.sleep(choice.choice(HOLD_SECONDS))
                 print(f"recovered in {recover(fleet.servers, *workloads.values()):.2f} s", file=log)
                 fleet.settle()
+                wait_for(lambda: all(map(_is_ready, fleet.running)), "every server to resume")
+                for past in pasts.values():
+                    past.check()
         for server in fleet.servers:
             assert "Traceback" not in server.output(), server.output()
         with _killed(_Scene(sandbox, store, fleet.servers), len(fleet.servers), wipes=True):  # only the store counts
             for server in fleet.servers:
                 server.start(wait=False)
         fleet.settle()
-        return {name: judge(workload.history, workload.read_all(), 1) for name, workload in workloads.items()}
+        return {name: _judge(workloads[name], pasts[name]) for name in DATABASES}
+
+
+def _is_ready(server: LocalMember) -> bool:
+    return not server.is_running or server.request("GET", "health/ready")[0] == 200
+
+
+@contextmanager
+def _reading(server: LocalMember, name: str, in_transaction: bool) -> Generator[None]:
+    from neo4j import GraphDatabase
+
+    with (
+        GraphDatabase.driver(server.bolt, database=name) as driver,
+        paused_reader(driver, in_transaction=in_transaction),
+    ):
+        yield
+
+
+def _judge(workload: Workload, pasts: Pasts) -> Findings:
+    pasts.check()
+    return replace(judge(workload.history, workload.read_all(), 1), pasts=pasts.asked, changed_pasts=pasts.changed)
 
 
 def _workload(fleet: LocalFleet, name: str, choice: random.Random) -> Workload:

@@ -82,6 +82,16 @@ class Sandbox:
         finally:
             _run("nft", f"delete {table}")
 
+    @contextmanager
+    def hiding(self, path: Path) -> Generator[None]:
+        """Cover a directory with an empty file system that takes no writes."""
+        path.mkdir(parents=True, exist_ok=True)
+        _run("mount", "-t", "tmpfs", "-o", "ro", "tmpfs", str(path))
+        try:
+            yield
+        finally:
+            _run("umount", "--lazy", str(path))
+
     def mount_disk(self, path: Path, size_bytes: int) -> None:
         """Create a directory that has a file system of its own."""
         path.mkdir(parents=True)

@@ -33,6 +33,9 @@ REFRESH_SECONDS: Final = 10.0
 
 RETRY_SECONDS: Final = 1.0
 
+CACHE_SECONDS: Final = 0.1
+"""Interval at which the cache's fault is looked up. A probe that hangs could not report it."""
+
 TRUSTED_SECONDS: Final = 60
 """Time after which a server that could not read the catalogue refuses all clients: one may have been revoked."""
 
@@ -120,6 +123,12 @@ class Fleet:
         finally:
             self._stored.on_catalogue.remove(tell)
 
+    async def follow_cache(self) -> None:
+        """Drain this server whenever its cache cannot hold databases, until it stops."""
+        while not self._front.is_draining:
+            self._members.set_fault(self._stored.disk.fault)
+            await asyncio.sleep(CACHE_SECONDS)
+
     async def follow_drops(self) -> None:
         """Delete this server's sync files of the databases that any server drops, until this one stops."""
         while not self._front.is_stopped:
@@ -149,7 +158,9 @@ class _SystemRoute(FleetRoute):
         return structs.replace(super().status(), bookmark=0)  # a client would take it for its database's
 
     def health(self) -> dict[str, object]:
-        state = "ok" if self._authority.is_trusted else "cannot read the store"
+        state = self._stored.state
+        if state == "ok" and not self._authority.is_trusted:
+            state = "cannot read the store"
         return super().health() | {"state": state}
 
     def close(self) -> None:

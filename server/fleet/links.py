@@ -32,6 +32,8 @@ class Links(Waits):
         self.positions: dict[str, int] = {}
         """By database, the position in its latest answer. Without it, a write may need a second attempt."""
         self._links: dict[str, Link] = {}
+        self.forwarded = self.retries = self.failures = 0
+        """What all routes have counted, for the metrics."""
         members.on_change(self._changed)
 
     def to(self, member: Member) -> Link:

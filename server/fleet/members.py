@@ -45,6 +45,15 @@ class Member(Struct, frozen=True):
     """Whether it has missed a probe. It keeps its databases until it is declared dead."""
     bolt: str = ""
     """Where drivers reach its Bolt port, as ``host:port``, or empty."""
+    fault: str = ""
+    """Why it has drained itself, or empty."""
+    resumes: bool = False
+    """Whether only the fault drains it."""
+
+    @property
+    def is_told_to_drain(self) -> bool:
+        """Whether an operator has drained it."""
+        return self.is_draining and not self.resumes
 
 
 class Gossip(Protocol):
@@ -93,8 +102,16 @@ class Members:
         self._become(replace(self.me, bolt=address))
 
     def set_draining(self, is_draining: bool) -> None:
-        """Give up this server's share, or take it back."""
-        self._become(replace(self.me, is_draining=is_draining))
+        """Give up this server's share, or take it back once it has no fault."""
+        self._drain_for(is_draining, self.me.fault)
+
+    def set_fault(self, fault: str) -> None:
+        """Give up this server's share until the fault is empty. An operator's drain outlasts that."""
+        self._drain_for(self.me.is_told_to_drain, fault)
+
+    def _drain_for(self, is_told: bool, fault: str) -> None:
+        resumes = bool(fault) and not is_told
+        self._become(replace(self.me, is_draining=is_told or resumes, fault=fault, resumes=resumes))
 
     async def drain(self, name: str, is_draining: bool = True) -> None:
         """Make any server give up its share or take it back, and wait until it says so.
@@ -110,7 +127,7 @@ class Members:
         if name == self.me.name:
             self.set_draining(is_draining)
         for _ in range(ASKING_TIMES):
-            if name in self._all and self._all[name].is_draining == is_draining:
+            if name in self._all and self._all[name].is_told_to_drain == is_draining:
                 return
             await self._gossip.ask(name, is_draining)
             await asyncio.sleep(ASKING_SECONDS)
@@ -120,7 +137,8 @@ class Members:
         """Replace the other servers. Of two with one name, the later counts."""
         found = {member.name: member for member in (*others, self.me)}
         if found != self._all:
-            serving = [member for member in found.values() if not member.is_draining] or found.values()
+            able = [member for member in found.values() if not member.fault]
+            serving = [member for member in able if not member.is_draining] or able or found.values()
             if (weights := {member.name: member.weight for member in serving}) != self.ring.weights:
                 self.ring = Ring(weights)
             self._all = found

@@ -125,7 +125,15 @@ class FleetRoute(Sender):
         wait = Hold(HOLD_MS if options.hold_ms == DEFAULT_OPTIONS.hold_ms else options.hold_ms)
         # The spaces are the caller's by now. A client's position may be that of no database, before its first answer.
         options = structs.replace(options, spaces=None, after=options.after if options.repeated else None)
-        attempts = Attempts(options, lambda error: error if wait.left() <= 0 else None, writes)
+
+        def give_up(error: MemoraDBError) -> MemoraDBError | None:
+            if wait.left() <= 0:
+                links.failures += 1
+                return error
+            links.retries += 1
+            return None
+
+        attempts = Attempts(options, give_up, writes)
         while True:
             owner = links.members.owner(self._database)
             with attempts:
@@ -135,6 +143,7 @@ class FleetRoute(Sender):
                 task.check_stopped()
                 if not link.is_open:
                     raise self._unreachable()
+                links.forwarded += owner.name != links.members.me.name
                 return await attempt(link, attempts.sending(self._position), wait)
             await links.until(lambda was=owner: links.members.owner(self._database).name != was.name, pause)
             pause = min(2 * pause, PAUSE_SECONDS)
@@ -182,10 +191,20 @@ class FleetRoute(Sender):
         return [one.bolt for one in fit or offering], members.owner(database).bolt
 
     def health(self) -> dict[str, object]:
-        return {"mode": "fleet", "role": "server", "nodes": len(self._links.members.all())}
+        members = self._links.members
+        is_drained = members.me.name not in members.ring.weights
+        return {"mode": "fleet", "role": "server", "nodes": len(members.all()), "drained": is_drained}
 
     def metrics(self) -> Mapping[str, float]:
-        return {}
+        links, members = self._links, self._links.members.all()
+        return {
+            "fleet_members": len(members),
+            "fleet_members_suspect": sum(member.is_suspect for member in members),
+            "fleet_members_drained": sum(member.is_draining for member in members),
+            "fleet_forwarded": links.forwarded,
+            "fleet_retries": links.retries,
+            "fleet_forward_failures": links.failures,
+        }
 
     def close(self) -> None:
         pass

@@ -45,4 +45,4 @@ def offer_servers(system: Endpoint, members: Members) -> None:
 
 
 def _state(member: Member) -> str:
-    return "suspect" if member.is_suspect else "drained" if member.is_draining else "ok"
+    return "suspect" if member.is_suspect else member.fault or ("drained" if member.is_draining else "ok")

@@ -21,10 +21,29 @@ class HealthHandler(Handler):
         self.answer(report, 200 if report["status"] == "healthy" else 503)
 
 
+class LiveHandler(HealthHandler):
+    """GET /api/v1/health/live: 200 while the process answers, whatever its disk, store and peers do."""
+
+    async def get(self) -> None:
+        self.endpoint.note_activity()
+        self.answer({"status": "alive"})
+
+
+class ReadyHandler(HealthHandler):
+    """GET /api/v1/health/ready: 200 if clients should be sent here, which is healthy and not drained; else 503."""
+
+    async def get(self) -> None:
+        report = health(self.endpoint)
+        is_drained = self.endpoint.is_draining or self.endpoint.route.health().get("drained")
+        is_ready = report["status"] == "healthy" and not is_drained
+        self.answer(report | {"ready": is_ready}, 200 if is_ready else 503)
+
+
 class MetricsHandler(Handler):
     """GET /api/v1/metrics: JSON, or Prometheus text if the ``Accept`` header requests it."""
 
     needs_access = False  # a token may be limited to the metrics
+    accepts_stale = True  # or the metrics would end just when they tell of the store's absence
     needs_engine = True
 
     async def get(self) -> None:

@@ -60,6 +60,8 @@ class Handler(BodyHandler):
     secret: Secret = None
     needs_access = True
     """Whether every request here needs access to the database."""
+    accepts_stale = False
+    """See ``Session``. It does not hold below ``/db/NAME``."""
     administers = False
     """Whether a request may concern other databases than the session's, which then need not exist."""
     needs_engine = False
@@ -195,6 +197,7 @@ class Handler(BodyHandler):
             options=self.request_options(),
             needs_access=self.needs_access,
             database=self.database_name,
+            accepts_stale=self.accepts_stale and not self.database_name,
         )
 
     def request_options(self) -> RequestOptions | None:

@@ -37,7 +37,7 @@ class Certificate:
     def __init__(self, chain: str, key: str | None) -> None:
         self._files = chain, key or chain
         self._version = self._stat()
-        self._context, self.expires = self._load()
+        self._context, self._begins, self.expires = self._load()
         self._has_warned = False
 
     def context(self) -> ssl.SSLContext:
@@ -45,7 +45,7 @@ class Certificate:
         if (version := self._stat()) != self._version:
             self._version = version
             try:
-                self._context, self.expires = self._load()
+                self._context, self._begins, self.expires = self._load()
                 self._has_warned = False
             except ConfigurationError as error:
                 _log.warning("%s The earlier certificate stays in use.", error.message)
@@ -54,17 +54,26 @@ class Certificate:
             _log.error("The certificate %s has expired, so clients refuse it. Replace its files.", self._files[0])
         return self._context
 
+    def metrics(self) -> dict[str, int]:
+        """Describe the certificate that a new connection would get."""
+        self.context()
+        now = datetime.now(UTC)
+        return {
+            "certificate_age_seconds": int((now - self._begins).total_seconds()),
+            "certificate_remaining_seconds": int((self.expires - now).total_seconds()),
+        }
+
     def _stat(self) -> object:
         with suppress(OSError):
             return [(s.st_ino, s.st_size, s.st_mtime_ns, s.st_ctime_ns) for s in map(os.stat, self._files)]
 
-    def _load(self) -> tuple[ssl.SSLContext, datetime]:
+    def _load(self) -> tuple[ssl.SSLContext, datetime, datetime]:
         from cryptography import x509
 
         (chain, key), context = self._files, ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
         context.minimum_version = ssl.TLSVersion.TLSv1_2
         try:
-            expires = x509.load_pem_x509_certificates(Path(chain).read_bytes())[0].not_valid_after_utc
+            leaf = x509.load_pem_x509_certificates(Path(chain).read_bytes())[0]
             Path(key).read_bytes()  # for an error that names the file
             context.load_cert_chain(chain, key, password=b"")  # without one, OpenSSL would ask at the terminal
         except (ssl.SSLError, ValueError) as error:
@@ -74,10 +83,10 @@ class Certificate:
             raise ConfigurationError(message, hint="Give --tls-certificate and --tls-key.") from error
         except OSError as error:
             raise ConfigurationError(f"{error.filename} cannot be read: {error.strerror}.") from error
-        if expires < datetime.now(UTC):
+        if (expires := leaf.not_valid_after_utc) < datetime.now(UTC):
             hint = "Renew it. Commands with --data work without it."
             raise ConfigurationError(f"The certificate {chain} expired on {expires:%Y-%m-%d}.", hint=hint)
-        return context, expires
+        return context, leaf.not_valid_before_utc, expires
 
 
 def certificate_of(config: ServerConfig) -> Certificate | None:

@@ -99,12 +99,12 @@ def test_a_transaction_begins_on_the_new_state_and_a_key_holds_across_a_takeover
                 raise errors.TargetUnavailable("The store did not answer.")
 
         post(new, COUNT)
-        new.server.endpoint.databases.store.bucket.root.before = lose_the_answer
+        new.server.endpoint.databases.store.bucket.root.inner.before = lose_the_answer
         assert "OutcomeUnknown" in post(new, "CREATE (:N)", **keyed)
         with pytest.raises(errors.ProposalDropped), old.transaction() as transaction:
             transaction.execute(COUNT)
         assert old.execute(COUNT).value() == 1
-        new.server.endpoint.databases.store.bucket.root.before = lambda *_: None
+        new.server.endpoint.databases.store.bucket.root.inner.before = lambda *_: None
         assert "error" not in post(new, "CREATE (:N)", **keyed) and "[[1]]" in post(new, COUNT)
 
 

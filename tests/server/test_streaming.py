@@ -10,6 +10,7 @@ from neo4j.exceptions import ClientError, Neo4jError, TransientError
 
 import memoradb
 from memoradb.core import errors, limits
+from memoradb.fuzz.processes.paused import paused_reader
 from memoradb.server import streaming
 from memoradb.server.formats.answers import collect
 from memoradb.server.formats.frames import FrameDecoder, encode_frame
@@ -17,7 +18,6 @@ from memoradb.server.formats.http_values import MSGPACK
 from memoradb.server.formats.messages import Hello, Run, from_frame, to_frame
 from memoradb.server.transport.traffic import bytes_in_flight
 from tests.server.fleet.servers import Servers
-from tests.server.paused import paused_reader
 from tests.server.served import eventually, serve
 
 ENDLESS = f"UNWIND range(1, 100000) AS a UNWIND range(1, 100000) AS b RETURN b, '{'x' * 500}' AS text"

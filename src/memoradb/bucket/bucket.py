@@ -12,6 +12,7 @@ import logging
 import os
 import shutil
 import tempfile
+import threading
 from collections.abc import Mapping
 from contextlib import suppress
 from functools import partial
@@ -32,12 +33,14 @@ from memoradb.core.values import Value
 from memoradb.storage.checkpoint.manifest import newest_manifests
 from memoradb.storage.checkpoint.retention import Retention
 from memoradb.storage.disk.holds import Hold
+from memoradb.storage.disk.vfs import translate
 from memoradb.storage.engine import Engine
 from memoradb.storage.erasure.register import Kind
 from memoradb.storage.log.writer import LogWriter
 from memoradb.storage.opening.recovery import recover
 
 from .caches import Caches
+from .disk import COPIES
 from .dropped import DroppedCopies
 from .owner import Owner
 from .past import FetchingVfs
@@ -72,7 +75,7 @@ class Bucket:
         """No other process may use the folder ``cache``. The copies that an earlier one has left there are removed."""
         self.root, self._key, self._clock, self._threads = root, key, clock or SystemClock(), threads
         self._cache = os.path.abspath(cache)
-        self._copies = f"{self._cache}/.copies"
+        self._copies = f"{self._cache}/{COPIES}"
         self._paused: dict[str, int] = {}
         """The time until which each fenced database is not claimed."""
         self._readers: dict[str, Repository] = {}
@@ -80,6 +83,9 @@ class Bucket:
         """The repositories of ``catalog``. Those of ``notes`` must not be refreshed by others."""
         self._file_systems: dict[str, FetchingVfs] = {}
         """Those of the open databases."""
+        self._stranded: set[str] = set()
+        """The closed databases whose copies may still be on a disk that has failed."""
+        self._sweeping = threading.Lock()
         self.dropped = DroppedCopies(root, key)
         self._caches = Caches(root, self._cache)
         left = os.listdir(self._copies) if os.path.isdir(self._copies) else []
@@ -133,7 +139,11 @@ class Bucket:
         found = None
         if repository.refresh():
             _vfs.make_directory(self._copies)
-            with tempfile.TemporaryDirectory(prefix=".", dir=self._copies, ignore_cleanup_errors=True) as path:
+            try:
+                folder = tempfile.TemporaryDirectory(prefix=".", dir=self._copies, ignore_cleanup_errors=True)
+            except OSError as error:
+                raise translate(error, self._copies) from error
+            with folder as path:
                 copy_latest(repository, path, _vfs)
                 store = recover(_vfs, path, repository.catalog.database, postpones=True)[0]
             found = store.position, store.notes
@@ -175,6 +185,8 @@ class Bucket:
         if now < self._paused.get(name, now):
             raise _contested(name)
         self._paused.pop(name, None)
+        with self._sweeping:
+            self._stranded.discard(name)
         try:
             if (repository := self._repository(name, create)) is None:
                 return None
@@ -190,8 +202,7 @@ class Bucket:
                     return None
             return self._opened(name, repository, options | {"create": create, "durability": "relaxed"})
         except BaseException as error:
-            self._discard(name)
-            self._caches.leave(name)
+            self._leave(name)
             if not isinstance(error, Overtaken):
                 raise
         if create and self.exists(name):
@@ -263,8 +274,22 @@ class Bucket:
             _log.error("%s The last copy of `%s` is kept in %s.", owner.failure.message, name, kept)
             with suppress(MemoraDBError):  # the next start reports it
                 self._caches.report_kept()
+        self._leave(name)
+
+    def sweep(self) -> None:
+        """Remove the copies that a failed disk has kept, which no erasure would reach. Any thread may call this."""
+        with self._sweeping:
+            for name in sorted(self._stranded):
+                self._stranded.remove(name)
+                self._leave(name)
+
+    def _leave(self, name: str) -> None:
+        """Remove a copy. Receipts name it until it is seen to be gone."""
         self._discard(name)
-        self._caches.leave(name)
+        if os.path.isdir(self._copies) and not os.path.exists(self.directory(name)):
+            self._caches.leave(name)
+        else:
+            self._stranded.add(name)
 
     def _discard(self, name: str) -> None:
         if vfs := self._file_systems.pop(name, None):

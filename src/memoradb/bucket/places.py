@@ -10,6 +10,8 @@ from memoradb.backup.location import locate, target_at
 from memoradb.backup.target import Stat, Target
 from memoradb.storage.disk.vfs import File, RealFile, RealVfs
 
+from .meter import Metered
+
 
 class _Prefix:
     """The part of a ``Target`` below a folder. All prefixes share its connections."""
@@ -47,6 +49,8 @@ def store_at(given: str) -> Target:
 
 def below(root: Target, folder: str) -> Target:
     """Return the target that a folder of another one holds."""
+    if isinstance(root, Metered):
+        return Metered(below(root.inner, folder), root.meter)
     return Folder(f"{root.location}/{folder}") if isinstance(root, Folder) else _Prefix(root, folder)
 
 

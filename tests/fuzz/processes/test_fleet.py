@@ -14,4 +14,4 @@ def test_no_write_is_lost_or_doubled_and_no_read_is_stale(tmp_path, seeds):
         pytest.skip(reason)
     kinds = draw(seeds.start, len(KINDS) + len(seeds), KINDS)[: len(seeds)]
     for found in campaign(tmp_path, seeds.start, kinds).values():
-        assert found.is_sound and found.writes and found.reads, found
+        assert found.is_sound and found.writes and found.reads and found.pasts, found

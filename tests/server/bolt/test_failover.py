@@ -9,9 +9,9 @@ import neo4j
 import pytest
 
 from memoradb.cluster.local import LocalCluster, LocalFleet, LocalMember
+from memoradb.fuzz.processes.paused import paused_reader
 from tests.campaigns import seeds
 from tests.ports import free_port
-from tests.server.paused import paused_reader
 
 pytestmark = pytest.mark.slow
 

@@ -8,9 +8,9 @@ import neo4j
 import pytest
 
 import memoradb
+from memoradb.fuzz.processes.paused import paused_reader
 from tests.campaigns import SOAK, SOAK_SEED
 from tests.end_to_end.processes import Ports, served
-from tests.server.paused import paused_reader
 
 resource = pytest.importorskip("resource")
 

@@ -8,6 +8,7 @@ from itertools import count
 from memoradb.server.app import running
 from memoradb.server.config import ServerConfig
 from memoradb.server.fleet.keys import Keys
+from memoradb.server.fleet.statements import offer_servers
 from memoradb.server.stored import StoredDatabases
 from tests.backup.sites import Store
 from tests.ports import free_port
@@ -37,6 +38,7 @@ class Servers(ExitStack):
                     self._loops[name], self.members[name] = asyncio.get_running_loop(), self.gossip.join(name)
                     server.add_databases(stored, 20)
                     server.join_fleet(self.members[name])
+                    offer_servers(server.endpoint, self.members[name])
                     await start()
 
                 start, server.start = server.start, join_and_start

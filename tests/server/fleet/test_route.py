@@ -112,6 +112,7 @@ REQUESTS = [
     ("POST", "/api/v1/backup/verify", {}),
     ("POST", "/api/v1/sync/a/b/c/write", {}),
     *(("GET", f"/api/v1/{path}", None) for path in ("schema", "openapi.json", "health", "metrics", "cluster")),
+    *(("GET", f"/api/v1/health/{path}", None) for path in ("live", "ready")),
     *(("GET", f"/api/v1/{path}", None) for path in ("backup", "changes", "sync/a/b", "sync/a/b/c")),
     *(("GET", path, None) for path in ("/", "/metrics", "/.well-known/oauth-protected-resource", "/window/w/")),
     ("GET", "/window/w/api/feed", None),

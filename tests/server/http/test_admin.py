@@ -69,5 +69,8 @@ def test_the_reference_names_each_metric_with_its_kind(tmp_path: Path) -> None:
         names = served.request("GET", "/api/v1/metrics").json()
         text = served.request("GET", "/metrics", headers={"Accept": "text/plain"}).body.decode()
     kinds = dict(re.findall(r"# TYPE memoradb_(\w+) (\w+)", text))
-    assert all(name.startswith(("database", "cluster_", "backup_")) for name in HELP.keys() - names.keys())
+    assert all(
+        name.startswith(("database", "cluster_", "backup_", "store_", "cache_", "fleet_", "certificate_"))
+        for name in HELP.keys() - names.keys()
+    )
     assert [name for name in names if not re.search(rf"`{name}`[^|]*\| {kinds[name]} ", page)] == []
