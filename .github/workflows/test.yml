@@ -26,6 +26,12 @@ jobs:
       - uses: actions/setup-python@v6
         with:
           python-version: "3.11"
+      - name: Install the programs that check examples/deploy
+        run: |
+          sudo apt-get update -qq
+          sudo apt-get install -qq promtool
+          "$CONDA/bin/conda" create -q -y -p "$RUNNER_TEMP/tools" --override-channels -c conda-forge docker-compose seaweedfs=4.18
+          echo "$RUNNER_TEMP/tools/bin" >> "$GITHUB_PATH"
       - run: make test test-long
 
   systems:
