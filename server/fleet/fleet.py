@@ -63,10 +63,11 @@ class Fleet:
         self._has_dropped = asyncio.Event()
         self._databases.on_drop = lambda: members.publish(_DROP, os.urandom(4).hex())
         members.on_change(self._changed)
-        members.offer_bolt(front.config.bolt_address(members.me.name))
+        # Before any other change, since each one compares this note with those of the others.
         members.publish(
             _TOKEN, hmac.digest(members.keys.gossip, os.fsencode(front.config.token or ""), "sha256")[:4].hex()
         )
+        members.offer_bolt(front.config.bolt_address(members.me.name))
 
     def _route_to(self, database: str, opens: bool) -> FleetRoute:
         check_name(database)

@@ -102,6 +102,7 @@ def test_the_three_servers_of_the_compose_file_are_one_service(tmp_path: Path) -
             check_that_a_server_advertises_its_published_bolt_port(containers, name, services[name]["command"])
         for server in servers.values():
             assert server.terminate() == 0, server.output
+            assert "MEMORADB_" not in server.output  # warnings of unknown settings, or of tokens that differ
 
 
 def check_that_a_drop_is_undone_through_another_server(clients: list[memoradb.Database]) -> None:
