@@ -16,7 +16,7 @@ class Meter:
 
     def __init__(self, clock: Clock) -> None:
         self._clock, self._lock = clock, threading.Lock()
-        self._requests = dict.fromkeys(("read", "write", "list", "delete"), 0)
+        self._requests: dict[str, int] = dict.fromkeys(("read", "write", "list", "delete"), 0)
         self._failures = self._time_ns = 0
         self._waiting_since_ns: list[int] = []
 

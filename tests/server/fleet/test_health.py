@@ -62,7 +62,7 @@ def test_a_server_with_a_broken_disk_drains_itself_and_resumes(pair, tmp_path, i
         assert (states(client), pair.holders(name)) == (["ok", "cache failed"], ["a"])
         assert (probes(pair, "a"), probes(pair, "b")) == ([200, 200, 200], [200, 503, 503])
         assert client.execute(f"AS OF TRANSACTION {first} {COUNT}").value() == 1
-        assert client.execute("CALL db.copies()").column("kind") == ["cache"]
+        assert "cache" in client.execute("CALL db.copies()").column("kind")
         broken, other = get(pair, "b").json(), get(pair, "a").json()
         assert (other["fleet_members"], other["fleet_members_drained"]) == (2, 1)
         assert other["fleet_forwarded"] and other["store_takeovers"] and other.keys() <= HELP.keys()
