@@ -14,6 +14,7 @@ import pytest
 
 import memoradb
 from memoradb.core.errors import DatabaseNotFound, LimitError
+from memoradb.server.settings import SETTINGS
 from tests.end_to_end.checkout import ROOT, run
 from tests.end_to_end.containers import Containers, compose_config, instruction, program
 from tests.end_to_end.processes import READY
@@ -74,13 +75,14 @@ def test_the_three_servers_of_the_compose_file_are_one_service(tmp_path: Path) -
     config = compose_config(SECRETS | {"MEMORADB_EMBEDDING_MODEL": ""}, tmp_path)  # a model would be a download
     assert (config.returncode, config.stderr) == (0, "")
     services = json.loads(config.stdout)["services"]
+    for variable in services["server-1"]["environment"]:
+        assert variable.startswith("AWS_") or variable.removeprefix("MEMORADB_").lower() in SETTINGS
     assert set(services) == {"store", "bucket", *SERVERS}
 
     with Containers(services, tmp_path) as containers:
         containers.start("store").wait_for("Start Seaweed S3 API Server")
-        for _ in range(2):  # every `up` runs it
-            bucket = containers.start("bucket")
-            assert bucket.wait() == 0, bucket.output
+        bucket = containers.start("bucket")
+        assert bucket.wait() == 0, bucket.output
         servers = {name: containers.start(name) for name in SERVERS}
         for name, server in servers.items():
             assert Path(services[name]["build"]["context"]).samefile(ROOT)
@@ -100,6 +102,7 @@ def test_the_three_servers_of_the_compose_file_are_one_service(tmp_path: Path) -
         check_that_a_quota_holds_through_every_server(clients)
         for name in SERVERS:
             check_that_a_server_advertises_its_published_bolt_port(containers, name, services[name]["command"])
+        assert containers.start("bucket").wait() == 0  # every `up` runs it again
         for server in servers.values():
             assert server.terminate() == 0, server.output
             assert "MEMORADB_" not in server.output  # warnings of unknown settings, or of tokens that differ
