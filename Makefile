@@ -168,7 +168,7 @@ test-memory-kit: $(VENV)/.test ## Run the agent-memory kit; KIT is a clone of gi
 	AGENT_MEMORY_KIT='$(KIT)' $(BIN)/python -m pytest -q -n 0 tests/memory/kit
 
 test-embed: $(VENV)/.test ## Test two sentence models, a download of 570 MB
-	MEMORADB_TEST_MODELS=1 $(BIN)/python -m pytest tests/memory/embed
+	MEMORADB_TEST_MODELS=1 $(BIN)/python -m pytest tests/memory/embed tests/server/test_models.py
 
 test-model: GGUF := $(VENV)/model/small.gguf
 test-model: $(VENV)/.test ## Distil with a real model, a download of 720 MB; needs llama.cpp's llama-server

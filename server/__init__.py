@@ -18,6 +18,7 @@ with them.
 - ``items`` is the simple node, edge and vector API, and ``changes`` the change feed.
 - ``authority`` tells who a client is and what it may do, and ``administration`` runs its statements about users.
   ``provider`` verifies the tokens of an identity provider.
+- ``models`` gives all databases the embedding and the language model of the settings.
 - ``options`` has read levels and bookmarks.
 - ``window_key`` is the secret in the link to the window; ``webui/`` is the window, built from ``ui/``.
 - ``proxy`` serves the ports when another process has the database open.

@@ -56,6 +56,7 @@ from .http.window import FeedHandler, FileHandler, OperationHandler, SharedReads
 from .http.window_store import ImportHandler, StoreHandler
 from .mcp.assistant import AssistantHandler
 from .mcp.http import McpHandler
+from .models import Models
 from .scheduler import QUICK_SWITCHES
 from .transport.tls import TlsListener, certificate_of, listen
 from .wire.listener import WireConnection, wire_refusal
@@ -183,7 +184,9 @@ class Server:
         """
         self.config = config
         self._certificate = None if is_proxied else certificate_of(config)
+        self.models = Models(config)
         self.endpoint = Endpoint(database, config)
+        self.endpoint.models = self.models
         with contextlib.suppress(ConfigurationError):  # a proxy may be using one whose files are gone
             self.endpoint.certificate = self._certificate or certificate_of(config)
         self.core = self.endpoint.core
@@ -227,8 +230,11 @@ class Server:
         except MemoraDBError:
             self._close()
             raise
+        await self.models.start()
         if self.endpoint.databases is not None:
             self.endpoint.databases.start()
+        else:
+            self.models.attach(self.core.database)
         QUICK_SWITCHES.acquire()
         sockets = iter(self._sockets)
         loop = asyncio.get_running_loop()
@@ -331,6 +337,7 @@ class Server:
     def _close(self) -> None:
         for listener in self._sockets:
             listener.close()
+        self.models.close(self.core.database)
         self.endpoint.close()
 
 

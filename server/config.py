@@ -55,6 +55,17 @@ class ServerConfig:
     bolt_advertise: str | None = None
     shown: dict[str, tuple[object, str]] = field(default_factory=dict, repr=False, compare=False)
     """The values and descriptions of all settings but secrets, for SHOW SETTINGS."""
+    embedding_model: str | None = None
+    embedding_endpoint: str | None = None
+    embedding_revision: str | None = None
+    embedding_question_prefix: str | None = None
+    embedding_memory_prefix: str | None = None
+    distilling_model: str | None = None
+    distilling_endpoint: str | None = None
+    distilling_requests: int = 100
+    distilling_concurrency: int = 4
+    distilling_context: int = 0
+    distilling_tasks: str | None = None
 
     def check(self, has_named_tokens: bool = False) -> None:
         """Raise ``ConfigurationError`` if a port is invalid or a non-loopback host has no token."""

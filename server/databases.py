@@ -31,6 +31,7 @@ from memoradb.storage.opening.directory import read_identity
 from .endpoint import POLL_SECONDS, Endpoint
 from .grace import Grace, GraceStore
 from .metrics_help import Metrics
+from .models import waits_for_models
 from .sync_directory import SyncDirectory
 
 T = TypeVar("T")
@@ -360,6 +361,8 @@ class Databases:
         database.query_engine.name = name
         database.storage.purger.register.sources[Kind.DROPPED] = partial(self.grace.copies, name)
         self.store.attach(self, endpoint)
+        if endpoint.models is not None and name != SYSTEM:
+            endpoint.models.attach(database)
         self._open[name] = _Open(endpoint, loop.time())
         self._opened += 1
         self._review = self._review or loop.call_later(REVIEW_SECONDS, self._close_idle)
@@ -390,7 +393,9 @@ class Databases:
     def _close_idle(self) -> None:
         loop = asyncio.get_running_loop()
         for name, found in list(self._open.items()):
-            if found.is_unused and loop.time() - found.used >= IDLE_SECONDS and name not in self._changing:
+            is_idle = found.is_unused and loop.time() - found.used >= IDLE_SECONDS
+            # A session is distilled only after it has been quiet for about as long.
+            if is_idle and name not in self._changing and not waits_for_models(found.endpoint.core.database):
                 self._evict(name)
         self._review = loop.call_later(REVIEW_SECONDS, self._close_idle) if self._open else None
 

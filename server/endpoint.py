@@ -24,6 +24,7 @@ if TYPE_CHECKING:
     from memoradb.backup.follower import Status
 
     from .databases import Databases
+    from .models import Models
     from .quotas import Quotas
     from .transport.tls import Certificate
 
@@ -64,6 +65,8 @@ class Endpoint:
         """By kind, what runs the statements about databases for a ``Session``."""
         self.databases: Databases | None = system.databases if system else None
         """All databases of the server, if it has several."""
+        self.models: Models | None = system.models if system else None
+        """The models of the server, which a door lacks."""
         self.route_to: Callable[[str, bool], OwnerRoute] | None = None
         """In a fleet, returns the route to a database's owner. The flag says whether that should open it."""
         self.application: Any = None

@@ -84,6 +84,12 @@ async def collect(endpoint: Endpoint, in_worker: Callable[[Callable[[], Metrics]
     return {**_from_memory(endpoint), **found}
 
 
+def _is_model_failing(endpoint: Endpoint) -> bool:
+    others = endpoint.databases.endpoints() if endpoint.databases and endpoint.system is endpoint else []
+    databases = [served.core.database for served in (endpoint, *others)]
+    return endpoint.models is not None and endpoint.models.are_failing(databases)
+
+
 def _from_memory(endpoint: Endpoint) -> Metrics:
     core, readers = endpoint.core, endpoint.readers
     served, storage = core.served, core.database.storage
@@ -95,6 +101,7 @@ def _from_memory(endpoint: Endpoint) -> Metrics:
         **(_backup_metrics(endpoint.backup_status()) if endpoint.backup_status else {}),
         **(endpoint.certificate.metrics() if endpoint.certificate else {}),
         "healthy": int(health(endpoint)["status"] == "healthy"),
+        "model_failing": int(_is_model_failing(endpoint)),
         "statements": served.statements,
         "statements_running": core.running,
         "statements_on_loop": served.on_loop,

@@ -46,6 +46,7 @@ HELP: Final = {
     "store_failures": "Requests to the object store that failed in spite of retries",
     "store_time_ms": "Total elapsed time of requests to the object store, in milliseconds",
     "store_waiting_seconds": "Age of the oldest request that the object store has not answered",
+    "model_failing": "1 if a model cannot be loaded, or its last use in an open database failed, else 0",
     "cache_failing": "1 if the cache's disk fails or hangs, else 0",
     "fleet_members": "Servers that this one knows, including itself",
     "fleet_members_suspect": "Servers that have missed a probe",

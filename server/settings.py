@@ -153,6 +153,17 @@ _DECLARED: Final = (
     ),
     Setting("history", "all", "History to retain: all, a duration (36h, 7d) or a log size (10GB)."),
     Setting("memory_limit", "80%", "Memory for the graph and open transactions: 4GB, 512MiB or a percentage.", "SIZE"),
+    Setting("embedding_model", None, "Recall by meaning in all databases; as for `memory reembed`.", "MODEL"),
+    Setting("embedding_endpoint", None, "An OpenAI-compatible server that runs the embedding model.", "URL"),
+    Setting("embedding_revision", None, "The model's commit on the hub, or your label for its version at an endpoint."),
+    Setting("embedding_question_prefix", None, "Text that the embedding model expects before a question."),
+    Setting("embedding_memory_prefix", None, "Text that the embedding model expects before a document."),
+    Setting("distilling_model", None, "Distil the sessions of all databases with this language model.", "MODEL"),
+    Setting("distilling_endpoint", None, "An OpenAI-compatible server that runs the language model.", "URL"),
+    Setting("distilling_requests", _SERVER.distilling_requests, "The most requests to it a day, for each database."),
+    Setting("distilling_concurrency", _SERVER.distilling_concurrency, "The most requests at once.", bounds=(1, 1_000)),
+    Setting("distilling_context", 0, "Its tokens; 0 is 4096 at a local address, else 32000.", bounds=(0, 2_000_000)),
+    Setting("distilling_tasks", None, "Only these of facts, summaries, contradictions and cues.", "TASK,..."),
     Setting("log_statements", _SERVER.log_statements, "Log every statement as a line of JSON."),
     Setting(
         "slow_statement_ms",
@@ -251,6 +262,8 @@ class Settings:
             "tls_key",
         ):
             values[name] = os.path.abspath(values[name]) if values[name] else None
+        if not values["embedding_endpoint"] and _is_folder(model := values["embedding_model"]):
+            values["embedding_model"] = os.path.abspath(os.path.expanduser(model))
         public = (one for one in SETTINGS.values() if not one.is_secret and one.metavar != "COMMAND")
         values["shown"] = {one.name: (values[one.name], one.help) for one in public}
         values["mcp_memory_file"] = os.environ.get("MEMORY_FILE_PATH", "")
@@ -270,10 +283,17 @@ def _in_file(path: str) -> Iterator[tuple[str, object, str]]:
             hint = f"Did you mean `{meant}`?" if meant else f"The settings are {', '.join(SETTINGS)}."
             raise ConfigurationError(f"Unknown setting `{name}` in {path}.", hint=hint)
         is_path = SETTINGS[name].metavar in ("FILE", "DIRECTORY") or (name == "backup" and ":" not in str(value))
-        if is_path and isinstance(value, str) and value:
+        if name == "embedding_model" and str(value).startswith("."):
+            yield name, os.path.abspath(os.path.join(os.path.dirname(path), value)), f"file {path}"
+        elif is_path and isinstance(value, str) and value:
             yield name, os.path.join(os.path.dirname(path), os.path.expanduser(value)), f"file {path}"
         else:
             yield name, value, f"file {path}"
+
+
+def _is_folder(model: str | None) -> bool:
+    """Return whether a model is named by a path, which need not exist yet."""
+    return model is not None and (model.startswith((".", "~")) or ("/" in model and os.path.isdir(model)))
 
 
 def _closest(name: str, names: list[str], similarity_min: float) -> str | None:

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Final
 
 import msgspec
 
+from memoradb.core.calendar import DAY_NS
 from memoradb.core.temporal import Date
 
 from ..fields import Choice
@@ -70,7 +71,9 @@ class Usage(msgspec.Struct):
     def read(call: Call) -> Usage:
         """Return the usage, with ``today`` counting the store's present day."""
         usage = msgspec.json.decode(note(call, USAGE) or "{}", type=Usage)
-        if usage.day != (day := str(Date(local(call.now, call.zone).days))):
+        # A server counts in UTC, or a client could renew the budget by changing the store's time zone.
+        days = call.context.now_ns // DAY_NS if call.layer.distiller.imposed else local(call.now, call.zone).days
+        if usage.day != (day := str(Date(days))):
             usage.day, usage.today = day, 0
         return usage
 
@@ -89,7 +92,9 @@ def note(call: Call, name: str) -> str | None:
 
 
 def settings_of(call: Call) -> Settings | None:
-    """Return the chosen model, if any."""
+    """Return the server's model, or else the chosen one, if any."""
+    if imposed := call.layer.distiller.imposed:
+        return imposed.settings
     return msgspec.json.decode(text, type=Settings) if (text := note(call, MODEL)) else None
 
 

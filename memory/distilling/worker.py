@@ -11,8 +11,8 @@ import threading
 import time
 from collections import Counter, deque
 from collections.abc import Callable
-from contextlib import suppress
-from typing import TYPE_CHECKING, Any, Final, TypeVar
+from contextlib import nullcontext, suppress
+from typing import TYPE_CHECKING, Any, Final, NamedTuple, TypeVar
 
 from memoradb.core.caller import Caller
 from memoradb.core.errors import ArgumentError, ConsensusError, ConstraintError, DatabaseClosed, MemoraDBError
@@ -36,6 +36,8 @@ T = TypeVar("T")
 LOOK_SECONDS: Final = 60.0
 """Time between looks for work, and before the first: a command that opens the store briefly must not ask."""
 PAUSE_SECONDS_MAX: Final = 1_800.0
+IDLE_SECONDS: Final = 5.0
+"""Longest wait for a commit. A server has a worker for each open database, so they must not poll."""
 USELESS_MAX: Final = 2 * jobs.ATTEMPTS
 """Useless answers in a row, and so of several jobs, from which the model counts as failing."""
 RESERVED_TOKENS: Final = 600
@@ -48,11 +50,21 @@ _OPTIONS: Final = Options(origin=Origin(CLIENT), caller=Caller(is_model=True))
 _PROCEDURE: Final = make_procedure("memory.distil", (), (), list, mode="WRITE")
 
 
+class ImposedModel(NamedTuple):
+    """A server's language model. It is not stored, so a copy of a database sends nothing anywhere."""
+
+    settings: Settings
+    turns: threading.Semaphore
+    """Bounds the requests of all its databases at once."""
+
+
 class Distiller:
     """Works through the jobs. All progress is in the store, so another process can take over at any point."""
 
     def __init__(self, engine: QueryEngine, layer: MemoryLayer) -> None:
         self._engine, self._layer = engine, layer
+        self.imposed: ImposedModel | None = None
+        """Replaces the store's own choice while a server has the database."""
         self._thread = threading.Thread(target=self.run, name="memoradb-distiller", daemon=True)
         self._starting = threading.Lock()
         self._seen = self._orders()
@@ -66,6 +78,19 @@ class Distiller:
         """Requests without an answer, and useless answers, since the last useful one."""
         self._idle_at: int | None = None
         """The log position at which there was nothing to do, nor would be later."""
+        self._is_spent = self._has_failed = False
+        """Whether the last step found the budget used up, and whether the model failed on the last request."""
+
+    @property
+    def has_work(self) -> bool:
+        """Whether a job may wait that today's budget allows, even one whose session is not finished."""
+        imposed, chosen, _ = self._orders()
+        return bool(imposed or chosen) and not self._is_spent and self._idle_at != self._engine.storage.position
+
+    @property
+    def is_failing(self) -> bool:
+        """Whether the model has failed on work that still waits."""
+        return self._has_failed and self._idle_at is None
 
     def start(self) -> None:
         """Start the thread, unless it runs. It is a daemon, so a hanging model cannot keep the process alive."""
@@ -78,12 +103,11 @@ class Distiller:
         pause = LOOK_SECONDS
         with suppress(DatabaseClosed):
             while True:
-                end = time.monotonic() + pause
-                while self._orders() == self._seen and (left := end - time.monotonic()) > 0:
-                    time.sleep(min(left, 0.25))
-                    self._engine.storage.snapshot()  # raises once the database is closed
+                self._wait(pause)
                 try:
-                    pause = self.step()
+                    # The turn comes before the prompt, which must not hold what was erased during the wait.
+                    with imposed.turns if (imposed := self.imposed) else nullcontext():
+                        pause = self.step()
                 except DatabaseClosed:
                     return
                 except ConsensusError:  # the leader has changed
@@ -92,9 +116,18 @@ class Distiller:
                     logging.getLogger(__name__).warning("Distilling failed and will be retried: %r", error)
                     pause = self._outage(error)
 
-    def _orders(self) -> tuple[object, object]:
+    def _wait(self, seconds: float) -> None:
+        storage, end = self._engine.storage, time.monotonic() + seconds
+        position = storage.position
+        while self._orders() == self._seen and (left := end - time.monotonic()) > 0:
+            if storage.leads and left > IDLE_SECONDS:
+                storage.history.wait_beyond(position, IDLE_SECONDS)
+            time.sleep(min(left, 0.25))
+            position = storage.snapshot().position  # raises once the database is closed
+
+    def _orders(self) -> tuple[object, object, object]:
         notes = self._engine.storage.store.snapshot().notes
-        return notes.get(MODEL), notes.get(ASKED)
+        return self.imposed, notes.get(MODEL), notes.get(ASKED)
 
     def step(self) -> float:
         """Make at most one request. Return the seconds to wait afterwards."""
@@ -102,15 +135,18 @@ class Distiller:
         if (orders := self._orders()) != self._seen:
             self._seen, self._model, self._idle_at, self._halvings = orders, None, None, 0
             self._outages = self._useless = 0
+            self._has_failed = False
             self._queue.clear()
         if not storage.leads:
+            self._has_failed = False
             self._queue.clear()
             return 1.0
         if storage.position == self._idle_at or not (settings := self._read(settings_of)):
             return LOOK_SECONDS
         if (usage := self._read(Usage.read)).is_asking:  # an earlier holder has ended, or the prompt was too long
             self._write(_count, 0)
-        if usage.today >= settings.requests or not (found := self._read(self._next, settings)):
+        self._is_spent = usage.today >= settings.requests
+        if self._is_spent or not (found := self._read(self._next, settings)):
             return LOOK_SECONDS
         job, request, size_bytes = found
         if request.prompt is None:
@@ -131,6 +167,7 @@ class Distiller:
                 self._write(_count, -1)
             return self._outage(error)
         del self._unanswered[job.key]
+        self._has_failed = False
         if (problem := self._finish(settings, job, request, answer)) is None:
             self._outages = self._useless = 0
         elif (useless := self._useless + 1) >= USELESS_MAX:
@@ -191,6 +228,7 @@ class Distiller:
         with suppress(MemoraDBError):  # the error may be that nothing can be written
             self._write(show)
         self._outages += 1
+        self._has_failed = isinstance(error, NoAnswer)
         return min(LOOK_SECONDS / 4 * 2 ** min(self._outages, 16), PAUSE_SECONDS_MAX)
 
     def _read(self, work: Callable[..., T], *arguments: Any) -> T:

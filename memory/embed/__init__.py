@@ -5,4 +5,5 @@
 - Memories: ``upkeep`` embeds them in the background, and ``index`` defines their vector index.
 - Questions: ``questions`` embeds them within a time limit, and ``scale`` makes the cosines of all models comparable.
 - A store's own model: ``choice`` records it, and ``switching`` replaces one with another.
+  ``imposed`` chooses that of a server in each of its databases.
 """

@@ -11,6 +11,7 @@ import msgspec
 if TYPE_CHECKING:
     from memoradb.storage.engine import Engine
 
+    from .imposed import ImposedEmbedder
     from .switching import ChosenUpkeep
 
 DEFAULT_MODEL: Final = "sentence-transformers/paraphrase-multilingual-MiniLM-L12-v2"
@@ -47,9 +48,22 @@ class Chosen:
 
     def __init__(self, storage: Engine) -> None:
         self.storage = storage
+        self.imposed: ImposedEmbedder | None = None
+        """The model in the settings of the database's server."""
         self._upkeeps: dict[str, ChosenUpkeep] = {}
         self._lock = threading.Lock()
         self.resume()
+
+    @property
+    def is_failing(self) -> bool:
+        """Whether the last use of a model has failed."""
+        return any(upkeep.is_failing for upkeep in list(self._upkeeps.values()))
+
+    @property
+    def has_work(self) -> bool:
+        """Whether the wanted model works, and has memories to embed."""
+        wanted = self.upkeep(WANTED)
+        return wanted is not None and wanted.waiting > 0 and wanted.error is None
 
     def resume(self) -> None:
         """Start the upkeep of the models that the store names."""

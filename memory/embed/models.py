@@ -6,9 +6,10 @@ import hashlib
 import os
 import threading
 from collections.abc import Generator, Sequence
-from contextlib import contextmanager
+from contextlib import AbstractContextManager, contextmanager, nullcontext
 from pathlib import Path
 from typing import Any, Final
+from weakref import WeakValueDictionary
 
 import numpy as np
 from msgspec.structs import replace
@@ -19,20 +20,67 @@ from memoradb.core.extras import extra_hint
 
 from .choice import Choice
 from .embedder import EmbeddingFunction, FunctionEmbedder, checked_vectors
+from .scale import SAMPLES
 
 CACHED_TEXTS: Final = 512
 """Number of recent texts whose vectors are kept."""
+BACKGROUND_MAX: Final = 2
+"""Databases that embed memories with one local model at once, so that questions need not queue behind all of them."""
+
+
+class _Runner:
+    """Loads and runs a model. Databases share that of a local model, so it keeps none of their texts."""
+
+    def __init__(self, choice: Choice) -> None:
+        self.loaded: EmbeddingFunction | None = None
+        self.turns = nullcontext() if choice.endpoint else threading.Semaphore(BACKGROUND_MAX)
+        self._choice, self._loading = choice, threading.Lock()
+        self._samples: dict[str, NDArray[np.float32] | None] = {}
+        """The vectors with which every opened database measures the model. Those of an endpoint may change."""
+        if not choice.endpoint:
+            for prefix in (choice.question_prefix, choice.memory_prefix):
+                self._samples |= dict.fromkeys(prefix + text for text in SAMPLES)
+
+    def __call__(self, texts: list[str]) -> Any:
+        with self._loading:
+            model = self.loaded = self.loaded or _load(self._choice)
+        if not all(text in self._samples for text in texts):
+            return model(texts)
+        if new := [text for text in texts if self._samples[text] is None]:
+            self._samples.update(zip(new, model(new), strict=True))
+        return [self._samples[text] for text in texts]
+
+
+_runners: Final[WeakValueDictionary[Choice, _Runner]] = WeakValueDictionary()
+_finding: Final = threading.Lock()
+
+
+def _runner_of(choice: Choice) -> _Runner:
+    if choice.endpoint:
+        return _Runner(choice)
+    with _finding:
+        return _runners.get(choice) or _runners.setdefault(choice, _Runner(choice))
 
 
 class Model(FunctionEmbedder):
-    """The embedder of a ``Choice``. It loads the model on first use."""
+    """The embedder of a ``Choice``. It loads the model on first use, unless the process has a copy."""
 
     def __init__(self, choice: Choice) -> None:
         super().__init__(self._cached)
         self.name, self._choice = choice.name, choice
-        self._loaded: EmbeddingFunction | None = None
+        self.is_failing = False
+        """Whether the last call of the model has failed."""
+        self._runner: _Runner | None = None
         self._recent: dict[str, Any] = {}
-        self._loading = threading.Lock()
+
+    @property
+    def is_loaded(self) -> bool:
+        """Whether the model can answer without being loaded first."""
+        return bool(self._choice.endpoint) or self._held_runner().loaded is not None
+
+    def background_turn(self) -> AbstractContextManager[object]:
+        """Return the context in which to embed texts that no client waits for."""
+        return self._held_runner().turns
 
     def embed_many(self, texts: Sequence[str]) -> NDArray[np.float32]:
         return super().embed_many([self._choice.memory_prefix + text for text in texts])
@@ -42,16 +90,23 @@ class Model(FunctionEmbedder):
         return super().embed_many([self._choice.question_prefix + text for text in texts])
 
     def unload(self) -> None:
-        """Free the model's memory until its next use."""
-        self._loaded, self._recent = None, {}
+        """Free the model's memory until its next use, unless others use it."""
+        self._runner, self._recent, self.is_failing = None, {}, False
+
+    def _held_runner(self) -> _Runner:
+        runner = self._runner = self._runner or _runner_of(self._choice)
+        return runner
 
     def _cached(self, texts: list[str]) -> list[Any]:
-        with self._loading:
-            model = self._loaded = self._loaded or _load(self._choice)
         known = self._recent
         if new := [text for text in dict.fromkeys(texts) if text not in known]:
             without_surrogates = [text.encode(errors="replace").decode() for text in new]
-            vectors = checked_vectors(model(without_surrogates), len(new), self.name)
+            try:
+                vectors = checked_vectors(self._held_runner()(without_surrogates), len(new), self.name)
+            except Exception:
+                self.is_failing = True
+                raise
+            self.is_failing = False
             if known and len(next(iter(known.values()))) != vectors.shape[1]:  # another model has taken the name
                 self._recent = {}
                 return self._cached(texts)

@@ -65,6 +65,8 @@ How do bees find their way back to the hive?
 List the main exports of Chile.
 """.splitlines()
 """Prompts that need no memory. How close a store comes to them is how close it comes to any prompt by chance."""
+SAMPLES: Final = (*_ANSWERS, *_ANSWERS.values(), *_UNRELATED)
+"""All texts that ``scale_of`` embeds."""
 
 
 class Scale(NamedTuple):

@@ -12,6 +12,7 @@ import msgspec
 import numpy as np
 
 from memoradb.core.columns import ConstantColumn
+from memoradb.core.packed_vectors import Packed
 from memoradb.storage.view import Element
 
 from .choice import ACTIVE, WANTED, Choice
@@ -28,9 +29,7 @@ class ChosenUpkeep(VectorUpkeep):
         choice = msgspec.json.decode(record, type=Choice)
         self._record, self._model = record, Model(choice)
         super().__init__(database, self._model)
-        self.questions = Questions(
-            self._model, self._model.embed_questions, is_slow=not choice.endpoint
-        )  # until loaded
+        self.questions = Questions(self._model, self._model.embed_questions, is_slow=not self._model.is_loaded)
         self._tidied: object = None
         """The notes at the last ``_tidy``."""
         self._caught_up: object = None
@@ -42,6 +41,11 @@ class ChosenUpkeep(VectorUpkeep):
     def is_ready(self) -> bool:
         """Whether the model is active and has caught up since the last choice."""
         return not self._retries and self._caught_up == self._notes()
+
+    @property
+    def is_failing(self) -> bool:
+        """Whether the model has failed on its last memory or question. Unlike ``error``, it ignores failed commits."""
+        return self._model.is_failing
 
     def retry(self) -> None:
         """Forget the last failure, and try the skipped texts again. Any thread may call this."""
@@ -75,6 +79,10 @@ class ChosenUpkeep(VectorUpkeep):
         if self._place is CURRENT and not self.waiting:
             self._caught_up = notes
         return pause
+
+    def _embed(self, texts: dict[int, str]) -> dict[int, Packed]:
+        with self._model.background_turn():
+            return super()._embed(texts)
 
     def _notes(self) -> tuple[object, object]:
         notes = self._database.storage.store.notes

@@ -91,6 +91,8 @@ def model(
     machines: Annotated[list[str] | str | None, "Also distil the sessions of these machines, which sync."] = None,
 ) -> ModelSet:
     """Choose the language model that distils sessions in the background. Clients of a server may not."""
+    if call.layer.distiller.imposed is not None:
+        raise ConfigurationError("The server chooses the language model.", hint="Change its --distilling-model.")
     settings = None
     if name != "none" or endpoint or command:
         settings = new_settings(name, endpoint, command, context)
@@ -119,7 +121,8 @@ def new_settings(model: str, endpoint: str, command: list[str] | None, context: 
 def distil(call: Call) -> ModelSet:
     """Count all sessions as finished, and let the model start now. It works in the background; see `distilling`."""
     if (settings := settings_of(call)) is None:
-        raise ConfigurationError("No language model is chosen.", hint="Choose one with `memoradb memory model`.")
+        hint = "Choose one with `memoradb memory model`, or start the server with --distilling-model."
+        raise ConfigurationError("No language model is chosen.", hint=hint)
     call.context.writer.put_note(ASKED, str(call.context.now_ns))
     return _woken(call, settings)
 

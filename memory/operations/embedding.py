@@ -55,6 +55,8 @@ def reembed(
 
     if call.layer.chosen is None:
         raise ConfigurationError("The program that holds this store has its own embedder.", hint="Close it first.")
+    if call.layer.chosen.imposed is not None:
+        raise ConfigurationError("The server chooses the embedding model.", hint="Change its --embedding-model.")
     if model == "none":
         for note in (WANTED, ACTIVE):
             call.context.writer.put_note(note, None)
@@ -73,6 +75,9 @@ def embedder(call: Call) -> Progress:
     """Report which embedding model is in use, and the progress of a switch."""
     questions, wanted = call.layer.questions(), call.layer.chosen and call.layer.chosen.upkeep(WANTED)
     active = questions.name if questions else None
+    if (chosen := call.layer.chosen) and (imposed := chosen.imposed) and not imposed.is_chosen_in(chosen):
+        error = None if call.context.caller.is_restricted else imposed.error
+        return Progress(imposed.choice.name, active, ready=False, error=error)
     if wanted is None:
         return Progress(None, active)
     if call.context.caller.is_restricted:  # the counts and errors concern all spaces

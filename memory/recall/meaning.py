@@ -174,7 +174,10 @@ class Meaning:
 
 def has_model(call: Call) -> bool:
     """Return whether the store has an embedding model, even one that is not ready."""
-    return bool(call.layer.questions() or (call.layer.chosen and call.layer.chosen.upkeep(WANTED)))
+    chosen = call.layer.chosen
+    if chosen and chosen.imposed and chosen.imposed.choice.model != "none":
+        return True
+    return bool(call.layer.questions() or (chosen and chosen.upkeep(WANTED)))
 
 
 def say_only_words(call: Call, text: str) -> None:

@@ -72,7 +72,7 @@ def model(model: str, form: str, data: str | None, url: str | None, token: str |
     given = {name: value for name, value in given.items() if value not in (None, "", ())}
     chooses = bool(given) or model not in ("", "status")
     if chooses and url:
-        raise click.UsageError("Choose a model with --data on the server's machine. The server can keep running.")
+        raise click.UsageError("Choose a model with --data on the server's machine, or `serve --distilling-model`.")
     if chooses and (model != "none" or given):
         _try(model, given.get("endpoint", ""), given.get("command"))
     with opened(data, url, token, creates=chooses) as database:

@@ -38,7 +38,7 @@ def command(model: str | None, data: str | None, url: str | None, token: str | N
     if not model and any(settings.values()):
         raise click.UsageError("Name the MODEL.")
     if model and url:
-        raise click.UsageError("Choose a model with --data on the server's machine. The server can keep running.")
+        raise click.UsageError("Choose a model with --data on the server's machine, or `serve --embedding-model`.")
     with opened(data, url, token, creates=bool(model)) as database:
         if model == "none":
             database.memory.run(reembed, {"model": model})

@@ -29,6 +29,7 @@ from memoradb.server.app import Server, listening_socket, listening_sockets
 from memoradb.server.backup import following
 from memoradb.server.config import ServerConfig, is_loopback
 from memoradb.server.databases import SYSTEM, DatabaseStore, Subfolders
+from memoradb.server.models import Models
 from memoradb.server.proxy import Contents, contents_of, forward
 from memoradb.server.settings import SETTINGS, Settings
 from memoradb.server.statement_log import append
@@ -77,6 +78,7 @@ def run_server(settings: Settings) -> None:
     config = settings.server_config()
     read_tokens(data)  # report damaged files now
     certificate_of(config)
+    Models(config)  # checks their settings
     config.check(location is not None or _may_authenticate(data))
     if config.log_file is not None:
         refuse_inside(data, config.log_file)
@@ -169,6 +171,7 @@ async def _serve_several(
         server = Server(database, replace(config, mcp_memory_file=""), listeners)
         server.add_databases(store, settings.values["open_databases"], settings.values["drop_grace_days"])
         title, *lines = announcement(config, system, contents_of(database), place)
+        await server.models.start()  # before other servers hand databases over
         members = None
         if isinstance(store, StoredDatabases) and settings.values["listen"]:
             members = await _join_fleet(server, store, settings.values, stack)
@@ -337,6 +340,11 @@ def announcement(config: ServerConfig, data: str, contents: Contents, place: str
         lines.append(f"  Bolt  is off, because port {usual} is taken. --bolt-port chooses another.")
     if config.backup is not None:
         lines.append(f"Backing up to {config.backup}, {'encrypted' if config.backup_key else 'not encrypted'}.")
+    if config.embedding_model:
+        lines.append(f"Embedding model: {config.embedding_model}.")
+    if config.distilling_model:
+        budget = f"up to {config.distilling_requests:,} requests a day for each database"
+        lines.append(f"Distilling with {config.distilling_model} at {config.distilling_endpoint}, {budget}.")
     needs_token = Tokens(data, config.token).required or contents.has_users or bool(config.oidc_issuer)
     if not needs_token:
         lines.append("Authentication is off: only this machine can connect. Set MEMORADB_TOKEN to change that.")
