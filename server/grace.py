@@ -104,7 +104,10 @@ class Grace:
     def copies(self, name: str) -> list[Copy]:
         """List the earlier databases of a name for its register of copies. No erasure reaches them."""
         try:
-            return [Copy(Kind.DROPPED, dropped.id) for dropped in self.find(name)]
+            return [
+                Copy(Kind.DROPPED, dropped.id, followed_us=(dropped.dropped - _EPOCH) // timedelta(microseconds=1))
+                for dropped in self.find(name)
+            ]
         except MemoraDBError as error:
             return [Copy(Kind.DROPPED, name, problem=error.message)] if self.days or self.count else []
 

@@ -32,6 +32,7 @@ _HOW_TO_FOLLOW: Final = {
     Kind.CACHE: "A cache is emptied when its server restarts, apart from folders kept-*. Give up one that is gone: "
     "`memoradb status --url URL --give-up NAME`.",
     Kind.TABLES: "Tables follow when you export to the same place again.",
+    Kind.DROPPED: "To destroy a dropped database now, run DROP DROPPED DATABASE with its name.",
 }
 
 

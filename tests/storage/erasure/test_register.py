@@ -20,6 +20,7 @@ from tests.backup.sites import Store
 from tests.bucket.test_bucket import Servers
 from tests.cli.command import memoradb as command
 from tests.ports import free_port
+from tests.server.test_databases import several
 from tests.traces import readings
 
 MARKER = "quokka4711"
@@ -117,6 +118,19 @@ def cache(_, place):
         url = f"{successor.http}/db/ada"
         with memoradb.connect(url) as db:
             yield Case(db, ("--url", url), dead.data, lambda: (dead.start(), fleet.settle()))
+
+
+@contextmanager
+def dropped(_, place):
+    """An earlier database of the same name, in its days of grace."""
+    place.mkdir()
+    with several(place, "ada") as served, memoradb.connect(url := f"{served.http_url}/db/ada") as db:
+        served.server.endpoint.databases.grace.days = 7
+        db.memory.store(f"The safe opens with {MARKER}")
+        db.execute("CREATE OR REPLACE DATABASE ada")
+        db.memory.store(f"The safe opens with {MARKER}")
+        (kept,) = place.glob(".grace-*")
+        yield Case(db, ("--url", url), kept, lambda: db.execute("DROP DROPPED DATABASE ada"))
 
 
 def receipt(db):
