@@ -153,6 +153,8 @@ class Register:
         for kind in kinds:
             listed = {copy.key: copy for copy in self.sources.get(kind, list)()}
             records = {key: copy for key, copy in recorded.items() if copy.kind is kind}
+            if kind is Kind.DROPPED and kind in self.sources:  # one that was given up may have been destroyed since
+                records = {key: copy for key, copy in records.items() if key in listed}
             # A backup that has run again is no longer given up.
             found = records | listed if kind is Kind.BACKUP else listed | records
             copies += sorted(found.values(), key=lambda copy: copy.name)
