@@ -20,7 +20,6 @@ from .attempts import COMMITTED
 from .databases import Databases, not_found
 from .endpoint import Endpoint
 from .grace import Dropped, Grace, not_kept
-from .options import DEFAULT_OPTIONS
 from .request import Request
 from .session import Session, at_owner
 
@@ -65,7 +64,7 @@ async def _change(session: Session, command: Command, request: Request) -> State
     if command.fields.keys() >= {"replaces", "if_not_exists"}:
         raise ConfigurationError("OR REPLACE and IF NOT EXISTS contradict each other.")
     name = command.fields["name"]
-    options = session.options if request.options is DEFAULT_OPTIONS else request.options
+    options = session.options_of(request)
     if "replaces" in command.fields:
         await session.ask_owner(_apply, "drop_database", name, options=options, writes=True, about=name)
     # An owner of an earlier release takes no third argument.
@@ -100,7 +99,7 @@ async def _apply(session: Session, kind: str, name: str, destroys: bool = False)
 async def _restore(session: Session, command: Command, request: Request) -> StatementResult:
     _check_may_change(session, request)
     name, dropped = command.fields["name"], command.fields["dropped"]
-    options = session.options if request.options is DEFAULT_OPTIONS else request.options
+    options = session.options_of(request)
     (is_back,) = await session.ask_owner(_bring_back, name, dropped, options=options, writes=True, about=name)
     if not is_back:
         raise _exists(name, "Bring the dropped one back under another name, or drop this one first.")

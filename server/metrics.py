@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Final
 from memoradb.core.errors import StorageError
 from memoradb.core.printable import printable
 from memoradb.core.version import __version__
+from memoradb.database import Database
 from memoradb.storage.engine import Engine
 from memoradb.storage.erasure.receipts import latest
 from memoradb.storage.erasure.register import AWAITED
@@ -72,9 +73,7 @@ def _pending_erasures(storage: Engine, asks_copies: bool) -> int:
 async def collect(endpoint: Endpoint, in_worker: Callable[[Callable[[], Metrics]], Awaitable[Metrics]]) -> Metrics:
     """Return all metrics. Those of a server with a store need no worker, since all may be waiting for that."""
     storage = endpoint.core.database.storage
-    has_files, engines = storage.path is not None, [storage]
-    if endpoint.databases and endpoint.system is endpoint:
-        engines += [other.core.database.storage for other in endpoint.databases.endpoints()]
+    has_files, engines = storage.path is not None, [database.storage for database in _covered(endpoint)]
 
     def from_files() -> Metrics:
         pending = sum(_pending_erasures(engine, asks_copies=has_files) for engine in engines)
@@ -84,10 +83,10 @@ async def collect(endpoint: Endpoint, in_worker: Callable[[Callable[[], Metrics]
     return {**_from_memory(endpoint), **found}
 
 
-def _is_model_failing(endpoint: Endpoint) -> bool:
+def _covered(endpoint: Endpoint) -> list[Database]:
+    """Return the endpoint's database, and for a whole server also the open ones."""
     others = endpoint.databases.endpoints() if endpoint.databases and endpoint.system is endpoint else []
-    databases = [served.core.database for served in (endpoint, *others)]
-    return endpoint.models is not None and endpoint.models.are_failing(databases)
+    return [served.core.database for served in (endpoint, *others)]
 
 
 def _from_memory(endpoint: Endpoint) -> Metrics:
@@ -101,7 +100,7 @@ def _from_memory(endpoint: Endpoint) -> Metrics:
         **(_backup_metrics(endpoint.backup_status()) if endpoint.backup_status else {}),
         **(endpoint.certificate.metrics() if endpoint.certificate else {}),
         "healthy": int(health(endpoint)["status"] == "healthy"),
-        "model_failing": int(_is_model_failing(endpoint)),
+        "model_failing": int(endpoint.models is not None and endpoint.models.are_failing(_covered(endpoint))),
         "statements": served.statements,
         "statements_running": core.running,
         "statements_on_loop": served.on_loop,

@@ -270,7 +270,7 @@ class Session:
         if self.caller.is_forwarded:  # only its rights in this database are known here
             raise ConfigurationError("This request stays in its database.")
         if self._endpoint.route_to is not None:  # the client's positions are in the log of its own database
-            options = self.options if request.options is DEFAULT_OPTIONS else request.options
+            options = self.options_of(request)
             after = None if options.after is None else 0
             request = structs.replace(request, options=structs.replace(options, bookmark=0, after=after))
         other = copy.copy(self)
@@ -297,6 +297,10 @@ class Session:
     def spaces(self) -> Spaces | None:
         """The spaces that the session is restricted to, by its rights and its options."""
         return self._within(self.options).spaces
+
+    def options_of(self, request: Request) -> RequestOptions:
+        """Return a request's own options, or else the session's."""
+        return self.options if request.options is DEFAULT_OPTIONS else request.options
 
     def hide_withheld(self) -> None:
         """Hide from now on the memories that no model may see."""
