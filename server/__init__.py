@@ -9,9 +9,10 @@ with them.
   All endpoints of a database share one ``core``, with its counters and ``transactions``.
 - ``databases`` opens and closes those of ``serve --databases``, and ``database_statements`` creates and drops them.
   ``recalling`` asks several of them at once, and ``stored`` takes them from an object store.
-  ``sync_directory`` lets their sync files go with them.
+  ``sync_directory`` lets their sync files go with them, and ``grace`` keeps dropped ones for some days.
 - ``writes`` commits a request with an id only once, ``retried`` keeps its answer, and ``attempts`` sends it again.
 - ``workers`` gives each client its share of threads, and ``scheduler`` makes long statements take turns.
+- ``quotas`` limits each database and user, and ``streaming`` sends large results as their clients take them.
 - ``readers/`` moves long reads to other processes.
 - ``forwarding/`` sends requests to another server, for ``cluster/`` and ``fleet/``.
 - ``transport/`` bounds connections and bytes in flight, and decodes and encodes large messages in pieces.

@@ -23,7 +23,7 @@ PREFIX: Final = "access."
 """The start of the names of the catalogue's notes."""
 
 QUOTA_PREFIX: Final = "quota."
-"""The same for quotas. Version 0.3.0 fails on an unknown entry under ``PREFIX``, and may be part of the same fleet."""
+"""The same for quotas. Version 0.2.0 fails on an unknown entry under ``PREFIX``, and may be part of the same fleet."""
 
 ONLY_DATABASE: Final = ""
 """The name of a server's only database. It holds the catalogue, so a grant means it whatever name the grant gives."""
