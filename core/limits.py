@@ -79,8 +79,12 @@ PROJECTIONS_BYTES: Final = 4 << 30
 
 SPILL_SHARE: Final = 4
 """A sort, aggregation, DISTINCT or join spills to a temporary file once it holds more than 1/4 of the memory that the
-rest of its statement leaves free. Sorting its data needs twice that amount in addition.
+rest of its statement leaves free, or that other statements leave of the database's memory limit. Sorting its data
+needs twice that amount in addition.
 """
+
+SPILL_BYTES_MIN: Final = 8 << 20
+"""Bytes that a sort, aggregation, DISTINCT or join may hold however little is left of the database's memory limit."""
 
 QUERY_DISK_BYTES: Final = 64 << 30
 """Maximum bytes that a statement may hold in temporary files."""
@@ -180,7 +184,7 @@ STREAMED_BYTES_MIN: Final = 1 << 20
 """Size in memory from which a server sends a result in parts, as its client takes them."""
 
 RESULT_OVERHEAD_BYTES: Final = 128 << 20
-"""Bytes that all paused results may hold beyond the memory limit, so that a full database can still be read."""
+"""Bytes beyond the memory limit for paused results, sorts and joins, so that a full database can still be read."""
 
 RESULT_IDLE_SECONDS: Final = 600
 """Seconds after which a streamed result ends if its client asks for no more rows."""

@@ -6,6 +6,8 @@ operating system can reclaim them. Between measurements, growth is estimated fro
 A transaction reserves memory before it buffers a write. It reserves twice the size, since both it and the graph hold
 the data at commit. An oversized write therefore fails in its statement, before anything is logged or applied, and a
 commit never fails for lack of memory. Deletes reserve nothing, so a graph at its limit can still shrink.
+
+Sorts, aggregations and joins share what is left, and spill to disk beyond it. They never make a write fail.
 """
 
 from __future__ import annotations
@@ -25,6 +27,7 @@ from memoradb.core.columns import (
 )
 from memoradb.core.errors import ConfigurationError, MemoryLimitExceeded
 from memoradb.core.footprint import stored_values_bytes, value_bytes
+from memoradb.core.limits import RESULT_OVERHEAD_BYTES
 from memoradb.core.packed_vectors import PACKABLE, pack
 from memoradb.core.temporal_columns import TemporalColumn
 from memoradb.core.vector_columns import VectorColumn
@@ -82,6 +85,8 @@ class MemoryTotal:
 
     def __init__(self) -> None:
         self.bytes = 0
+        self.working_bytes = 0
+        """What operators hold that could spill; see ``WorkingMemory``."""
         self.lock = threading.RLock()  # reentrant: MemoryShare.__del__ may run while the lock is held
 
 
@@ -189,6 +194,28 @@ class MemoryPool:
             self._total.bytes += found - self._measured - self._grown
             self._measured, self._grown = found, 0
             self._measure_due = max(MEASURE_BYTES_MIN, found * MEASURE_FRACTION)
+
+
+class WorkingMemory:
+    """One operator's part of what the graphs and transactions leave. It is released when it is garbage-collected."""
+
+    def __init__(self, pool: MemoryPool) -> None:
+        self._pool, self._total = pool, pool._total
+        self._bytes = 0
+
+    def resize(self, size: int) -> None:
+        """Record that the operator holds ``size`` bytes."""
+        with self._total.lock:
+            self._total.working_bytes += size - self._bytes
+            self._bytes = size
+
+    @property
+    def room_bytes(self) -> float:
+        """What the operators of all other statements leave to this one."""
+        return self._pool.free_bytes + RESULT_OVERHEAD_BYTES - (self._total.working_bytes - self._bytes)
+
+    def __del__(self) -> None:
+        self.resize(0)
 
 
 class MemoryShare:

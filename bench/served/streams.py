@@ -5,7 +5,8 @@ from __future__ import annotations
 import socket
 import time
 from collections.abc import Generator
-from contextlib import ExitStack, closing
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import ExitStack, closing, contextmanager
 from pathlib import Path
 from typing import Final
 
@@ -23,6 +24,10 @@ NODES: Final = 2_237
 """Their pairs are just over 5 million."""
 VALUES: Final = "MATCH (a:P), (b:P) RETURN a.i, b.name"
 ELEMENTS: Final = "MATCH (a:P), (b:P) RETURN b"
+SORTED: Final = "MATCH (a:P), (b:P) RETURN a.i, b.name ORDER BY a.i * b.i % 1009, b.name"
+DISTINCT: Final = "MATCH (a:P), (b:P) RETURN DISTINCT a.i + b.i * 10000, b.name"
+GROUPED: Final = "MATCH (a:P), (b:P) RETURN a.i + b.i * 10000, b.name, count(*)"
+PAUSED: Final = {"nodes": ELEMENTS, "sorted rows": SORTED, "distinct rows": DISTINCT, "groups": GROUPED}
 LIMIT_MB: Final = 200
 PAUSE_SECONDS: Final = 4
 
@@ -53,23 +58,43 @@ def reading(protocol: str, port: int, text: str) -> Generator[float]:
             yield time.perf_counter() - started
 
 
-def streams(original: Path) -> list[Row]:
-    """Measure one result over each protocol, first paused and then read to its end."""
-    with memoradb.open(str(original)) as database:
-        database.execute("UNWIND range(1, $n) AS i CREATE (:P {i: i, name: 'person ' + i})", {"n": NODES})
+def peak_mb(server: Server) -> float:
+    """Return the most memory that the server has had resident."""
+    status = Path(f"/proc/{server.process.pid}/status").read_text()
+    return int(status.partition("VmHWM:")[2].split()[0]) * 1_024 / 1e6
+
+
+@contextmanager
+def serving(original: Path) -> Generator[tuple[Server, dict[str, int]]]:
+    """Start a server with a memory limit; yield it and its port for each protocol."""
     with socket.create_server((HOST, 0)) as bolt, socket.create_server((HOST, 0)) as wire:
         ports = {"Bolt": bolt.getsockname()[1], "wire": wire.getsockname()[1]}
     options = f"--bolt-port={ports['Bolt']}", f"--wire-port={ports['wire']}", f"--memory-limit={LIMIT_MB}MB"
     with closing(Server(original, *options)) as server:
-        ports["HTTP"], before_mb = server.port, server.resident_mb()
-        with ExitStack() as readers:
-            for protocol, port in ports.items():
-                next(readers.enter_context(closing(reading(protocol, port, ELEMENTS))))
-            time.sleep(PAUSE_SECONDS)
-            large_write = body_of("CREATE (:Note {text: $text})", {"text": "x" * 100_000})
-            assert {server.ask(body)[1] for body in (*BYSTANDERS.values(), large_write)} == {"ok"}
-            added_mb, allowed_mb = server.resident_mb() - before_mb, LIMIT_MB + RESULT_OVERHEAD_BYTES / 1e6
-        rows = [Row("memory added by three paused results of 5 million nodes", added_mb, allowed_mb, "target", "MB")]
+        yield server, {**ports, "HTTP": server.port}
+
+
+def added_by_paused_mb(original: Path, text: str) -> float:
+    """Start a statement over all protocols at once and pause it. Return by how much the server's peak has grown."""
+    with serving(original) as (server, ports), ExitStack() as stack, ThreadPoolExecutor(len(ports)) as threads:
+        before_mb = peak_mb(server)
+        readers = [stack.enter_context(closing(reading(protocol, port, text))) for protocol, port in ports.items()]
+        list(threads.map(next, readers))
+        time.sleep(PAUSE_SECONDS)
+        large_write = body_of("CREATE (:Note {text: $text})", {"text": "x" * 100_000})
+        assert {server.ask(body)[1] for body in (*BYSTANDERS.values(), large_write)} == {"ok"}
+        return peak_mb(server) - before_mb
+
+
+def streams(original: Path) -> list[Row]:
+    """Measure one result over each protocol, first paused and then read to its end."""
+    with memoradb.open(str(original)) as database:
+        database.execute("UNWIND range(1, $n) AS i CREATE (:P {i: i, name: 'person ' + i})", {"n": NODES})
+    rows, allowed_mb = [], LIMIT_MB + RESULT_OVERHEAD_BYTES / 1e6
+    for kind, text in PAUSED.items():
+        name = f"peak memory added by three paused results of 5 million {kind}"
+        rows.append(Row(name, added_by_paused_mb(original, text), allowed_mb, "target", "MB"))
+    with serving(original) as (_, ports):
         for protocol, port in ports.items():
             first, last = reading(protocol, port, VALUES)
             rows.append(

@@ -8,7 +8,7 @@ from memoradb.core.columns import ConstantColumn, ListColumn, lift
 from memoradb.core.errors import ConfigurationError, MemoryLimitExceeded
 from memoradb.storage.disk.vfs_memory import MemoryVfs
 from memoradb.storage.engine import Engine
-from memoradb.storage.memory_limit import parse_limit, reservation_for
+from memoradb.storage.memory_limit import MemoryPool, WorkingMemory, parse_limit, reservation_for
 from memoradb.storage.view import Element
 from tests.storage.workload import PATH, UUID, commit
 
@@ -142,3 +142,27 @@ def test_the_door_takes_a_limit_and_a_statement_beyond_it_changes_nothing() -> N
             transaction.execute("CREATE (:N)")  # the transaction is still usable
         database.execute("MATCH (n:N) DETACH DELETE n")
         assert database.execute("MATCH (n) RETURN count(n)").value() == 0
+
+
+def test_operators_of_all_statements_share_what_the_graph_leaves():
+    pool = MemoryPool(100 * MIB)
+    first, second = WorkingMemory(pool), WorkingMemory(pool)
+    room = second.room_bytes
+    first.resize(30 * MIB)
+    assert (first.room_bytes, second.room_bytes) == (room, room - 30 * MIB)
+    pool.take(100 * MIB)  # a write does not notice them
+    del first
+    assert second.room_bytes == room - 100 * MIB
+
+
+@pytest.mark.parametrize("tail", ["RETURN i ORDER BY -i", "RETURN DISTINCT i", "RETURN i, count(*)"])
+def test_a_statement_spills_when_the_database_has_little_memory_left(tail, monkeypatch):
+    monkeypatch.setattr("memoradb.core.limits.SPILL_BYTES_MIN", 100_000)
+    monkeypatch.setattr("memoradb.storage.memory_limit.RESULT_OVERHEAD_BYTES", 0)
+    answers = []
+    for limit, spills in [(None, False), (MIB, True)]:
+        with memoradb.open(memory_limit=limit) as database:
+            result = database.execute(f"PROFILE UNWIND range(1, 60000) AS n WITH n * 7919 AS i {tail}")
+            assert ("in temporary files" in result.summary.plan) == spills
+            answers.append(sorted(result.rows))
+    assert answers[0] == answers[1]

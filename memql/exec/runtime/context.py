@@ -22,6 +22,7 @@ from memoradb.core.origin import Origin
 from memoradb.core.rng import Random
 from memoradb.core.spaces import Spaces
 from memoradb.core.values import Value
+from memoradb.storage.memory_limit import MemoryPool, WorkingMemory
 from memoradb.storage.view import GraphView, GraphWriter
 
 from ...functions.registry import FunctionRegistry
@@ -66,19 +67,21 @@ def writer_of(view: GraphView) -> GraphWriter:
 class Held:
     """The memory reservation of one operator activation, released when its ``with`` block exits."""
 
-    __slots__ = ("_bytes", "_context", "_counter")
+    __slots__ = ("_bytes", "_context", "_counter", "_working")
 
     def __init__(self, context: Context) -> None:
         self._context = context
         self._bytes = 0
         self._counter = None if context.profile is None else context.profile.running
         """The owning operator's profile counter, or None if profiling is off."""
+        self._working: WorkingMemory | None = None
 
     def __enter__(self) -> Held:
         return self
 
     def __exit__(self, *_: object) -> None:
         self._context.release(self._bytes)
+        self._working = None
         if self._counter is not None:
             self._counter.hold(-self._bytes)
 
@@ -93,6 +96,8 @@ class Held:
         """Resize the reservation to ``bytes``; raise QueryMemoryExceeded if it grows past the limit."""
         more = bytes - self._bytes
         self._bytes = bytes
+        if more < 0 and self._working is not None:
+            self._working.resize(bytes)
         if self._counter is not None:
             self._counter.hold(more)
         self._context.hold(more)
@@ -108,10 +113,16 @@ class Held:
         """Whether the reservation exceeds its share of memory, so that the operator should spill.
 
         The share is a fraction of the memory not held by other operators, which lets several spilling operators
-        coexist.
+        coexist. That holds under the statement's limit, and among all statements under the database's.
         """
         context = self._context
-        return self._bytes * limits.SPILL_SHARE > context.memory_limit - (context.held_bytes - self._bytes)
+        room: float = context.memory_limit - (context.held_bytes - self._bytes)
+        if self._bytes > limits.SPILL_BYTES_MIN and context.pool is not None:
+            if self._working is None:
+                self._working = WorkingMemory(context.pool)
+            self._working.resize(self._bytes)
+            room = min(room, self._working.room_bytes)
+        return self._bytes * limits.SPILL_SHARE > room
 
 
 @dataclass(slots=True)
@@ -145,6 +156,8 @@ class Context:
     temporary_files: TemporaryFiles = SYSTEM_FILES
     """The factory for spill files."""
     disk_bytes_max: int | None = None
+    pool: MemoryPool | None = None
+    """The database's memory, in which operators that can spill must find room."""
     engine: Engine | None = None
     """The engine that runs the nested statements of procedures; see ``memql.nested``."""
     options: Options | None = None
