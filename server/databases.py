@@ -427,7 +427,9 @@ class Databases:
         self._dropped += exists
         if exists and keep_as:
             self.grace.count += 1
-            _log.warning("`%s` is dropped, and can be brought back for %d days.", name, self.grace.days)
+            _log.warning("`%s` is dropped, and can be brought back for %d days.", name, self.grace.days_in_force)
+        elif exists:
+            _log.info("`%s` is dropped for good.", name)
         return exists
 
     def _drop_stored(self, name: str, exists: bool, keep_as: str | None = None) -> None:

@@ -50,12 +50,20 @@ class Grace:
 
     def __init__(self, store: GraceStore, days: int, clock: Clock) -> None:
         self._store, self.days, self.clock = store, days, clock
+        self.days_elsewhere = 0
+        """The longest setting of a fleet's other servers. One that lacks the flag must not make a drop final."""
         self.count = 0
         """How many there were at the latest listing."""
 
+    @property
+    def days_in_force(self) -> int:
+        """The days that a database gets if it is dropped now."""
+        return max(self.days, self.days_elsewhere)
+
     def new_id(self, name: str) -> str | None:
         """Return the id under which to keep a database that is dropped now, or None if there is no grace."""
-        return f"{name}~{self.clock.now_ns() // 1000}~{self.days}d" if self.days else None
+        days = self.days_in_force
+        return f"{name}~{self.clock.now_ns() // 1000}~{days}d" if days else None
 
     def find(self, wanted: str | None = None) -> list[Dropped]:
         """List all, or those with a name or an id, by name and age."""
@@ -99,7 +107,7 @@ class Grace:
         except MemoraDBError as error:
             _log.warning("Dropped databases cannot be checked or destroyed: %s", error.message)
             return True
-        return bool(self.days or self.count)
+        return bool(self.days_in_force or self.count)
 
     def copies(self, name: str) -> list[Copy]:
         """List the earlier databases of a name for its register of copies. No erasure reaches them."""
@@ -109,7 +117,7 @@ class Grace:
                 for dropped in self.find(name)
             ]
         except MemoraDBError as error:
-            return [Copy(Kind.DROPPED, name, problem=error.message)] if self.days or self.count else []
+            return [Copy(Kind.DROPPED, name, problem=error.message)] if self.days_in_force or self.count else []
 
 
 def not_kept(wanted: str) -> DatabaseNotFound:

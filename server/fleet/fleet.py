@@ -43,6 +43,8 @@ _TOKEN: Final = "token"
 """The note by which servers compare their administrator's token. Only who has the fleet's keys can test a guess."""
 _DROP: Final = "drop"
 """The note that a server changes whenever it has dropped a database."""
+_GRACE: Final = "grace"
+"""The note with a server's days of grace."""
 _log = logging.getLogger("memoradb.server")
 
 
@@ -67,6 +69,7 @@ class Fleet:
         members.publish(
             _TOKEN, hmac.digest(members.keys.gossip, os.fsencode(front.config.token or ""), "sha256")[:4].hex()
         )
+        members.publish(_GRACE, self._databases.grace.days)
         members.offer_bolt(front.config.bolt_address(members.me.name))
 
     def _route_to(self, database: str, opens: bool) -> FleetRoute:
@@ -79,6 +82,7 @@ class Fleet:
 
     def _changed(self) -> None:
         self._databases.hand_over_disowned()
+        self._databases.grace.days_elsewhere = max(int(member.notes.get(_GRACE, 0)) for member in self._members.all())
         if any(int(member.notes.get(SYSTEM, 0)) > self._stored.catalogue_position for member in self._members.all()):
             self._is_behind.set()
         drops: dict[str, object] = {member.name: member.notes.get(_DROP) for member in self._members.all()}

@@ -11,6 +11,8 @@ from tests.backup.sites import Store
 from tests.backup.test_erasure import MARKER
 from tests.bucket.test_bucket import Servers, holds
 from tests.bucket.test_served import serving
+from tests.server.fleet.servers import Servers as Fleet
+from tests.server.served import eventually
 from tests.server.test_databases import several
 
 DAY_NS = 86_400 * 10**9
@@ -97,3 +99,13 @@ def test_a_store_that_fails_at_any_step_of_a_drop_and_its_undoing_loses_nothing(
             except errors.TargetUnavailable:
                 servers.bucket().restore("kept", "ada")
             assert servers.open().count() == 1
+
+
+def test_a_server_that_lacks_the_setting_keeps_what_its_fleet_would(tmp_path):
+    with Fleet(tmp_path) as fleet:
+        name = fleet.start("a", "b").create("b")
+        fleet.on_loop("a", lambda: fleet.members["a"].publish("grace", 7))
+        eventually(lambda: fleet.served["b"].server.endpoint.databases.grace.days_in_force == 7)
+        with fleet.connect("a") as admin:
+            admin.execute(f"DROP DATABASE {name}")
+            assert admin.execute("SHOW DROPPED DATABASES").column("name") == [name]
