@@ -23,6 +23,9 @@ from .authority import Authority
 
 T = TypeVar("T")
 
+FORGETTING_KEYS: Final = frozenset(("status", "retracted_text", "withheld", "hidden"))
+"""The properties that `forget` sets. A person can have something forgotten even in a database over its size."""
+
 REFUSAL_NS: Final = 10_000_000
 """Time between two refusals of one tenant. Clients that ask again at once would otherwise keep the loop busy."""
 
@@ -75,7 +78,7 @@ class Quotas:
         def limits_of(principal: str | None) -> SizeLimits:
             return SizeLimits(self._of_database(database).size, self._of_user(principal).size)
 
-        return SizeQuota(limits_of, self._count_refusal)
+        return SizeQuota(limits_of, self._count_refusal, FORGETTING_KEYS)
 
     @property
     def exist(self) -> bool:

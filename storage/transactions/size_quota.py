@@ -8,7 +8,7 @@ they touch. Without a quota, nothing is measured.
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable
+from collections.abc import Callable, Collection
 from typing import TYPE_CHECKING, Final
 
 import numpy as np
@@ -36,6 +36,8 @@ ELEMENT_BYTES: Final = 64
 """What a node or relationship counts, without its properties."""
 VALUE_BYTES: Final = 8
 """What any value counts. A text adds its UTF-8, and a list or vector its items."""
+MARK_BYTES_MAX: Final = 64
+"""The largest value that can be a mark; see ``SizeQuota``."""
 
 
 class SizeLimits(Struct, frozen=True):
@@ -48,9 +50,14 @@ class SizeLimits(Struct, frozen=True):
 class SizeQuota:
     """The size of one database by space. Call its methods under the writer lock."""
 
-    def __init__(self, limits_of: Callable[[str | None], SizeLimits], on_refusal: Callable[[], None]) -> None:
-        """``limits_of`` takes the principal of a transaction."""
-        self._limits_of, self._on_refusal = limits_of, on_refusal
+    def __init__(
+        self, limits_of: Callable[[str | None], SizeLimits], on_refusal: Callable[[], None], marks: Collection[str] = ()
+    ) -> None:
+        """``limits_of`` takes the principal of a transaction.
+
+        ``marks`` are the keys that take an element out of use. Setting them to short values is never refused.
+        """
+        self._limits_of, self._on_refusal, self._marks = limits_of, on_refusal, marks
         self._sizes = Counter[str]()
         self._position: int | None = None
         """The log position that the sizes describe. They fall behind while a cluster's member follows."""
@@ -61,7 +68,7 @@ class SizeQuota:
         """Return a commit's growth by space for ``applied``, or None if no sizes are kept.
 
         Raises:
-            LimitError: the commit would exceed a quota. One that erases, or adds nothing, never does.
+            LimitError: the commit would exceed a quota. One that erases, or adds only marks, never does.
         """
         limits = self._limits_of(transaction.principal)
         if self._position != store.position:
@@ -69,13 +76,12 @@ class SizeQuota:
                 return None
             self._sizes, self._position = measure(store.head()), store.position
             self.bytes = self._sizes.total()
-        growth = _touched_bytes(transaction.overlay, changeset)
-        growth.subtract(_touched_bytes(transaction.overlay.base.plain, changeset))
-        if ERASURES not in dict(changeset.notes):
-            self._check("the database", self.bytes, growth.total(), limits.graph)
-            for space, added in growth.items():
-                what = f"the space `{space[:100]}`" if space else "the default space"
-                self._check(what, self._sizes[space], added, limits.space)
+        growth = _growth(transaction, changeset)
+        if ERASURES in dict(changeset.notes) or self._refusal(growth, limits) is None:
+            return growth
+        if refusal := self._refusal(_growth(transaction, changeset, self._marks), limits):
+            self._on_refusal()
+            raise refusal
         return growth
 
     def applied(self, growth: Counter[str], position: int) -> None:
@@ -88,16 +94,26 @@ class SizeQuota:
         """Measure again at the next commit, because the store was replaced."""
         self._position = None
 
-    def _check(self, what: str, size: int, added: int, limit: int | None) -> None:
-        if limit is None or added <= 0 or size + added <= limit:
-            return
-        self._on_refusal()
-        raise LimitError(
-            f"The write would add {added:,} bytes to {what}, and exceed the QUOTA SIZE of {limit:,} bytes.",
-            limit="QUOTA SIZE",
-            value=limit,
-            hint="Nothing was changed. Delete or erase something, or ask an administrator for a larger quota.",
-        )
+    def _refusal(self, growth: Counter[str], limits: SizeLimits) -> LimitError | None:
+        if refusal := _exceeded("the database", self.bytes, growth.total(), limits.graph):
+            return refusal
+        for space, added in growth.items():
+            what = f"the space `{space[:100]}`" if space else "the default space"
+            if refusal := _exceeded(what, self._sizes[space], added, limits.space):
+                return refusal
+        return None
+
+
+def _exceeded(what: str, size: int, added: int, limit: int | None) -> LimitError | None:
+    if limit is None or added <= 0 or size + added <= limit:
+        return None
+    return LimitError(
+        f"The write would add {added:,} bytes to {what}, and exceed the QUOTA SIZE of {limit:,} bytes. "
+        f"It has {size:,}.",
+        limit="QUOTA SIZE",
+        value=limit,
+        hint="Nothing was changed. Delete or erase something, or ask an administrator for a larger quota.",
+    )
 
 
 def measure(view: GraphView) -> Counter[str]:
@@ -105,7 +121,14 @@ def measure(view: GraphView) -> Counter[str]:
     return _bytes_by_space(view, slots_of(view.nodes()), view.relationships())
 
 
-def _touched_bytes(view: GraphView, changeset: Changeset) -> Counter[str]:
+def _growth(transaction: Transaction, changeset: Changeset, marks: Collection[str] = ()) -> Counter[str]:
+    """Return the bytes that a commit adds to each space, apart from ``marks``."""
+    growth = _touched_bytes(transaction.overlay, changeset, marks)
+    growth.subtract(_touched_bytes(transaction.overlay.base.plain, changeset, marks))
+    return growth
+
+
+def _touched_bytes(view: GraphView, changeset: Changeset, marks: Collection[str]) -> Counter[str]:
     """Return the size, in a view from before or after a changeset, of the elements that it concerns."""
     ids = {Element.NODE: [changeset.delete_nodes], Element.RELATIONSHIP: [changeset.delete_relationships]}
     for element, created in ((Element.NODE, changeset.new_nodes), (Element.RELATIONSHIP, changeset.new_relationships)):
@@ -116,7 +139,7 @@ def _touched_bytes(view: GraphView, changeset: Changeset) -> Counter[str]:
             moved = view.expand(_live_slots(view, Element.NODE, [change.ids]), None, Direction.OUT).relationship
             ids[Element.RELATIONSHIP].append(view.ids(Element.RELATIONSHIP, moved))
     nodes, relationships = (_live_slots(view, element, parts) for element, parts in ids.items())
-    return _bytes_by_space(view, nodes, relationships)
+    return _bytes_by_space(view, nodes, relationships, marks)
 
 
 def _live_slots(view: GraphView, element: Element, ids: list[IntArray]) -> IntArray:
@@ -124,15 +147,18 @@ def _live_slots(view: GraphView, element: Element, ids: list[IntArray]) -> IntAr
     return slots.compress(slots >= 0)
 
 
-def _bytes_by_space(view: GraphView, nodes: IntArray, relationships: IntArray) -> Counter[str]:
+def _bytes_by_space(
+    view: GraphView, nodes: IntArray, relationships: IntArray, marks: Collection[str] = ()
+) -> Counter[str]:
     found = Counter[str]()
     for element, all_slots in ((Element.NODE, nodes), (Element.RELATIONSHIP, relationships)):
         for start in range(0, len(all_slots), BATCH_ROWS):
             check_cancelled()
             slots = all_slots[start : start + BATCH_ROWS]
             sizes = np.full(len(slots), ELEMENT_BYTES, np.int64)
-            for column in view.all_properties(element, slots).values():
-                sizes += _row_bytes(column)
+            for key, column in view.all_properties(element, slots).items():
+                value_sizes = _row_bytes(column)
+                sizes += value_sizes * (value_sizes > MARK_BYTES_MAX) if key in marks else value_sizes
             owners = slots if element is Element.NODE else view.endpoints(slots)[0]
             for space, size in zip(view.property(Element.NODE, owners, SPACE).values(), sizes.tolist(), strict=True):
                 found[space if type(space) is str else DEFAULT_SPACE] += size
