@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from msgspec.structs import asdict
 
+from memoradb.memql.notifications import NotificationKind
 from memoradb.memql.result import StatementResult
 
 
@@ -30,3 +31,10 @@ def summary_value(result: StatementResult) -> dict[str, object]:
     if summary.notifications:
         value["notifications"] = [n.to_dict() for n in summary.notifications]
     return value
+
+
+def note_of(result: StatementResult) -> dict[str, str]:
+    """Return the field ``note`` of a memory operation's answer, if there is a reason why that may be incomplete."""
+    codes = (NotificationKind.EMBEDDER_LATE.value.code, NotificationKind.CHANGES_MAY_WAIT.value.code)
+    notes = [note.description for note in result.summary.notifications if note.code in codes]
+    return {"note": " ".join(notes)} if notes else {}

@@ -12,6 +12,7 @@ from memoradb.memql.result import StatementResult
 from memoradb.memql.syntax.suggest import did_you_mean
 
 from ..formats.http_values import json_rows
+from ..formats.summary import note_of
 from ..request import Request
 from .base import Handler
 
@@ -34,6 +35,6 @@ class MemoryHandler(Handler):
             check_cancelled()
             rows = json_rows(result)
             check_cancelled()
-            return operation.json(rows, result.summary.transaction)
+            return note_of(result) | operation.json(rows, result.summary.transaction)
 
         return await self.session.run(Request(operation.statement, operation.statement_parameters(inputs)), present)

@@ -25,6 +25,7 @@ from memoradb.memql.notifications import NotificationKind
 from memoradb.memql.result import StatementResult
 from memoradb.memql.syntax.suggest import did_you_mean
 
+from ..formats.summary import note_of
 from ..options import DEFAULT_OPTIONS
 from ..request import Request
 from ..session import Session, at_owner
@@ -36,7 +37,6 @@ REMINDER_MS: Final = 3_000
 """The time limit of a reminder, for which the user's prompt waits."""
 NOTHING_FOUND: Final = "Nothing was found. Try other words, or give no `question` to list what is remembered."
 _LATE: Final = NotificationKind.EMBEDDER_LATE.value.code
-_NOTED: Final = (_LATE, NotificationKind.CHANGES_MAY_WAIT.value.code)
 
 T = TypeVar("T")
 
@@ -163,8 +163,7 @@ def _operation(tool: Tool, arguments: Mapping[str, Any], place: Place, conversat
             first = rows[0] if rows else {}
             answer = brief(answer, first.get("here", ()))
             remarks = {"fit": first["fit"]} if first.get("parts") else {}
-        if notes := [n.description for n in result.summary.notifications if n.code in _NOTED]:
-            remarks["note"] = " ".join(notes)
+        remarks |= note_of(result)
         if not is_paged:
             short, cut = shortened(answer, "")
             if is_brief and given.get("everywhere") is False and not place.projects:
@@ -182,7 +181,7 @@ def _operation(tool: Tool, arguments: Mapping[str, Any], place: Place, conversat
                 )
             elif not rows and given.get("question") and not start:
                 if not any(note.code == _LATE for note in result.summary.notifications):  # that is the likelier cause
-                    remarks["note"] = " ".join([NOTHING_FOUND, *notes])
+                    remarks["note"] = " ".join([NOTHING_FOUND, *note_of(result).values()])
         return {operation.rows: kept, **_parts(end if has_more else None, cut), **remarks}
 
     text, parameters = operation.statement, operation.statement_parameters(given)

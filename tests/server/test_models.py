@@ -120,6 +120,8 @@ def test_a_server_without_the_model_says_so_keeps_the_vectors_and_recovers(start
         ada.memory.store("taxes are due")
         with pytest.warns(QueryWarning, match="only words"):
             assert ada.memory.recall("dog") and not known(ada)
+        answer = served.request("POST", "/db/ada/api/v1/memory/recall", {"question": "a pet"})
+        assert "only words" in answer.json()["note"]
         local.is_missing = False
         wait_for_vectors(ada)
         assert known(ada) == [DOG] and DOG not in local.texts
