@@ -165,7 +165,7 @@ def parse_administration(text: str, parameters: Mapping[str, Any] | None = None)
                     fields[name] = words.strip()
             shown = " ".join("******" if token.type == "STRING" else token.value for token in tokens)
             return Command(kind, fields, shown if "password" in fields else text, tail, bool(start["explain"]))
-    raise _malformed((start["alone"] or start["verb"]).upper(), (start["noun"] or "").upper())
+    raise _malformed((start["alone"] or start["verb"]).upper(), (start["noun"] or "").upper(), text)
 
 
 def _shape(token: Token) -> str:
@@ -212,10 +212,10 @@ def _field(name: str, tokens: list[Token], parameters: Mapping[str, Any]) -> Any
     return values if name in _LISTS else values[0]
 
 
-def _malformed(verb: str, noun: str) -> MemQLSyntaxError:
+def _malformed(verb: str, noun: str, text: str) -> MemQLSyntaxError:
     forms = [pattern for pattern in PATTERNS.values() if re.match(rf"(\((\w+ \| )?)?{verb}", pattern)]
     shown = ", or ".join(re.sub(r":\w+|'", "", pattern) for pattern in forms if noun in pattern.split("[SET")[0])
     shown = re.sub(r"\((\w+) \| \1S\)", r"\1", shown).replace("( <n> ) WHERE <m> . <key>", "(n) WHERE n.space")
     rules = " Rights concern databases and spaces, not labels or properties." * (verb in ("GRANT", "DENY", "REVOKE"))
-    rules += " A name with - or . goes in backticks." * (noun == "DATABASE")
+    rules += " A name with - or . goes in backticks." * (noun == "DATABASE" and bool(re.search(r"[-.]", text)))
     return MemQLSyntaxError(f"This {verb} statement is not valid.{rules}", hint=f"Write {shown}.")

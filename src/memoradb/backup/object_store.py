@@ -179,7 +179,7 @@ class ObjectStore:
         if "InvalidCertificate" in text:  # no ConfigurationError, which would keep a server from starting
             hint = "Check the endpoint and the clock. Name a private authority in AWS_CA_BUNDLE or SSL_CERT_FILE."
             return BackupError(f"{self.location} has a certificate that is not trusted.", hint=hint)
-        again = "Try again later; a backup continues where it stopped."
+        again = "Try again later; what has reached the store is not sent again."
         if not (found := re.search(r"status code: ((\d+)[A-Za-z ]*)(?:.*?<Code>([A-Za-z]+)<)?", text, re.DOTALL)):
             problem = "did not answer in time" if "TimedOut" in text else "cannot be reached"
             return TargetUnavailable(f"{self.location} {problem}.", hint=again)

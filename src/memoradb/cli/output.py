@@ -99,7 +99,9 @@ def table_of(result: Result) -> str:
         text += text_table(result.columns, (map(cell, row) for row in islice(result, TABLE_ROWS_MAX)))
         if len(result) > TABLE_ROWS_MAX:
             text += f"... and {len(result) - TABLE_ROWS_MAX:,} more rows: --format json or csv prints them all.\n"
-    return f"{text}{_administered(result) or counted(result)} in {result.summary.time_ns / 1e6:.1f} ms."
+    if administered := _administered(result):  # these statements are not timed
+        return f"{text}{administered}."
+    return f"{text}{counted(result)} in {result.summary.time_ns / 1e6:.1f} ms."
 
 
 def _administered(result: Result) -> str | None:
