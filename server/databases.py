@@ -429,7 +429,7 @@ class Databases:
             self.grace.count += 1
             _log.warning("`%s` is dropped, and can be brought back for %d days.", name, self.grace.days_in_force)
         elif exists:
-            _log.info("`%s` is dropped for good.", name)
+            _log.warning("`%s` is dropped for good.", name)
         return exists
 
     def _drop_stored(self, name: str, exists: bool, keep_as: str | None = None) -> None:

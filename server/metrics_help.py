@@ -35,7 +35,7 @@ HELP: Final = {
     "databases_open": "Databases that are open, apart from system",
     "databases_opened": "Times that a database was opened",
     "databases_dropped": "Databases that this server has dropped",
-    "databases_in_grace": "Dropped databases that can still be brought back",
+    "databases_in_grace": "Dropped databases that can still be brought back; in a fleet, all that it last listed",
     "databases_bytes": "Memory of the graphs and transactions of all open databases",
     "database_open_failures": "Openings that a disk, the store or damage made fail",
     "databases_handed_over": "Open databases that were closed because they had a new owner",

@@ -82,7 +82,7 @@ class Fleet:
 
     def _changed(self) -> None:
         self._databases.hand_over_disowned()
-        self._databases.grace.days_elsewhere = max(int(member.notes.get(_GRACE, 0)) for member in self._members.all())
+        self._compare_grace()
         if any(int(member.notes.get(SYSTEM, 0)) > self._stored.catalogue_position for member in self._members.all()):
             self._is_behind.set()
         drops: dict[str, object] = {member.name: member.notes.get(_DROP) for member in self._members.all()}
@@ -96,6 +96,13 @@ class Fleet:
                 _log.warning(
                     "This server and %s differ in MEMORADB_TOKEN, so they admit different clients.", member.name
                 )
+
+    def _compare_grace(self) -> None:
+        grace = self._databases.grace
+        longest = max(int(member.notes.get(_GRACE, 0)) for member in self._members.all())
+        if longest > grace.days_in_force:
+            _log.warning("Another server has --drop-grace-days %d. That applies here only while it runs.", longest)
+        grace.days_elsewhere = longest
 
     async def listen(self) -> asyncio.Server | TlsListener:
         """Accept the links of other servers until the result is closed."""

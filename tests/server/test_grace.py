@@ -101,7 +101,7 @@ def test_a_store_that_fails_at_any_step_of_a_drop_and_its_undoing_loses_nothing(
             assert servers.open().count() == 1
 
 
-def test_a_server_that_lacks_the_setting_keeps_what_its_fleet_would(tmp_path):
+def test_a_server_that_lacks_the_setting_keeps_what_its_fleet_would(tmp_path, caplog):
     with Fleet(tmp_path) as fleet:
         name = fleet.start("a", "b").create("b")
         fleet.on_loop("a", lambda: fleet.members["a"].publish("grace", 7))
@@ -109,3 +109,4 @@ def test_a_server_that_lacks_the_setting_keeps_what_its_fleet_would(tmp_path):
         with fleet.connect("a") as admin:
             admin.execute(f"DROP DATABASE {name}")
             assert admin.execute("SHOW DROPPED DATABASES").column("name") == [name]
+    assert "Another server has --drop-grace-days 7" in caplog.text
