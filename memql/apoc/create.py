@@ -20,6 +20,7 @@ from ..syntax.print_expressions import print_name
 from .declare import Map, function, option, procedure
 from .elements import are_connected, real, resolved, slots
 from .maps import from_lists
+from .merge_batches import MergeBatches
 from .statements import run, statistics
 
 _NODE, _RELATIONSHIP = Element.NODE, Element.RELATIONSHIP
@@ -180,6 +181,7 @@ def _declare_merges(suffix: str, stats: bool) -> None:
         f"merge.node{suffix}|merge.node{suffix}.eager(labels LIST?, identProps MAP?, onCreateProps MAP?, "
         f"onMatchProps MAP?) {output}node NODE",
         mode="WRITE",
+        batching=MergeBatches(_NODE, stats),
     )
     def _(context: Context, labels: Value, identity: Map | None, created: Value = None, matched: Value = None) -> Value:
         """Find or create a node with labels and identifying properties, and set more in either case."""
@@ -192,6 +194,7 @@ def _declare_merges(suffix: str, stats: bool) -> None:
         f"merge.relationship{suffix}|merge.relationship{suffix}.eager(startNode NODE, relType STRING, identProps MAP?, "
         f"onCreateProps MAP?, endNode NODE, onMatchProps MAP?) {output}rel RELATIONSHIP",
         mode="WRITE",
+        batching=MergeBatches(_RELATIONSHIP, stats),
     )
     def _(
         context: Context, a: Value, type: str, identity: Value, created: Value, b: Value, matched: Value = None

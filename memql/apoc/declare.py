@@ -11,11 +11,13 @@ from typing import Any, Final, TypeVar
 
 from memoradb.core.caller import Action
 from memoradb.core.coercion import to_integer
+from memoradb.core.columns import Column
 from memoradb.core.errors import ArgumentError, TypeMismatch
 from memoradb.core.pieces import paced
 from memoradb.core.semantics import type_name
 from memoradb.core.values import Path, Value
 
+from ..exec.runtime.calls import Batching
 from ..exec.runtime.context import Context
 from ..functions import registry as functions
 from ..functions.graph import properties_of
@@ -92,7 +94,12 @@ def choice(value: str, choices: Mapping[str, T], what: str) -> T:
 
 
 def function(
-    signature: str, description: str = "", body: Callable[..., Value] | None = None, *, columns: int = 0
+    signature: str,
+    description: str = "",
+    body: Callable[..., Value] | None = None,
+    *,
+    columns: int = 0,
+    kernel: Callable[..., Column | None] | None = None,
 ) -> Callable[[Body], Body]:
     """Declare ``name(TYPE, ...) TYPE``, at once or as a decorator.
 
@@ -137,6 +144,7 @@ def function(
             volatile=wants_context,  # it reads the graph, the clock or chance
             aliases=tuple(names[1:]),
             aggregate=columns > 0,
+            kernel=kernel,
         )(evaluate)
         return body
 
@@ -153,6 +161,7 @@ def procedure(
     mode: ProcedureMode = "READ",
     action: Action = Action.READ,
     commits: bool = False,
+    batching: Batching | None = None,
 ) -> Callable[[Body], Body]:
     """Declare ``name(input TYPE, ...) output TYPE, ...``. Rows are tuples, or bare values if there is one output."""
     names, *both = _parts(signature)
@@ -173,9 +182,9 @@ def procedure(
 
         run.__doc__ = description or (body.__doc__ or "").partition("\n")[0]
         for name in names:
-            procedures.procedure(name, inputs, outputs, optional=optional, mode=mode, action=action, commits=commits)(
-                run
-            )
+            procedures.procedure(
+                name, inputs, outputs, optional=optional, mode=mode, action=action, commits=commits, batching=batching
+            )(run)
         return body
 
     if body is not None:

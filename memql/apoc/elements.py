@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
+from functools import partial
 from itertools import chain
 from typing import Any
 
 import numpy as np
 
-from memoradb.core.columns import IntArray
+from memoradb.core.columns import Column, IntArray, Kind, TypedColumn
 from memoradb.core.errors import EntityNotFound
 from memoradb.core.pieces import paced
 from memoradb.core.values import INTEGER_MAX, Node, NodeRef, Path, PathRef, Relationship, RelationshipRef, Value
@@ -94,6 +95,33 @@ def _degree(context: Context, node: NodeRef, ways: list[Step]) -> int:
     return sum(int(context.view.degrees(slots([node.slot]), *step)[0]) for step in ways)
 
 
+def all_live(context: Context, nodes: IntArray) -> bool:
+    """Return whether none of the nodes is deleted."""
+    return all(map(context.view.node_is_live, nodes.tolist()))
+
+
+def _degrees(default: Direction, *arguments: Any) -> Column | None:
+    """The kernel of ``apoc.node.degree``: count the relationships of all nodes that have the same filter at once."""
+    nodes, *filters, context = arguments
+    nodes = context.lifted(nodes.values()) if not isinstance(nodes, TypedColumn) else nodes
+    if not isinstance(nodes, TypedColumn) or nodes.kind != Kind.NODE:
+        return None
+    present = np.arange(len(nodes)) if nodes.mask is None else np.flatnonzero(~nodes.mask)
+    texts = filters[0].take(present).values() if filters else [""] * len(present)
+    if not {str, type(None)}.issuperset(map(type, texts)) or not all_live(context, nodes.data.take(present)):
+        return None
+    rows_by_text: dict[str | None, list[int]] = {}
+    for row, text in zip(present.tolist(), texts, strict=True):
+        rows_by_text.setdefault(text, []).append(row)
+    degrees = np.zeros(len(nodes), np.int64)
+    for text, listed in rows_by_text.items():
+        context.check()
+        rows = slots(listed)
+        for step in steps(text, default):
+            degrees[rows] += context.view.degrees(nodes.data.take(rows), *step)
+    return TypedColumn(Kind.INTEGER, degrees, nodes.mask)
+
+
 def _types(context: Context, node: NodeRef, text: str | None = "") -> list[str]:
     return list(dict.fromkeys(context.view.relationship_type(slots(around(context, real(node).slot, steps(text))))))
 
@@ -142,6 +170,7 @@ for _name, _direction in (("degree", Direction.BOTH), ("degree.in", Direction.IN
         f"node.{_name}(NODE, STRING?) INTEGER",
         "The number of a node's relationships, optionally by a filter.",
         (lambda way: lambda context, node, text="": _degree(context, node, steps(text, way)))(_direction),
+        kernel=partial(_degrees, _direction),
     )
 function("node.relationship.types(NODE, STRING?) LIST", "The types of a node's relationships.", _types)
 function("node.relationships.exist(NODE, STRING) MAP", "Which parts of a filter a node has relationships for.", _exist)

@@ -4,22 +4,25 @@ from __future__ import annotations
 
 import math
 from collections import deque
-from collections.abc import Callable, Iterable, Iterator
-from itertools import islice
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from itertools import chain, islice
 from typing import Final
 
 import numpy as np
 
+from memoradb.core.columns import BoolArray, IntArray, Kind, TypedColumn
 from memoradb.core.errors import ArgumentError
 from memoradb.core.values import NodeRef, PathRef, RelationshipRef, Value
 from memoradb.storage.view import Element
 
+from ..exec.runtime.calls import Answers, Table
 from ..exec.runtime.context import Context
+from ..exec.writes.merge_keys import numbered, zipped
 from ..functions.graph import check_live, end_of
 from ..procedures.paths import k_cheapest_paths
 from .declare import Map, choice, first_option, function, option, procedure
-from .elements import around, between, path_elements, real, resolved, slots
-from .filters import label_filter, split, steps
+from .elements import all_live, around, between, path_elements, real, resolved, slots
+from .filters import Step, label_filter, split, steps
 
 _UNIQUENESS: Final = {
     f"{what}_{scope}": (what, scope) for what in ("node", "relationship") for scope in ("global", "level", "path")
@@ -33,6 +36,12 @@ _NODE_OPTIONS: Final = (
 """The names of each option that lists nodes, the newer first."""
 _TRAIL_BYTES: Final = 160
 """The memory of a waiting path: a tuple, and its place in the queue and among the visited."""
+_VISIT_BYTES: Final = 100
+"""The memory of a visited node in a search by levels."""
+_SEARCHES_MAX: Final = 512
+"""The number of calls of ``subgraphNodes`` that search together."""
+_STEPS_MAX: Final = 1 << 17
+"""The number of relationships that are followed at once, and by all calls that search together."""
 
 _Trail = tuple[int, int, int, "_Trail | None"]
 """A path as its last node, last relationship, length and the path before, so that paths share their beginnings."""
@@ -89,6 +98,11 @@ class _Traversal:
             goes_on &= is_free or not is_deep or node not in self._stops
         return is_result, goes_on and depth < self._most
 
+    def _ways(self, depth: int) -> list[Step]:
+        """Return the steps that lead on from a depth."""
+        shift = self._is_shifted and depth > 0 and len(self._steps) > 1  # the first step does not repeat
+        return self._steps[shift + (depth - shift) % (len(self._steps) - shift)]
+
     def trails(self, starts: list[NodeRef]) -> Iterator[_Trail]:
         """Yield the paths that are results, breadth first or depth first."""
         context, (what, scope), seen = self._context, self._unique, set[Value]()
@@ -102,9 +116,7 @@ class _Traversal:
 
         def longer(trail: _Trail) -> Iterator[_Trail]:
             node, _, depth, _ = trail
-            shift = self._is_shifted and depth > 0 and len(self._steps) > 1  # the first step does not repeat
-            ways = self._steps[shift + (depth - shift) % (len(self._steps) - shift)]
-            for link, end in around(context, node, ways).items():
+            for link, end in around(context, node, self._ways(depth)).items():
                 yield end, link, depth + 1, trail
 
         waiting: deque[Iterator[_Trail]] = deque([((node.slot, -1, 0, None) for node in starts)])
@@ -120,6 +132,93 @@ class _Traversal:
                         yield trail
                     if goes_on:
                         (waiting.append if self._is_wide else waiting.appendleft)(longer(trail))
+
+    def reached(self, owners: IntArray, nodes: IntArray, count: int, limit: int) -> tuple[IntArray, IntArray] | None:
+        """Run ``count`` searches that visit each node once, a level at a time. Each start node has an owner.
+
+        Return the owners and last nodes of what ``trails`` yields, up to ``limit`` for each owner. Return None if a
+        search goes depth first or meets a deleted node, or if several searches together grow large.
+        """
+        if not self._is_wide:
+            return None
+        context, top = self._context, self._context.view.nodes_top
+        room = np.full(count, top if limit < 0 else limit)
+        seen, followed = set[int](), 0
+        results = [(owners[:0], nodes[:0])]
+        waiting: deque[tuple[IntArray, IntArray, int]] = deque()
+
+        def visit(owners: IntArray, nodes: IntArray, depth: int) -> bool:
+            new = [pair for pair in dict.fromkeys((owners * top + nodes).tolist()) if pair not in seen]
+            if not new:
+                return True
+            seen.update(new)
+            owners, nodes = np.divmod(slots(new), top)
+            if not all_live(context, nodes):
+                return False
+            is_result, goes_on = self._all_judged(nodes, depth)
+            if limit >= 0:
+                is_result &= _ranks(owners, is_result) < room[owners]
+                np.subtract.at(room, owners[is_result], 1)
+            results.append((owners[is_result], nodes[is_result]))
+            waiting.append((owners[goes_on], nodes[goes_on], depth))
+            return True
+
+        with context.held() as memory:
+            if not all_live(context, nodes) or not visit(owners, nodes, 0):
+                return None
+            while waiting:
+                context.check()
+                memory.keep_only(_VISIT_BYTES * len(seen))
+                owners, nodes, depth = waiting.popleft()
+                if limit >= 0:
+                    is_open = room[owners] > 0
+                    owners, nodes = owners[is_open], nodes[is_open]
+                if not len(nodes):
+                    continue
+                ways = self._ways(depth)
+                if count > 1 or len(nodes) > 1:
+                    size = sum(int(context.view.degrees(nodes, *step).sum()) for step in ways)
+                    followed += size
+                    if count > 1 and followed > _STEPS_MAX:
+                        return None
+                    if size > _STEPS_MAX:
+                        half = len(nodes) // 2
+                        waiting.extendleft([(owners[half:], nodes[half:], depth), (owners[:half], nodes[:half], depth)])
+                        continue
+                positions, ends = _neighbours(context, nodes, ways)
+                if not visit(owners[positions], ends, depth + 1):
+                    return None
+        return np.concatenate([owners for owners, _ in results]), np.concatenate([nodes for _, nodes in results])
+
+    def _all_judged(self, nodes: IntArray, depth: int) -> tuple[BoolArray, BoolArray]:
+        """Apply ``_judged`` to many nodes, by asking it about one of each kind that the filters tell apart."""
+        rule = self._labels[(depth - self._is_shifted) % len(self._labels)]
+        labels = set[str]().union(*chain.from_iterable(rule.values()))
+        traits = [self._context.view.has_label(nodes, label) for label in sorted(labels)]
+        for listed in filter(None, (self._ends, self._stops, self._allowed, self._denied)):
+            traits.append(np.fromiter(map(listed.__contains__, nodes.tolist()), np.bool_, len(nodes)))
+        if traits:
+            kinds, first = numbered(zipped([trait.tolist() for trait in traits], len(nodes)))
+        else:
+            kinds, first = np.zeros(len(nodes), np.int64), [0]
+        verdicts = np.array([self._judged(nodes.item(row), depth) for row in first], np.bool_).take(kinds, axis=0)
+        return verdicts[:, 0], verdicts[:, 1]
+
+
+def _ranks(owners: IntArray, is_counted: BoolArray) -> IntArray:
+    """Count, for each place, the earlier counted places of the same owner. ``owners`` is sorted."""
+    before = np.cumsum(is_counted) - is_counted
+    return before - before[owners.searchsorted(owners)]
+
+
+def _neighbours(context: Context, nodes: IntArray, ways: list[Step]) -> tuple[IntArray, IntArray]:
+    """Return the positions of nodes and their neighbours, in the order of ``around`` for one node after another."""
+    found = [context.view.expand(nodes, *step) for step in ways]
+    if len(found) == 1:
+        return found[0].source_position, found[0].node
+    positions = np.concatenate([step.source_position for step in found])
+    order = np.argsort(positions, kind="stable")
+    return positions[order], np.concatenate([step.node for step in found])[order]
 
 
 def _walk(context: Context, start: Value, config: Map | None, shown: Callable[[_Trail], Value]) -> Iterator[Value]:
@@ -146,7 +245,41 @@ def _expand(context: Context, start: Value, config: Map | None) -> Iterator[Valu
             yield path
 
 
-@procedure("path.subgraphNodes(startNode ANY?, config MAP?) node NODE?")
+class _SubgraphBatches:
+    """The ``Batching`` of ``subgraphNodes``: neighbouring calls with the same configuration search together."""
+
+    def pieces(self, arguments: Sequence[Sequence[Value]]) -> Iterator[Sequence[Sequence[Value]]]:
+        start = 0
+        for row, (_, config) in enumerate(arguments):
+            first = arguments[start][1]
+            # Python's equality would not tell 1 from true.
+            if row - start == _SEARCHES_MAX or (config is not first and repr(config) != repr(first)):
+                yield arguments[start:row]
+                start = row
+        yield arguments[start:]
+
+    def call(self, context: Context, piece: Sequence[Sequence[Value]]) -> Answers | None:
+        config = piece[0][1]
+        if config is not None and type(config) is not dict:
+            return None
+        starts = [resolved(context, start) for start, _ in piece]
+        owners = np.repeat(np.arange(len(piece)), [len(nodes) for nodes in starts])
+        nodes = slots(node.slot for node in chain.from_iterable(starts))
+        limit = option(config, "limit", "INTEGER", -1)
+        found = _Traversal(context, _once(config)).reached(owners, nodes, len(piece), limit)
+        if found is None:
+            return None
+        owners, nodes = found
+        if option(config, "optional", "BOOLEAN"):
+            empty = np.setdiff1d(np.arange(len(piece)), owners)
+            owners, nodes = np.concatenate([owners, empty]), np.concatenate([nodes, np.full(len(empty), -1)])
+        order = np.argsort(owners, kind="stable")
+        is_null = nodes[order] < 0
+        column = TypedColumn(Kind.NODE, np.maximum(nodes[order], 0), is_null if is_null.any() else None)
+        return Answers(owners[order], Table(len(order), lambda _: column))
+
+
+@procedure("path.subgraphNodes(startNode ANY?, config MAP?) node NODE?", batching=_SubgraphBatches())
 def _subgraph_nodes(context: Context, start: Value, config: Map | None) -> Iterator[Value]:
     """Find the nodes that can be reached from some nodes."""
     return _walk(context, start, _once(config), lambda trail: NodeRef(trail[0]))

@@ -18,6 +18,7 @@ from typing import Any, Final
 
 from msgspec import Struct
 
+from memoradb.core.columns import Column
 from memoradb.core.values import Value
 
 from ..types import Type
@@ -33,6 +34,7 @@ class FunctionDefinition(Struct, frozen=True):
         needs_context: ``evaluate`` takes the statement's context as its first argument.
         volatile: the same arguments may give different results.
         aggregate: if it belongs to a family, ``evaluate`` takes the list of a group's argument lists.
+        kernel: evaluates a family's function on columns, followed by the context; None leaves them to ``evaluate``.
     """
 
     name: str
@@ -46,6 +48,7 @@ class FunctionDefinition(Struct, frozen=True):
     volatile: bool = False
     aggregate: bool = False
     description: str = ""
+    kernel: Callable[..., Column | None] | None = None
 
     @property
     def signature(self) -> str:
@@ -107,6 +110,7 @@ def function(
     volatile: bool = False,
     aliases: tuple[str, ...] = (),
     aggregate: bool = False,
+    kernel: Callable[..., Column | None] | None = None,
 ) -> Callable[[Callable[..., Value]], Callable[..., Value]]:
     """Register the decorated function under ``name`` and ``aliases``, which are case-insensitive."""
 
@@ -125,6 +129,7 @@ def function(
                 volatile,
                 aggregate,
                 description,
+                kernel,
             )
             _FUNCTIONS[shown.lower()] = definition
         return evaluate

@@ -499,6 +499,8 @@ def _call(name: str, arguments: tuple[Evaluator, ...]) -> Evaluator:
     kernel = _kernel(name) if definition is not None else None
     remembers, prepares = name in _REMEMBERING, name == "IN"
     reads_graph, switch = name in elements.KERNELS, numeric.NUMERIC if name in numeric.KERNELS else name
+    if definition is not None and definition.kernel is not None:
+        kernel, reads_graph = definition.kernel, True
     pure = None if definition is None or definition.volatile else partial(apply_scalar, definition)
 
     def evaluate(batch: Batch, context: Context) -> Column:

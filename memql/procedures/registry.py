@@ -13,19 +13,29 @@ import numpy as np
 from msgspec import Struct, structs
 
 from memoradb.core.caller import Action
-from memoradb.core.errors import ConfigurationError, MemoraDBError, MemQLError, ProcedureError, TypeMismatch
+from memoradb.core.errors import (
+    ConfigurationError,
+    ConstraintError,
+    LimitError,
+    MemoraDBError,
+    MemQLError,
+    ProcedureError,
+    TypeMismatch,
+)
 from memoradb.core.footprint import value_bytes, weighed
 from memoradb.core.semantics import type_name
 from memoradb.core.values import INTEGER_MAX, Node, NodeRef, Relationship, RelationshipRef, Value
 from memoradb.storage.view import Element, GraphView
 
-from ..exec.runtime.calls import Table
+from ..exec.runtime.calls import Answers, Batching, Table
 from ..functions.registry import FAMILIES, family_of, load_family
 from ..past import CatchUp
 from ..types import Type
 
 if TYPE_CHECKING:
     from ..exec.runtime.context import Context
+
+_T = TypeVar("_T")
 
 _TYPES: Final = {
     "ANY": Type.ANY,
@@ -152,6 +162,8 @@ class Procedure(Struct, frozen=True):
     awaits_purge: bool = False
     """Whether it may wait for a purge, and never reads the view of its statement."""
     catch_up: CatchUp = CatchUp.AT_FIRST
+    batching: Batching | None = None
+    """A faster way to make the calls of many rows."""
 
     @property
     def is_void(self) -> bool:
@@ -173,12 +185,25 @@ class Procedure(Struct, frozen=True):
         if self.action is not Action.READ:
             self._authorize(context)
         checked = [self._coerced(f, v) for f, v in zip(self.inputs, arguments, strict=False)]
+        return self._as_running(self._run, checked, context)
+
+    def call_many(self, piece: Sequence[Any], context: Context) -> Answers | None:
+        """Make the calls of a piece of ``batching``; return None if they must be made one by one."""
+        batching = self.batching
+        assert batching is not None and self.action is Action.READ
+        try:
+            return self._as_running(lambda rows, context: batching.call(context, rows), piece, context)
+        except (MemQLError, ConstraintError, LimitError):
+            return None  # single calls tell which row fails first, if any does
+
+    def _as_running(self, run: Callable[[Any, Context], _T], arguments: Sequence[Any], context: Context) -> _T:
+        """Call ``run`` while nested statements count as this procedure's."""
         if context.engine is None:
-            return self._run(checked, context)
+            return run(arguments, context)
         running = context.engine.running
         outer, running.context, context.procedure = running.context, context, self
         try:
-            return self._run(checked, context)
+            return run(arguments, context)
         finally:
             running.context, context.procedure = outer, None
 
@@ -396,6 +421,7 @@ def procedure(
     commits: bool = False,
     further: tuple[str, ...] = (),
     awaits_purge: bool = False,
+    batching: Batching | None = None,
 ) -> Callable[[_Function], _Function]:
     """Declare a built-in procedure. The function takes the context, then the inputs.
 
@@ -406,7 +432,7 @@ def procedure(
     def declare(function: _Function) -> _Function:
         description = " ".join(f"{function.__doc__ or ''} {notes}".split())
         made = make_procedure(name, inputs, outputs, function, mode, description, True, optional, action=action)
-        made = structs.replace(made, commits=commits, further=further, awaits_purge=awaits_purge)
+        made = structs.replace(made, commits=commits, further=further, awaits_purge=awaits_purge, batching=batching)
         if family_of(name):
             _OF_FAMILIES[name.lower()] = made
         else:

@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from copy import copy
+from typing import TYPE_CHECKING, Any, Final
 
 import numpy as np
 
 from memoradb.core.batch import Batch
-from memoradb.core.columns import Column, ListColumn
+from memoradb.core.columns import Column, IntArray, ListColumn
 from memoradb.core.errors import ProcedureError
 from memoradb.core.garbage import free_gradually
 from memoradb.core.pieces import slices
@@ -23,6 +24,12 @@ from ..runtime.context import Context, batch_bytes
 from ..runtime.operator import Frame, Operator
 from ..runtime.traversal import unweighted
 from ..runtime.turns import holds_elements, single_rows
+
+if TYPE_CHECKING:
+    from ...procedures.registry import Procedure
+
+CALLS_MAX: Final = 4_096
+"""The number of calls that are made together, between two checks for cancellation."""
 
 
 def _column(items: list[Value], context: Context) -> Column:
@@ -62,21 +69,52 @@ class ProcedureCall(Operator):
         for batch in self._pieces(frame, context):
             latest = _latest(context)
             columns = [a(batch, latest).values() for a in arguments]
-            for i in range(batch.length):
-                context.check()
-                rows = procedure.call([c[i] for c in columns], context)
-                if procedure.is_void:
-                    yield batch.slice(i, i + 1)
-                    continue
-                if not isinstance(rows, list):
-                    yield from self._joined(batch.slice(i, i + 1), rows, context)
-                    continue
-                try:
-                    for some in slices(rows, context.rows_max):
-                        out = batch.take(np.full(len(some), i, np.int64))
-                        yield out.with_columns({v: _column([r[f] for r in some], context) for f, v in self.yields})
-                finally:
-                    free_gradually(rows)
+            if procedure.batching is None or context.kernels == "never":
+                for i in range(batch.length):
+                    yield from self._single(procedure, batch, i, [c[i] for c in columns], context)
+                continue
+            calls, start = list(zip(*columns, strict=True)), 0
+            for some in slices(calls, CALLS_MAX):
+                for piece in procedure.batching.pieces(some):
+                    stop = start + len(piece)
+                    yield from self._together(procedure, batch.slice(start, stop), piece, calls[start:stop], context)
+                    start = stop
+
+    def _single(
+        self, procedure: Procedure, batch: Batch, row: int, arguments: Sequence[Value], context: Context
+    ) -> Iterator[Batch]:
+        """Make the call of one row."""
+        context.check()
+        rows = procedure.call(arguments, context)
+        if procedure.is_void:
+            yield batch.slice(row, row + 1)
+        elif not isinstance(rows, list):
+            yield from self._joined(batch, np.broadcast_to(np.int64(row), rows.length), rows, context)
+        else:
+            try:
+                for some in slices(rows, context.rows_max):
+                    out = batch.take(np.full(len(some), row, np.int64))
+                    yield out.with_columns({v: _column([r[f] for r in some], context) for f, v in self.yields})
+            finally:
+                free_gradually(rows)
+
+    def _together(
+        self,
+        procedure: Procedure,
+        batch: Batch,
+        piece: Sequence[Any],
+        calls: Sequence[Sequence[Value]],
+        context: Context,
+    ) -> Iterator[Batch]:
+        """Make the calls of a piece at once, or else one by one."""
+        context.check()
+        if (answers := procedure.call_many(piece, context)) is not None:
+            yield from self._joined(batch, answers.owners, answers.table, context)
+        elif len(piece) == 1:
+            yield from self._single(procedure, batch, 0, calls[0], context)
+        else:
+            for i in range(len(piece)):
+                yield from self._together(procedure, batch.slice(i, i + 1), piece[i : i + 1], calls[i : i + 1], context)
 
     def _pieces(self, frame: Frame, context: Context) -> Iterator[Batch]:
         """Yield the input in pieces whose arguments can be evaluated together."""
@@ -86,7 +124,8 @@ class ProcedureCall(Operator):
             else:
                 yield batch
 
-    def _joined(self, row: Batch, table: Table, context: Context) -> Iterator[Batch]:
+    def _joined(self, batch: Batch, owners: IntArray, table: Table, context: Context) -> Iterator[Batch]:
+        """Join each row of ``table`` to the row of ``batch`` that ``owners`` names."""
         if not table.length:
             return
         whole = Batch({v: context.plain(table.column(f)) for f, v in self.yields}, table.length)
@@ -94,7 +133,7 @@ class ProcedureCall(Operator):
             memory.add(batch_bytes(whole))
             for start in range(0, whole.length, context.rows_max):
                 some = whole.slice(start, min(start + context.rows_max, whole.length))
-                yield row.take(np.zeros(some.length, np.int64)).with_columns(some.columns)
+                yield batch.take(owners[start : start + some.length]).with_columns(some.columns)
 
     def describe(self) -> str:
         shown = ", ".join(f if f == v else f"{f} AS {v}" for f, v in self.yields)

@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 import threading
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Protocol
+from typing import TYPE_CHECKING, Any, Protocol
 
 from memoradb.core.caller import Caller
-from memoradb.core.columns import Column
+from memoradb.core.columns import Column, IntArray
 from memoradb.core.origin import Origin
 from memoradb.core.values import Value
 from memoradb.storage.view import Counters, GraphWriter
@@ -25,6 +25,26 @@ class Table:
 
     length: int
     column: Callable[[str], Column]
+
+
+@dataclass(slots=True)
+class Answers:
+    """The rows of several calls of a procedure, in order. ``owners`` has the number of each row's call."""
+
+    owners: IntArray
+    table: Table
+
+
+class Batching(Protocol):
+    """Makes several calls of a procedure at once, with exactly the outcome of one call after another."""
+
+    def pieces(self, arguments: Sequence[Sequence[Value]]) -> Iterator[Sequence[Any]]:
+        """Cut the unchecked arguments of consecutive calls into pieces for ``call``, with one item for each call."""
+        ...
+
+    def call(self, context: Context, piece: Sequence[Any]) -> Answers | None:
+        """Make the calls of a piece. If it returns None or raises, it has changed nothing."""
+        ...
 
 
 class Running(threading.local):
