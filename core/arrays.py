@@ -22,6 +22,15 @@ def true_positions(mask: NDArray[np.bool_]) -> NDArray[np.int64]:
     return mask.nonzero()[0]
 
 
+def all_true(mask: NDArray[np.bool_]) -> bool:
+    """Return ``mask.all()``, whose fixed cost is several times that of counting a short mask.
+
+    >>> all_true(np.array([True, False])), all_true(np.array([], np.bool_))
+    (False, True)
+    """
+    return bool(np.count_nonzero(mask) == mask.size)
+
+
 def distinct(values: NDArray[T]) -> NDArray[T]:
     """Return the distinct values of an integer array in ascending order.
 
@@ -32,7 +41,7 @@ def distinct(values: NDArray[T]) -> NDArray[T]:
     """
     ordered: NDArray[Any] = np.sort(values)
     first = _changes(ordered)
-    return ordered if first.all() else ordered.compress(first)
+    return ordered if all_true(first) else ordered.compress(first)
 
 
 def first_places(values: NDArray[T]) -> tuple[NDArray[T], NDArray[np.int64]]:
@@ -70,7 +79,7 @@ def is_ascending(values: NDArray[Any]) -> bool:
     >>> is_ascending(np.array([1, 4])), is_ascending(np.array([1, 1]))
     (True, False)
     """
-    return bool((values[1:] > values[:-1]).all())
+    return all_true(values[1:] > values[:-1])
 
 
 def run_of(members: BitMap) -> range | None:

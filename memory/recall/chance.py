@@ -10,7 +10,9 @@ import numpy as np
 from memoradb.core.arrays import distinct
 from memoradb.core.columns import BoolArray, FloatArray, IntArray, ragged_positions
 
+from ..embed.index import CURRENT, NEXT
 from ..embed.scale import Scale
+from .kept import stamp_of
 from .meaning import Meaning
 from .space import Space
 
@@ -32,7 +34,7 @@ OWN_PROBES: Final = 32
 REPEAT_COSINE: Final = 0.98
 """From here, a memory's neighbour is itself or a repetition."""
 GROWTH: Final = 0.1
-"""The share by which a store may change before its cosines are measured again. A small one is measured each time."""
+"""The share by which a store may change before its cosines are measured again. A small one is after any change."""
 KEPT_MAX: Final = 256
 
 
@@ -53,6 +55,15 @@ class Cosines(NamedTuple):
     near: float
     """To a typical memory of the store itself."""
     crowding: float
+
+
+class _Basis(NamedTuple):
+    """What some ``Cosines`` were measured on."""
+
+    embedded: float
+    scale: Scale | None
+    vectors: object | None
+    """In a small store, a value that is equal only for the same vectors of the same memories."""
 
 
 def known_share(call: Call, space: Space, searched: Searched | None) -> float:
@@ -86,9 +97,13 @@ def cosines_by_chance(call: Call, space: Space, meaning: Meaning, searched: Sear
     rows = rows.compress(searched.mask.take(rows)) if searched else rows
     key, embedded = (meaning.embedder, *space.names, searched and searched.name), len(rows) * meaning.embedded_share
     kept = call.layer.chances.get(key)
-    if kept is None or embedded <= PASSAGES_MAX or abs(embedded - kept[0]) > GROWTH * embedded:
-        kept = _keep(call, key, embedded, _measured(meaning, _evenly(rows, MEMORIES_MAX)))
-    return kept[1]
+    if kept and embedded > PASSAGES_MAX and abs(embedded - kept[0].embedded) <= GROWTH * embedded:
+        return kept[1]
+    rows = _evenly(rows, MEMORIES_MAX)
+    stamp = stamp_of(space.view, (*CURRENT, *NEXT)) if embedded <= PASSAGES_MAX else None
+    basis = _Basis(embedded, meaning.scale, stamp and (stamp, space.version.slots.take(rows).tobytes()))
+    is_same = kept and basis.vectors and kept[0].vectors == basis.vectors and kept[0].scale is basis.scale
+    return _keep(call, key, basis, kept[1] if kept and is_same else _measured(meaning, rows))[1]
 
 
 def _measured(meaning: Meaning, rows: IntArray) -> Cosines:

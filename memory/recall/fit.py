@@ -69,7 +69,8 @@ class Clues:
         self._asked = asked
         size = int(np.count_nonzero(searched.mask)) if searched else space.corpus.size
         counts = [np.count_nonzero(searched.mask.take(term.rows)) if searched else term.documents for term in terms]
-        topic, forms = without_filler(asked.words, asked.text) or asked.words, Counter(asked.words.values())
+        self._topic = without_filler(asked.words, asked.text)
+        topic, forms = self._topic or asked.words, Counter(asked.words.values())
         kinds = [(term in topic) * _weight(term, token, asked) / forms[token] for term, token in asked.words.items()]
         if asked.dates:
             kinds, counts = [*kinds, DATE_WEIGHT], [*counts, 1]
@@ -87,7 +88,7 @@ class Clues:
         near_share = min(0.95, near * max(COMMON_WEIGHT, self._total) ** 0.75 / self._total)
         far_share = min(KNOWN_FIT, near_share * far / near)  # programs rely on that share of a question being enough
         self._shares = 0.0, far_share, near_share, 1.0
-        self.is_vague = COMMON_TERMS.issuperset(without_filler(asked.words, asked.text)) and "?" not in asked.text
+        self.is_vague = COMMON_TERMS.issuperset(self._topic) and "?" not in asked.text
         """Whether it names no topic. "Fix it" is near in meaning to much."""
 
     def shares(self, count: int, holds: Mapping[str, FloatArray], parts: Mapping[str, FloatArray]) -> FloatArray:
@@ -113,7 +114,7 @@ class Clues:
 
         That is a clear match. Every item of a note repeats its title, so those words seem too common to give one.
         """
-        topic = without_filler(self._asked.words, self._asked.text)
+        topic = self._topic
         is_telling = len(title) > 1 or (len(topic) <= 2 and not COMMON_TERMS.issuperset(title))
         return is_telling and self._asked.words.keys() >= set(title) and 2 * len(title) >= len(topic)
 

@@ -14,6 +14,11 @@ from memoradb.storage.store.snapshot import Snapshot
 from memoradb.storage.view import GraphView
 
 
+def stamp_of(view: GraphView, keys: tuple[str, ...]) -> object | None:
+    """Return a value that two views share only if their common nodes agree in these properties, or None."""
+    return view.property_stamp(keys) if isinstance(view, Snapshot) else None
+
+
 class Kept(Struct):
     """The last result of one computation that gives an array entry per node. Racing readers need no lock."""
 
@@ -28,7 +33,7 @@ class Kept(Struct):
 
         ``inputs`` are whatever else the result depends on.
         """
-        stamp, last = view.property_stamp(self.keys) if isinstance(view, Snapshot) else None, self._last
+        stamp, last = stamp_of(view, self.keys), self._last
         if stamp is None:
             return compute(slots)
         if last is None or last[0] != (stamp, inputs) or not np.array_equal(last[1], slots[: len(last[1])]):

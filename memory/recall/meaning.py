@@ -124,13 +124,16 @@ class Meaning:
                 return found[:k]
         return search(k, bitmap_of(space.version.slots.take(rows)))
 
-    def joined(self, chosen: IntArray, nearest: IntArray) -> tuple[IntArray, FloatArray]:
-        """Return in ascending order the ``chosen`` passages and the ``nearest`` that stand out, and their z-scores."""
+    def joined(self, chosen: IntArray, nearest: IntArray) -> tuple[IntArray, FloatArray, FloatArray]:
+        """Return in ascending order the ``chosen`` passages and the ``nearest`` that stand out, and their z-scores.
+
+        The third result has the z-scores of all the ``nearest``.
+        """
         rows = distinct(np.concatenate((chosen, nearest)))
         scores = self.scores(rows)
         counts = (scores > ALONE) | (self._closeness(scores) > CLOSE) if self.scale else scores > ALONE
         counts[rows.searchsorted(chosen)] = True
-        return rows.compress(counts), scores.compress(counts)
+        return rows.compress(counts), scores.compress(counts), scores.take(rows.searchsorted(nearest))
 
     def cosines(self, scores: FloatArray) -> FloatArray:
         """Convert z-scores back to cosines."""

@@ -18,7 +18,9 @@ _PART_OF_DAY_OR_YEAR: Final = re.compile(r"\bthis (?:morning|summer|fall|autumn|
 STANDING_TERMS: Final = analyzer("conversation").phrase("always never whenever now time prefer like")
 """Every standing preference contains one of these terms."""
 _STANDING: Final = re.compile(
-    r"\b(?:always|never|whenever|from now on|every time|I(?:'d| would)? prefer|I (?:don't )?like)\b", re.IGNORECASE
+    r"\b(?=[aefinw])"  # the first letters of the alternatives, so that most words try none
+    r"(?:always|never|whenever|from now on|every time|I(?:'d| would)? prefer|I (?:don't )?like)\b",
+    re.IGNORECASE,
 )
 _OBJECTION: Final = re.compile(
     r"\b(?:no|nope|not|never|\w+n['\u2019]t|dont|stop|wrong|instead|undo|revert|nein|nicht|nie|kein\w*|non|pas|нет|не)\b"

@@ -355,9 +355,9 @@ class Ranking:
             nearest = self.meaning.nearest(2 * k, _measured(filters, "SearchVectors", lap))
             if lap:
                 lap("SearchVectors", len(nearest))
-            allowed, parts["meaning"] = self.meaning.joined(allowed, nearest)
+            allowed, parts["meaning"], nearest_scores = self.meaning.joined(allowed, nearest)
             if self.meaning.scale:
-                self._nearness = Nearness(self._call, space, self.meaning, self.meaning.scores(nearest), self._among)
+                self._nearness = Nearness(self._call, space, self.meaning, nearest_scores, self._among)
         found = self._ranked(k, scorer, leading, allowed, parts) if len(allowed) else Recalled(0.0, [])
         if lap:
             lap("RankPassages", len(found.hits) if found else 0)

@@ -156,8 +156,10 @@ class Space:
 
 def among(rows: IntArray, ascending: IntArray) -> BoolArray:
     """Return a mask of the rows that are in an ascending array."""
+    if not len(ascending):
+        return np.zeros(len(rows), np.bool_)
     rows = rows.astype(ascending.dtype)
-    return ascending.searchsorted(rows) < ascending.searchsorted(rows, "right")
+    return ascending.take(ascending.searchsorted(rows), mode="clip") == rows
 
 
 def has_text_index(view: GraphView, needed: IndexDefinition = _INDEX) -> bool:

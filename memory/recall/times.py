@@ -24,7 +24,7 @@ from ..local_time import local, zone_of
 from ..text.date_recurrence import SIGNS, Weekly, Yearly, recurrences
 from ..text.dates import REFERRED_MAX, Days, day_of
 from .kept import Kept
-from .space import Space
+from .space import Space, among
 
 WITHIN: Final = 0.9
 """The ``closeness`` from which a passage counts as of a date; the day after it has 0.87."""
@@ -83,7 +83,7 @@ class Calendar:
 
     def name_days(self, rows: IntArray) -> BoolArray:
         """Return a mask of the passages whose memory refers to some days."""
-        return np.isin(rows, self._named[0])
+        return among(rows, self._named[0])
 
     def falling_on(self, days: Days, *, with_weekly: bool = True) -> list[tuple[int, int]]:
         """Return the node id and the first day of each memory that refers to these days or recurs then, by day."""
@@ -118,12 +118,14 @@ class Calendar:
 
     @cached_property
     def _named(self) -> _Periods:
-        """The periods in ``refers_to``."""
+        """The periods in ``refers_to``, by ascending row."""
         space = self._space
         if "refers_to" not in space.view.property_keys():
             return _periods([], [])
         kept, rows = space.kept.setdefault("referred", Kept(("refers_to",))), space.corpus.rows()
         table = kept.get(space.view, space.version.slots.take(rows), self._read_referred)
+        named = (~np.isnan(table[:, 0, 0])).nonzero()[0]  # few have a first period
+        rows, table = rows.take(named), table.take(named, axis=0)
         places, numbers = (~np.isnan(table[:, :, 0])).nonzero()
         starts, ends = table[places, numbers].astype(np.int64).T
         return rows.take(places).astype(np.int64), starts, ends

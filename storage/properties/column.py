@@ -25,7 +25,7 @@ from msgspec import Struct
 from msgspec.structs import replace
 from numpy.typing import NDArray
 
-from memoradb.core.arrays import is_run
+from memoradb.core.arrays import all_true, is_run
 from memoradb.core.columns import (
     BoolArray,
     Column,
@@ -105,11 +105,11 @@ def _present(present: BoolArray, slots: IntArray, run: slice | None) -> BoolArra
         return None
     if run is not None:
         there = present[run]
-        return None if there.all() else there.copy()
-    if len(present) < WHOLE_SHARE * len(slots) and present.all():
+        return None if all_true(there) else there.copy()
+    if len(present) < WHOLE_SHARE * len(slots) and all_true(present):
         return None
     there = present.take(slots)
-    return None if there.all() else there
+    return None if all_true(there) else there
 
 
 UNDO_ROWS = 1 << 15

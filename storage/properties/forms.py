@@ -97,7 +97,7 @@ class State(Struct, frozen=True):
 
     def numbers(self, slot: int) -> list[int]:
         """Return the integer fields of the temporal value at ``slot``."""
-        return [array[slot].item() for array in (self.data, *self.rest)]
+        return [array.item(slot) for array in (self.data, *self.rest)]
 
 
 EMPTY = State(Form.EMPTY, [])

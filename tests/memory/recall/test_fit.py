@@ -10,6 +10,7 @@ import memoradb
 from bench.memory.vectors import await_vectors
 from memoradb.memory.embed import questions, scale, scripts
 from memoradb.memory.operations.remind import remind
+from memoradb.memory.recall import chance
 
 ALLERGY, RECIPE = "I cannot eat shellfish.", "Give me a paella recipe."
 PAIRS = {**scale._ANSWERS, RECIPE: ALLERGY}
@@ -38,8 +39,8 @@ def model(cosines=(), pairs=PAIRS):
 
 
 def notes(count, words=3_000):
-    chance = random.Random(count)
-    return [" ".join(f"w{chance.randrange(words)}x" for _ in range(8)) for _ in range(count)]
+    rng = random.Random(count)
+    return [" ".join(f"w{rng.randrange(words)}x" for _ in range(8)) for _ in range(count)]
 
 
 @pytest.fixture
@@ -114,6 +115,18 @@ def test_chance_follows_the_store(filled):
     db.memory.storeAll([{"content": text} for text in notes(1_200)])
     await_vectors(db)
     assert before >= 0.3 > fit(db, RECIPE)
+
+
+def test_a_small_store_is_measured_again_only_after_a_change(filled, monkeypatch):
+    db, sizes, measure = filled([ALLERGY, *notes(8)], model()), [], chance._measured
+    monkeypatch.setattr(chance, "_measured", lambda meaning, rows: sizes.append(len(rows)) or measure(meaning, rows))
+    assert fit(db, RECIPE) == fit(db, RECIPE)
+    assert sizes == [9]
+    for change in ("SET m.embedding = $vector", "DETACH DELETE m"):
+        given = {"text": notes(8)[0], "vector": direction("another text").tolist()}
+        db.execute(f"MATCH (m:Memory {{content: $text}}) {change}", given)
+        fit(db, RECIPE)
+    assert sizes == [9, 9, 8]
 
 
 DIARY = ["小明在公园里放风筝", "小红喜欢吃草莓蛋糕", "他们一起去海边游泳", ALLERGY]
