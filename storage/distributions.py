@@ -19,6 +19,7 @@ import numpy as np
 from msgspec import Struct
 from numpy.typing import NDArray
 
+from memoradb.core.arrays import run_starts
 from memoradb.core.columns import (
     Column,
     Dictionary,
@@ -352,8 +353,8 @@ def _counted(data: NDArray[Any]) -> tuple[NDArray[Any], IntArray]:
             values = np.flatnonzero(counts)
             return values + low, counts.take(values)
     ordered = np.sort(data)
-    starts = np.flatnonzero(np.concatenate([[True], ordered[1:] != ordered[:-1]]))
-    return ordered.take(starts), np.diff(starts, append=len(ordered))
+    starts = run_starts(ordered)
+    return ordered.take(starts), np.concatenate((starts[1:], [len(ordered)])) - starts
 
 
 def _of_codes(codes: NDArray[np.int32], column: StringColumn) -> _Counted:
@@ -365,8 +366,8 @@ def _of_codes(codes: NDArray[np.int32], column: StringColumn) -> _Counted:
     rest_rows = len(codes) - int(counts.take(kept).sum())
     weights = counts.copy()
     weights[kept] = 0
-    others = values.take(weights.cumsum().searchsorted(places_of(rest_rows, STRINGS_SORTED), "right"))
-    once, few = int((counts == 1).sum()), others[:: max(1, len(others) // BUCKETS)].tolist()
+    others = values.repeat(weights).take(places_of(rest_rows, STRINGS_SORTED))
+    once, few = int(np.count_nonzero(counts == 1)), others[:: max(1, len(others) // BUCKETS)].tolist()
     return _Counted(len(codes), len(values), once, frequent, lambda: decode(others.tolist()), rest_rows, few)
 
 

@@ -134,11 +134,14 @@ class Selectivity:
         self._corrections = corrections
         self._met_by = met_by or {}
         self._known: dict[int, tuple[Expr, float]] = {}
+        self._parts: dict[int, tuple[Expr, str]] = {}
 
     def where(self, met_by: Mapping[str, Follows]) -> Selectivity:
         """Return an estimator for nodes that were reached through the relationships ``met_by``."""
         known = (self._statistics, self._labels, self._types, self._parameters, self._corrections)
-        return Selectivity(*known, {**self._met_by, **met_by})
+        other = Selectivity(*known, {**self._met_by, **met_by})
+        other._parts = self._parts
+        return other
 
     def length(self, items: Expr) -> int:
         """Estimate the length of a list."""
@@ -162,6 +165,8 @@ class Selectivity:
 
     def together(self, predicates: Sequence[Expr]) -> float:
         """Estimate the selectivity of the conjunction of ``predicates``."""
+        if len(predicates) == 1:
+            return self.of(predicates[0])
         share = 1.0
         by_subject: dict[frozenset[str], list[Expr]] = {}
         for predicate in predicates:
@@ -182,7 +187,9 @@ class Selectivity:
     def part(self, predicate: Expr) -> str:
         """Return the name under which corrections for ``predicate`` are stored."""
         check_cancelled()
-        return part_of_predicate(predicate, {**self._labels, **self._types})
+        if id(predicate) not in self._parts:
+            self._parts[id(predicate)] = predicate, part_of_predicate(predicate, {**self._labels, **self._types})
+        return self._parts[id(predicate)][1]
 
     def distinct(self, expr: Expr) -> float | None:
         """Estimate the number of distinct values of ``expr``, or return None if it is unknown."""

@@ -77,17 +77,17 @@ def _operators(root: Operator) -> Iterator[Operator]:
 
 def _wrong_by(operator: Operator, profile: Profile) -> float:
     """Return the ratio of actual to estimated output per input row, or 1 if it is unknown."""
-    estimate, measured = operator.estimate, profile.measured(operator)
-    if estimate is None or not estimate.parts or measured is None or not measured.arguments:
+    estimate, (rows, arguments) = operator.estimate, profile.counted(operator)
+    if estimate is None or not estimate.parts or not arguments:
         return 1.0
-    came, given = float(measured.arguments), 1.0
+    came, given = float(arguments), 1.0
     if children := operator.children:
         below = children[0]
-        seen = profile.measured(below)
-        if below.estimate is None or seen is None or not seen.rows:
+        seen = profile.counted(below)[0]
+        if below.estimate is None or not seen:
             return 1.0
-        came, given = float(seen.rows), max(below.estimate.rows, 1e-6)
+        came, given = float(seen), max(below.estimate.rows, 1e-6)
     # Clamp both counts to half a row, because ratios of tiny numbers are unreliable.
     expected = max(estimate.rows / given * came, 0.5)
-    factor = max(measured.rows, 0.5) / expected
-    return factor if measured.drained else max(1.0, factor)  # an early stop gives only a lower bound
+    factor = max(rows, 0.5) / expected
+    return factor if profile.was_drained(operator) else max(1.0, factor)  # an early stop gives only a lower bound

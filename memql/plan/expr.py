@@ -9,11 +9,11 @@ operands conditionally or introduce a variable have their own classes.
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Collection
 from enum import Enum
 from functools import cache
 from operator import is_
-from typing import TYPE_CHECKING, Final, TypeAlias
+from typing import TYPE_CHECKING, Any, Final, TypeAlias
 
 from msgspec import Struct
 from msgspec.structs import replace
@@ -254,6 +254,7 @@ EXPRESSION_CLASSES: tuple[type, ...] = (
 
 _EXPRESSIONS: Final = frozenset(EXPRESSION_CLASSES)
 _CHILDLESS: Final = frozenset((Literal, Parameter, Variable, PathOf, Subquery))
+_NODES_MODULE: Final = __name__.replace(".expr", ".nodes")
 
 
 @cache
@@ -320,15 +321,23 @@ def _gather(value: object, found: list[Expr]) -> None:
 
 def subqueries_in(value: object) -> list[Subquery]:
     """Return the outermost subqueries in an expression, or in tuples and plan items that hold expressions."""
-    if isinstance(value, Subquery):
-        return [value]
-    if type(value) in _EXPRESSIONS:
-        return [s for child in checked(children(value)) for s in subqueries_in(child)]  # pyright: ignore[reportArgumentType]
-    if isinstance(value, tuple):
-        return [s for item in checked(value) if type(item) is not str for s in subqueries_in(item)]
-    if isinstance(value, Struct) and type(value).__module__ == __name__.replace(".expr", ".nodes"):
-        return [s for name in field_names(type(value)) for s in subqueries_in(getattr(value, name))]
-    return []
+    found: list[Subquery] = []
+    _gather_subqueries((value,), found)
+    return found
+
+
+def _gather_subqueries(values: Collection[Any], found: list[Subquery]) -> None:
+    for value in checked(values):
+        kind = type(value)
+        if kind is Subquery:
+            found.append(value)
+        elif kind in _EXPRESSIONS:
+            if kind not in _CHILDLESS:
+                _gather_subqueries(children(value), found)
+        elif isinstance(value, tuple):
+            _gather_subqueries(value, found)
+        elif kind.__module__ == _NODES_MODULE and isinstance(value, Struct):
+            _gather_subqueries([getattr(value, name) for name in field_names(kind)], found)
 
 
 def rewrite_up(expr: Expr, rule: Callable[[Expr], Expr]) -> Expr:

@@ -38,7 +38,8 @@ class Fingerprint(Struct, frozen=True):
 
 _PIECE: Final = re.compile(
     r"""
-    \s*+(?:(?P<operator><>|<=|>=|=~|=|<|>|\b(?:CONTAINS|STARTS\s+WITH|ENDS\s+WITH)\b)|(?P<key>\b[A-Za-z_]\w*+)\s*+:)
+    (?!\B\w)  # no piece starts inside a word, so most places try no alternative
+    (?:\s*+(?:(?P<operator><>|<=|>=|=~|=|<|>|\b(?:CONTAINS|STARTS\s+WITH|ENDS\s+WITH)\b)|(?P<key>\b[A-Za-z_]\w*+)\s*+:)
     \s*+(?P<literal>'[^'\\\n]*+'|"[^"\\\n]*+"|-?\d{1,30}(?:\.\d++)?(?![\w.]))
   | (?P<skip>(?:\s+|//[^\n]*|/\*(?s:.*?)\*/)+)
   | (?P<open>[(\[{])
@@ -48,6 +49,7 @@ _PIECE: Final = re.compile(
   | `[^`]*+`
   | '[^'\\]*+(?:\\(?s:.)[^'\\]*+)*+'|"[^"\\]*+(?:\\(?s:.)[^"\\]*+)*+"
   | (?:['"`]|/\*)(?s:.*)  # unclosed: take the rest, so that it is searched only once
+    )
     """,
     re.VERBOSE | re.IGNORECASE,
 )

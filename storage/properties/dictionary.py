@@ -10,7 +10,7 @@ import sys
 import threading
 import zlib
 from collections.abc import Iterator, Sequence
-from itertools import compress, pairwise, repeat
+from itertools import chain, compress, pairwise, repeat
 from typing import Any, Final, overload
 
 import numpy as np
@@ -137,9 +137,7 @@ class PackedStrings(Sequence[str]):
         return found
 
     def __iter__(self) -> Iterator[str]:
-        for part in self._parts:
-            yield from unpack(part)
-        yield from list(self.fresh)
+        return chain(chain.from_iterable(map(unpack, self._parts)), list(self.fresh))
 
     def search(self, string: str) -> int:
         """Return the code of ``string``, or -1, by comparing all hashes."""

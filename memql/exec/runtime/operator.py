@@ -27,8 +27,9 @@ from msgspec.structs import force_setattr
 from memoradb.core.batch import Batch
 from memoradb.core.columns import BoolArray
 
+from ...plan.expr import Subquery, subqueries_in
+
 if TYPE_CHECKING:
-    from ...plan.expr import Subquery
     from .context import Context
 
 
@@ -165,10 +166,8 @@ class Operator(Struct, eq=False, kw_only=True):
     @property
     def subqueries(self) -> tuple[Subquery, ...]:
         """The subqueries in the operator's own expressions, whose plans it runs."""
-        from ...plan.expr import subqueries_in
-
-        fields = (name for name in self.__struct_fields__ if name[0] != "_" and name != "estimate")
-        return tuple(s for name in fields for s in subqueries_in(getattr(self, name)))
+        fields = [getattr(self, name) for name in self.__struct_fields__ if name[0] != "_" and name != "estimate"]
+        return tuple(subqueries_in(tuple(fields)))
 
     @property
     def name(self) -> str:

@@ -132,6 +132,11 @@ class Profile:
             counter.bytes_most,
         )
 
+    def counted(self, operator: Operator) -> tuple[int, int]:
+        """Return the ``rows`` and ``arguments`` of ``measured``, without working out the operator's own time."""
+        counter = self._counters.get(id(operator))
+        return (0, 0) if counter is None else (counter.rows, max(1, counter.arguments))
+
     def totals(self) -> tuple[int, int]:
         """Return the rows of all operators together, and the nanoseconds of the outermost one."""
         counters = self._counters.values()

@@ -44,6 +44,7 @@ class Estimates:
         self._known_degrees: dict[tuple[object, ...], float] = {}
         self._known_shares: dict[tuple[object, ...], float] = {}
         self._known_means: dict[tuple[int, bool, int, int], tuple[float, float]] = {}
+        self._known_corrections: dict[tuple[str, bool, bool, bool], float] = {}
         self._counted = 0
         """The bitset of the predicates that estimates consider."""
         for alike in pattern.alike.values():
@@ -65,7 +66,11 @@ class Estimates:
 
     def correction(self, step: Follow) -> float:
         """Return the correction factor that earlier runs have observed for this expand."""
-        return self._pattern.catalog.corrections.factor(part_of_follow(step, self._named, self._name))
+        key = (step.relationship.variable, step.backwards, step.into, step.bare)
+        if key not in self._known_corrections:
+            part = part_of_follow(step, self._named, self._name)
+            self._known_corrections[key] = self._pattern.catalog.corrections.factor(part)
+        return self._known_corrections[key]
 
     def _means(self, state: State, step: Follow) -> tuple[float, float]:
         """Compute ``degrees`` without corrections; of ``state``, only the steps at the source node matter."""

@@ -43,6 +43,7 @@ class Extensions:
         self._costs = pattern.catalog.costs
         self._estimates = estimates
         self._known_trails: dict[tuple[object, ...], tuple[float, float]] = {}
+        self._has_subqueries = any(pattern.has_subquery)
         self._intersects = pattern.catalog.enabled("multiway_intersection")
 
     def extended(self, left: State, second: int, few: bool = False) -> Iterator[Sequence[State]]:
@@ -114,7 +115,7 @@ class Extensions:
                     left.append(relationship)
             if len(left) == len(late):
                 break  # a per-hop predicate reads a variable that is still unbound
-        found = [self.tested(closed, True, fresh)]
+        found = [self.tested(closed, True, fresh) if self._has_subqueries else closed]
         if closed is not state and state.bound & self._pattern.all_nodes != self._pattern.all_nodes:
             found.append(self.tested(state, True, fresh))
         return found
@@ -243,6 +244,8 @@ class Extensions:
 
         ``fresh`` names the newly bound nodes, whose predicates are the only new candidates; None checks all.
         """
+        if state.done == self._pattern.all_predicates:
+            return state
         whole = self._pattern.is_whole(state)
         ready: list[int] = []
         for number in self._pattern.candidates(fresh):

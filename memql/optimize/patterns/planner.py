@@ -77,9 +77,7 @@ class PatternPlanner:
         root = self._extensions.closed(root)[0]
         final = self._best(root)
         assert self._pattern.is_whole(final), "a pattern graph has an order"
-        assert final.done == (1 << len(self._pattern.reads)) - 1, (
-            "every predicate reads what the pattern or its input binds"
-        )
+        assert final.done == self._pattern.all_predicates, "every predicate reads what the pattern or its input binds"
         return self._recorded(final)
 
     def _best(self, root: State) -> State:
