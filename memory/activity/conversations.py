@@ -28,6 +28,20 @@ class Prompted(NamedTuple):
     projects: Sequence[str]
 
 
+class Occasion(NamedTuple):
+    """What a reminder is for: a prompt, or else a tool call."""
+
+    prompt: str
+    command: str
+    files: list[str]
+    output: str
+
+    @property
+    def is_tool_call(self) -> bool:
+        """Whether the model acts, and the user wrote nothing."""
+        return bool(self.command or self.files or self.output)
+
+
 class Conversation(Struct):
     """The state of one session."""
 
@@ -40,6 +54,8 @@ class Conversation(Struct):
     prompted: Prompted | None = None
     compacted_ns: int | None = None
     """The time of the last compaction, if that is known."""
+    missed: list[Occasion] = field(default_factory=list)
+    """The occasions whose reminders came too late. No texts are kept, since memories may be retracted meanwhile."""
     _last: tuple[int, str | None, int] | None = None
 
     def is_new(self, prompt: int, turn: str | None, now_ns: int) -> bool:
@@ -50,6 +66,10 @@ class Conversation(Struct):
                 return False
         self._last = prompt, turn, now_ns
         return True
+
+    def miss(self, occasion: Occasion) -> None:
+        """Note that a reminder came too late. The latest prompt and the latest tool call are kept."""
+        self.missed = [*(other for other in self.missed if other.is_tool_call != occasion.is_tool_call), occasion]
 
     def compact(self) -> None:
         """Note that the model has lost what it was given."""

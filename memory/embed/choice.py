@@ -46,8 +46,9 @@ class Choice(msgspec.Struct, frozen=True):
 class Chosen:
     """Runs an upkeep thread for each model chosen in an open database."""
 
-    def __init__(self, storage: Engine) -> None:
-        self.storage = storage
+    def __init__(self, storage: Engine, may_load: threading.Event | None = None) -> None:
+        """With ``may_load``, no model is loaded until that is set, and recall goes by words."""
+        self.storage, self._may_load = storage, may_load
         self.imposed: ImposedEmbedder | None = None
         """The model in the settings of the database's server."""
         self._upkeeps: dict[str, ChosenUpkeep] = {}
@@ -81,7 +82,7 @@ class Chosen:
 
         with self._lock:
             if record not in self._upkeeps:
-                self._upkeeps[record] = ChosenUpkeep(self, record)
+                self._upkeeps[record] = ChosenUpkeep(self, record, self._may_load)
                 self._upkeeps[record].start()
             return self._upkeeps[record]
 

@@ -33,7 +33,16 @@ _Inbox: TypeAlias = SimpleQueue[tuple[str, _Answer]]
 class Questions:
     """Embeds the questions for one embedder; with ``embed`` if it treats them unlike memories."""
 
-    def __init__(self, embedder: Embedder, embed: EmbeddingFunction | None = None, *, is_slow: bool = False) -> None:
+    def __init__(
+        self,
+        embedder: Embedder,
+        embed: EmbeddingFunction | None = None,
+        *,
+        is_slow: bool = False,
+        may_load: threading.Event | None = None,
+    ) -> None:
+        """Until ``may_load`` is set, no question gets a vector."""
+        self._may_load = may_load
         self.name = embedder.name
         self.scale: Scale | None = None
         self._embedder, self._embed = embedder, embed or embedder.embed_many
@@ -62,6 +71,8 @@ class Questions:
 
     def vector(self, question: str, seconds: float | None = None) -> NDArray[np.float32] | None:
         """Return a question's vector, or None if the embedder gives no usable one in time, or within ``seconds``."""
+        if self._may_load is not None and not self._may_load.is_set():
+            return None
         if not question.strip() or self.has_refused(question) or not self._running.acquire(blocking=False):
             return None
         answer: _Answer = SimpleQueue()

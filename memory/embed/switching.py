@@ -8,6 +8,8 @@ at any point.
 
 from __future__ import annotations
 
+import threading
+
 import msgspec
 import numpy as np
 
@@ -25,11 +27,13 @@ from .upkeep import Database, VectorUpkeep, live_slots, memories
 class ChosenUpkeep(VectorUpkeep):
     """The upkeep of one chosen model, which is wanted, active, both or neither."""
 
-    def __init__(self, database: Database, record: str) -> None:
+    def __init__(self, database: Database, record: str, may_load: threading.Event | None = None) -> None:
+        """Until ``may_load`` is set, the thread waits, and no question gets a vector."""
         choice = msgspec.json.decode(record, type=Choice)
         self._record, self._model = record, Model(choice)
         super().__init__(database, self._model)
-        self.questions = Questions(self._model, self._model.embed_questions, is_slow=not self._model.is_loaded)
+        self._may_load, is_slow = may_load, not self._model.is_loaded
+        self.questions = Questions(self._model, self._model.embed_questions, is_slow=is_slow, may_load=may_load)
         self._tidied: object = None
         """The notes at the last ``_tidy``."""
         self._caught_up: object = None
@@ -50,6 +54,11 @@ class ChosenUpkeep(VectorUpkeep):
     def retry(self) -> None:
         """Forget the last failure, and try the skipped texts again. Any thread may call this."""
         self.error, self._retries = None, bool(self._skipped)
+
+    def run(self) -> None:
+        if self._may_load is not None:
+            self._may_load.wait()
+        super().run()
 
     def step(self) -> float | None:
         notes = active, _ = self._notes()

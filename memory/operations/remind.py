@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, Annotated, Any, Final, TypedDict, Unpack
 
 import msgspec
 
-from ..activity.conversations import Conversation, Prompted
+from ..activity.conversations import Conversation, Occasion, Prompted
 from ..call import Call
 from ..graph.projects import present_names
 from ..graph.spaces import Further, Searched
@@ -21,6 +21,8 @@ if TYPE_CHECKING:
     from ..recall.space import Space
 
 BRIEFING_BYTES: Final = 4_000
+REMINDER_MS: Final = 3_000
+"""The time limit of a reminder, for which the user's prompt waits."""
 
 
 class Setting(TypedDict, total=False):
@@ -85,17 +87,22 @@ def remind(
     command: Annotated[str | None, "Instead of a prompt: a shell command that the model runs."] = None,
     files: Annotated[list[str] | None, "Instead of a prompt: the files that it edits."] = None,
     output: Annotated[str | None, "Instead of a prompt: what a failed command printed."] = None,
+    late: Annotated[bool | None, "Return nothing now, and add the memories to the session's next reminder."] = None,
     **setting: Unpack[Setting],
 ) -> Reminder:
     """Return the memories that fit a user's prompt, or nothing."""
     from ..reminding.reminders import add_reminders  # loads NumPy
 
-    if command or files or output:
-        if _postponed(call):
-            return Reminder("", [], 0.0)
-        return _for_action(call, setting, command or "", files or [], output or "")
     prompt, conversation = without_private(prompt), _conversation(call, setting)
-    conversation.prompted = Prompted(call.context.now_ns, call.client or "", setting.get("current_project") or ())
+    occasion = Occasion(prompt, command or "", files or [], output or "")
+    if not occasion.is_tool_call:
+        conversation.prompted = Prompted(call.context.now_ns, call.client or "", setting.get("current_project") or ())
+    if late:
+        if setting.get("session"):
+            conversation.miss(occasion)
+        return Reminder("", [], 0.0)
+    if occasion.is_tool_call:
+        return Reminder("", [], 0.0) if _postponed(call) else _for_action(call, setting, conversation, occasion)
     if not conversation.is_new(hash((setting.get("space"), prompt)), turn, call.context.now_ns):
         return Reminder("", [], 0.0)
     if notice := _postponed(call):
@@ -104,8 +111,10 @@ def remind(
     if brief and not conversation.is_briefed:
         _brief(call, space, situation, offer, BRIEFING_BYTES, setting)
     fit = add_reminders(call, space, situation, offer, prompt, min_fit, is_first=not conversation.prompts)
+    _add_missed(call, space, situation, offer, conversation, occasion)
+    handed = _handed_over(offer, conversation, is_briefed=brief)
     conversation.prompts += 1
-    return Reminder(*_handed_over(offer, conversation, is_briefed=brief), round(fit, 3))
+    return Reminder(*handed, round(fit, 3))
 
 
 def _postponed(call: Call) -> str:
@@ -114,20 +123,45 @@ def _postponed(call: Call) -> str:
     return remark_line(POSTPONED) if arrivals is not None and arrivals.is_behind else ""
 
 
-def _for_action(call: Call, setting: Any, command: str, files: list[str], output: str) -> Reminder:
+def _for_action(call: Call, setting: Any, conversation: Conversation, occasion: Occasion) -> Reminder:
     """Return the rules and fixes for a tool call, each once, even if a briefing or a prompt had it long ago."""
+    offer, (space, situation) = Offer(call, Conversation(given=conversation.given_at_calls)), _located(call, setting)
+    call.recorded |= _add_for_action(call, space, situation, offer, occasion)
+    has_prompt = _add_missed(call, space, situation, offer, conversation, occasion)
+    handed = offer.hand_over()
+    conversation.prompts += has_prompt
+    return Reminder(*handed, 0.0)
+
+
+def _add_for_action(call: Call, space: Space, situation: Situation, offer: Offer, occasion: Occasion) -> dict[str, Any]:
+    """Add the rules and fixes for a tool call. Return its inputs as they are to be recorded."""
     from ..reminding.actions import add_named_rules, only_looks  # loads NumPy
     from ..reminding.prompts import failures
     from ..reminding.reminders import add_fixes
 
-    offer = Offer(call, Conversation(given=_conversation(call, setting).given_at_calls))
-    errors = [] if only_looks(command) else failures(output)  # a file that is shown may quote errors
-    space, situation = _located(call, setting)
-    command, files = add_named_rules(call, space, situation, offer, command, files)
+    errors = [] if only_looks(occasion.command) else failures(occasion.output)  # a file that is shown may quote errors
+    command, files = add_named_rules(call, space, situation, offer, occasion.command, occasion.files)
     if errors:
         add_fixes(call, space, situation, offer, errors)
-    call.recorded |= {"command": command or None, "files": files or None, "output": "\n".join(errors) or None}
-    return Reminder(*offer.hand_over(), 0.0)
+    return {"command": command or None, "files": files or None, "output": "\n".join(errors) or None}
+
+
+def _add_missed(
+    call: Call, space: Space, situation: Situation, offer: Offer, conversation: Conversation, present: Occasion
+) -> bool:
+    """Fill the room that is left with the reminders that came too late. Return whether one was for a prompt."""
+    from ..reminding.reminders import add_reminders  # loads NumPy
+
+    # Each gets one more try, or a prompt that is always too slow would silence its session.
+    missed, conversation.missed = [occasion for occasion in conversation.missed if occasion != present], []
+    for occasion in missed:
+        if occasion.is_tool_call:
+            offer.turn_to(Conversation(given=conversation.given_at_calls))
+            _add_for_action(call, space, situation, offer, occasion)
+        else:
+            offer.turn_to(conversation)
+            add_reminders(call, space, situation, offer, occasion.prompt, None, is_first=not conversation.prompts)
+    return not all(occasion.is_tool_call for occasion in missed)
 
 
 def _conversation(call: Call, setting: Any) -> Conversation:

@@ -48,7 +48,14 @@ class Offer:
         self._lines: list[str] = []
         self._heading = ""
         self._given: dict[str, str] = {}
+        self._earlier: list[tuple[Conversation, set[str]]] = []
+        """The conversations before each ``turn_to``, and what the text had by then."""
         self.size_bytes = 0
+
+    def turn_to(self, conversation: Conversation) -> None:
+        """Go on with the same text, for another record of what was given."""
+        self._earlier.append((self._conversation, set(self._given)))
+        self._conversation = conversation
 
     def has_given(self, memory: Found) -> bool:
         """Return whether the model knows a memory, or another one with its text."""
@@ -115,7 +122,10 @@ class Offer:
     def hand_over(self) -> tuple[str, list[str]]:
         """Count the memories as given, and return the text and their ids."""
         check_cancelled()  # after its time limit, no hook waits for the text
-        self._conversation.given.update(self._given)
+        counted = set[str]()
+        for conversation, said in (*self._earlier, (self._conversation, set(self._given))):
+            conversation.given.update(said - counted)
+            counted = said
         given: list[tuple[str, str | None]] = [(id, text) for id, text in self._given.items() if text]
         self._call.given = given or self._call.given  # other prompts stay unrecorded
         return "\n".join(self._lines), [id for id, _ in given]

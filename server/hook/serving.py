@@ -8,18 +8,18 @@ from socket import socket
 from time import monotonic
 from typing import Any
 
-from memoradb.core.errors import MemoraDBError
+from memoradb.core.errors import DeadlineExceeded, MemoraDBError
 from memoradb.core.repository import place_of
 from memoradb.exchange.transcripts import read_turns
 from memoradb.exchange.typed_text import prompt_words
 from memoradb.memory.operation import Operation
-from memoradb.memory.operations.remind import briefing, remind
+from memoradb.memory.operations.remind import REMINDER_MS, briefing, remind
 from memoradb.memory.reminding.prompts import failures
 from memoradb.memory.text.off_record import PRIVATE_MARK
 
 from ..endpoint import Endpoint
-from ..mcp.calls import REMINDER_MS, reminder
 from ..options import restricted
+from ..request import Request
 from ..session import Session
 from . import DELIVERY_MS, NOTHING_SAID, PRINT, PROBE, SAID
 from .events import Event, parse
@@ -46,37 +46,50 @@ async def _text(session: Session, event: Event, setting: dict[str, Any]) -> str:
     left_ms = round((event.deadline - monotonic()) * 1_000) - DELIVERY_MS if event.deadline else REMINDER_MS
     is_awaited = event.reaches_model and left_ms > 0
 
-    async def ask(operation: Operation[..., Any], inputs: dict[str, Any], limit_ms: int) -> str:
-        if event.remote:
-            return await asyncio.to_thread(_from_server, event, operation, inputs, limit_ms)
-        return await reminder(session, operation, inputs, limit_ms)
+    async def ask(operation: Operation[..., Any], inputs: dict[str, Any], limit_ms: int) -> str | None:
+        """Return None if the time runs out, and nothing after another failure: a client would show each error."""
+        try:
+            if event.remote:
+                return await asyncio.to_thread(_from_server, event, operation, inputs, limit_ms)
+            parameters = operation.statement_parameters(inputs)
+            request = Request(operation.statement, parameters, None, limit_ms, read_only=True)
+            return await session.run(request, lambda found: found.values[0][0])
+        except DeadlineExceeded:
+            return None
+        except MemoraDBError:
+            return ""
+
+    async def remind_now_or_next(inputs: dict[str, Any]) -> str:
+        text = await ask(remind, inputs, left_ms) if is_awaited else None
+        if text is None:
+            await ask(remind, inputs | {"late": True}, REMINDER_MS)
+        return text or ""
 
     if event.is_start and is_awaited:
-        return await ask(briefing, setting | {"compacted": event.loses_context}, left_ms)
+        return await ask(briefing, setting | {"compacted": event.loses_context}, left_ms) or ""
     if event.loses_context:
         await ask(briefing, setting | {"compacted": True, "budget": 0}, REMINDER_MS)
-    if event.is_prompt and is_awaited:
+    if event.is_prompt and event.reaches_model:
         asked = {"prompt": event.prompt, "turn": event.turn, "brief": True}
-        return await ask(remind, setting | asked, left_ms)
-    if event.tool_call and is_awaited:
+        return await remind_now_or_next(setting | asked)
+    if event.tool_call and event.reaches_model:
         command, paths, output = event.tool_call
         # The folders above the project are no part of what a rule names.
         root = next(iter(setting["current_project"][-1:]), event.folder)
         files = [path.removeprefix(root).replace("\\", "/").lstrip("/") for path in paths]
         acted = {"prompt": "", "command": command, "files": files, "output": "\n".join(failures(output))}
-        return await ask(remind, setting | acted, left_ms)
+        return await remind_now_or_next(setting | acted)
     return ""
 
 
 def _from_server(event: Event, operation: Operation[..., Any], inputs: dict[str, Any], limit_ms: int) -> str:
-    """Like ``reminder``, but ask the hook's server."""
+    """Return the text of an operation on the hook's server."""
     from ..client.assistant import Remote
 
     agent = f"{event.client} hook".strip()
-    with suppress(MemoraDBError), Remote(*event.remote).connect(event.token, agent, limit_ms / 1e3) as database:
+    with Remote(*event.remote).connect(event.token, agent, limit_ms / 1e3) as database:
         parameters = operation.statement_parameters(inputs)
         return database.execute(operation.statement, parameters, timeout_ms=limit_ms).rows[0][0]
-    return ""
 
 
 def _located(event: Event) -> tuple[Event, dict[str, Any]]:

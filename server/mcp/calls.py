@@ -18,7 +18,7 @@ from memoradb.memory.graph.projects import PRESENT_NAMES
 from memoradb.memory.memory import OPERATIONS
 from memoradb.memory.operation import Operation
 from memoradb.memory.operations.recall import recall
-from memoradb.memory.operations.remind import remind
+from memoradb.memory.operations.remind import REMINDER_MS, remind
 from memoradb.memory.recall.why import LISTED
 from memoradb.memory.storing.withholding import needs_guard
 from memoradb.memql.notifications import NotificationKind
@@ -33,8 +33,6 @@ from .catalogue import QUERY, REMIND, SKIP, Tool
 from .core_tools import brief, outside_sections
 from .replies import first_part, model_value, shortened
 
-REMINDER_MS: Final = 3_000
-"""The time limit of a reminder, for which the user's prompt waits."""
 NOTHING_FOUND: Final = "Nothing was found. Try other words, or give no `question` to list what is remembered."
 _LATE: Final = NotificationKind.EMBEDDER_LATE.value.code
 

@@ -30,6 +30,8 @@ from .bulk.imports import Imports
 from .result import Result, reported
 
 if TYPE_CHECKING:
+    from threading import Event
+
     from memoradb.backup.api import Backup, PathLike
     from memoradb.backup.sender import BackedUp
     from memoradb.backup.work import Progress as BackupProgress
@@ -556,12 +558,13 @@ def open_here(
     lock: Lock | None = None,
     progress: Progress | None = None,
     opener: Callable[..., Engine] | None = None,
+    may_load_models: Event | None = None,
 ) -> Database:
     """Open a database in this process, with the arguments of ``memoradb.open``.
 
     ``note`` is shown to processes that find the directory locked. ``lock`` is the directory lock, if already held.
     ``progress`` is called with the replayed and total bytes of log while the database recovers. ``opener`` takes the
-    place of ``Engine.open``.
+    place of ``Engine.open``. With ``may_load_models``, the chosen embedding models wait until that is set.
 
     Raises:
         DatabaseLocked: another process has the database open.
@@ -594,7 +597,7 @@ def open_here(
         progress=progress,
         key=key,
     )
-    database = Database(LocalBackend(engine, clock, random or SystemRandom(), given, costs), path)
+    database = Database(LocalBackend(engine, clock, random or SystemRandom(), given, costs, may_load_models), path)
     database.query_engine.import_directory, database.query_engine.import_hosts = imports, import_hosts
     database.query_engine.settings = {
         "durability": (durability, "When a commit returns."),

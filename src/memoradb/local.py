@@ -53,6 +53,7 @@ class LocalBackend:
         random: Random,
         embedder: Embedder | None = None,
         costs: Costs = DEFAULT_COSTS,
+        may_load_models: threading.Event | None = None,
     ) -> None:
         self.storage = engine
         self.query_engine = QueryEngine(engine, clock, random, costs=costs)
@@ -66,7 +67,7 @@ class LocalBackend:
         self._closed = False
         self._close_lock = threading.Lock()
         register_functions(self.query_engine.functions)
-        self._chosen = cache(partial(_chosen_models, engine)) if embedder is None else None
+        self._chosen = cache(partial(_chosen_models, engine, may_load_models)) if embedder is None else None
         self.question_log = QuestionLog(engine)
         self.memory_layer = cache(
             partial(_memory_layer, self.query_engine, self.question_log, self._chosen or (lambda: embedder))
@@ -187,10 +188,10 @@ def _closed() -> DatabaseClosed:
     return DatabaseClosed("The database is closed.", hint="Open it again with memoradb.open().")
 
 
-def _chosen_models(engine: Engine) -> Chosen:
+def _chosen_models(engine: Engine, may_load: threading.Event | None) -> Chosen:
     from memoradb.memory.embed.choice import Chosen
 
-    return Chosen(engine)
+    return Chosen(engine, may_load)
 
 
 def _memory_layer(

@@ -31,9 +31,7 @@ class Claim:
     """
 
     def __init__(self, directory: str, is_background: bool = False) -> None:
-        self.door = Door()
-        if is_background:
-            self.door.note += "\nbackground yes"
+        self.door = Door(is_background)
         self.lock: Lock | None = None
         """None if the directory holds unrelated files, so that opening it reports the error, or cannot be written."""
         vfs = RealVfs()

@@ -46,7 +46,11 @@ STRANGERS_MAX: Final = 64
 class Door:
     """Accepts joiners for the process that locks a directory. Close the database inside ``with door``."""
 
-    def __init__(self) -> None:
+    def __init__(self, is_background: bool = False) -> None:
+        """``is_background`` says that this process holds the store only for hooks."""
+        self._is_background = is_background
+        self._first_hooks: list[socket] = []
+        """The connections of the hooks that came before the database was open."""
         self._secret = os.urandom(32).hex()
         self._state = threading.Condition()
         self._database: Database | None = None
@@ -65,7 +69,7 @@ class Door:
             self._port = self._listener.getsockname()[1]
             keep_from_children(self)
             threading.Thread(target=self._wait, name="memoradb-door", daemon=True).start()
-        self.note = note(self._port, self._secret)
+        self.note = note(self._port, self._secret) + "\nbackground yes" * is_background
         """The text to write to the directory's lock file."""
 
     def open(self, database: Database, keep_lock: Callable[[], bool], seconds: float | None = None) -> None:
@@ -73,7 +77,7 @@ class Door:
 
         It is called every ``seconds``, by default ``KEEPING_SECONDS``.
         """
-        if self._waiting:
+        if self._waiting and not self._is_background:  # that has no busy thread, and a hook needs little of it
             from .ready import get_ready
 
             get_ready()
@@ -81,6 +85,11 @@ class Door:
             self._database = database
             self._state.notify_all()
         threading.Thread(target=self._keep, args=(keep_lock, seconds), name="memoradb-lock", daemon=True).start()
+
+    @property
+    def has_first_hook(self) -> bool:
+        """Whether a hook that came before the database was open is still being answered."""
+        return any(connection.fileno() >= 0 for connection in self._first_hooks)
 
     def _keep(self, keep_lock: Callable[[], bool], seconds: float | None) -> None:
         while True:
@@ -167,6 +176,8 @@ class Door:
         def tell(fields: Mapping[str, str]) -> None:
             converse(connection, reply(fields), GREETING_SECONDS)
 
+        if wanted.get("protocol") == "hook" and self._database is None:
+            self._first_hooks.append(connection)
         try:
             if (host := self._open_host()) is not None:
                 host.greet(connection, wanted, tell)

@@ -5,23 +5,27 @@ from __future__ import annotations
 import os
 import signal
 import sys
-from contextlib import suppress
+import threading
+import time
+from contextlib import ExitStack, suppress
 from typing import Final
 
 import memoradb
 from memoradb.core.errors import DatabaseLocked
+from memoradb.core.garbage import tenured
 from memoradb.core.origin import PROGRAM
 from memoradb.core.tuning import allow_tuning
 from memoradb.server.hook.events import parse
 from memoradb.sharing.claim import Claim
 from memoradb.sharing.holder import holder_of, is_member
 from memoradb.sharing.leaving import asked_to_leave
+from memoradb.sharing.ready import get_ready
 from memoradb.sharing.upgrade import is_upgraded
-
-from .waiting import Waiting
 
 IDLE_SECONDS: Final = 1_800
 """Time without a statement after which the holder ends."""
+FIRST_HOOK_SECONDS: Final = 3.0
+"""How long other work waits at most for the answer to the first hook."""
 
 
 def main(store: str) -> None:
@@ -29,6 +33,8 @@ def main(store: str) -> None:
     PROGRAM.set("memoradb memory hook")
     event = parse(sys.stdin.buffer.read())
     if event.has_said and event.is_prompt:  # without opening the store, so that the reply cannot overtake it
+        from .waiting import Waiting
+
         Waiting(event, store).begin(event)
     elif event.has_said:
         from memoradb.server.client.assistant import Remote
@@ -48,10 +54,19 @@ def main(store: str) -> None:
 def hold_until_idle(store: str) -> None:
     """Keep a store open until it is idle, deleted, upgraded, or wanted by another process."""
     claim = Claim(store, is_background=True)  # before the slow imports, so that only one process pays for them
-    from memoradb.server.core import core_of
-    from memoradb.sharing.open import hold
+    may_load_models = threading.Event()
+    with ExitStack() as stack:
+        # The hook that started this process is waiting. Whatever else runs now takes the GIL from its answer.
+        with tenured():
+            from memoradb.server.core import core_of
+            from memoradb.sharing.open import hold
 
-    with hold(store, claim) as database:
+            database = stack.enter_context(hold(store, claim, may_load_models=may_load_models))
+            end = time.monotonic() + FIRST_HOOK_SECONDS
+            while claim.door.has_first_hook and time.monotonic() < end:
+                time.sleep(0.02)
+        may_load_models.set()
+        get_ready()
         core, seen, idle = core_of(database), 0, 0
         database.execute("CALL memory.remind('load what the first prompt needs', {brief: true})")
         with open(os.devnull, "wb") as nowhere:  # under MEMORADB_HOOK_DEBUG, the client waits for the end of stderr
