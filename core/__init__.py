@@ -10,7 +10,8 @@ Start with ``values`` (the Python types of MemQL values) and ``semantics`` (how 
 - Columnar data: ``columns`` and ``batch`` flow between operators; ``arrays`` and ``growth`` are numpy helpers.
   ``lazy_columns`` and ``name_sets`` encode element ids, labels and keys. ``vector_columns`` holds vectors as matrices,
   and ``packed_vectors`` holds one as bytes. ``hnsw`` wraps the libraries that find near ones.
-- Encoding: ``serde`` serialises values and columns, using the varints of ``codec``. ``csv_records`` parses CSV.
+- Encoding: ``serde`` serialises columns and ``serde_values`` values, using the varints of ``codec``.
+  ``csv_records`` parses CSV.
   ``payloads`` marks a log payload that replaces another.
 - Errors: ``errors`` is the exception hierarchy, ``error_table`` has the status codes, ``spans`` points into the query
   text, and ``limits`` lists the documented limits. ``printable`` escapes control characters.

@@ -5,6 +5,9 @@ from __future__ import annotations
 import re
 from typing import Final
 
+DEFAULT_LIMIT: Final = "80%"
+"""The default ``memory_limit``, as a share of machine or container memory. The rest is left for other work."""
+
 _WHOLE: Final = {"B": 1} | {f"{letter}B": 1_000**i for i, letter in enumerate("KMGT", 1)} | {
     f"{letter}IB": 1_024**i for i, letter in enumerate("KMGT", 1)
 }  # fmt: skip

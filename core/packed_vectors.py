@@ -2,22 +2,24 @@
 
 Every VECTOR value can be packed, and so can a list of ``LIST_MIN`` to ``VECTOR_DIMENSIONS_MAX`` finite floats. A list
 takes float32 if that holds it exactly and float64 otherwise, so unpacking always gives the original value.
+
+NumPy is imported only for a vector, since clients load this module.
 """
 
 from __future__ import annotations
 
 import struct
 from operator import countOf
-from typing import Any, Final, NamedTuple
-
-import numpy as np
-from numpy.typing import NDArray
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from .codec import read_varint, write_varint
 from .errors import CorruptionError
 from .limits import VECTOR_DIMENSIONS_MAX
 from .values import Value
 from .vectors import Vector, rounded_vector
+
+if TYPE_CHECKING:
+    from numpy.typing import NDArray
 
 LIST_MIN: Final = 8
 """Minimum length of a list that is packed. Shorter ones, such as coordinates, would gain little."""
@@ -67,6 +69,8 @@ class Packed(bytes):
 
     def value(self) -> Value:
         """Unpack the vector."""
+        import numpy as np
+
         layout = self.layout
         return layout.value(np.frombuffer(self, layout.dtype, offset=len(self) - layout.row_bytes))
 
@@ -90,6 +94,8 @@ def pack(value: Value) -> Packed | None:
         return None
     if value[0].__class__ is not float or countOf(map(type, value), float) < count:
         return None
+    import numpy as np
+
     raw = struct.pack(f"<{count}d", *value)
     wide = np.frombuffer(raw, "<f8")
     if not np.isfinite(wide).all():
@@ -107,12 +113,16 @@ def unpacked(value: Value) -> Value:
 
 def narrowed(numbers: NDArray[Any]) -> NDArray[Any]:
     """Return a float32 copy, in which numbers that are too large are infinite."""
+    import numpy as np
+
     with np.errstate(over="ignore", under="ignore", invalid="ignore"):
         return numbers.astype("<f4", order="C")
 
 
 def read_packed(data: bytes | memoryview, position: int) -> Packed:
     """Return the packed vector whose tag is at ``position``; raise CorruptionError if it is malformed."""
+    import numpy as np
+
     dimensions, start = read_varint(data, position + 1)
     layout = Layout(data[position], dimensions)
     if not 1 <= dimensions <= VECTOR_DIMENSIONS_MAX:

@@ -8,13 +8,14 @@ from typing import TYPE_CHECKING, Protocol, TypeAlias
 
 from msgspec import Struct
 
-from memoradb.core.columns import Column
+from memoradb.core.counters import Counters
 from memoradb.core.values import Value
-from memoradb.storage.view import Counters
 
 from .notifications import Notification
 
 if TYPE_CHECKING:
+    from memoradb.core.columns import Column
+
     from .plan.logical import LogicalPlan
 
 
@@ -41,7 +42,7 @@ class Summary(Struct):
     """Log position of the historical state that was read, or None for the current state."""
 
 
-Shown: TypeAlias = Column | list[Value]
+Shown: TypeAlias = "Column | list[Value]"
 """A chunk of one result column: a list of client-ready values, or a ``Column`` that holds only such values."""
 
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
 import msgspec
 
@@ -10,11 +10,13 @@ from memoradb.core.errors import ConnectionLost, MemoraDBError, OutcomeUnknown
 from memoradb.core.limits import ANSWER_BYTES_MAX
 from memoradb.core.origin import PARTIAL_ANSWER
 from memoradb.memql.result import StatementResult
-from memoradb.storage.history import Answered
 
 from .attempts import COMMITTED
 from .formats.answers import decode_result, remote_error
 from .formats.http_values import json_bytes, msgpack_pieces
+
+if TYPE_CHECKING:
+    from memoradb.storage.history import Answered
 
 KEPT_ROWS_MAX: Final = 1_000
 """Maximum rows of a result that is stored with its transaction."""

@@ -19,6 +19,7 @@ import threading
 from collections.abc import Callable, Mapping
 from typing import TYPE_CHECKING, Final
 
+from memoradb.core.byte_sizes import DEFAULT_LIMIT as DEFAULT_LIMIT
 from memoradb.core.byte_sizes import parse_byte_size
 from memoradb.core.columns import (
     Column,
@@ -48,9 +49,6 @@ MEASURE_BYTES_MIN: Final = 16 << 20
 MEASURE_FRACTION: Final = 1 / 16
 """Re-measure the graph after estimated growth of this fraction, but at least ``MEASURE_BYTES_MIN``."""
 
-
-DEFAULT_LIMIT: Final = "80%"
-"""Share of machine or container memory. The rest is left for queries and other processes."""
 
 _PERCENT: Final = re.compile(r"\s*(\d+(?:\.\d+)?)\s*%\s*", re.ASCII)
 

@@ -22,6 +22,7 @@ from pyroaring import BitMap
 from memoradb.core.arrays import run_starts
 from memoradb.core.codec import digest
 from memoradb.core.columns import BoolArray, Column, FloatArray, IntArray
+from memoradb.core.counters import Counters as Counters
 from memoradb.core.name_sets import NameSets
 from memoradb.core.origin import Origin
 from memoradb.core.serde import encode
@@ -683,24 +684,3 @@ class GraphWriter(GraphView, Protocol):
 
     @property
     def counters(self) -> Counters: ...
-
-
-class Counters(Struct):
-    """The update counts reported in a statement's result summary."""
-
-    nodes_created: int = 0
-    nodes_deleted: int = 0
-    relationships_created: int = 0
-    relationships_deleted: int = 0
-    properties_set: int = 0
-    labels_added: int = 0
-    labels_removed: int = 0
-    indexes_added: int = 0
-    indexes_removed: int = 0
-    constraints_added: int = 0
-    constraints_removed: int = 0
-
-    @property
-    def contains_updates(self) -> bool:
-        """Whether any counter is non-zero."""
-        return any(getattr(self, name) for name in self.__struct_fields__)

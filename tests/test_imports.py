@@ -4,6 +4,7 @@ import gc
 import sys
 
 import memoradb
+from memoradb.cli.contents import MEMORY_EVERYDAY
 from memoradb.core.garbage import tenured
 from tests.end_to_end.checkout import run
 from tests.end_to_end.processes import environment
@@ -18,7 +19,7 @@ memoradb.core.lazy_modules.import_lazy_modules()
 print(*memoradb.core.lazy_modules._NAMES)
 """
 UNNEEDED = ("cluster", "consensus", "server", "memory.operations", "memql.explain", "storage.text", "storage.vector")
-MODULES_MAX = 410
+MODULES_MAX = 412
 """The number of MemoraDB's own modules. Each adds about 0.1 % to the time until the first answer."""
 
 
@@ -45,3 +46,26 @@ def test_the_package_that_joiners_and_holders_both_import_loads_none_of_its_modu
     program = "import sys, memoradb.server.client; print(*sys.modules)"
     loaded = run(sys.executable, "-c", program, cwd=tmp_path, env=environment()).stdout.split()
     assert not [name for name in loaded if name.startswith("memoradb.server.client.")]
+
+
+COMMANDS = """
+import sys
+from memoradb.cli.main import commands
+for words in sys.argv[1:]:
+    commands(["memory", *words.split()], standalone_mode=False)
+import memoradb.assistants.installed  # which they ask about the default store
+print(*sys.modules)
+"""
+ENGINE = ("numpy", "asyncio", "ssl", "lark", "memoradb.storage", "memoradb.memql.plan", "memoradb.memql.syntax.parser")
+
+
+def test_the_everyday_commands_beside_a_holder_do_not_import_the_engine(tmp_path):
+    with memoradb.open(tmp_path / "store") as db:
+        id = db.memory.store("Ada likes tea").id
+        asked = ["recall tea", "recall tea --format json", "context tea", "recent", f"get {id}", "store coffee"]
+        asked += [f"update {id} water", f"forget {id}", "undo 2"]
+        assert {words.split()[0] for words in asked} == set(MEMORY_EVERYDAY)
+        given = (f"{words} --data store" for words in asked)
+        printed = run(sys.executable, "-c", COMMANDS, *given, cwd=tmp_path, env=environment()).stdout
+    assert "Ada likes tea" in printed
+    assert not set(printed.splitlines()[-1].split()) & {*ENGINE, "memoradb.memory.memory"}

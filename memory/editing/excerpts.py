@@ -7,7 +7,6 @@ from typing import Any, Final
 
 from memoradb.core.errors import ArgumentError
 from memoradb.core.pieces import checked
-from memoradb.storage.text.passages import passages
 
 from ..call import Call
 from ..model.visibility import text_of
@@ -31,6 +30,8 @@ def check_update(call: Call, memory: StoredMemory, content: str | None, expected
 
 def check_superseding(call: Call, item: Mapping[str, Any]) -> None:
     """Raise ``ArgumentError`` if an item supersedes a long text by a version of one of its passages."""
+    from memoradb.storage.text.passages import passages  # only now, since clients load this module
+
     for id in item.get("supersedes") or ():
         old, new = text_of(call, id), item["content"]
         if _loses_passages(old, new):
@@ -42,6 +43,8 @@ def check_superseding(call: Call, item: Mapping[str, Any]) -> None:
 
 
 def _loses_passages(old: str, new: str) -> bool:
+    from memoradb.storage.text.passages import passages
+
     lengths = [stop - start for start, stop in passages(old)]
     return len(lengths) > 1 and len(new) < max(KEPT_MIN * len(old), (max(lengths) + len(old)) / 2)
 

@@ -6,12 +6,12 @@ from collections.abc import Callable, Mapping
 from typing import Any, NamedTuple
 
 from memoradb.core import errors
+from memoradb.core.counters import Counters
 from memoradb.core.errors import ArgumentError, MemoraDBError
 from memoradb.core.spans import Position, Span
 from memoradb.memql.notifications import Notification
 from memoradb.memql.parameters import normalise_parameters
 from memoradb.memql.result import StatementResult, Summary
-from memoradb.storage.view import Counters
 
 from .messages import Done, Failure, Message, Rows, decode_column, decode_value, encode_value, to_wire
 

@@ -18,7 +18,7 @@ import msgspec
 from memoradb.core.errors import CorruptionError, RemoteProtocolError
 from memoradb.core.origin import Origin
 from memoradb.core.packed_vectors import pack
-from memoradb.core.serde import decode, encode
+from memoradb.core.serde_values import decode, encode
 from memoradb.core.values import Node, Path, Relationship, Value
 
 from ..options import RequestOptions, ServerStatus

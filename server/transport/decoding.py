@@ -15,7 +15,6 @@ from contextlib import suppress
 from typing import Any, Final
 
 import msgspec
-import numpy as np
 
 from memoradb.core.cancellation import check_cancelled
 from memoradb.core.garbage import free_unshared
@@ -116,6 +115,8 @@ def _whole_elements(window: bytes) -> int:
         window = window.replace(b"\\\\", b"__").replace(b'\\"', b"__")
     if not any(mark in window for mark in b'"[]{}'):
         return max(0, window.rfind(b","))
+    import numpy as np  # only now, since clients load this module
+
     codes = np.frombuffer(window, np.uint8)
     outside = ~np.logical_xor.accumulate(codes == ord('"'))
     depth = (np.frombuffer(window.translate(_NESTING), np.int8) * outside).cumsum(dtype=np.int32)

@@ -5,14 +5,16 @@ They count per process, because all its servers and protocols share its memory a
 
 from __future__ import annotations
 
-import asyncio
 from collections import deque
 from collections.abc import Callable, Iterable, Iterator
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
 from memoradb.core.errors import LimitError, QueryMemoryExceeded
 from memoradb.core.heap import give_back_freed_memory
 from memoradb.core.limits import CONNECTIONS_MAX, IN_FLIGHT_BYTES_MAX, QUERY_MEMORY_BYTES, STALL_SECONDS
+
+if TYPE_CHECKING:
+    from asyncio import TimerHandle
 
 SMALL_BYTES: Final = 64 << 10
 """Messages of up to this many bytes are sent in one write, and are never refused for lack of room."""
@@ -128,13 +130,15 @@ class Payload:
 class Watchdog:
     """Calls back on the event loop when a transfer has not advanced by ``STEP_BYTES`` within ``STALL_SECONDS``."""
 
-    _timer: asyncio.TimerHandle | None = None
+    _timer: TimerHandle | None = None
     _moved = 0
 
     def watch(self, give_up: Callable[[], object], moved: int = 0) -> None:
         """Start or continue to watch a transfer that has just advanced by ``moved`` bytes."""
         self._moved += moved
         if self._timer is None or self._moved >= STEP_BYTES:
+            import asyncio  # only now, since clients load this module
+
             self.stop()
             self._timer = asyncio.get_running_loop().call_later(STALL_SECONDS, give_up)
 

@@ -22,17 +22,34 @@ def _use_utf8() -> None:
             stream.reconfigure(encoding="utf-8", errors="backslashreplace", newline="\n")
 
 
+def _spare_collections() -> None:
+    """Collect no garbage in a short command, which creates little but modules. Scanning them took a sixth of it."""
+    from memoradb.cli.contents import MEMORY_ALIASES, MEMORY_EVERYDAY
+
+    if (
+        len(sys.argv) > 2
+        and sys.argv[1] == "memory"
+        and MEMORY_ALIASES.get(sys.argv[2], sys.argv[2]) in MEMORY_EVERYDAY
+    ):
+        import atexit
+        import gc
+
+        gc.disable()
+        atexit.register(gc.freeze)  # Python collects at exit even then
+
+
 def main() -> None:
     """Run the command line. The hook runs before each prompt of an assistant, so it does not wait for click to load."""
     _limit_threads()
     if sys.argv[1:3] == ["memory", "hook"] and not {"-h", "--help"}.intersection(sys.argv):
         from memoradb.assistants.hook.command import main as run
     else:
-        from memoradb.cli.main import main as run
         from memoradb.core.tuning import allow_tuning
 
         _use_utf8()
         allow_tuning()
+        _spare_collections()
+        from memoradb.cli.main import main as run
     run()
 
 

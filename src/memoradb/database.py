@@ -12,6 +12,7 @@ from contextlib import suppress
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Protocol, Self, TypeVar, overload
 
+from memoradb.core.byte_sizes import DEFAULT_LIMIT
 from memoradb.core.clock import Clock, SystemClock
 from memoradb.core.errors import ArgumentError, ConfigurationError, TransactionClosed, TypeMismatch
 from memoradb.core.forks import reset_in_children
@@ -23,7 +24,6 @@ from memoradb.core.rng import Random, SystemRandom
 from memoradb.core.spaces import Spaces
 from memoradb.memory.attribute import HasMemory
 from memoradb.memql.options import PLAIN_OPTIONS, Options
-from memoradb.storage.memory_limit import DEFAULT_LIMIT, parse_limit
 
 from .bulk.exports import Exports
 from .bulk.imports import Imports
@@ -571,6 +571,7 @@ def open_here(
         MemoraDBError: see ``memoradb.open``.
     """
     from memoradb.storage.engine import Engine
+    from memoradb.storage.memory_limit import parse_limit
 
     from .local import LocalBackend, load_costs, machine_memory
 

@@ -23,6 +23,7 @@ def test_encoding_in_pieces_gives_the_same_bytes(monkeypatch):
 
     expected = encodings()
     monkeypatch.setattr(serde, "HUGE", 3)
+    monkeypatch.setattr("memoradb.core.serde_values.HUGE", 3)
     assert encodings() == expected
 
 

@@ -16,7 +16,7 @@ from collections.abc import Callable
 from contextlib import ExitStack, suppress
 from datetime import datetime
 from itertools import pairwise
-from typing import IO, Any, Final, NamedTuple, TypeVar
+from typing import IO, Any, Final, NamedTuple
 
 import memoradb
 from memoradb.core.errors import MemoraDBError
@@ -33,12 +33,11 @@ from memoradb.sharing.store import VARIABLE, own_store
 from .install import NAME
 from .install.clients import clients, windows_shell
 from .install.entries import Hook
-from .install.files import File, SharedFile, read, shown
+from .install.files import File, SharedFile, shown
 from .install.language import proposed_model
 from .install.launch import Launch, access_warning, shell_line
+from .installed import Problem, command_in, known_clients, option_in, parsed, server_entry
 from .starting import bare_environment, invocation
-
-T = TypeVar("T")
 
 SERVER_SECONDS: Final = 60
 MODEL_SECONDS: Final = 15
@@ -56,10 +55,6 @@ _HELLO: Final = {
     "capabilities": {},
     "clientInfo": {"name": "memoradb doctor", "version": __version__},
 }
-
-
-class Problem(Exception):
-    """What is wrong, and what to do about it."""
 
 
 class Health(NamedTuple):
@@ -82,7 +77,7 @@ class Doctor(ExitStack):
 
     def __init__(self) -> None:
         super().__init__()
-        self.known = clients(Launch([NAME], [], ["--capture"]))
+        self.known = known_clients()
         self._tools: dict[str, int] = {}
         self._advice: dict[str, str | None] = {}
 
@@ -90,15 +85,15 @@ class Doctor(ExitStack):
         """Return None if an assistant is not set up. Raise ``Problem`` at the first that it has."""
         files = self.known[name].files
         first = files[0]
-        if not (entry := _entry(first)):
+        if not (entry := server_entry(first)):
             return None
-        if "mcp" not in (server := _command(entry)):
+        if "mcp" not in (server := command_in(entry)):
             raise Problem(f"Its entry in {shown(first.path)} does not run `memoradb mcp`. Remove it and install again.")
-        handlers = sorted({handler for file in files for handler in _parsed(file, file.hook_commands)})
+        handlers = sorted({handler for file in files for handler in parsed(file, file.hook_commands)})
         hooks = [handler.words for handler in handlers]
-        data = _option(server, "--data")
+        data = option_in(server, "--data")
         capture = next((list(hook[hook.index("--capture") :]) for hook in hooks if "--capture" in hook), [])
-        remote = Remote(*(_option(server, name) for name in REMOTE))
+        remote = Remote(*(option_in(server, name) for name in REMOTE))
         bound = [word for pair in pairwise(server) if pair[0] in SPACES for word in pair]
         where = ["--data", data] if data else remote.options
         launch = Launch(server[: server.index("mcp")], [*where, *bound], capture)
@@ -112,7 +107,7 @@ class Doctor(ExitStack):
             _check_program(hook[0], environment, again)
         if entry.get("disabled") or entry.get("enabled") is False:
             raise Problem(f"The server is turned off in {shown(first.path)}. Turn it on.")
-        if not _option(server, "--tools"):
+        if not option_in(server, "--tools"):
             raise Problem(f"{shown(first.path)} has the entries of an earlier version. {again}")
         for file in clients(launch)[name].files:
             if isinstance(file, SharedFile) or file.path != first.path:
@@ -134,7 +129,7 @@ class Doctor(ExitStack):
             self._tools[key] = self._serve(server, of_server)
         for handler in handlers:
             _check_answer(invocation(handler, windows_shell(name), environment["PATH"]), environment)
-        hook_name = f"{_option(list(hooks[0]), '--client')} hook" if hooks else ""
+        hook_name = f"{option_in(list(hooks[0]), '--client')} hook" if hooks else ""
         opener = remote.connect if remote.url else lambda: memoradb.open(store)
         tool_called, hook_called = _last_calls(opener, _MCP_NAMES.get(name, name.replace("-", "")), hook_name)
         location = remote.url or store
@@ -164,25 +159,6 @@ class Doctor(ExitStack):
         return len(tools)
 
 
-def installed_server() -> Remote | None:
-    """Return the server of the first assistant that is set up with one."""
-    for client in Doctor().known.values():
-        with suppress(Problem):
-            server = _command(_entry(client.files[0]) or {})
-            if (remote := Remote(*(_option(server, name) for name in REMOTE))).url:
-                return remote
-    return None
-
-
-def _entry(file: File) -> Any:
-    return NAME in (_parsed(file, lambda text: text) or "") and _parsed(file, file.server)
-
-
-def _command(entry: dict[str, Any]) -> list[str]:
-    program = entry.get("command") or entry.get("cmd") or []
-    return list(map(str, program if isinstance(program, list) else [program, *(entry.get("args") or ())]))
-
-
 def _request(server: subprocess.Popen[bytes], errors: IO[bytes], method: str, parameters: dict[str, Any]) -> Any:
     """Send an MCP message, and return its result unless it is a notification."""
     assert server.stdin and server.stdout
@@ -202,18 +178,6 @@ def _request(server: subprocess.Popen[bytes], errors: IO[bytes], method: str, pa
     raise Problem(f"The server fails. {told or last_lines or silent}")
 
 
-def _parsed(file: File, parse: Callable[[str | None], T]) -> T:
-    try:
-        return parse(read(file.path))
-    except (ValueError, OSError, RecursionError) as error:
-        raise Problem(f"{shown(file.path)} cannot be read: {error}. Mend it, or restore its backup.") from None
-
-
-def _option(command: list[str], name: str) -> str:
-    words = [part for word in command for part in (word.split("=", 1) if word.startswith("--") else [word])]
-    return words[words.index(name) + 1] if name in words[:-1] else ""
-
-
 def _check_program(program: str, environment: dict[str, str], advice: str) -> None:
     if not shutil.which(program, path=environment["PATH"]):
         problem = "is on this terminal's PATH only" if shutil.which(program) else "was moved or removed"
@@ -231,12 +195,12 @@ def _check_claude_code() -> None:
 
 def _check_hooks(file: File, advice: str) -> None:
     """Compare a file's hooks with those that the installer would write."""
-    if _parsed(file, lambda text: re.search(r'"disableAllHooks"\s*:\s*true', text or "")):
+    if parsed(file, lambda text: re.search(r'"disableAllHooks"\s*:\s*true', text or "")):
         raise Problem(f"`disableAllHooks` in {shown(file.path)} turns all hooks off. Remove it.")
     if isinstance(file, SharedFile):
         file = file._replace(entries=[entry for entry in file.entries if isinstance(entry, Hook)])
-    if _parsed(file, lambda text: file.installed(text, None) != text):
-        state = "is outdated" if _parsed(file, file.is_installed) else "is missing"
+    if parsed(file, lambda text: file.installed(text, None) != text):
+        state = "is outdated" if parsed(file, file.is_installed) else "is missing"
         raise Problem(f"The hook in {shown(file.path)} {state}. {advice}")
 
 

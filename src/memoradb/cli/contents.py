@@ -149,3 +149,15 @@ MEMORY_ALIASES: Final = {
 }
 _SHORTENED: Final = {"add": "store"} | {name: name for name in ("store", "recall", "forget", "undo", "briefing")}
 ALIASES: Final = {alias: f"memory {name}" for alias, name in (MEMORY_ALIASES | _SHORTENED).items()}
+
+MEMORY_EVERYDAY: Final = {
+    "store": "store",
+    "recall": "recall",
+    "context": "recall",
+    "recent": "browse",
+    "get": "inspecting",
+    "update": "change",
+    "forget": "change",
+    "undo": "change",
+}
+"""The module in ``memory.operations`` of each short, much used command, which imports no other operations."""

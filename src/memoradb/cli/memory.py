@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 import sys
+from collections.abc import Callable
 from importlib import import_module
 from typing import TYPE_CHECKING, Any, Final
 
 import click
 
-from .contents import MEMORY_ALIASES, MEMORY_SECTIONS
+from .contents import MEMORY_ALIASES, MEMORY_EVERYDAY, MEMORY_SECTIONS
 from .groups import SectionedGroup
 from .options import format_option, project_named, target_options
 
@@ -43,6 +44,10 @@ class _Operations(SectionedGroup):
         if cmd_name in WRITTEN:
             module, _, name = WRITTEN[cmd_name].partition(":")
             return getattr(import_module(module, __package__), name or "command")
+        if cmd_name in MEMORY_EVERYDAY:
+            return command_of(
+                getattr(import_module(f"memoradb.memory.operations.{MEMORY_EVERYDAY[cmd_name]}"), cmd_name)
+            )
         from memoradb.memory.memory import OPERATIONS
         from memoradb.memory.operation import procedure_name
 
@@ -72,9 +77,7 @@ def command_of(operation: Operation[..., Any]) -> click.Command:
     creates = operation.writes and _EXISTING.isdisjoint(arguments)
 
     def run(data: str | None, url: str | None, token: str | None, form: str, **given: Any) -> None:
-        from .memory_output import LISTS, VIEWS, say_undo, show_memories
-        from .memory_sources import SOURCE_VIEWS
-        from .outline import show_outline
+        from .memory_output import say_undo
         from .output import show, show_notes
         from .target import opened
 
@@ -87,14 +90,7 @@ def command_of(operation: Operation[..., Any]) -> click.Command:
             if form != "table":
                 show(result, form)
                 return
-            if operation.name in LISTS:
-                show_memories(operation.answer(result.to_dicts()), inputs.get("space"), database.execute)
-            elif operation.name in SOURCE_VIEWS:
-                SOURCE_VIEWS[operation.name](operation.answer(result.to_dicts()), inputs)
-            elif operation.name in VIEWS:
-                VIEWS[operation.name](operation.answer(result.to_dicts()))
-            else:
-                show_outline(operation, result.to_dicts())
+            _show_answer(operation, inputs, result.to_dicts(), database.execute)
             show_notes(result)
             if operation.writes and result.summary.transaction:
                 say_undo(result.summary.transaction)
@@ -112,6 +108,24 @@ def command_of(operation: Operation[..., Any]) -> click.Command:
         help += " To remember one fact, use `store`."
     made = click.Command(operation.command, callback=run, help=help, params=options)
     return target_options(format_option(made))
+
+
+def _show_answer(
+    operation: Operation[..., Any], inputs: dict[str, Any], rows: list[dict[str, Any]], execute: Callable[..., Any]
+) -> None:
+    """Print an operation's rows for people."""
+    from .memory_output import LISTS, VIEWS, show_memories
+
+    if operation.name in LISTS:
+        return show_memories(operation.answer(rows), inputs.get("space"), execute)
+    if operation.name in VIEWS:
+        return VIEWS[operation.name](operation.answer(rows))
+    from .memory_sources import SOURCE_VIEWS
+    from .outline import show_outline
+
+    if operation.name in SOURCE_VIEWS:
+        return SOURCE_VIEWS[operation.name](operation.answer(rows), inputs)
+    return show_outline(operation, rows)
 
 
 def _from_here(operation: Operation[..., Any], inputs: dict[str, Any]) -> dict[str, Any]:

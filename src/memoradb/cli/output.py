@@ -13,7 +13,6 @@ import click
 import msgspec
 
 from memoradb.core.printable import printable
-from memoradb.display.notation import cell
 from memoradb.result import Result, changes, counted
 from memoradb.server.formats.http_values import json_bytes, json_value
 
@@ -92,6 +91,7 @@ def show_notes(result: Result) -> None:
 
 def table_of(result: Result) -> str:
     """Return a result's plan, table and summary as text."""
+    from memoradb.display.notation import cell
     from memoradb.display.tables import text_table  # loads rich, which the memory commands do without
 
     text = "" if result.summary.plan is None else printable(result.summary.plan) + "\n"

@@ -131,7 +131,7 @@ class _Deferred:
 
 
 def _mention_server() -> None:
-    from memoradb.assistants.doctor import installed_server
+    from memoradb.assistants.installed import installed_server
 
     if remote := installed_server():
         note = f"This is your local store. For the server that your assistants use, add {shlex.join(remote.options)}"

@@ -28,18 +28,14 @@ from memoradb.core.origin import Origin
 from memoradb.core.rng import Random
 from memoradb.core.spaces import Spaces
 from memoradb.database import Backend, Database
-from memoradb.local import LocalBackend
 from memoradb.memql.options import PLAIN_OPTIONS, Options
 from memoradb.memql.result import StatementResult
 from memoradb.memql.syntax.text import statement_text
 from memoradb.server.attempts import OUTDATED, Attempts, in_doubt, lost_transaction
-from memoradb.server.changes import page
 from memoradb.server.client.remote import FeedPage, RemoteBackend, RemoteTransaction
 from memoradb.server.client.wire_client import WireBackend
 from memoradb.server.options import DEFAULT_OPTIONS, RequestOptions, restricted
 from memoradb.server.retried import check_kept_error, kept_result
-from memoradb.storage.history import Answered
-from memoradb.storage.transactions.transaction import Isolation
 
 from .attach import attach
 from .call import Connection
@@ -48,7 +44,10 @@ from .holder import holder_of
 from .members import await_member
 
 if TYPE_CHECKING:
+    from memoradb.local import LocalBackend
     from memoradb.server.formats.answers import Answer
+    from memoradb.storage.history import Answered
+    from memoradb.storage.transactions.transaction import Isolation
 
 T = TypeVar("T")
 
@@ -202,7 +201,7 @@ class JoinedBackend(RemoteBackend):
         while True:
             with attempts:
                 place, first = first or self._place(limit_ms), None
-                if isinstance(place, LocalBackend):
+                if not isinstance(place, HolderClient):
                     # This process has the directory's lock, so no earlier attempt is still under way.
                     terms = attempts.sending(None)
                     found = place.storage.outcome(request, terms.after) if request and terms.repeated else None
@@ -281,6 +280,8 @@ class JoinedBackend(RemoteBackend):
 
     def page(self, after: int, wait_ms: int, limit: int = 100, spaces: Spaces | None = None) -> FeedPage:
         def here(local: LocalBackend, _: object) -> FeedPage:
+            from memoradb.server.changes import page  # loads the engine
+
             try:
                 local.changes(after, False, 0)  # checks the position
                 local.storage.history.wait_beyond(after, wait_ms / 1e3)

@@ -12,25 +12,24 @@ from weakref import WeakSet
 
 from memoradb import database
 from memoradb.core import signals
+from memoradb.core.byte_sizes import DEFAULT_LIMIT
 from memoradb.core.clock import Clock, SystemClock
 from memoradb.core.errors import ConfigurationError
+from memoradb.core.garbage import tenured
 from memoradb.core.limits import HISTORY_VIEW_BYTES
 from memoradb.core.origin import PROGRAM
 from memoradb.core.rng import Random, SystemRandom
 from memoradb.database import Database
-from memoradb.local import LocalBackend
-from memoradb.storage.disk.vfs import RealVfs
-from memoradb.storage.engine import Engine
-from memoradb.storage.memory_limit import DEFAULT_LIMIT
-from memoradb.storage.opening.directory import unlock
 
 from .attach import attach
-from .claim import Claim, is_read_only
 from .door import Door
 from .leaving import dismiss
 
 if TYPE_CHECKING:
+    from memoradb.local import LocalBackend
     from memoradb.memory.embed.embedder import Embedder, EmbeddingFunction
+
+    from .claim import Claim
 
 _holders: Final[WeakSet[Database]] = WeakSet()
 
@@ -135,7 +134,8 @@ def _open(path: str | os.PathLike[str] | None, settings: dict[str, Any]) -> Data
     where = os.fspath(path)
     if where == "":
         raise ConfigurationError("The path of a database is not empty.", hint="None opens one in memory.")
-    if PROGRAM.get() is None:  # a command has no settings of its own, and leaves the hooks their holder
+    is_command = PROGRAM.get() is not None
+    if not is_command:  # a command has no settings of its own, and leaves the hooks their holder
         dismiss(where)
         # A program may fork. This module has fork handlers, so ``_import_for_children`` is too late to load it.
         import logging  # noqa: F401
@@ -149,13 +149,27 @@ def _open(path: str | os.PathLike[str] | None, settings: dict[str, Any]) -> Data
     with ExitStack() as stack:
         stack.enter_context(found)
         # Prepare for a takeover: validate the settings now, and fix the path in case the working directory changes.
-        database.open_here(None, **settings).close()
-        unlock(RealVfs(), where, settings["key"])
+        if not is_command:
+            database.open_here(None, **settings).close()
+        _check_key(where, settings["key"])
         open_later = partial(hold, str(Path(where).absolute()), **settings | _EXISTING)
         backend = JoinedBackend(where, open_later, found, clock or SystemClock(), random or SystemRandom(), *imports)
         joined = backend.database = Database(backend, where)
         stack.pop_all()
     return joined
+
+
+def _check_key(directory: str, key: str | bytes | None) -> None:
+    """Raise ``ConfigurationError`` if a key is wrong or missing. Without any sign of one, storage is not imported."""
+    if (
+        key is not None
+        or Path(directory, "keys").exists()
+        or any(name.startswith("MEMORADB_KEY") for name in os.environ)
+    ):
+        from memoradb.storage.disk.vfs import RealVfs
+        from memoradb.storage.opening.directory import unlock
+
+        unlock(RealVfs(), directory, key)
 
 
 def hold(directory: str, claim: Claim | None = None, keeping_seconds: float | None = None, **settings: Any) -> Database:
@@ -168,6 +182,12 @@ def hold(directory: str, claim: Claim | None = None, keeping_seconds: float | No
         DatabaseLocked: another process has the directory open.
         MemoraDBError: see ``open``.
     """
+    with tenured():  # a joiner needs none of these modules
+        import memoradb.local  # noqa: F401
+        from memoradb.storage.engine import Engine
+
+        from .claim import is_read_only
+
     door = held = None
     is_new = not Path(directory, "memoradb.json").exists()
     try:
@@ -225,6 +245,7 @@ def _import_for_children() -> None:
     if _holders:
         import memoradb.memory.memory
         import memoradb.memql.changes
+        import memoradb.server.changes
         import memoradb.sharing.joined  # noqa: F401
 
 

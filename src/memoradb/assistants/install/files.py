@@ -16,7 +16,6 @@ from pathlib import Path
 from typing import Any, Final, NamedTuple
 
 from memoradb.sharing.store import own_store
-from memoradb.storage.disk.vfs import sync_descriptor
 
 from . import NAME
 from .entries import Document, Entry, Hook, remove
@@ -173,6 +172,8 @@ def read(path: Path) -> str | None:
 
 def _write(path: Path, text: str | None) -> None:
     """Replace a file, or a link's target, atomically. It keeps its mode and owner; a new file is private."""
+    from memoradb.storage.disk.vfs import sync_descriptor  # only now, since the memory commands read these files
+
     path = path.resolve()
     if text is None:
         path.unlink(missing_ok=True)

@@ -1,0 +1,65 @@
+"""Read what the assistants' files say about MemoraDB. The memory commands do so too, so this imports little."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from contextlib import suppress
+from typing import TYPE_CHECKING, Any, TypeVar
+
+from memoradb.server.hook import REMOTE
+
+from .install import NAME
+from .install.clients import Client, clients
+from .install.files import File, read, shown
+from .install.launch import Launch
+
+if TYPE_CHECKING:
+    from memoradb.server.client.assistant import Remote
+
+T = TypeVar("T")
+
+
+class Problem(Exception):
+    """What is wrong, and what to do about it."""
+
+
+def known_clients() -> dict[str, Client]:
+    """Return all assistants by name, with every file that the installer may have written."""
+    return clients(Launch([NAME], [], ["--capture"]))
+
+
+def installed_server() -> Remote | None:
+    """Return the server of the first assistant that is set up with one."""
+    for client in known_clients().values():
+        with suppress(Problem):
+            server = command_in(server_entry(client.files[0]) or {})
+            if option_in(server, "--url"):
+                from memoradb.server.client.assistant import Remote  # loads HTTP and TLS
+
+                return Remote(*(option_in(server, name) for name in REMOTE))
+    return None
+
+
+def server_entry(file: File) -> Any:
+    """Return the entry of the MCP server in a file, if it has one."""
+    return NAME in (parsed(file, lambda text: text) or "") and parsed(file, file.server)
+
+
+def command_in(entry: dict[str, Any]) -> list[str]:
+    """Return the words of the command that an entry starts."""
+    program = entry.get("command") or entry.get("cmd") or []
+    return list(map(str, program if isinstance(program, list) else [program, *(entry.get("args") or ())]))
+
+
+def parsed(file: File, parse: Callable[[str | None], T]) -> T:
+    """Read and parse a file, or raise ``Problem``."""
+    try:
+        return parse(read(file.path))
+    except (ValueError, OSError, RecursionError) as error:
+        raise Problem(f"{shown(file.path)} cannot be read: {error}. Mend it, or restore its backup.") from None
+
+
+def option_in(command: list[str], name: str) -> str:
+    """Return the value of an option in a command, or an empty string."""
+    words = [part for word in command for part in (word.split("=", 1) if word.startswith("--") else [word])]
+    return words[words.index(name) + 1] if name in words[:-1] else ""
