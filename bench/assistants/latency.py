@@ -3,21 +3,29 @@
 from __future__ import annotations
 
 import json
+import os
 import random
+import shutil
 import subprocess
 import sys
 import tempfile
 import time
 from collections.abc import Iterator
+from pathlib import Path
+from statistics import median
 
 import numpy as np
 
 import memoradb
+from bench.assistants.sessions import teams
 from bench.memory.run import sentences
 from bench.parts import SOURCE, compile_source
 from bench.report import Row
+from memoradb.sharing.holder import holder_of
+from memoradb.sharing.leaving import dismiss
 
 SCRIPT = "from memoradb.__main__ import main; main()"
+NUMPY = "Python with NumPy"
 STARTS = {
     "hook": ["-c", SCRIPT],
     "hook, script of an older pip, which imports re": ["-c", f"import re; {SCRIPT}"],
@@ -28,6 +36,19 @@ TOOL_CALLS = {
     "command": {"hook_event_name": "PreToolUse", "tool_name": "Bash", "tool_input": {"command": "npm install lodash"}},
     "failed command": {"hook_event_name": "PostToolUseFailure", "error": "--- FAIL: TestRewind (0.1s)"},
 }
+
+STORES = {"sessions-words": "without a model", "sessions-english": "English model"}
+"""The directory of each store of sessions, and its name in the rows."""
+PROMPTS = """
+MATCH (m:Memory {project: $project, speaker: 'user'}) WHERE 40 <= size(m.content) <= 400 RETURN m.content ORDER BY m.id
+"""
+
+
+def start_ms(arguments: list[str], given: bytes = b"") -> tuple[float, bytes]:
+    """Run Python, and return its wall time and what it printed. Like the commands, it gets one BLAS thread."""
+    environment, started = os.environ | {"OPENBLAS_NUM_THREADS": "1"}, time.perf_counter()
+    ran = subprocess.run([sys.executable, *arguments], input=given, capture_output=True, check=True, env=environment)
+    return 1e3 * (time.perf_counter() - started), ran.stdout
 
 
 def rows(memories: int = 10_000, prompts: int = 300) -> Iterator[Row]:
@@ -45,12 +66,62 @@ def rows(memories: int = 10_000, prompts: int = 300) -> Iterator[Row]:
                 fields = TOOL_CALLS.get(name, {"hook_event_name": "UserPromptSubmit", "prompt": prompt})
                 session = f"{name} {len(times[name])}"  # a session gets each memory once
                 event = json.dumps({"session_id": session, **fields})
-                command, started = [sys.executable, *start, "memory", "hook", "--data", folder], time.perf_counter()
-                printed = subprocess.run(command, input=event.encode(), capture_output=True, check=True).stdout
-                times[name].append(1e3 * (time.perf_counter() - started))
+                took_ms, printed = start_ms([*start, "memory", "hook", "--data", folder], event.encode())
+                times[name].append(took_ms)
                 assert printed or name == "bare Python" or len(times[name]) == 1
     bare = times.pop("bare Python")
     for name, took in times.items():
         for rank in (50, 99):
             ours, reference = np.percentile([took[1:], bare[1:]], rank, axis=1).tolist()  # the first warms up
             yield Row(f"{name}, p{rank}, {memories:,} memories", ours, reference, "bare Python", "ms")
+
+
+def first_rows(entire_clone: str | None, kept: str | None = None, starts: int = 20) -> Iterator[Row]:
+    """Time a session's first prompt on stores that nobody holds. ``kept`` has the ``STORES``, or gets them."""
+    compile_source(SOURCE)
+    with tempfile.TemporaryDirectory() as temporary:
+        stores = Path(kept or temporary)
+        if entire_clone:
+            _build_stores(entire_clone, stores, Path(temporary))
+        found = {name: stores / folder for folder, name in STORES.items() if (stores / folder).is_dir()}
+        for name, original in found.items():
+            store = str(shutil.copytree(original, Path(temporary, name)))  # hooks record their questions
+            with memoradb.open(store) as database:
+                project = max(database.memory.projects(), key=lambda project: project.memories).name
+                prompts = [text for (text,) in database.execute(PROMPTS, {"project": project}).rows]
+            yield from _first_hooks(f"sessions, {name}", store, project, random.Random(7).sample(prompts, starts))
+        if not found:
+            texts, store = sentences(random.Random(7), 10_000, 30), str(Path(temporary, "store"))
+            with memoradb.open(store) as database:
+                database.memory.storeAll([{"content": text} for text in texts])
+            yield from _first_hooks("10,000 memories", store, temporary, texts[:starts])
+
+
+def _build_stores(entire_clone: str, stores: Path, temporary: Path) -> None:
+    """Import the first team's sessions, and embed a copy. Stores that exist are left as they are."""
+    words, english = (stores / folder for folder in STORES)
+    if not words.exists():
+        ((_, transcripts),) = teams(entire_clone, None, temporary)
+        start_ms(["-c", SCRIPT, "memory", "import", str(transcripts[0].parents[1]), "--data", str(words)])
+    if not english.exists():
+        shutil.copytree(words, english)
+        start_ms(["-c", SCRIPT, "memory", "reembed", "english", "--data", str(english)])
+
+
+def _first_hooks(name: str, store: str, folder: str, prompts: list[str]) -> Iterator[Row]:
+    ours, reference, given = list[float](), list[float](), 0
+    for number, prompt in enumerate(prompts):
+        event = {"hook_event_name": "UserPromptSubmit", "session_id": f"first {number}", "cwd": folder}
+        reference.append(start_ms(["-c", "import numpy"])[0])
+        took_ms, printed = start_ms(
+            ["-c", SCRIPT, "memory", "hook", "--data", store], json.dumps(event | {"prompt": prompt}).encode()
+        )
+        ours.append(took_ms)
+        given += bool(printed)
+        time.sleep(0 if printed else 2)  # a late holder may not even have the lock yet
+        while holder_of(store):
+            dismiss(store)
+        time.sleep(0.3)  # its process ends after it has let go of the store
+    yield Row(f"first hook, {name}, median", median(ours), median(reference), NUMPY, "ms")
+    yield Row(f"first hook, {name}, slowest", max(ours), median(reference), NUMPY, "ms")
+    yield Row(f"first hook, {name}, gave the reminder", given, len(prompts), "all starts", "starts")

@@ -22,6 +22,7 @@ CLONES = {
 CHATS, SESSIONS = ("locomo", "beam"), ("entire", "packmind")
 PARTS = {
     "latency": ("The hook's wall time", ()),
+    "first-hook": ("The first hook on a store that nobody holds", ("entire",)),
     "terminal": ("The command line's wall time", ()),
     "silence": ("Reminders and silence, without a model", CHATS),
     "answers": ("Recall of answers in captured sessions", SESSIONS),
@@ -37,6 +38,7 @@ def main() -> None:
     parser.add_argument("--only", default="", help=f"some of {','.join(PARTS)}")
     for option, repository in CLONES.items():
         parser.add_argument(f"--{option}", help=f"a clone of {repository}")
+    parser.add_argument("--kept", help="a folder that keeps the stores of first-hook between runs")
     given = parser.parse_args()
     names = given.only.replace(",", " ").split() or list(PARTS)
     if not set(names) <= set(PARTS):
@@ -46,5 +48,8 @@ def main() -> None:
         clones = [getattr(given, option) for option in options]
         if not all(clones):
             print(f"{name} is incomplete without --{' and --'.join(options)}, and is not saved.")
-        module = import_module(".importing" if name == "import" else f".{name}", __package__)
-        publish(f"assistants-{name}", title, list(module.rows(*clones)), write=all(clones))
+        if name == "first-hook":
+            rows = import_module(".latency", __package__).first_rows(*clones, given.kept)
+        else:
+            rows = import_module(".importing" if name == "import" else f".{name}", __package__).rows(*clones)
+        publish(f"assistants-{name}", title, list(rows), write=all(clones))
