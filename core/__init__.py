@@ -7,7 +7,8 @@ Start with ``values`` (the Python types of MemQL values) and ``semantics`` (how 
 - Large values: ``pieces`` and ``strings`` work in cancellable steps, ``allocation`` counts what expressions build, and
   ``patterns`` matches regular expressions.
 - Value types: ``temporal`` and ``temporal_*``, ``duration``, ``calendar``, ``zones``, ``spatial``, ``vectors``.
-- Columnar data: ``columns`` and ``batch`` flow between operators; ``arrays`` and ``growth`` are numpy helpers.
+- Columnar data: ``columns`` and ``batch`` flow between operators; ``arrays`` and ``growth`` are numpy helpers, and
+  ``sparse`` has SciPy's routines for sparse rows.
   ``lazy_columns`` and ``name_sets`` encode element ids, labels and keys. ``vector_columns`` holds vectors as matrices,
   and ``packed_vectors`` holds one as bytes. ``hnsw`` wraps the libraries that find near ones.
 - Encoding: ``serde`` serialises columns and ``serde_values`` values, using the varints of ``codec``.

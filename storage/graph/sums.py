@@ -15,6 +15,7 @@ from numpy.typing import NDArray
 
 from memoradb.core.arrays import is_run
 from memoradb.core.columns import IntArray
+from memoradb.core.sparse import sparse_routine
 
 from ..view import Number
 
@@ -157,7 +158,7 @@ def _product(offsets: NDArray[Any], node: NDArray[np.int32], values: NDArray[Num
     if not count:
         return out
     ones = _ones(values.dtype.char)[:count] if count <= PART_EDGES else np.ones(count, values.dtype)
-    product = _csr_product()
+    product = sparse_routine("csr_matvec")
     product(len(out), len(values), offsets.astype(np.int32, copy=False), node, ones, values, out)
     return out
 
@@ -165,11 +166,3 @@ def _product(offsets: NDArray[Any], node: NDArray[np.int32], values: NDArray[Num
 @cache
 def _ones(kind: str) -> NDArray[Any]:
     return np.ones(PART_EDGES, np.dtype(kind))
-
-
-@cache
-def _csr_product() -> Any:
-    """Return SciPy's raw CSR matrix-vector routine. The import is slow, so it is deferred."""
-    from scipy.sparse import _sparsetools  # pyright: ignore[reportPrivateUsage]
-
-    return _sparsetools.csr_matvec  # pyright: ignore[reportAttributeAccessIssue, reportUnknownMemberType, reportUnknownVariableType]
