@@ -1,8 +1,8 @@
 """Operators that traverse relationships. Start with ``expand``.
 
 - ``expand``: single hops.
-- ``intersect``: multiway intersection, which closes cycles in a pattern.
-- ``connecting_relationships``: batched lookup of the relationships between node pairs, used by both.
+- ``intersect``: multiway intersection, which closes cycles in a pattern. ``common_neighbours`` only counts.
+- ``connecting_relationships``: batched lookup of the relationships between node pairs, used by both operators.
 - ``var_expand``: variable-length patterns, by enumerating trails (paths that repeat no relationship).
 - ``reach``: variable-length patterns of which only the distinct endpoints matter.
 - ``shortest_path``: shortestPath and allShortestPaths.

@@ -114,8 +114,7 @@ def between(
         return
     step = 1 + len(starts) // SAMPLE_PAIRS
     sides = ((starts, ends, direction), (ends, starts, direction.reversed))
-    # Marks are set once for all pairs that share a node, which beats more than two comparisons per pair.
-    is_shared = step > SCAN_DEGREE and min(map(_runs, (starts, ends))) * 2 * SCAN_DEGREE < len(starts)
+    is_shared = step > SCAN_DEGREE and _suits_marks(starts, ends)
     for near, far, way in sides:
         sample = context.view.degrees(near[::step].copy(), types or None, way)
         if int(sample.sum()) <= (2 if is_shared else SCAN_DEGREE) * len(sample):
@@ -178,6 +177,15 @@ def _pair_table(pairs: int, types: tuple[str, ...], undirected: bool, context: C
                 known = _PairTable(types, undirected, context)
         context.memo[key] = known
     return None if isinstance(known, int) else known
+
+
+def _suits_marks(starts: IntArray, ends: IntArray) -> bool:
+    """Return whether marking, once for all pairs that share a node, beats more than two comparisons per pair."""
+    runs = min(map(_runs, (starts, ends)))
+    if runs * 2 * SCAN_DEGREE >= len(starts):
+        return False
+    tables = runs * max(int(starts.max()), int(ends.max())) // CELLS
+    return TABLE_NS * tables < MARK_NS * len(starts)
 
 
 def _runs(nodes: IntArray) -> int:

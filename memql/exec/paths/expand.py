@@ -29,6 +29,7 @@ from ..runtime.traversal import (
     is_plain,
     multiplied,
     relationship_conflicts,
+    weighted_rows,
     with_nodes,
 )
 from .connecting_relationships import between, ranked
@@ -275,10 +276,8 @@ class ExpandInto(Operator):
             counts = np.zeros(len(sources), np.int64)
             for pairs, _ in between(sources, targets, self.types, self.direction, context):
                 np.add.at(counts, pairs, 1)
-            kept = np.flatnonzero(counts != 0)
-            if len(kept):
-                out = batch.take(kept)
-                yield Batch(out.columns, out.length, out.row, multiplied(out.weight, counts.take(kept)))
+            if counts.any():
+                yield weighted_rows(batch, counts)
             return
         found = list(between(sources, targets, self.types, self.direction, context))
         if not found:

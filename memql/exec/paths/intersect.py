@@ -4,7 +4,7 @@ A cycle in a pattern closes at a node that is adjacent to two or more bound node
 variable for every row and then filters. The generic join instead expands each row's lowest-degree node and probes the
 other adjacency lists. Its work is bounded by the smallest list, which makes it worst-case optimal (Ngo, Porat, Ré,
 Rudra 2012; Veldhuizen's leapfrog join, 2014, has the same bound on sorted lists). ``connecting_relationships`` does the
-probing for a whole batch at once.
+probing for a whole batch at once. If only the number of matches is needed, ``common_neighbours`` finds that.
 """
 
 from __future__ import annotations
@@ -22,7 +22,8 @@ from memoradb.storage.view import Direction
 
 from ..runtime.context import Context
 from ..runtime.operator import Frame, Operator
-from ..runtime.traversal import arrow, counted_rows, degree_slices, relationship_conflicts, with_nodes
+from ..runtime.traversal import arrow, counted_rows, degree_slices, relationship_conflicts, weighted_rows, with_nodes
+from .common_neighbours import Side, common_neighbours, pays_off
 from .connecting_relationships import between, ranked
 from .var_expand import growing
 
@@ -79,6 +80,11 @@ class Intersect(Operator):
             if batch.length:
                 yield from self._intersected(batch, sources, None if demand is None else demand.rows, context)
 
+    @property
+    def _only_counts(self) -> bool:
+        """Whether two legs meet, and neither the node nor a relationship is read."""
+        return self.target is None and len(self.legs) == 2 and not any(leg.shown or leg.unique for leg in self.legs)
+
     def _intersected(
         self, batch: Batch, sources: list[IntArray], first: int | None, context: Context
     ) -> Iterator[Batch]:
@@ -89,6 +95,13 @@ class Intersect(Operator):
         fewest = degrees[0]
         for more in degrees[1:]:
             fewest = np.minimum(fewest, more)
+        if first is None and self._only_counts:
+            pairs = zip(ends, each, self.legs, strict=True)
+            sides = [Side(*end, own, leg.types, leg.direction) for end, own, leg in pairs]
+            if pays_off(sides, int(fewest.sum()), context):
+                if (counts := common_neighbours(sides, self.target_labels, context)).any():
+                    yield weighted_rows(batch, counts)
+                return
         # Probing a leg reads the adjacency lists of all its distinct nodes. Expanding the same leg for all rows avoids
         # that cost for one leg, which can beat choosing the lowest degree per row.
         lists = [LIST_NS * int(own.sum()) for own in each]

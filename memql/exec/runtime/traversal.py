@@ -227,7 +227,11 @@ def expansion_rounds(
 
 def counted_rows(batch: Batch, positions: IntArray) -> Batch:
     """Select the rows at ``positions``, collapsing repeated positions into one weighted row."""
-    counts = np.bincount(positions, minlength=batch.length)
+    return weighted_rows(batch, np.bincount(positions, minlength=batch.length))
+
+
+def weighted_rows(batch: Batch, counts: IntArray) -> Batch:
+    """Multiply each row's weight by its count, and drop the rows whose count is zero."""
     rows = np.flatnonzero(counts)
     out = batch.take(rows)
     return Batch(out.columns, out.length, out.row, multiplied(out.weight, counts.take(rows)))

@@ -6,6 +6,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from memoradb.core.values import NodeRef
+from memoradb.memql.exec.paths import common_neighbours, intersect
 from memoradb.memql.exec.paths import connecting_relationships as between
 from memoradb.memql.exec.paths.connecting_relationships import ranked
 from memoradb.memql.exec.paths.expand import Expand, ExpandInto
@@ -86,6 +87,21 @@ def test_what_nothing_reads_is_a_weight_or_a_row_less(graph, types, direction, n
 
     dead = same_at_every_bound(intersected("c" if node else None, relationship), graph, "a", "b")
     assert dead == same_at_every_bound(intersected("c", True), graph, "a", "b")
+
+
+@settings(max_examples=60)
+@given(graphs, some_types, some_types, directions, directions, labels, st.sampled_from([1, 7, 1 << 20]))
+def test_a_sparse_product_counts_the_rows_of_an_intersection(graph, first, second, one, other, wanted, size):
+    def intersected(target):
+        legs = (Leg("a", "r", first, one), Leg("b", "s", second, other))
+        return lambda: Intersect(pairs(), target, legs, wanted)
+
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(intersect, "pays_off", lambda *_: True)
+        patch.setattr(common_neighbours, "CELLS", size)
+        patch.setattr(common_neighbours, "STEP_NEIGHBOURS", size)
+        counted = same_at_every_bound(intersected(None), graph, "a", "b")
+    assert counted == same_at_every_bound(intersected("c"), graph, "a", "b")
 
 
 @given(graphs, st.lists(st.one_of(st.none(), st.integers(0, NODES - 1)), min_size=1, max_size=4))
