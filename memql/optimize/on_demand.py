@@ -20,6 +20,7 @@ if TYPE_CHECKING:
         physical_subquery,
         row_names,
         search_start,
+        subtracting,
         update_bodies,
         value_joins,
     )
@@ -51,5 +52,6 @@ else:
     physical_subquery = LazyModule("memoradb.memql.optimize.physical_subquery")
     row_names = LazyModule("memoradb.memql.optimize.row_names")
     search_start = LazyModule("memoradb.memql.optimize.search_start")
+    subtracting = LazyModule("memoradb.memql.optimize.subtracting")
     update_bodies = LazyModule("memoradb.memql.optimize.update_bodies")
     value_joins = LazyModule("memoradb.memql.optimize.value_joins")

@@ -63,6 +63,7 @@ from .on_demand import (
     schema,
     search_start,
     sort,
+    subtracting,
     union,
     unwind,
     update_bodies,
@@ -106,6 +107,8 @@ class PlanContext(Struct, frozen=True):
     """The consumer needs only the first row, as EXISTS does."""
     optional: tuple[LogicalNode, float] | None = None
     """The Match of the enclosing OPTIONAL MATCH, and the estimated number of outer rows."""
+    subtracted: bool = False
+    """The node is part of a term of ``subtracting``, whose estimated rows are mostly weights."""
 
     def blocking(self) -> PlanContext:
         """Return the context below an operator that consumes all of its input."""
@@ -151,11 +154,28 @@ class PhysicalPlanner:
             if (tests := row_names.name_tests(graph, available)) and self._catalog.enabled("plan_by_names"):
                 return self._match_by_names(node, tests, source, required, context)
         matched = self._pattern(node, graph, source, required, context)
+        if self._may_subtract(node, context):
+            plan = partial(self._plan_with, context=PlanContext(context.outer, subtracted=True))
+            return subtracting.subtracted(graph, required, matched, self._catalog.scoped(context.outer), plan)
         if context.optional is None or context.optional[0] is not node or not isinstance(node.input, nodes.Argument):
             return matched
         catalog = self._catalog.scoped(scope_of(node.input, context.outer))
         expression = partial(self._expression, context=PlanContext(scope_of(node, context.outer)))
         return outer_join.outer_join(graph, matched, context.optional[1], catalog, required, available, expression)
+
+    def _may_subtract(self, node: nodes.Match, context: PlanContext) -> bool:
+        """Return whether all matches of a pattern are needed, and it has no input but may have a negated condition."""
+        is_alone = node.input == nodes.Argument(()) and self._read_only
+        if not is_alone or context.limited or context.existential or context.optional is not None:
+            return False
+        is_negated = any(type(term) is Call and term.function in ("NOT", "<>") for term in node.graph.predicates)
+        return is_negated and self._catalog.enabled("count_by_subtraction")
+
+    def _plan_with(
+        self, node: LogicalNode, required: frozenset[str], catalog: PlanningCatalog, context: PlanContext
+    ) -> Operator:
+        """Plan a candidate with a catalog of its own, whose facts count only if the candidate is chosen."""
+        return PhysicalPlanner(catalog, self._root).plan(node, required, context)
 
     def _pattern(
         self, node: nodes.Match, graph: PatternGraph, source: Operator, required: frozenset[str], context: PlanContext
@@ -280,11 +300,14 @@ class PhysicalPlanner:
         evaluated = keys + [e for a in aggregates for e in a.arguments]
         source = _unweighted_for(evaluated, self.plan(node.input, _read(evaluated), context.blocking()))
         groups = self._groups(keys, node.input, _rows(source), context) if keys else 1.0
+        grouping_ns = _rows(source) * self._costs.group_row_ns
+        if context.subtracted:  # weights cost nothing, and grouping the real rows about as much as making them
+            grouping_ns = min(grouping_ns, groups * self._costs.group_row_ns + _cost(source) / 2)
         by_rows = aggregate.Aggregation(
             source,
             tuple((name, self._expression(e, context)) for name, e in node.keys),
             tuple(replace(a, arguments=self._expressions(a.arguments, context)) for a in aggregates),
-            estimate=Estimate(groups, _cost(source) + _rows(source) * self._costs.group_row_ns),
+            estimate=Estimate(groups, _cost(source) + grouping_ns),
         )
         return factorised(node, aggregates, by_rows, self._catalog.scoped(context.outer))
 

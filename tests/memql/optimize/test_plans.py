@@ -14,6 +14,7 @@ from tests.memql.plan_cases import PlanCases
         "cycles",
         "expansion_order",
         "factorised",
+        "subtraction",
         "folding",
         "index_searches",
         "joins",

@@ -552,6 +552,23 @@ def straight_line(p: Pieces) -> str:
     return f"MATCH (n:A){hop} WHERE {test} RETURN {p.value('n')} AS c, {shown} AS d"
 
 
+def count_by_subtraction(p: Pieces) -> str:
+    names = ("a", "b", "c", "d")[: p.draw.integer(2, 4)]
+
+    def negated() -> str:
+        x, y = p.one(names), p.one(names)
+        within = f"{p.chain(x, 'z', y)} WHERE {p.simple(p.one((x, 'z')))}"
+        missing = (f"NOT ({x}){p.arrow()}({y})", f"NOT EXISTS {{ MATCH {within} }}", f"NOT {p.chain(x, '', y)}")
+        return p.one((f"{x} <> {y}", f"{names[0]} <> {names[-1]}", *missing))
+
+    conditions = [negated() for _ in range(p.draw.integer(1, 3))] + [p.either(p.one(names))] * p.chance(40)
+    pattern = p.chain(*names) + p.one(("", "", f", ({names[0]}){p.arrow('r')}({p.one((*names, ''))})"))
+    x, y = p.one(names), p.one(names)
+    shown = ("count(*) AS n", f"{p.value(x)} AS k, count(*) AS n", f"{x}.id AS k, sum({y}.x) AS n", f"{x}.id AS k")
+    text = f"MATCH {pattern} WHERE {' AND '.join(conditions)} RETURN {p.one(shown)}"
+    return f"UNWIND [1, 2] AS u CALL () {{ {text} }} RETURN *" if p.chance(15) else text
+
+
 def first_nodes(p: Pieces) -> str:
     number = p.one(("count(*)", "sum(b.x)", "count(b.f)"))
     order = p.one(("n, k.id", "n DESC, k.id"))
@@ -711,6 +728,7 @@ BIASED: Final[dict[str, Biased]] = {
         expand_halves,
         index_union,
         factorised_aggregation,
+        count_by_subtraction,
         first_nodes,
         bidirectional_selector,
         reachability,

@@ -19,11 +19,12 @@ from memoradb.fuzz.oracles.reference.run import Exhausted
 from memoradb.fuzz.strategies.drawing import RandomDraw
 from memoradb.fuzz.strategies.graphs import generate_graph
 from memoradb.fuzz.strategies.queries import Query, generate_parameters
+from memoradb.memql.exec.paths import intersect
 from memoradb.memql.exec.runtime.context import KernelUse
 from memoradb.memql.kernels import compile as compiler
 from memoradb.memql.kernels import numeric
 from memoradb.memql.kernels.repeated import REPEATED
-from memoradb.memql.optimize import outer_join, search_start
+from memoradb.memql.optimize import outer_join, search_start, subtracting
 from memoradb.memql.optimize.patterns import lookups
 from memoradb.memql.rewrite.switches import KERNEL, all_but
 from memoradb.memql.session import Options
@@ -107,6 +108,10 @@ def check_switch(name: str, seeds: range, monkeypatch: pytest.MonkeyPatch) -> No
     of_kernels = name.startswith(KERNEL)
     if name == "outer_join":  # these graphs are too small for it to win on cost
         monkeypatch.setattr(outer_join, "SAVED_NS_MIN", -math.inf)
+    if name == "count_by_subtraction":
+        monkeypatch.setattr(subtracting, "SAVED_NS_MIN", -math.inf)
+    if name in ("count_by_subtraction", "multiway_intersection"):
+        monkeypatch.setattr(intersect, "pays_off", lambda *_: True)
     if name == "type_scan":
         monkeypatch.setattr(lookups, "RARE_NODES_MIN", 0)
         monkeypatch.setattr(lookups, "RARE_RATIO", 0)
