@@ -58,11 +58,17 @@ def _ends_labelled(type: str, outgoing: bool, allowed: BitMap, snapshot: Element
     new = (delta.target if outgoing else delta.source)[: delta.count]
     if len(new) and not bitmap_of(new) <= allowed:
         return False
-    if (run := run_of(allowed)) is not None:  # as after an import; two offsets tell whether other rows are empty
-        offsets = (state.incoming if outgoing else state.outgoing).offsets
-        first, stop = offsets.take((run.start, run.stop), mode="clip").tolist()
-        return stop - first == int(offsets[-1])
-    return ends_of(state, outgoing) <= allowed
+    if not state.size:
+        return True
+    if (run := run_of(allowed)) is None:
+        return ends_of(state, outgoing) <= allowed
+    # One run, as after an import. An array is verified whole when first read, so read the shorter of two.
+    if 2 * state.size < snapshot.nodes_top:
+        ends = (state.outgoing if outgoing else state.incoming).node
+        return run.start <= int(ends.min()) and int(ends.max()) < run.stop
+    offsets = (state.incoming if outgoing else state.outgoing).offsets
+    first, stop = offsets.take((run.start, run.stop), mode="clip").tolist()  # they tell whether other rows are empty
+    return stop - first == int(offsets[-1])
 
 
 def ends_of(state: AdjacencyState, outgoing: bool) -> BitMap:

@@ -99,6 +99,15 @@ def test_a_fact_that_is_true_is_claimed_but_not_inside_changes(fact):
         transaction.rollback()
 
 
+@pytest.mark.parametrize("copies", [1, NODES], ids=["few relationships", "many"])
+@pytest.mark.parametrize("end", range(NODES))
+def test_ends_are_told_from_a_run_of_labelled_nodes(end, copies):
+    database, (view,) = built([("label", 0, False), ("label", 4, False), *[("edge", "T", 2, end)] * copies, ("fold",)])
+    with database:
+        assert view.fact(EndsLabelled("T", False, "A"))
+        assert view.fact(EndsLabelled("T", True, "A")) == (0 < end < 4)
+
+
 def test_a_deleted_node_takes_no_fact_with_it():
     database, _ = built([("edge", "T", 0, 1), ("edge", "T", 1, 2), ("fold",)])
     with database:
