@@ -148,14 +148,15 @@ def fold_csr(
     The new slots must be higher than all slots in ``base``. The merge is stable, and works on one range of rows at a
     time to keep steps short.
     """
-    order = np.argsort(keys, kind="stable")
-    keys = keys.take(order)
+    keys, order = _sorted(keys)
     yield None
     total = len(base.node) + len(keys)
     offsets = np.empty(rows + 1, np.int32 if total + FOLD_EDGES < 1 << 31 else np.int64)
     for start in range(0, rows + 1, FOLD_EDGES):
-        part = np.arange(start, min(start + FOLD_EDGES, rows + 1), dtype=np.int32)
-        offsets[part] = base.offsets.take(part, mode="clip") + np.searchsorted(keys, part)
+        stop = min(start + FOLD_EDGES, rows + 1)
+        low, high = keys.searchsorted(np.array([start, stop], keys.dtype)).tolist()
+        counts = np.bincount(keys[low:high] - start, minlength=stop - start)
+        offsets[start:stop] = base.offsets.take(np.arange(start, stop), mode="clip") + low + counts.cumsum() - counts
         yield None
     node, relationship = allocate(total, np.int32), allocate(total, np.int32)
     first = 0
@@ -174,14 +175,35 @@ def fold_csr(
         elif old.start == old.stop:
             node[into], relationship[into] = nodes.take(picked), relationships.take(picked)
         else:
-            last = min(stop, base.rows)
-            old_keys = np.repeat(np.arange(first, last, dtype=np.int32), np.diff(base.offsets[first : last + 1]))
-            merged = np.argsort(np.concatenate([old_keys, keys[new]]), kind="stable")
-            node[into] = np.concatenate([base.node[old], nodes.take(picked)]).take(merged)
-            relationship[into] = np.concatenate([base.relationship[old], relationships.take(picked)]).take(merged)
+            # A new relationship follows the old ones up to the end of its row, and the new ones before it.
+            places = base.offsets.take(keys[new] + 1, mode="clip") - old.start + np.arange(len(picked))
+            is_old = np.ones(into.stop - into.start, np.bool_)
+            is_old[places] = False
+            kept = np.flatnonzero(is_old)
+            node[into][kept], relationship[into][kept] = base.node[old], base.relationship[old]
+            node[into][places], relationship[into][places] = nodes.take(picked), relationships.take(picked)
         first = stop
         yield None
     yield Csr(offsets, node, relationship)
+
+
+def _sorted(keys: Int32Array) -> tuple[Int32Array, IntArray]:
+    """Sort keys stably, and return them with their former positions.
+
+    Sorting each key with its position in one integer is several times faster than a stable ``argsort``.
+
+    >>> [part.tolist() for part in _sorted(np.array([5, 2, 5, 0], np.int32))]
+    [[0, 2, 5, 5], [3, 1, 0, 2]]
+    """
+    if (keys[1:] >= keys[:-1]).all():
+        return keys, ascending(0, len(keys))
+    pairs = keys.astype(np.int64)
+    pairs <<= 32
+    pairs |= ascending(0, len(keys))
+    pairs.sort()
+    ordered = (pairs >> 32).astype(np.int32)
+    pairs &= 0xFFFF_FFFF
+    return ordered, pairs
 
 
 EMPTY_CSR = Csr(np.zeros(1, np.int32), np.zeros(0, np.int32), np.zeros(0, np.int32))
