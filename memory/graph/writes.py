@@ -7,7 +7,8 @@ from __future__ import annotations
 
 import textwrap
 from collections import defaultdict
-from functools import lru_cache
+from collections.abc import Iterable
+from functools import cache, lru_cache
 from itertools import chain
 from typing import Final, TypeAlias
 
@@ -39,6 +40,9 @@ _PLANNED: Final = -1
 _ENDS_MAX: Final = 12
 """Relationships that are created together with a node. Each adds a MATCH, so further ones are created in a batch."""
 
+_TOGETHER_MIN: Final = 8
+"""The number of nodes from which one statement finds them faster than one for each."""
+
 _Shape: TypeAlias = tuple[tuple[str, bool], ...]
 """The (type, is outgoing) pairs of the relationships created together with a node."""
 
@@ -56,6 +60,25 @@ class Writes:
         """The stored ``last`` of each session and ``name`` of each entity that was found."""
         self.last: dict[Node, str] = {}
         """Id of each session's last memory once the writes are applied."""
+        self._key_of = cache(key_of)
+
+    def look_up(self, nodes: Iterable[Node]) -> None:
+        """Search for many nodes together, so that ``find`` need not run a statement for each."""
+        keys: dict[tuple[str, ...], list[str]] = defaultdict(list)
+        for node in dict.fromkeys(nodes):
+            if node not in self._ids:
+                keys[node[0], *node[2:]].append(node[1])
+        for (label, *space), wanted in keys.items():
+            if len(wanted) < _TOGETHER_MIN:
+                continue
+            statement = _finding(label, any(space), is_for_many=True)
+            for key, id, *details in self._call.rows(statement, keys=wanted, space="".join(space)):
+                if (node := (label, key, *space)) not in self._ids:
+                    self._ids[node] = id
+                    if details:
+                        self.details[node] = details[0]
+            for key in wanted:
+                self._ids.setdefault((label, key, *space), None)
 
     def find(self, node: Node) -> bool:
         """Return whether a node exists or is buffered."""
@@ -70,6 +93,10 @@ class Writes:
         """Identify a node of a memory in ``space``."""
         return (label, key, around(self._call, space)) if label in _NAMED else (label, key)
 
+    def node_named(self, label: str, name: str, space: str | None) -> Node:
+        """Identify the entity or concept with a name."""
+        return self.node(label, self._key_of(name), space)
+
     def create(self, label: str, properties: dict[str, Value], space: str | None, type: str = "") -> Node:
         """Buffer a new node of a memory in ``space``. ``type`` is an optional second label, written as ``:Fact``."""
         node = self.node(label, str(properties[KEYS[label]]), space)
@@ -81,7 +108,7 @@ class Writes:
 
     def named(self, label: str, name: str, space: str | None) -> Node:
         """Find an entity or concept by name, ignoring case, or buffer a new one."""
-        node = self.node(label, key_of(name), space)
+        node = self.node_named(label, name, space)
         return node if self.find(node) else self.create(label, {"key": node[1], "name": name}, space)
 
     def spelled(self, subject: str, space: str | None) -> str:
@@ -137,9 +164,12 @@ class Writes:
 
 
 @lru_cache
-def _finding(label: str, is_in_space: bool) -> str:
+def _finding(label: str, is_in_space: bool, is_for_many: bool = False) -> str:
     where = f" WHERE {in_space('n', is_in_space)}{_NAMED[label]}" if label in _NAMED else ""
-    return f"MATCH (n:{label} {{{KEYS[label]}: $key}}){where} RETURN id(n){_DETAIL.get(label, '')}"
+    found = f"id(n){_DETAIL.get(label, '')}"
+    if is_for_many:
+        return f"UNWIND $keys AS key MATCH (n:{label} {{{KEYS[label]}: key}}){where} RETURN key, {found}"
+    return f"MATCH (n:{label} {{{KEYS[label]}: $key}}){where} RETURN {found}"
 
 
 @lru_cache(256)

@@ -110,6 +110,8 @@ def store_items(
     if deliberate and call.is_by_model:
         _check_not_hidden(call, items)
     storing = _Storing(call, keys, () if deliberate else items, withhold)
+    if len(items) > 1:
+        storing.look_up(items)
     all_stored = list(map(storing.store, checked(items), (key for key, *_ in keys)))
     for place, note in notes.items():
         is_unchanged = all_stored[place].status == "reinforced" and items[place].get("key")
@@ -218,6 +220,17 @@ class _Storing:
         """Pending validity changes of existing memories, by id."""
         self._gained: dict[str, list[str]] = {}
         """Further sources of the memories that were repeated, by id."""
+
+    def look_up(self, items: Sequence[Item]) -> None:
+        """Find the sessions, entities and concepts of all items together."""
+        nodes: list[Node] = []
+        for item in checked(items):
+            space = item.get("space")
+            if (session := item.get("session")) is not None:
+                nodes.append(self._writes.node("Session", session, space))
+            for label, name in _names_in(item):
+                nodes.append(self._writes.node_named(label, name, space))
+        self._writes.look_up(nodes)
 
     def settle(self) -> None:
         """Plan the ends and conflicts that were put off until all items were known."""
@@ -394,10 +407,8 @@ class _Storing:
 
     def _links(self, item: Item) -> Iterator[tuple[str, Node]]:
         """Yield the type and target of each relationship that an item names."""
-        for name in filter(None, (*(item.get("about") or ()), item.get("subject"))):
-            yield "ABOUT", self._writes.named("Entity", name, item.get("space"))
-        for name in item.get("concepts") or ():
-            yield "ABOUT", self._writes.named("Concept", name, item.get("space"))
+        for label, name in _names_in(item):
+            yield "ABOUT", self._writes.named(label, name, item.get("space"))
         for id in item.get("based_on") or ():
             self._check_exists(id)
             yield "BASED_ON", ("Memory", id)
@@ -490,6 +501,14 @@ class _Storing:
                     self._writes.link(type, ("Memory", id), target)
                     if type in RESTS_ON:
                         self._gained.setdefault(id, []).append(target[1])
+
+
+def _names_in(item: Item) -> Iterator[tuple[str, str]]:
+    """Yield the label and name of each entity and concept that an item is about."""
+    for name in filter(None, (*(item.get("about") or ()), item.get("subject"))):
+        yield "Entity", name
+    for name in item.get("concepts") or ():
+        yield "Concept", name
 
 
 def _scope(item: Item) -> _Scope:
