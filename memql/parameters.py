@@ -105,6 +105,14 @@ def _plain_rows(rows: Sequence[Any]) -> bool:
     return _is_plain(list(chain.from_iterable(map(dict.values, rows))))
 
 
+def _plain_lists(rows: Sequence[Any]) -> bool:
+    """Return whether all rows are lists of plain scalars, the other usual form of UNWIND rows."""
+    if set(map(type, rows)) != {list} or (entries := sum(map(len, rows))) > 16 * ITEMS:
+        return False
+    spend(entries)
+    return _is_plain(list(chain.from_iterable(rows)))
+
+
 def _text(value: str, where: str) -> str:
     """Return ``value``, or raise TypeMismatch if it cannot be encoded as UTF-8."""
     if not value.isascii():
@@ -130,6 +138,8 @@ def _items(values: Sequence[Any], first: int, where: str, depth: int) -> list[Va
         return list(values)
     if depth < limits.VALUE_DEPTH_MAX and _plain_rows(values):
         return list(map(dict.copy, values))
+    if depth < limits.VALUE_DEPTH_MAX and _plain_lists(values):
+        return list(map(list.copy, values))
     return [normalise(v, f"{where}[{i}]", depth + 1) for i, v in enumerate(values, first)]
 
 

@@ -59,3 +59,11 @@ def test_rows_at_the_greatest_depth_are_counted() -> None:
     assert normalise(value) == value
     with pytest.raises(LimitError):
         normalise([[value]])
+
+
+def test_rows_that_are_lists_are_copied_and_checked() -> None:
+    rows = [["a", 1], ["b", None]]
+    taken = normalise(rows)
+    assert taken == rows and taken[0] is not rows[0]
+    with pytest.raises(ArithmeticOverflow, match=r"\[2\]\[1\]"):
+        normalise([*rows, ["c", 2**63]])
