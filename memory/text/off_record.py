@@ -37,6 +37,8 @@ _REQUEST: Final = re.compile(
     re.IGNORECASE | re.MULTILINE | re.VERBOSE,
 )
 """Narrow on purpose: "forget that, use Redis" is a correction, and "don't forget the tests" an order."""
+_REQUEST_SIGNS: Final = ("remember", "memor", "forget", "record", "chern", "merk")
+"""Each request has one of these, which are much faster to look for. None has an i or s, whose cases vary."""
 _REQUEST_MAX: Final = 2_000
 """Characters of the longest message that is read as a request. A longer one is mostly pasted."""
 _TOOL: Final = re.compile(r"(?:forget_memory|(?<![a-z])delete_(?:entities|observations|relations))$")
@@ -56,7 +58,11 @@ def is_off_record(text: str, is_by_user: bool) -> bool:
     >>> [is_off_record(text, True) for text in ("Please don't remember that.", "Don't forget to run the tests.")]
     [True, False]
     """
-    return has_private(text) or (is_by_user and len(text) <= _REQUEST_MAX and bool(_REQUEST.search(text)))
+    if has_private(text):
+        return True
+    if not is_by_user or len(text) > _REQUEST_MAX:
+        return False
+    return any(map(text.lower().__contains__, _REQUEST_SIGNS)) and bool(_REQUEST.search(text))
 
 
 def kept_out_by(tool: str, arguments: Any) -> Extent | None:

@@ -17,6 +17,7 @@ from .documents import Reading, digest
 
 _MARKER: Final = re.compile(r"( ?)(?:\ue200([^\ue200\ue201]*)(?:\ue201|\Z)|【[^【】]*†[^【】]*】)|[\ue200-\ue206]")
 """Markup for citations, entities and widgets. U+E202 separates its kind and its arguments."""
+_MARKER_SIGN: Final = re.compile("[\ue200-\ue206†]")
 
 
 class _Content(Struct, frozen=True):
@@ -74,9 +75,14 @@ def conversation(record: Any, reading: Reading) -> Iterator[Document]:
             yield reading.document(reading.item("chatgpt", text, at, type="context") for text in standing if text)
         elif text := _text(message, content, reading):
             author = PERSON if message.author.role == "user" else assistant("ChatGPT")
-            turns[id].said.append({"content": _MARKER.sub(_shown, text), "keyed": text, "at": at, **author})
+            turns[id].said.append({"content": _without_markers(text), "keyed": text, "at": at, **author})
     name = chat.conversation_id or chat.id or digest(chat.title, chat.create_time)
     yield from sessions(reading, f"chatgpt/{name}", chat.title, turns, chat.current_node)
+
+
+def _without_markers(text: str) -> str:
+    # Most messages have none, and the pattern's optional space makes it slow to find that out.
+    return _MARKER.sub(_shown, text) if not text.isascii() and _MARKER_SIGN.search(text) else text
 
 
 def _shown(marker: re.Match[str]) -> str:

@@ -22,6 +22,8 @@ _BOOKKEEPING: Final = (
 )
 _TARGET: Final = r"\((?:[^()\n]|\([^()\n]*\))*+\)"
 _MARKUP: Final = re.compile(
+    # Where markup can begin. Testing that first spares most characters all the alternatives.
+    r"(?>^|(?=[`%<{:#!\[^]| \()|(?<=- ))(?:"
     r"(?P<lead>^[ \t>]*+(?:(?:[-*+]|\d{1,3}[.)]) +)?)"
     r"(?P<code>(?P<fence>`{3,}+|~{3,}+)(?P<language>[^`\n]*)$.*?(?:(?<![`~])(?P=fence)[`~]*+[ \t]*+$|\Z)"
     r"|(?i:#\+BEGIN_(?P<block>SRC|EXAMPLE|QUERY|COMMENT)\b.*?(?:#\+END_(?P=block)|\Z)))"
@@ -34,7 +36,7 @@ _MARKUP: Final = re.compile(
     r"|</?(?:aside|img|iframe|video|audio|details|summary)\b[^<>]*>|(?<!\S)\^[A-Za-z0-9-]{4,}$"
     rf"|(?:^[ \t]*+|(?<=- ))(?:{_BOOKKEEPING})::[^\n]*"
     rf"|(?:\[(?P<label>[^\[\]\n]*)\]| )(?=\((?:[^()\s]|\([^()\s]*\)){{0,2000}}?"
-    rf"(?:%20|notion\.(?:so|com)/[\w/%-]{{0,200}}?)[0-9a-f]{{32}})(?P<target>{_TARGET})",
+    rf"(?:%20|notion\.(?:so|com)/[\w/%-]{{0,200}}?)[0-9a-f]{{32}})(?P<target>{_TARGET}))",
     re.DOTALL | re.MULTILINE,
 )
 

@@ -32,7 +32,7 @@ from .days import YEAR_LAST, day_in
 from .documents import Reading, digest
 from .markup import NOTION_ID, REMOVED, without_markup
 from .outlines import PATH_MAX, TEXT_MAX, Piece, parts, pieces
-from .paragraphs import numbered_paragraphs, paragraphs
+from .paragraphs import numbered_paragraphs, paragraphs, with_line_feeds
 
 SUFFIXES: Final = (".md", ".markdown", ".mdx")
 NAME_MAX: Final = 200
@@ -42,7 +42,7 @@ _FRONT_MATTER: Final = re.compile(r"\s*---[ \t]*\n(.*?)^(?:---|\.\.\.)[ \t]*$", 
 _CODE: Final = re.compile(r"(```|~~~).*?(?:\1|\Z)|`[^`\n]*`", re.DOTALL)
 _LINK: Final = re.compile(r"\[\[([^\[\]\n]+)\]\]|\]\(<?([^()<>:#\n]+\.(?:md|markdown))[#>) ]")
 _ATTACHMENT: Final = re.compile(r"\.(?:png|jpe?g|gif|svg|webp|avif|bmp|pdf|mp[34]|m4a|wav|ogg|mov|webm|canvas|base)")
-_TAG: Final = re.compile(r"(?<!\S)#(?!\d+\b)(\w[\w/-]*)")
+_TAG: Final = re.compile(r"#(?<!\S#)(?!\d+\b)(\w[\w/-]*)")
 _UUID: Final = r"[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}"
 _BLOCK_ID: Final = re.compile(rf"\bid:: ({_UUID})")
 _REFERENCE: Final = re.compile(rf"\[([^\[\]\n]*)\]\(\(\({_UUID}\)\)\)|\(\(({_UUID})\)\)")
@@ -175,7 +175,7 @@ class Vault:
             keys.update(former)
             return self._resolved(block[:TEXT_MAX], keys, depth - 1)[:TEXT_MAX]
 
-        return _REFERENCE.sub(replacement, text).rstrip()
+        return (_REFERENCE.sub(replacement, text) if "((" in text else text).rstrip()
 
     @cached_property
     def _linked_names(self) -> basic_memory.Names:
@@ -219,7 +219,7 @@ class Vault:
 
     def _front_matter(self, text: str, names: Sequence[str], report: Report) -> tuple[dict[str, list[str]], str, str]:
         """Return the named fields, the lines of the other fields, and the text after them."""
-        text = normalize("NFC", re.sub(r"\r*\n|\r", "\n", text.rstrip("\0\x1a")))
+        text = normalize("NFC", with_line_feeds(text.rstrip("\0\x1a")))
         fields: dict[str, list[str]] = {name: [] for name in names}
         if not (found := _FRONT_MATTER.match(text)):
             return fields, "", text

@@ -110,7 +110,8 @@ def _shortened(text: str, length: int) -> str:
 def _blocks(text: str) -> list[_Block]:
     blocks: list[_Block] = []
     is_open, margin = False, ""
-    text = _UNDERLINED.sub(lambda found: f"{'#' if found[2] else '##'} {found[1]}\n", text)
+    if "\n===" in text or "\n---" in text:
+        text = _UNDERLINED.sub(lambda found: f"{'#' if found[2] else '##'} {found[1]}\n", text)
     for number, marked in enumerate(text.split("\n")):
         line, last = marked.replace(REMOVED, "").removeprefix(CODE).rstrip(), blocks[-1] if blocks else None
         own = line.lstrip()

@@ -12,6 +12,15 @@ BREAK: Final = re.compile(r"[-*_= \t]*")
 _ITEM: Final = re.compile(r"( {0,3})(?:[-*+][ \t\xa0]+|(?=\d{1,3}[.)][ \t\xa0]))")
 
 
+def with_line_feeds(text: str) -> str:
+    r"""Return a text whose lines all end in a line feed alone.
+
+    >>> with_line_feeds("a\r\r\nb\rc\n")
+    'a\nb\nc\n'
+    """
+    return re.sub(r"\r*\n|\r", "\n", text) if "\r" in text else text
+
+
 def paragraphs(title: str, text: str, split_lists: bool = False) -> Iterator[str]:
     r"""Yield each paragraph, list or code block below a line with the title and its headings.
 
@@ -67,7 +76,7 @@ def _items(block: str) -> list[str]:
 def _blocks(text: str) -> Iterator[tuple[str, range]]:
     lines: list[str] = []
     fence, start, number = "", 0, 0
-    for number, line in enumerate(map(str.rstrip, re.split(r"\r*\n|\r", text))):
+    for number, line in enumerate(map(str.rstrip, with_line_feeds(text).split("\n"))):
         if fence:
             fence = "" if fence in line and not line.strip().strip(fence[0]) else fence
         elif opening := _FENCE.match(line):
