@@ -35,6 +35,6 @@ class MemoryHandler(Handler):
             check_cancelled()
             rows = json_rows(result)
             check_cancelled()
-            return note_of(result) | operation.json(rows, result.summary.transaction)
+            return {**note_of(result), **operation.json(rows, result.summary.transaction)}
 
         return await self.session.run(Request(operation.statement, operation.statement_parameters(inputs)), present)
