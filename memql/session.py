@@ -627,7 +627,7 @@ class QueryEngine:
             kernels_off=_kernels_off(options.disabled_rules) if options.disabled_rules else _NO_KERNELS,
             temporary_files=self.temporary_files,
             disk_bytes_max=options.disk_bytes_max,
-            pool=self.storage.memory,
+            working_memory=self.storage.memory.working,
             engine=self,
             options=options,
             notifications={} if caller is None else caller.notifications,

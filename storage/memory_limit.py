@@ -143,6 +143,10 @@ class MemoryPool:
         """Create a transaction's reservation, which is released when it is garbage-collected."""
         return MemoryShare(self)
 
+    def working(self) -> WorkingMemory:
+        """Create an operator's part of what graphs and transactions leave."""
+        return WorkingMemory(self)
+
     def take(self, size: int) -> None:
         """Reserve ``size`` bytes, or raise MemoryLimitExceeded."""
         limit = self.limit

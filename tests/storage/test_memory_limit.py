@@ -8,7 +8,7 @@ from memoradb.core.columns import ConstantColumn, ListColumn, lift
 from memoradb.core.errors import ConfigurationError, MemoryLimitExceeded
 from memoradb.storage.disk.vfs_memory import MemoryVfs
 from memoradb.storage.engine import Engine
-from memoradb.storage.memory_limit import MemoryPool, WorkingMemory, parse_limit, reservation_for
+from memoradb.storage.memory_limit import MemoryPool, parse_limit, reservation_for
 from memoradb.storage.view import Element
 from tests.storage.workload import PATH, UUID, commit
 
@@ -146,7 +146,7 @@ def test_the_door_takes_a_limit_and_a_statement_beyond_it_changes_nothing() -> N
 
 def test_operators_of_all_statements_share_what_the_graph_leaves():
     pool = MemoryPool(100 * MIB)
-    first, second = WorkingMemory(pool), WorkingMemory(pool)
+    first, second = pool.working(), pool.working()
     room = second.room_bytes
     first.resize(30 * MIB)
     assert (first.room_bytes, second.room_bytes) == (room, room - 30 * MIB)

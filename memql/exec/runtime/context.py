@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Mapping
 from copy import copy
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING, Any, Final, Literal, TypeAlias, TypeVar, cast
+from typing import TYPE_CHECKING, Any, Final, Literal, Protocol, TypeAlias, TypeVar, cast
 
 from msgspec.structs import replace
 
@@ -22,7 +22,6 @@ from memoradb.core.origin import Origin
 from memoradb.core.rng import Random
 from memoradb.core.spaces import Spaces
 from memoradb.core.values import Value
-from memoradb.storage.memory_limit import MemoryPool, WorkingMemory
 from memoradb.storage.view import GraphView, GraphWriter
 
 from ...functions.registry import FunctionRegistry
@@ -62,6 +61,14 @@ def writer_of(view: GraphView) -> GraphWriter:
     if not view.is_writable:
         raise ReadOnlyDatabase("This statement runs on a snapshot, which cannot be written to.")
     return view  # pyright: ignore[reportReturnType]
+
+
+class WorkingMemory(Protocol):
+    """An operator's part of the database's memory; see ``storage.memory_limit``."""
+
+    def resize(self, size: int) -> None: ...
+    @property
+    def room_bytes(self) -> float: ...
 
 
 class Held:
@@ -117,9 +124,9 @@ class Held:
         """
         context = self._context
         room: float = context.memory_limit - (context.held_bytes - self._bytes)
-        if self._bytes > limits.SPILL_BYTES_MIN and context.pool is not None:
+        if self._bytes > limits.SPILL_BYTES_MIN and context.working_memory is not None:
             if self._working is None:
-                self._working = WorkingMemory(context.pool)
+                self._working = context.working_memory()
             self._working.resize(self._bytes)
             room = min(room, self._working.room_bytes)
         return self._bytes * limits.SPILL_SHARE > room
@@ -156,8 +163,8 @@ class Context:
     temporary_files: TemporaryFiles = SYSTEM_FILES
     """The factory for spill files."""
     disk_bytes_max: int | None = None
-    pool: MemoryPool | None = None
-    """The database's memory, in which operators that can spill must find room."""
+    working_memory: Callable[[], WorkingMemory] | None = None
+    """Gives an operator that can spill its part of the database's memory."""
     engine: Engine | None = None
     """The engine that runs the nested statements of procedures; see ``memql.nested``."""
     options: Options | None = None
