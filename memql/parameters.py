@@ -143,6 +143,26 @@ def _items(values: Sequence[Any], first: int, where: str, depth: int) -> list[Va
     return [normalise(v, f"{where}[{i}]", depth + 1) for i, v in enumerate(values, first)]
 
 
+def _entries(given: Mapping[Any, Any], where: str, depth: int) -> dict[str, Value]:
+    """Normalise the keys and values of a map."""
+    spend(len(given) + 16)
+    if len(given) > ITEMS or set(map(type, given)) != {str} or not all(map(str.isascii, given)):
+        for key in paced(given):
+            if not isinstance(key, str):
+                raise TypeMismatch(
+                    f"{where} has a map key that is no string but a Python {type(key).__name__}.",
+                    detail="InvalidParameterType",
+                )
+            _text(key, f"A key of {where}")
+    elif type(given) is dict and _is_plain(given.values()):
+        return dict(given)
+    made: dict[str, Value] = {}
+    for key, value in paced(given.items()):
+        is_plain = type(value) is str and value.isascii()
+        made[key] = value if is_plain else normalise(value, f"{where}.{key[:200]}", depth + 1)
+    return made
+
+
 def _from_numpy(value: Any, where: str, depth: int) -> Value:
     """Convert a NumPy array or scalar. Vectors of floats need no checks, and a matrix is converted row by row."""
     if value.ndim and value.dtype.char in "efd":
@@ -186,21 +206,10 @@ def normalise(value: Any, where: str = "value", depth: int = 0) -> Value:
         for some in slices(value, fair_step(_PIECE)):
             made += _items(some, len(made), where, depth)
         return made
-    if isinstance(value, Mapping):
-        spend(len(value) + 16)
-        if kind is dict and len(value) <= ITEMS and set(map(type, value)) == {str} and all(map(str.isascii, value)):
-            if _is_plain(value.values()):
-                return dict(value)
-        for key in paced(value):
-            if not isinstance(key, str):
-                raise TypeMismatch(
-                    f"{where} has a map key that is no string but a Python {type(key).__name__}.",
-                    detail="InvalidParameterType",
-                )
-            _text(key, f"A key of {where}")
-        return {k: normalise(v, f"{where}.{k[:200]}", depth + 1) for k, v in paced(value.items())}
     if isinstance(value, (datetime.date, datetime.time, datetime.timedelta)):
         return from_python(value)
+    if kind is dict or isinstance(value, Mapping):
+        return _entries(value, where, depth)
     if kind.__module__.startswith("memoradb.core") and not isinstance(
         value, (Node, Relationship, Path, NodeRef, PathRef)
     ):

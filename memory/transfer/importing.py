@@ -58,7 +58,7 @@ _ADOPTED: Final = f"""\
 {_IN_SPACE} WITH d, d.keys[0] AS key
 OPTIONAL MATCH (m:Memory {{key: key}})-[:IN_SESSION]->(s:Session) RETURN d.id, d.path, max(s.id)"""
 _EMPTY: Final = "UNWIND $nodes AS node MATCH (d) WHERE id(d) = node SET d.keys = []"
-_SET: Final = "UNWIND $rows AS row MATCH (m:Memory {id: row[0]}) SET m += row[1]"
+_SET: Final = "UNWIND $rows AS row MATCH (m:Memory {id: row[0]}) SET m += $origins[row[1]]"
 _TITLE: Final = """\
 UNWIND $rows AS row MATCH (s:Session {id: row[0]}) WHERE coalesce(s.space, '') = row[1] SET s.title = row[2]"""
 
@@ -121,13 +121,14 @@ def adopt_documents(call: Call, documents: Sequence[Any], source: Origin | None)
         results = store_items(call, [placed(call, item) for item in new], with_similar=False)
         rejected = sum(one.status == "rejected" for one in results)
         files = {key_of(item): file for one in accepted if (file := _file_of(one)) for item in one["items"]}
-        origins: list[Any] = []
+        origins: dict[tuple[str | None, tuple[str, ...]], int] = {}  # most items share one, so each is sent once
+        rows = []
         for item, result in zip(new, results, strict=True):
             file = None if item.get("at") or item.get("session") else files.get(key_of(item))
-            values = {"imported_from": file, "sources": sorted(entries[key_of(item)]), "readmitted": with_erased}
-            if result.status != "rejected" and any(values.values()):
-                origins.append([result.id, {name: value for name, value in values.items() if value}])
-        call.rows(_SET, rows=origins)
+            origin = file, tuple(sorted(entries[key_of(item)]))
+            if result.status != "rejected" and (any(origin) or with_erased):
+                rows.append([result.id, origins.setdefault(origin, len(origins))])
+        call.rows(_SET, rows=rows, origins=[_origin(file, sources, with_erased) for file, sources in origins])
         counts.added, counts.forgotten = counts.added - rejected, counts.forgotten + rejected
         grown = (one for one in accepted if one["title"] and any(key_of(item) not in held for item in one["items"]))
         firsts = ((one["items"][0], one["title"]) for one in grown)
@@ -141,6 +142,12 @@ def adopt_documents(call: Call, documents: Sequence[Any], source: Origin | None)
         record_source(call, source, next(iter(items.values()))["space"])
         add_entries(call, [(memory, entries[key]) for key in items for memory in _imported(held.get(key, []))])
     return counts
+
+
+def _origin(file: str | None, sources: Sequence[str], is_readmitted: bool) -> dict[str, Any]:
+    """Return the properties that say where a new memory came from."""
+    values = {"imported_from": file, "sources": list(sources), "readmitted": is_readmitted}
+    return {name: value for name, value in values.items() if value}
 
 
 def _imported(memories: list[Any]) -> list[Any]:

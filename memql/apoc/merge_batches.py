@@ -174,7 +174,8 @@ class MergeBatches:
             made = context.writer.create_relationships(names[0], sources, targets, properties)
         for row, slot in zip(rows, made.tolist(), strict=True):
             row.found.append(slot)
-        add_properties(self._element, made, [row.created for row in rows], context)
+        if rows[0].created:
+            add_properties(self._element, made, [row.created for row in rows], context)
 
 
 def _admits(shapes: set[_Shape], shape: _Shape) -> bool:
