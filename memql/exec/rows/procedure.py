@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from copy import copy
-from typing import TYPE_CHECKING, Any, Final
+from typing import Any, Final
 
 import numpy as np
 
@@ -19,14 +19,11 @@ from ...kernels.compile import compile_expression
 from ...kernels.per_string import Memo
 from ...plan.expr import Expr
 from ...plan.printer import show
-from ..runtime.calls import Table
+from ..runtime.calls import Callee, Table
 from ..runtime.context import Context, batch_bytes
 from ..runtime.operator import Frame, Operator
 from ..runtime.traversal import unweighted
 from ..runtime.turns import holds_elements, single_rows
-
-if TYPE_CHECKING:
-    from ...procedures.registry import Procedure
 
 CALLS_MAX: Final = 4_096
 """The number of calls that are made together, between two checks for cancellation."""
@@ -81,7 +78,7 @@ class ProcedureCall(Operator):
                     start = stop
 
     def _single(
-        self, procedure: Procedure, batch: Batch, row: int, arguments: Sequence[Value], context: Context
+        self, procedure: Callee, batch: Batch, row: int, arguments: Sequence[Value], context: Context
     ) -> Iterator[Batch]:
         """Make the call of one row."""
         context.check()
@@ -100,7 +97,7 @@ class ProcedureCall(Operator):
 
     def _together(
         self,
-        procedure: Procedure,
+        procedure: Callee,
         batch: Batch,
         piece: Sequence[Any],
         calls: Sequence[Sequence[Value]],

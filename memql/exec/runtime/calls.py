@@ -47,6 +47,17 @@ class Batching(Protocol):
         ...
 
 
+class Callee(Protocol):
+    """A procedure, as the operator that calls it sees it."""
+
+    @property
+    def is_void(self) -> bool: ...
+
+    def call(self, arguments: Sequence[Value], context: Context) -> list[dict[str, Value]] | Table: ...
+
+    def call_many(self, piece: Sequence[Any], context: Context) -> Answers | None: ...
+
+
 class Running(threading.local):
     """Thread-local record of the procedure call in progress on one database."""
 
