@@ -234,7 +234,8 @@ def _check_ends(store: GraphStore, changeset: Changeset) -> None:
             place = np.searchsorted(lows, ids, side="right") - 1
             ids = ids.compress((place < 0) | (ids >= highs.take(place, mode="clip")))
         slots = store.nodes.slots_of(ids)
-        if len(slots) and (int(slots.min()) < 0 or bitmap_of(slots).intersect(store.nodes.dead)):
+        dead = store.nodes.dead
+        if len(slots) and (int(slots.min()) < 0 or (len(dead) and bitmap_of(slots).intersect(dead))):
             raise _end_is_gone()
     if len(changeset.delete_nodes) and _leaves_dangling(store, changeset):
         raise WriteConflict("A node to be deleted got a relationship meanwhile.")

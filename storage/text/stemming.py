@@ -12,6 +12,7 @@ from __future__ import annotations
 import re
 import threading
 from collections.abc import Callable
+from functools import cache
 from typing import Final
 
 import Stemmer
@@ -96,12 +97,13 @@ def light_english(word: str) -> str:
 
 _ENDINGS: Final = (("ing", 3), ("edly", 3), ("ed", 3), ("ly", 4), ("ment", 4), ("ness", 4), ("ful", 4))
 _VOWEL: Final = re.compile("[aeiouy]")
+_compiled: Final = cache(re.compile)
 
 
 def _rewritten(word: str, *rules: tuple[str, str]) -> str:
     """Apply each (pattern, replacement) once, in order. Look-behinds keep a root from getting too short."""
     for pattern, replacement in rules:
-        word = re.sub(pattern, replacement, word, count=1)
+        word = _compiled(pattern).sub(replacement, word, count=1)
     return word
 
 
