@@ -189,7 +189,7 @@ options.copies = --only '$(ONLY)' --scale $(SCALE)
 options.engine = --only '$(ONLY)' --rounds $(ROUNDS)
 options.fleet = $(if $(LOCOMO),--locomo '$(LOCOMO)')
 options.forms = --only '$(ONLY)' --scale $(SCALE) --rounds $(ROUNDS)
-options.manual = --locomo '$(LOCOMO)' --beam '$(BEAM)' --hops '$(HOPS)'
+options.manual = --mirror '$(MIRROR)' --eval '$(EVAL)' --stores '$(STORES)'
 options.memory = --locomo '$(LOCOMO)' --beam '$(BEAM)' --hops '$(HOPS)' --kit '$(KIT)'
 options.public = --ldbc '$(LDBC)' --lsqb '$(LSQB)' --only '$(ONLY)' --scale $(SCALE) --rounds $(ROUNDS)
 options.retrieval = --only '$(ONLY)' --memories $(MEMORIES) --stores '$(STORES)'
@@ -206,7 +206,7 @@ $(BENCHMARKS): bench-%: $(VENV)/.test ## Run a benchmark; `python -m bench` list
 	$(if $(filter $*,$(ONE_BLAS_THREAD)),OPENBLAS_NUM_THREADS=1 )$(BIN)/python -m bench $* $(options.$*)
 	$(after.$*)
 
-bench-manual: ## Measure and write the figures of docs/performance.md; needs LOCOMO, BEAM and HOPS
+bench-manual: ## Measure and write the figures of docs/performance.md; needs MIRROR and EVAL
 bench-against: ## Compare the speed of this checkout with that of COMMIT
 
 pictures: $(VENV)/.test ## Redraw the window's views in docs/images; needs Chromium
