@@ -21,7 +21,7 @@ from msgspec.structs import replace
 
 from ..exec.rows.weights import ApplyWeights
 from ..exec.runtime.operator import Alternative, Estimate, Operator
-from ..plan.expr import Call, Expr, Subquery, Variable
+from ..plan.expr import Call, Expr, Subquery, Variable, free_variables
 from ..plan.failure import cannot_fail
 from ..plan.nodes import Aggregate, Aggregation, Argument, Distinct, LogicalNode, Match, Projection, Union
 from ..plan.pattern import PatternGraph, PatternNode
@@ -61,7 +61,7 @@ def subtracted(
     if known is None or known.cost < SAVED_NS_MIN or known.rows > ROWS_MAX or not _is_suitable(graph):
         return listed
     trial = catalog.trial()
-    terms = next(_terms(graph, trial), None)
+    terms = next(_terms(graph, required, trial), None)
     if terms is None:
         return listed
     columns = tuple(sorted(required & graph_variables(graph)))
@@ -90,16 +90,18 @@ def _is_negated(predicate: Expr) -> bool:
             return False
 
 
-def _terms(graph: PatternGraph, catalog: PlanningCatalog) -> Iterator[_Terms]:
+def _terms(graph: PatternGraph, required: frozenset[str], catalog: PlanningCatalog) -> Iterator[_Terms]:
     """Yield the terms for each condition that can be subtracted. Subqueries come first: they cannot be renamed."""
     nodes = {node.variable for node in graph.nodes}
-    for predicate in graph.predicates:
+    # If all nodes of a condition are read later, the first term would list their combinations too.
+    candidates = [predicate for predicate in graph.predicates if not free_variables(predicate) <= required]
+    for predicate in candidates:
         match predicate:
             case Call("NOT", (Subquery(SubqueryKind.EXISTS, Match(Argument(), inner), ends),)):
                 shared = {node.variable for node in inner.nodes} & nodes
                 if len(ends) > 1 and set(ends) == shared:
                     yield _connected(_without(graph, predicate), inner, ends)
-    for predicate in graph.predicates:
+    for predicate in candidates:
         match predicate:
             case Call("<>", (Variable(kept), Variable(merged))) if kept != merged and {kept, merged} <= nodes:
                 rest = replace(_without(graph, predicate), uniqueness=_needed_uniqueness(graph, catalog))
