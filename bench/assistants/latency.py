@@ -11,6 +11,7 @@ import sys
 import tempfile
 import time
 from collections.abc import Iterator
+from itertools import islice
 from pathlib import Path
 from statistics import median
 
@@ -39,6 +40,7 @@ TOOL_CALLS = {
 
 STORES = {"sessions-words": "without a model", "sessions-english": "English model"}
 """The directory of each store of sessions, and its name in the rows."""
+REMINDED = "CALL memory.remind($p, {current_project: [$in]}) YIELD text RETURN text <> ''"
 PROMPTS = """
 MATCH (m:Memory {project: $project, speaker: 'user'}) WHERE 40 <= size(m.content) <= 400 RETURN m.content ORDER BY m.id
 """
@@ -84,17 +86,26 @@ def first_rows(entire_clone: str | None, kept: str | None = None, starts: int = 
         if entire_clone:
             _build_stores(entire_clone, stores, Path(temporary))
         found = {name: stores / folder for folder, name in STORES.items() if (stores / folder).is_dir()}
-        for name, original in found.items():
-            store = str(shutil.copytree(original, Path(temporary, name)))  # hooks record their questions
-            with memoradb.open(store) as database:
-                project = max(database.memory.projects(), key=lambda project: project.memories).name
-                prompts = [text for (text,) in database.execute(PROMPTS, {"project": project}).rows]
-            yield from _first_hooks(f"sessions, {name}", store, project, random.Random(7).sample(prompts, starts))
+        copies = {name: str(shutil.copytree(store, Path(temporary, name))) for name, store in found.items()}
+        if copies:  # not the originals, because hooks record their questions
+            project, prompts = _reminded_prompts(next(iter(copies.values())), starts)
+            for name, store in copies.items():
+                yield from _first_hooks(f"sessions, {name}", store, project, prompts)
         if not found:
             texts, store = sentences(random.Random(7), 10_000, 30), str(Path(temporary, "store"))
             with memoradb.open(store) as database:
                 database.memory.storeAll([{"content": text} for text in texts])
             yield from _first_hooks("10,000 memories", store, temporary, texts[:starts])
+
+
+def _reminded_prompts(store: str, count: int) -> tuple[str, list[str]]:
+    """Return the main project, and prompts that an open store has a reminder for. Others rightly get nothing."""
+    with memoradb.open(store) as database:
+        project = max(database.memory.projects(), key=lambda project: project.memories).name
+        prompts = [text for (text,) in database.execute(PROMPTS, {"project": project}).rows]
+        random.Random(7).shuffle(prompts)
+        reminded = (text for text in prompts if database.execute(REMINDED, {"p": text, "in": project}).value())
+        return project, list(islice(reminded, count))
 
 
 def _build_stores(entire_clone: str, stores: Path, temporary: Path) -> None:
