@@ -36,6 +36,9 @@ NAME: Final = "count_by_subtraction"
 SAVED_NS_MIN: Final = 2e6
 """The least estimated saving, in nanoseconds. Planning the two terms takes about this long."""
 
+MARGIN: Final = 1.5
+"""The factor by which subtraction must be cheaper. Closing a cycle probes at random, which its estimate understates."""
+
 CONDITIONS_MAX: Final = 3
 """The most negated conditions of a pattern. Each can double the number of terms."""
 
@@ -66,7 +69,7 @@ def subtracted(
         return listed
     columns = tuple(sorted(required & graph_variables(graph)))
     counts = plan(_difference(terms, columns), frozenset((*columns, _COUNT)), trial)
-    if counts.estimate is None or known.cost - counts.estimate.cost < SAVED_NS_MIN:
+    if counts.estimate is None or known.cost - MARGIN * counts.estimate.cost < SAVED_NS_MIN:
         return listed
     catalog.adopt(trial)
     catalog.use(NAME)

@@ -25,7 +25,7 @@ from .connecting_relationships import ranked
 CELLS: Final = 1 << 20
 """The number of four-byte cells in the table. Pairs are sorted by its rows, so the cache needs only one row."""
 
-SCANNED_MIN: Final = 2_000
+SCANNED_MIN: Final = 1_000
 """The fewest neighbours to scan for each filling of the table, for it to be worth its fixed cost."""
 
 STEP_NEIGHBOURS: Final = 1 << 16
@@ -60,22 +60,27 @@ class _Lists(Struct, frozen=True):
 
 
 def pays_off(sides: Sequence[Side], scanned: int, context: Context) -> bool:
-    """Return whether a product suits pairs whose shorter lists have ``scanned`` entries in all."""
+    """Return whether a product may suit pairs whose shorter lists have ``scanned`` entries in all."""
     listed = sum(int(side.degrees.sum()) for side in sides)
-    tables = 1 + sum(len(side.nodes) for side in sides) * min(listed, context.view.nodes_top) // CELLS
     # Parallel relationships multiply, so a count can reach the product of two degrees.
     fits = int(sides[0].degrees.max()) * int(sides[1].degrees.max()) <= _COUNT_MAX and listed <= _COUNT_MAX
     has_room = LISTED_BYTES * listed * 4 < context.memory_limit - context.held_bytes
-    return fits and has_room and scanned >= max(listed, SCANNED_MIN * tables)
+    return fits and has_room and scanned >= max(listed, SCANNED_MIN)
 
 
-def common_neighbours(sides: Sequence[Side], labels: Sequence[str], context: Context) -> IntArray:
-    """Count for each pair the ways to reach one node with all ``labels`` from both of its sides."""
+def common_neighbours(sides: Sequence[Side], labels: Sequence[str], context: Context) -> IntArray | None:
+    """Count for each pair the ways to reach one node with all ``labels`` from both of its sides.
+
+    Return None if the lists lead to so many different nodes that the table would have to be filled too often.
+    """
     with context.held() as memory:
         memory.add(LISTED_BYTES * sum(int(side.degrees.sum()) for side in sides))
         first, second, width = _lists(sides, labels, context)
         counts = np.zeros(len(first.which), np.int64)
         own, other = first.lengths.take(first.which), second.lengths.take(second.which)
+        refills = (len(first.lengths) + len(second.lengths)) * min(width, CELLS) // CELLS
+        if int(np.minimum(own, other).sum()) < SCANNED_MIN * refills:
+            return None
         for scanned, marked, is_shorter in ((first, second, own <= other), (second, first, other < own)):
             pairs = np.flatnonzero(is_shorter & (own > 0) & (other > 0))
             if len(pairs):

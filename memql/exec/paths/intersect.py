@@ -98,8 +98,9 @@ class Intersect(Operator):
         if first is None and self._only_counts:
             pairs = zip(ends, each, self.legs, strict=True)
             sides = [Side(*end, own, leg.types, leg.direction) for end, own, leg in pairs]
-            if pays_off(sides, int(fewest.sum()), context):
-                if (counts := common_neighbours(sides, self.target_labels, context)).any():
+            is_suitable = pays_off(sides, int(fewest.sum()), context)
+            if is_suitable and (counts := common_neighbours(sides, self.target_labels, context)) is not None:
+                if counts.any():
                     yield weighted_rows(batch, counts)
                 return
         # Probing a leg reads the adjacency lists of all its distinct nodes. Expanding the same leg for all rows avoids

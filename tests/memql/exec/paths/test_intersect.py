@@ -11,6 +11,7 @@ from memoradb.memql.exec.paths import connecting_relationships as between
 from memoradb.memql.exec.paths.connecting_relationships import ranked
 from memoradb.memql.exec.paths.expand import Expand, ExpandInto
 from memoradb.memql.exec.paths.intersect import Intersect, Leg
+from memoradb.memql.exec.runtime.operator import Frame
 from memoradb.memql.exec.scans.node_scan import ArgumentScan, NodeScan
 from memoradb.storage.view import Direction
 from tests.memql.exec.simple_graph import SimpleGraph, a_context, a_frame, same_at_every_bound
@@ -98,6 +99,7 @@ def test_a_sparse_product_counts_the_rows_of_an_intersection(graph, first, secon
 
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(intersect, "pays_off", lambda *_: True)
+        patch.setattr(common_neighbours, "SCANNED_MIN", 0)
         patch.setattr(common_neighbours, "CELLS", size)
         patch.setattr(common_neighbours, "STEP_NEIGHBOURS", size)
         counted = same_at_every_bound(intersected(None), graph, "a", "b")
@@ -148,3 +150,17 @@ def test_places_among_the_different_values(values, spread):
     different, place = ranked(array)
     assert different.tolist() == sorted(set(array.tolist()))
     assert different.take(place).tolist() == array.tolist()
+
+
+def test_nodes_outside_the_pattern_do_not_prevent_a_sparse_product(monkeypatch):
+    products = []
+    multiply = common_neighbours._multiply
+    monkeypatch.setattr(common_neighbours, "_multiply", lambda *arguments: products.append(multiply(*arguments)))
+    monkeypatch.setattr(common_neighbours, "CELLS", 1_024)
+    edges = [("T", a, b) for a in range(30) for b in range(30) if a != b]
+    graph = SimpleGraph([(("A",), {})] * 30 + [((), {})] * 2_000, edges)
+    starts = NodeScan(ArgumentScan(), "a", ("A",))
+    legs = (Leg("a", "r", (), Direction.OUT), Leg("b", "s", (), Direction.OUT))
+    operator = Intersect(Expand(starts, "a", None, "b", (), Direction.OUT), None, legs)
+    context = a_context(graph)
+    assert sum(int(batch.weight.sum()) for batch in operator.run(Frame.top(), context)) == 30 * 29 * 28 and products
