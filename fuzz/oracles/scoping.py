@@ -66,7 +66,14 @@ def _valid_body(bench: Bench, query: Query) -> a.Query | None:
     statement = Prepared.of(query).statement
     if statement is None or not isinstance(statement.body, (a.SingleQuery, a.Union)) or bench.engine(query).error:
         return None
+    if any(map(_is_named_by_subject, walk(statement.body))):
+        return None
     return _mapped(statement.body, _aliased)
+
+
+def _is_named_by_subject(node: Any) -> bool:
+    """Return whether an item is ``n {.key}`` without an alias. No alias both names and scopes it as the binder does."""
+    return isinstance(node, a.ProjectionItem) and node.alias is None and isinstance(node.expression, e.MapProjection)
 
 
 def _aliased(node: Any) -> Any:

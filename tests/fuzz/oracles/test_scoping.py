@@ -37,3 +37,7 @@ def test_renaming_finds_a_binder_that_confuses_two_variables_of_one_name(monkeyp
     assert oracle_that_objects(text) is None
     monkeypatch.setattr(Names, "user", lambda self, name: name)
     assert oracle_that_objects(text) == "rename"
+
+
+def test_a_map_projection_without_an_alias_is_no_finding():
+    assert oracle_that_objects("MATCH (p:P) WITH p, 1 AS one RETURN one, p {}") is None
