@@ -35,6 +35,8 @@ def test_the_script_does_everything_that_storage_does(seed: int) -> None:
 def test_a_crash_loses_nothing_that_was_acknowledged(seeds: range) -> None:
     for sweep in map(Sweep, seeds):
         sweep.crashes(every=29, images=2)
+        if sweep.tally.total <= 100:  # some workloads have few file operations
+            sweep.crashes(every=31, images=2)
         assert sweep.tally.failures == [] and sweep.tally.total > 100
 
 
