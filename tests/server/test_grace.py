@@ -104,6 +104,7 @@ def test_a_store_that_fails_at_any_step_of_a_drop_and_its_undoing_loses_nothing(
 def test_a_server_that_lacks_the_setting_keeps_what_its_fleet_would(tmp_path, caplog):
     with Fleet(tmp_path) as fleet:
         name = fleet.start("a", "b").create("b")
+        assert [member.notes["grace"] for member in fleet.members["b"].all()] == [0, 0]
         fleet.on_loop("a", lambda: fleet.members["a"].publish("grace", 7))
         eventually(lambda: fleet.served["b"].server.endpoint.databases.grace.days_in_force == 7)
         with fleet.connect("a") as admin:
