@@ -70,8 +70,8 @@ class Remembered(msgspec.Struct):
     status: Annotated[str, "active, proposed or conflict if current; else ended, archived or retracted."] = "active"
     importance: Annotated[int, "Importance, from 1 to 5."] = 3
     confidence: Annotated[int, "Certainty, from 1 to 5."] = 3
-    source: Annotated[str | None, "The source of the information."] = None
-    trust: Annotated[int, "Reliability of the source, from 1 to 5."] = 3
+    source: Annotated[str | None, "The origin: how it came to be known."] = None
+    trust: Annotated[int, "Reliability of its origin, from 1 to 5."] = 3
     subject: Annotated[str | None, "The subject of a fact."] = None
     predicate: Annotated[str | None, "The predicate of a fact."] = None
     object: Annotated[str | None, "The value of a fact."] = None

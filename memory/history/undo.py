@@ -174,7 +174,7 @@ class _Undoing:
         if not touched and not self._settings:
             if len(self._together) > 1:
                 return []
-            raise ArgumentError(f"Transaction {self._number} changed no memory, or was taken back already.")
+            raise ArgumentError(f"Transaction {self._number} changed no memory, or was undone already.")
         memories: list[Any] = call.rows(_IDS, nodes=touched) if call.is_by_model or self._gained or self._lost else []
         if call.is_by_model:
             self._edit.check(touched)
@@ -212,7 +212,7 @@ class _Undoing:
                     hint=f"Undo {later.transaction} first.",
                 )
         if self._number in undone:
-            raise ArgumentError(f"Transaction {self._number} was taken back already, by {undone[self._number]}.")
+            raise ArgumentError(f"Transaction {self._number} was undone already, by {undone[self._number]}.")
         return mine
 
     def _stands_on(self, node: int, later: _Version, mine: _Version) -> bool:
@@ -307,7 +307,7 @@ class _Undoing:
             rows(_LINK.format(link.type), **ends, values=dict(link.properties))
         if not is_intact:
             raise ArgumentError(
-                f"The topics or sources of transaction {self._number} were changed again, or taken back already.",
+                f"The topics or sources of transaction {self._number} were changed again, or undone already.",
                 hint="Undo the later change first.",
             )
 

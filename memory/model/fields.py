@@ -95,9 +95,9 @@ class Options(TypedDict, total=False):
     concepts: Annotated[list[str] | str | None, "The topics it belongs to.", Use.NAME]
     importance: Annotated[Grade | int | str | None, "How important the memory is.", _KEPT | _COPIED]
     confidence: Annotated[Grade | int | str | None, "How certain the information is.", _KEPT | _COPIED]
-    source: Annotated[Source | str | None, "The source of the information.", _KEPT | Use.RECALL]
+    source: Annotated[Source | str | None, "The origin: how it came to be known.", _KEPT | Use.RECALL]
     trust: Annotated[
-        Grade | int | str | None, "Reliability of the source; the default depends on `source`.", _KEPT | Use.RECALL
+        Grade | int | str | None, "Reliability of its origin; the default depends on `source`.", _KEPT | Use.RECALL
     ]
     space: Annotated[
         str | None,

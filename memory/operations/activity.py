@@ -137,33 +137,33 @@ class UndoneSince(Written):
 @operation(writes=True)
 def undo_since(
     call: Call,
-    number: Annotated[int, "The first transaction to revert."],
+    number: Annotated[int, "The first transaction to undo."],
     reason: Annotated[str | None, "The reason for the change, recorded in the history."] = None,
 ) -> UndoneSince:
-    """Revert a transaction and all later changes to memories by the same client, in one transaction.
+    """Undo a transaction and all later changes to memories by the same client, in one transaction.
 
-    If another client's change depends on one of them, nothing is reverted.
+    If another client's change depends on one of them, nothing is undone.
     """
     journal = call.layer.journal
     since = list(takewhile(lambda digest: digest.transaction >= number, journal.newest(call, call.context.position)))
     if not since or since[-1].transaction != number:
         raise ArgumentError(f"There is no transaction {number} in the history.")
     own = [digest for digest in since if digest.origin.principal == since[-1].origin.principal]
-    return _undo_all(call, own, f"That client has no change left to take back since transaction {number}.")
+    return _undo_all(call, own, f"That client has no change left to undo since transaction {number}.")
 
 
 @operation(writes=True)
 def undo_span(
     call: Call,
-    since: Annotated[Moment, "Revert the changes committed at this time or later."],
+    since: Annotated[Moment, "Undo the changes committed at this time or later."],
     until: Annotated[Moment | None, "Only those committed before this time."] = None,
     *,
     client: Annotated[str | None, "Only the changes of this client."] = None,
     reason: Annotated[str | None, "The reason for the change, recorded in the history."] = None,
 ) -> UndoneSince:
-    """Revert all changes to memories in a span of time, in one transaction.
+    """Undo all changes to memories in a span of time, in one transaction.
 
-    If another change, a decision or a derived memory depends on one of them, nothing is reverted.
+    If another change, a decision or a derived memory depends on one of them, nothing is undone.
     """
     assert isinstance(since, DateTime) and isinstance(until, DateTime | None) and call.context.past is not None
     check_period({"since": since, "until": until})
@@ -171,7 +171,7 @@ def undo_span(
     call.context.past.history.position_at(start_us - 1)  # raises unless the whole span is retained
     later = takewhile(lambda digest: digest.time_us >= start_us, call.layer.journal.newest(call, call.context.position))
     chosen = [digest for digest in later if digest.time_us < end_us and client in (None, digest.origin.principal)]
-    return _undo_all(call, chosen, "There is no change left to take back in that span.")
+    return _undo_all(call, chosen, "There is no change left to undo in that span.")
 
 
 def _undo_all(call: Call, digests: list[Digest], if_none: str) -> UndoneSince:

@@ -42,8 +42,8 @@ class Changes(TypedDict, total=False):
     concepts: Annotated[list[str] | str | None, "The topics it belongs to; replaces the old list."]
     importance: Annotated[Grade | int | str | None, "How important the memory is."]
     confidence: Annotated[Grade | int | str | None, "How certain the information is."]
-    source: Annotated[Source | str | None, "The source of the information."]
-    trust: Annotated[Grade | int | str | None, "Reliability of the source."]
+    source: Annotated[Source | str | None, "The origin: how it came to be known."]
+    trust: Annotated[Grade | int | str | None, "Reliability of its origin."]
     object: Annotated[str | None, "The value of a fact."]
     valid_from: Annotated[Moment | None, "When it became true."]
     valid_to: Annotated[Moment | None, "When it stopped being true."]
@@ -156,19 +156,19 @@ class Forgotten(Written):
 @operation(writes=True)
 def forget(
     call: Call,
-    ids: Annotated[list[str] | str | None, "Ids of the memories to forget."] = None,
+    ids: Annotated[list[str] | str | None, "Ids of the memories to remove."] = None,
     mode: Annotated[
         Forgetting | str,
-        "`retract` if it is wrong; `archive` if it is true but no longer needed; `hide` if it must not be kept.",
+        "`retract` if it is wrong; `archive` if it is outdated or not needed; `hide` if it must not be kept.",
     ] = "retract",
     reason: Annotated[str | None, "The reason for the change, recorded in the history."] = None,
     *,
     keep_out: Annotated[KeptOut | str | None, "Keep the current turn or session from being remembered."] = None,
 ) -> list[Forgotten]:
-    """Retract, archive or hide memories so that they are no longer recalled. If one fails, none is changed.
+    """Remove memories, so that they are no longer recalled. If one fails, none is changed.
 
-    They stay in the store and its history. Retracting a memory restores those it had ended, and `store` rejects it.
-    Hiding restores nothing, and keeps the text from every model until a person revives it.
+    They stay in the store and its history. A wrong memory is not stored again, and what it had replaced holds again.
+    One that must not be kept is withheld from every model until a person revives it.
     """
     if ids is None and keep_out is None:
         raise ArgumentError("`memory.forget` needs `ids`, or `keep_out`.")
@@ -201,10 +201,10 @@ class Undone(Written):
 @operation(writes=True)
 def undo(
     call: Call,
-    number: Annotated[int, "The `transaction` number returned by the operation to revert."],
+    number: Annotated[int, "The `transaction` number returned by the operation to undo."],
     reason: Annotated[str | None, "The reason for the change, recorded in the history."] = None,
 ) -> Undone:
-    """Revert the changes of one earlier operation.
+    """Undo the changes of one earlier operation.
 
     This fails if a later change depends on it; undo the later change first.
     """

@@ -35,7 +35,7 @@ def merge(
     reason: Reason = None,
     keep_secrets: Keep = False,
 ) -> Merged:
-    """Merge memories into the first one, and archive the others.
+    """Merge memories into the first one, and remove the others as outdated.
 
     It gains their topics, pins, highest importance and latest expiry, and the fields that it lacks.
     With a new text, it gets their lowest trust.
@@ -114,7 +114,7 @@ def pin(call: Call, ids: Ids, *, pinned: Annotated[bool, "False unpins."] = True
 
 @operation(writes=True)
 def lock(call: Call, ids: Ids, *, locked: Annotated[bool, "False unlocks."] = True, reason: Reason = None) -> Marked:
-    """Protect memories from being changed, superseded or forgotten. No MCP tool can remove a lock.
+    """Protect memories from being changed, superseded or removed. No MCP tool can remove a lock.
 
     A later fact does not end a locked one, but is stored as a conflict.
     """
@@ -123,5 +123,5 @@ def lock(call: Call, ids: Ids, *, locked: Annotated[bool, "False unlocks."] = Tr
 
 @operation(writes=True)
 def revive(call: Call, ids: Ids, *, reason: Reason = None) -> Marked:
-    """Make archived, retracted, expired or superseded memories current again."""
+    """Bring removed, expired or superseded memories back into use."""
     return Marked([id for id in ids if revive_one(call, StoredMemory(call, id))])

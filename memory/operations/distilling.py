@@ -42,7 +42,7 @@ class Run(msgspec.Struct):
     tokens_in: Annotated[int, "Tokens of the request."] = 0
     tokens_out: Annotated[int, "Tokens of the answer."] = 0
     error: Annotated[str | None, "Why the answer was useless."] = None
-    undone: Annotated[bool, "Whether it was taken back."] = False
+    undone: Annotated[bool, "Whether it was undone."] = False
 
 
 class Distilling(msgspec.Struct):
@@ -168,7 +168,7 @@ def distilling(call: Call, *, limit: Limit = 10) -> Distilling:
 
 @operation(writes=True)
 def undo_run(call: Call, runs: Annotated[list[str] | str, "Ids of the runs."], *, reason: Reason = None) -> UndoneRun:
-    """Take back what runs of the language model stored, and restore what that ended. Their messages stay read."""
+    """Undo what runs of the language model stored, and revive what that ended. Their messages stay read."""
     from ..distilling.cueing import take_back
 
     if missing := {*runs}.difference(id for (id,) in call.rows(f"{_NAMED} RETURN id", runs=runs)):

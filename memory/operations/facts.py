@@ -70,8 +70,8 @@ class DatedFact(Struct):
     valid_to: Annotated[DateTime | None, "When it stopped being true."]
     ended_by: Annotated[str | None, "Id of the memory that ends it."]
     status: Annotated[str, "active, proposed, conflict or ended."]
-    source: Annotated[str | None, "The source of the information."]
-    trust: Annotated[int | None, "Reliability of the source, from 1 to 5."]
+    source: Annotated[str | None, "The origin: how it came to be known."]
+    trust: Annotated[int | None, "Reliability of its origin, from 1 to 5."]
     project: Annotated[str | None, "The project it belongs to."]
     known_from: Annotated[DateTime | None, "When it was stored."] = None
 

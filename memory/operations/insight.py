@@ -55,7 +55,7 @@ class Scope(TypedDict, total=False):
 
     since: Annotated[Moment | None, "Only memories from this time or later."]
     until: Annotated[Moment | None, "Only memories from before this time."]
-    source: Annotated[Source | str | None, "Only this source."]
+    source: Annotated[Source | str | None, "Only this origin."]
     session: Annotated[str | None, "Only this session."]
     space: Annotated[str | None, "Only this space."]
 
@@ -99,7 +99,7 @@ def statistics(
     limit: Limit = 30,
     **scope: Unpack[Scope],
 ) -> Statistics:
-    """Count the memories, sessions, entities and concepts in all spaces.
+    """Count the memories, sessions and topics in all spaces.
 
     With `by` or a filter, also count those learned, used, never recalled, corrected and contradicted.
     """

@@ -63,7 +63,7 @@ class Filters(TypedDict, total=False):
     """The filters of ``browse``."""
 
     client: Annotated[str | None, "Only those that this client stored; empty for an unknown one."]
-    source: Annotated[str | None, "Only those of this source; empty for none."]
+    source: Annotated[str | None, "Only those of this origin; empty for none."]
     space: Annotated[str | None, "Only those of this space; empty for none."]
     project: Annotated[str | None, "Only those of this project; empty for those that hold everywhere."]
     trust: Annotated[Grade | int | str | None, "Only those with exactly this trust."]
@@ -81,8 +81,8 @@ class Listed(Struct):
     content: Annotated[str, "The start of its text."]
     at: Annotated[DateTime | None, "When it was said."] = None
     status: Annotated[str, "Its status."] = "active"
-    source: Annotated[str | None, "The source of the information."] = None
-    trust: Annotated[int, "Reliability of the source, from 1 to 5."] = 3
+    source: Annotated[str | None, "The origin: how it came to be known."] = None
+    trust: Annotated[int, "Reliability of its origin, from 1 to 5."] = 3
     client: Annotated[str | None, "The client that stored it."] = None
     speaker: Annotated[str | None, "Who said it."] = None
     role: Annotated[str | None, "Whether a person or an assistant said it."] = None

@@ -36,7 +36,7 @@ def add(
     project: Annotated[str | None, "The project they belong to; without one, they hold everywhere."] = None,
     metadata: Annotated[dict[str, Any] | None, "Your own fields for each new message."] = None,
 ) -> Added:
-    """Remember what a user and an assistant said, each message once.
+    """Store what a user and an assistant said, each message once.
 
     Pass the whole history, its latest part, or only the new messages. System prompts, tool calls, reasoning, images
     and secrets are left out, and so is a whole turn that has `<private>` text or forgets something.

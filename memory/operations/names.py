@@ -1,4 +1,4 @@
-"""``join_names`` and ``split_name``: say which names stand for one entity."""
+"""``join_names`` and ``split_name``: say which names stand for one topic."""
 
 from __future__ import annotations
 
@@ -37,7 +37,7 @@ def join_names(
     space: _Space = None,
     reason: Reason = None,
 ) -> Named:
-    """Make two names stand for one entity. Their facts then have one subject."""
+    """Make two names stand for one topic. Their facts then have one subject."""
     for one in (name, other):
         if not one.strip():
             raise ArgumentError("A name cannot be empty.")
@@ -75,7 +75,7 @@ def _join(call: Call, space: str, *pair: str) -> list[str]:
 def split_name(
     call: Call, name: Annotated[str, "A name that was joined."], *, space: _Space = None, reason: Reason = None
 ) -> Named:
-    """Make a name stand for an entity of its own again, with the memories that were stored about it."""
+    """Make a name stand for a topic of its own again, with the memories that were stored about it."""
     return Named(list(dict.fromkeys(one for own in _spaces(call, space, name) for one in _split(call, own, name))))
 
 

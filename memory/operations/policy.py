@@ -26,7 +26,7 @@ class Rules(TypedDict, total=False):
     models: Annotated[bool | None, "Withhold all that models store through MCP."]
     proposed: Annotated[bool | None, "Withhold `proposed` memories, including the existing ones."]
     trust_below: Annotated[int | None, "Withhold memories with less trust.", Range(1, 5)]
-    sources: Annotated[list[Source] | list[str] | str | None, "Withhold memories of these sources."]
+    sources: Annotated[list[Source] | list[str] | str | None, "Withhold memories of these origins."]
     types: Annotated[list[MemoryType] | list[str] | str | None, "Withhold memories of these types."]
     clients: Annotated[list[str] | str | None, "Withhold memories from these clients."]
     spaces: Annotated[list[str] | str | None, "Withhold memories in these spaces."]

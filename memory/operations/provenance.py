@@ -29,7 +29,7 @@ class Linked(Struct):
     content: Annotated[str, "The start of its text."]
     type: Annotated[str, "The type of memory."]
     status: Annotated[str, "Its status."]
-    source: Annotated[str | None, "The source of the information."]
+    source: Annotated[str | None, "The origin: how it came to be known."]
     trust: Annotated[int, "The least trust of it and its sources, from 1 to 5."]
     distance: Annotated[int, "Number of links from the given memory."]
     via: Annotated[str | None, "Id of the previous memory on the shortest path."]
@@ -101,15 +101,15 @@ class Stale(Struct):
     id: _Id
     content: Annotated[str, "The start of its text."]
     at: Annotated[DateTime | None, "When it was said."]
-    source: Annotated[str | None, "The source of the information."]
-    trust: Annotated[int, "Reliability of the source, from 1 to 5."]
+    source: Annotated[str | None, "The origin: how it came to be known."]
+    trust: Annotated[int, "Reliability of its origin, from 1 to 5."]
     because: Annotated[list[Changed], "Up to five sources that changed, with their present texts."]
 
 
 @operation()
 def stale(
     call: Call,
-    since: Annotated[Moment | None, "Ignore sources that ended or changed before this time."] = None,
+    since: Annotated[Moment | None, "Ignore evidence that ended or changed before this time."] = None,
     *,
     types: Annotated[list[MemoryType] | list[str] | str | None, "By default decision and summary."] = None,
     space: Searched = None,
@@ -118,7 +118,7 @@ def stale(
     limit: Limit = 20,
     skip: Skip = 0,
 ) -> list[Stale]:
-    """List current decisions that rest on something ended, expired, retracted or corrected, newest first."""
+    """List current decisions that rest on something replaced, expired, wrong or corrected, newest first."""
     from .provenance_answers import stale_memories
 
     assert since is None or isinstance(since, DateTime)
@@ -130,7 +130,7 @@ def stale(
 
 @operation(writes=True)
 def mark_checked(call: Call, ids: Ids, reason: Reason = None) -> Marked:
-    """Record that stale memories still hold. They become stale again when a source changes once more."""
+    """Record that stale memories still hold. They become stale again when their evidence changes once more."""
     from .provenance_answers import mark_checked
 
     return Marked(mark_checked(call, list(ids)))

@@ -127,7 +127,7 @@ def review(
 ) -> Review:
     """List conflicts, proposals, near-duplicates and new memories of all spaces that no person has decided on.
 
-    Hidden memories come first, and wait until they are erased or revived.
+    Memories that are not to be kept come first, and wait until they are erased or revived.
     """
     since_ns = max(0, call.context.now_ns - policy_of(call.context.view).days * 86_400 * 10**9)
     disputed = [node for (node,) in call.rows(f"{_DISPUTED}\nRETURN DISTINCT id(m)")]

@@ -155,9 +155,9 @@ def undo_session(
     *,
     space: Annotated[str | None, "Only in this space, empty for none. By default in all that use the name."] = None,
 ) -> UndoneSession:
-    """Take back what a session stored, in one transaction.
+    """Undo what a session stored, in one transaction.
 
-    Its memories are retracted, with what was distilled from them. Those that it superseded are restored, and its
+    Its memories are removed as wrong, with what was distilled from them. Those that it superseded are restored, and its
     repetitions no longer count as sources.
     """
     if call.context.caller.spaces is not None and (space is not None or is_limited(call)):
@@ -174,5 +174,5 @@ def undo_session(
     restored += [id for _, id in reopened] + edit.restored
     if not call.rows(_UNREPEAT, session=session, space=space) and not retracted:
         hint = "Memories stay if they are locked or held, or another session repeated them." if stored else None
-        raise ArgumentError(f"Session `{session}` has nothing left to take back.", hint=hint)
+        raise ArgumentError(f"Session `{session}` has nothing left to undo.", hint=hint)
     return UndoneSession(retracted, sorted({*restored} - {*retracted}), [id for id, stays in stored if stays])

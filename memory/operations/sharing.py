@@ -29,7 +29,7 @@ def share(
 ) -> list[Stored]:
     """Copy memories into another space, so that those who read it can recall them.
 
-    A copy has the source `memory_transfer`, and at most medium trust. Later changes of the original do not reach it.
+    A copy has the origin `memory_transfer`, and at most medium trust. Later changes of the original do not reach it.
     """
     originals = [StoredMemory(call, id) for id in dict.fromkeys([ids] if isinstance(ids, str) else ids)]
     copies = store_items(call, [_copy(memory, space) for memory in originals], with_similar=False)

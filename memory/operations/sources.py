@@ -27,7 +27,7 @@ class ImportedSource(Struct):
     options: Annotated[dict[str, Any], "The options that it was read with."]
     at: Annotated[DateTime | None, "When it was first imported on this machine, if that is known."]
     memories: Annotated[int, "Number of its current memories."]
-    removed: Annotated[int, "Number of those that were taken back, and return if it is imported again."]
+    removed: Annotated[int, "Number of those that were removed, and return if it is imported again."]
     others: Annotated[int, "Number of those that have ended, were forgotten or wait for approval."]
 
 
@@ -36,7 +36,7 @@ class SourceItem(Struct):
 
     id: Annotated[str, "The memory's id."]
     content: Annotated[str, "Its text."]
-    status: Annotated[str, "Its status, or `removed` if it was taken back."]
+    status: Annotated[str, "Its status, or `removed` if its source was."]
     at: Annotated[DateTime | None, "When it was said."]
     speaker: Annotated[str | None, "Who said it."]
     session: Annotated[str | None, "Its conversation or note."]
@@ -47,10 +47,10 @@ class RemovedSource(Written):
     """The result of ``remove_source``."""
 
     name: Annotated[str, "The source's name."]
-    removed: Annotated[int, "Number of memories that were taken back."] = 0
+    removed: Annotated[int, "Number of memories that were removed."] = 0
     kept: Annotated[int, "Number that stay because they were corrected, locked or put on hold."] = 0
     shared: Annotated[int, "Number that stay because another source has them too."] = 0
-    resting: Annotated[int, "Number of other memories that rest on those taken back. They stay."] = 0
+    resting: Annotated[int, "Number of other memories that rest on the removed ones. They stay."] = 0
 
 
 @operation(rows="sources")

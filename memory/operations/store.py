@@ -24,7 +24,7 @@ def store(
     keep_secrets: Keep = False,
     **options: Unpack[Options],
 ) -> Stored:
-    """Remember a text.
+    """Store a text as a memory.
 
     If a memory with the same wording, speaker, space, project and time exists, it is reinforced instead of duplicated.
     The result lists similar memories, so you can decide whether any of them is now out of date.
@@ -41,7 +41,7 @@ def store_all(
     keep_secrets: Keep = False,
     **options: Unpack[Options],
 ) -> list[Stored]:
-    """Remember several texts in one transaction. If one fails, none is stored.
+    """Store several texts in one transaction. If one fails, none is stored.
 
     An option holds for each item that lacks its own value; `metadata` is joined field by field.
     Unlike `store`, this searches for similar memories only on request.

@@ -54,7 +54,7 @@ def brief(call: Call, space: Space, situation: Situation, offer: Offer, budget_b
     if budget_bytes > 4 * _REMARK_BYTES and arrivals and (notice := arrivals.notice()):
         offer.remark(f"that {notice}")
     if budget_bytes > 4 * _REMARK_BYTES and (hidden := count_hidden(call, situation.spaces)):
-        offer.remark(f"that hidden memories ({hidden}) wait for the user to erase or restore them: {_REVIEW}")
+        offer.remark(f"that hidden memories ({hidden}) wait for the user to erase or revive them: {_REVIEW}")
     stopped = list(islice(Notes(call, space, situation).on_branch(), NOTES_MAX))
     reserved = min(int(budget_bytes * NOTES_SHARE), sum(quote.size_bytes + _REMARK_BYTES for quote in stopped))
     standing = Standing(call, space, situation, approved_only=False)

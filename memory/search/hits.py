@@ -66,8 +66,8 @@ class Found(msgspec.Struct):
     speaker: Annotated[str | None, "Who said it."] = None
     session: Annotated[str | None, "The conversation it belongs to."] = None
     status: Annotated[str, "active, proposed or conflict if current; else ended, archived or retracted."] = "active"
-    source: Annotated[str | None, "The source of the information."] = None
-    trust: Annotated[int, "Reliability of the source, from 1 to 5."] = 3
+    source: Annotated[str | None, "The origin: how it came to be known."] = None
+    trust: Annotated[int, "Reliability of its origin, from 1 to 5."] = 3
     passage: Annotated[list[int], "Start and end offsets of `content`, if it is only part of the text."] = []
     project: Annotated[str | None, "The project it belongs to; none if it holds everywhere."] = None
     match: Annotated[float, "How well this memory covers the question, from 0 to `fit`."] = 0.0

@@ -43,8 +43,8 @@ class Similar(msgspec.Struct):
     content: Annotated[str, "The memory's text, or the similar passage of a long one."]
     score: Annotated[float, "Similarity, from 0 to 1."]
     why: Annotated[str, "What the two texts have in common."]
-    source: Annotated[str | None, "The source of the information."] = None
-    trust: Annotated[int | None, "Reliability of the source, from 1 to 5."] = None
+    source: Annotated[str | None, "The origin: how it came to be known."] = None
+    trust: Annotated[int | None, "Reliability of its origin, from 1 to 5."] = None
 
 
 def similar_to(

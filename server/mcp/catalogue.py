@@ -155,7 +155,7 @@ _STANDARD: Final[Mapping[str, _Named]] = {
         "recall_similar", "Recall similar memories", "Call this to find duplicates or variants of a text or memory."
     ),
     "concepts": _Named(
-        "search_memories_by_concept", "Search by concept", "Call this to list the memories about a topic."
+        "search_memories_by_concept", "Search by topic", "Call this to list the memories about a topic."
     ),
     "explore": _Named(
         "explore_relationships",
@@ -177,7 +177,7 @@ _STANDARD: Final[Mapping[str, _Named]] = {
     ),
     "forget": _Named(
         "forget_memory",
-        "Forget a memory",
+        "Remove a memory",
         "Call this when the user wants something forgotten, or a memory proves to be false. If the user wants what is "
         "being said now not remembered, pass `keep_out` and no ids.",
         destroys=True,
@@ -192,7 +192,7 @@ _MORE: Final[Mapping[str, _Named]] = {
     "impact": _Named("memory_impact", "What rests on a memory", "Call this before you change a memory."),
     "recipients": _Named("memory_recipients", "Who was given a memory", "Call this to see who was misinformed."),
     "share": _Named("share_memories", "Share memories", "Call this only when the user asks to share with others."),
-    "undo": _Named("undo_change", "Undo a change", "Call this to revert an earlier call's changes."),
+    "undo": _Named("undo_change", "Undo a change", "Call this to undo an earlier call's changes."),
 }
 
 

@@ -94,10 +94,10 @@ TOOLS: Final = (
     ),
     _tool(
         "forget_memory",
-        "Forget a memory",
+        "Remove a memory",
         "forget",
         "Call this when the user does not want something kept. It is hidden from all assistants, and only the user "
-        "can restore it. The reply lists under `same` the memories that may say it too; forget those that do. "
+        "can revive it. The reply lists under `same` the memories that may say it too; forget those that do. "
         "If the user wants what is being said now not remembered, pass `keep_out` and no ids.",
         ids="",
         keep_out="",

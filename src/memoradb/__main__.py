@@ -24,13 +24,10 @@ def _use_utf8() -> None:
 
 def _spare_collections() -> None:
     """Collect no garbage in a short command, which creates little but modules. Scanning them took a sixth of it."""
-    from memoradb.cli.contents import MEMORY_ALIASES, MEMORY_EVERYDAY
+    from memoradb.cli.contents import MEMORY_ALIASES, MEMORY_EVERYDAY, OPERATION_OF
 
-    if (
-        len(sys.argv) > 2
-        and sys.argv[1] == "memory"
-        and MEMORY_ALIASES.get(sys.argv[2], sys.argv[2]) in MEMORY_EVERYDAY
-    ):
+    word = sys.argv[2] if len(sys.argv) > 2 and sys.argv[1] == "memory" else ""
+    if (MEMORY_ALIASES | OPERATION_OF).get(word, word) in MEMORY_EVERYDAY:
         import atexit
         import gc
 

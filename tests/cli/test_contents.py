@@ -10,6 +10,7 @@ import sys
 import click
 import pytest
 
+from memoradb.cli.contents import EVERYDAY_OPTIONS, MEMORY_SECTIONS, OPERATION_OF
 from memoradb.cli.main import _ELSEWHERE, commands
 from memoradb.cli.memory import WRITTEN, memory
 from memoradb.memory.memory import OPERATIONS
@@ -28,13 +29,36 @@ def walk(command, path=()):
 def test_help_lists_every_command_once():
     context = click.Context(commands)
     assert sorted(commands.list_commands(context)) == sorted({*commands.commands, *_ELSEWHERE})
-    assert sorted(memory.list_commands(context)) == sorted({*(one.command for one in OPERATIONS.values()), *WRITTEN})
+    listed = [OPERATION_OF.get(name, name) for name in memory.list_commands(context)]
+    assert sorted([*listed, "forget"]) == sorted({*(one.command for one in OPERATIONS.values()), *WRITTEN})
+
+
+@pytest.mark.parametrize("path", [[], ["memory"]])
+def test_help_has_the_everyday_commands_and_the_rest_on_request(path):
+    group = memory if path else commands
+    brief, whole = (re.findall(r"(?m)^  ([a-z-]+)  ", memoradb(*path, flag).stdout) for flag in ("-h", "--help-all"))
+    assert [name for name in brief if name[0] != "-"] == list(group.sections["Everyday"]) and len(brief) <= 12
+    assert [name for name in whole if name[0] != "-"] == group.list_commands(click.Context(group))
+
+
+@pytest.mark.parametrize("name", MEMORY_SECTIONS["Everyday"])
+def test_an_everyday_command_shows_its_everyday_options_and_the_rest_on_request(name):
+    options = {one.name: one.opts[0] for one in memory.get_command(click.Context(memory), name).params}
+    brief, whole = (memoradb("memory", name, flag).stdout for flag in ("--help", "--help-all"))
+    assert all(f"{options[shown]}" in brief for shown in EVERYDAY_OPTIONS[name]) and "--token-file" not in brief
+    assert all(flag in whole for flag in options.values() if flag.startswith("-"))
+
+
+def test_the_origin_of_a_memory_is_given_by_either_name(tmp_path):
+    for flag in ("--origin", "--source"):
+        memoradb("memory", "store", f"Bo rows {flag}", flag, "llm_inference", "--data", tmp_path)
+    assert memoradb("memory", "list", "--data", tmp_path).stdout.count("concluded") == 2
 
 
 def test_no_list_of_commands_is_cut_off_or_has_camel_case():
     for path, command in walk(commands):
         if isinstance(command, click.Group):
-            shown = memoradb(*path, "--help").stdout
+            shown = memoradb(*path, "--help-all" if path in [(), ("memory",)] else "--help").stdout
             assert not re.search(r"(?m)\w\.\.\.$|^  [a-z]+[A-Z]", shown.partition("\n")[2]), path
     assert re.search(r"Everyday:\n  install .*\n  memory .*\n  window ", memoradb("help").stdout)
     assert "Everyday:\n  store " in memoradb("help", "memory").stdout
@@ -55,7 +79,7 @@ def test_the_usual_words_work_and_delete_only_points_the_way(tmp_path):
     id = memoradb("add", "Bo rows", "--data", tmp_path).stdout.split()[0]
     for group in ([], ["memory"]):
         refused = memoradb(*group, "delete", id, "--data", tmp_path)
-        assert refused.exit_code == 2 and "memory forget ID" in refused.stderr and "memory erase ID" in refused.stderr
+        assert refused.exit_code == 2 and "memory remove ID" in refused.stderr
         for words in (["list"], ["search", "rows"], ["show", id]):
             assert "Bo rows" in memoradb(*group, *words, "--data", tmp_path).stdout
     assert "`memoradb memory revive`?" in memoradb("revive", id).stderr

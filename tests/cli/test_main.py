@@ -271,7 +271,7 @@ def test_version_tells_what_is_installed() -> None:
 
 @pytest.mark.parametrize("name", ["serve", "query", "shell", "sample", "check", "fuzz", "mcp", "version"])
 def test_every_command_explains_itself(name: str) -> None:
-    overview = memoradb("--help").stdout
+    overview = memoradb("--help-all").stdout
     assert f"\n  {name} " in overview
     shown = memoradb(name, "--help")
     assert shown.exit_code == 0

@@ -32,8 +32,8 @@ def test_items_are_json_objects(tmp_path: Path) -> None:
 
 
 def test_help_lists_operations_and_what_they_take() -> None:
-    assert "Remember a text." in memoradb("memory", "--help").stdout
-    assert "[person|assistant|user]" in memoradb("memory", "store", "--help").stdout
+    assert "Store a text as a memory." in memoradb("memory", "--help").stdout
+    assert "[person|assistant|user]" in memoradb("memory", "store", "--help-all").stdout
 
 
 def test_a_locked_memory_can_be_unlocked(tmp_path: Path) -> None:

@@ -73,7 +73,7 @@ def test_a_format_is_found_by_content_and_a_second_import_changes_nothing(db, na
     db.memory.update(ids[-1], "Corrected")
     db.memory.forget(ids[0])
     before = graph(db)
-    assert "1 left retracted" in bring(write("later.json", json.dumps(export, indent=2).encode("utf-16")))
+    assert "1 left removed" in bring(write("later.json", json.dumps(export, indent=2).encode("utf-16")))
     assert graph(db) == before
 
 

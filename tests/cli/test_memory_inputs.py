@@ -125,7 +125,7 @@ def test_an_imported_id_of_any_form_is_an_id(store):
         ("update {a} two words", "Quote a text"),
         ("forget {a} 'it is wrong'", "is not one of 'retract', 'archive'"),
         ("merge {a} {b} one --content two", "--content is given already"),
-        ("forgt {a}", "Did you mean `forget`?"),
+        ("remov {a}", "Did you mean `remove`?"),
     ],
 )
 def test_a_doubtful_command_changes_nothing(store, line, message):
@@ -136,6 +136,6 @@ def test_a_doubtful_command_changes_nothing(store, line, message):
 
 
 def test_names_are_listed_in_kebab_case_and_accepted_in_any(store):
-    listed = memoradb("memory", "--help").stdout
+    listed = memoradb("memory", "--help-all").stdout
     assert "mark-checked" in listed and "markChecked" not in listed
     assert [store.run(f"{name} {{a}}").exit_code for name in ("markChecked", "mark_checked")] == [0, 0]

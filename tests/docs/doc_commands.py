@@ -6,18 +6,19 @@ from collections.abc import Iterator
 
 import click
 
+from memoradb.cli.groups import SHOWS_ALL
 from memoradb.cli.main import commands
 
 SHARED = ("--data", "--url", "--token", "--token-file", "--user", "--ca-file")
 INTRODUCTION = """# Commands
 
-This is each command's `--help`. [Memory in the terminal](../memory/terminal.md) and
-[Running MemoraDB](../operations/running.md)
-show them at work. A command marked "Takes a store or server" has these options too:"""
+This is each command's full help. [Memory in the terminal](../memory/terminal.md) shows the everyday ones at work.
+A command marked "Takes a store or server" has these options too:"""
 
 
 def commands_page(note: str) -> str:
     root = click.Context(commands, info_name="memoradb", terminal_width=100, max_content_width=100)
+    root.meta[SHOWS_ALL] = True
     query = commands.commands["query"]
     formatter = root.make_formatter()
     formatter.write_dl([one.get_help_record(root) for one in query.params if one.opts[0] in SHARED])

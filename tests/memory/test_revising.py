@@ -79,7 +79,7 @@ def test_a_retraction_wins_until_it_is_taken_back(stores, bring, mode, older):
     bring(before := export(theirs))
     ours.memory.update(id, "Milan")
     theirs.memory.forget(id, mode)
-    assert "1 retracted" in bring(export(theirs))
+    assert "1 removed as wrong" in bring(export(theirs))
     bring(before)
     assert statuses(ours) == {"Paris": older, "Milan": "retracted"}
     ours.memory.revive(id)

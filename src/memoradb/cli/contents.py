@@ -1,13 +1,18 @@
-"""What ``--help`` lists: the commands by section, each with a summary that fits one line of 80 columns."""
+"""The commands by section, each with a summary that fits one line of 80 columns.
+
+``--help`` lists the first section, and ``--help-all`` every one.
+"""
 
 from typing import Final
 
 SECTIONS: Final = {
     "Everyday": {
         "install": "Give your assistants a memory.",
-        "memory": "Store, recall, correct and forget memories.",
+        "memory": "Store, recall, correct, remove and import memories.",
         "window": "See and correct memories in your browser.",
         "doctor": "Check that your assistants can reach their memory.",
+        "sync": "Keep one memory on several machines.",
+        "backup": "Back up a store, even while it is in use.",
     },
     "Graphs and tables": {
         "import": "Load tables or a graph from files.",
@@ -28,8 +33,6 @@ SECTIONS: Final = {
     "Looking after a store": {
         "status": "Show which process has a store open.",
         "stop": "End MCP servers, hooks and windows, as before an upgrade.",
-        "sync": "Keep one memory on several machines.",
-        "backup": "Back up a database, even while it is in use.",
         "restore": "Restore a backup into a new directory.",
         "check": "Verify a database's files, or salvage a damaged one.",
         "encrypt": "Encrypt a store.",
@@ -45,46 +48,45 @@ SECTIONS: Final = {
 
 MEMORY_SECTIONS: Final = {
     "Everyday": {
-        "store": "Remember a text.",
-        "recall": "Find the memories that answer a question. Also: search.",
-        "recent": "List the newest memories. Also: list.",
-        "update": "Correct a memory.",
-        "forget": "Stop recalling memories; this can be undone.",
-        "erase": "Delete memories for good.",
-        "undo": "Take back one change.",
+        "store": "Store a text as a memory.",
+        "recall": "Find the memories that answer a question.",
+        "list": "List the newest memories.",
+        "show": "Read one memory.",
+        "correct": "Change a memory's text or fields.",
+        "remove": "Remove memories that are outdated, wrong or unwanted.",
+        "undo": "Undo one change.",
         "review": "Decide on conflicts and proposals.",
         "import": "Import sessions, chats, mail and notes.",
         "export": "Write memories as JSON Lines or Markdown.",
     },
     "Store more": {
-        "add": "Remember the messages of a chat.",
-        "store-all": "Remember several texts in one transaction.",
+        "add": "Store the messages of a chat.",
+        "store-all": "Store several texts in one transaction.",
         "summarise": "Propose a summary of a session or topic.",
     },
-    "Imports": {
+    "Sources": {
         "sources": "List what was imported.",
-        "read-source": "Read the memories of one import.",
-        "remove-source": "Take an import back.",
+        "read-source": "Read the memories of one source.",
+        "remove-source": "Remove the memories of one source.",
     },
     "Look around": {
-        "get": "Read one memory. Also: show.",
         "inspect": "Read a memory with its conversation and neighbours.",
         "browse": "Page through the memories of all spaces.",
         "timeline": "List memories by day and session.",
         "similar": "Find memories like a text or another memory.",
         "facts": "List the facts that hold now or held at a time.",
-        "topics": "List the topics, people and things.",
-        "concepts": "Find the memories about some of those.",
-        "explore": "List the relationships around one of them.",
+        "topics": "List the topics: people, things and subjects.",
+        "concepts": "Find the memories about some topics.",
+        "explore": "List the relationships around a topic.",
         "statistics": "Count what is stored.",
     },
     "What assistants get": {
-        "briefing": "Show what a model is told when a session starts.",
+        "briefing": "Show what an assistant is told when a session starts.",
         "context": "Assemble the memories for a task into one text.",
         "activity": "List who stored, changed and asked what.",
         "questions": "List the questions, and the memories that they got.",
         "ask-again": "Show what a recorded question would get now.",
-        "recipients": "List the clients that were given a memory.",
+        "recipients": "List the assistants that were given a memory.",
         "record-questions": "Stop or resume recording questions.",
         "hook": "Brief and remind an assistant; `install` sets it up.",
     },
@@ -92,23 +94,24 @@ MEMORY_SECTIONS: Final = {
         "edit": "Edit memories as Markdown.",
         "merge": "Merge memories into the first one.",
         "split": "Separate what was merged into a memory.",
-        "join-names": "Make two names stand for one entity.",
-        "split-name": "Give a name its own entity again.",
+        "join-names": "Make two names stand for one topic.",
+        "split-name": "Give a name its own topic again.",
         "declare": "Say whether a predicate has one value at a time.",
     },
-    "Keep or let expire": {
+    "Keep or let go": {
         "pin": "Include memories in every context.",
         "lock": "Protect memories from changes.",
         "hold": "Keep memories from expiring and fading.",
         "expire": "Set when memories stop being recalled.",
         "lifecycle": "Show a memory's strength, hold and expiry.",
+        "erase": "Erase a selection of memories for good.",
     },
     "Go back": {
         "history": "List how a memory changed.",
-        "revive": "Make forgotten or ended memories current again.",
-        "undo-session": "Take back what a session stored.",
-        "undo-since": "Take back a client's changes from a transaction on.",
-        "undo-span": "Take back all changes in a span of time.",
+        "revive": "Bring removed or replaced memories back into use.",
+        "undo-session": "Undo what a session stored.",
+        "undo-since": "Undo a client's changes from a transaction on.",
+        "undo-span": "Undo all changes in a span of time.",
     },
     "Approve": {
         "approve": "Keep a waiting memory, and correct it if needed.",
@@ -117,10 +120,10 @@ MEMORY_SECTIONS: Final = {
         "policy": "Show which new memories need approval.",
         "set-policy": "Choose which new memories need approval.",
     },
-    "Sources and decisions": {
+    "Evidence": {
         "why": "List what a memory rests on.",
         "impact": "List what rests on a memory.",
-        "stale": "List decisions whose sources have changed.",
+        "stale": "List decisions whose evidence has changed.",
         "mark-checked": "Record that stale memories still hold.",
     },
     "Projects and spaces": {
@@ -134,21 +137,34 @@ MEMORY_SECTIONS: Final = {
         "model": "Choose a language model that distils sessions.",
         "distil": "Distil all sessions now.",
         "distilling": "Report on the language model's work.",
-        "undo-run": "Take back runs of the language model.",
+        "undo-run": "Undo runs of the language model.",
     },
 }
 
-MEMORY_ALIASES: Final = {
-    "remember": "store",
-    "search": "recall",
-    "find": "recall",
-    "list": "recent",
-    "show": "get",
-    "correct": "update",
-    "stats": "statistics",
+OPERATION_OF: Final = {"list": "recent", "show": "get", "correct": "update"}
+"""The operation behind each command that people know by another word. Its own name is an unlisted command."""
+
+MEMORY_ALIASES: Final = {"remember": "store", "search": "recall", "find": "recall", "stats": "statistics"}
+_SHORTENED: Final = ("store", "recall", "list", "show", "correct", "remove", "forget", "undo", "briefing")
+ALIASES: Final = {
+    "add": "memory store",
+    **{name: f"memory {name}" for name in _SHORTENED},
+    **{alias: f"memory {name}" for alias, name in MEMORY_ALIASES.items()},
 }
-_SHORTENED: Final = {"add": "store"} | {name: name for name in ("store", "recall", "forget", "undo", "briefing")}
-ALIASES: Final = {alias: f"memory {name}" for alias, name in (MEMORY_ALIASES | _SHORTENED).items()}
+
+EVERYDAY_OPTIONS: Final = {
+    "store": ("type", "about", "at", "pinned", "project", "supersedes"),
+    "recall": ("limit", "project", "since", "until", "space", "form"),
+    "list": ("limit", "project", "since", "until", "space", "form"),
+    "show": ("form",),
+    "correct": ("mode", "type", "about", "pinned", "reason"),
+    "remove": ("why", "reason", "yes"),
+    "undo": ("reason",),
+    "review": ("limit", "ask"),
+    "import": ("assistants", "dry_run", "again", "space", "project", "me", "dates", "encoding"),
+    "export": ("form", "force", "spaces"),
+}
+"""The options that ``--help`` shows for each everyday command of ``memory``, besides ``--data``."""
 
 MEMORY_EVERYDAY: Final = {
     "store": "store",

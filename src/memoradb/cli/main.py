@@ -56,6 +56,7 @@ _COMPLETION: Final = {
 
 class _Commands(SectionedGroup):
     sections = SECTIONS
+    others = "the commands for graphs and tables, for servers, and for looking after a store"
     aliases = ALIASES
 
     def get_command(self, ctx: click.Context, cmd_name: str) -> click.Command | None:
@@ -76,7 +77,7 @@ class _Commands(SectionedGroup):
 @click.group(cls=_Commands, context_settings={"help_option_names": ["-h", "--help"]})
 @click.version_option(__version__, prog_name="memoradb")
 def commands() -> None:
-    """MemoraDB: a graph, vector and text database that is an LLM's long-term memory.
+    """MemoraDB: long-term memory for AI assistants, in a graph database.
 
     \b
     First steps:

@@ -9,8 +9,8 @@ from typing import TYPE_CHECKING, Any, Final
 
 import click
 
-from .contents import MEMORY_ALIASES, MEMORY_EVERYDAY, MEMORY_SECTIONS
-from .groups import SectionedGroup
+from .contents import EVERYDAY_OPTIONS, MEMORY_ALIASES, MEMORY_EVERYDAY, MEMORY_SECTIONS, OPERATION_OF
+from .groups import BriefCommand, SectionedGroup
 from .options import format_option, project_named, target_options
 
 if TYPE_CHECKING:
@@ -23,6 +23,7 @@ WRITTEN: Final[dict[str, str]] = {
     "distil": ".memory_model:distil",
     "edit": ".memory_edit",
     "erase": ".memory_erase",
+    "remove": ".memory_remove",
     "review": ".memory_review",
     "import": ".memory_import",
     "export": ".memory_export",
@@ -38,32 +39,38 @@ class _Operations(SectionedGroup):
     """A command group that imports the operations on first use."""
 
     sections = MEMORY_SECTIONS
+    others = "the commands for sources, history, projects, models and more"
     aliases = MEMORY_ALIASES
 
     def get_command(self, ctx: click.Context, cmd_name: str) -> click.Command | None:
-        if cmd_name in WRITTEN:
-            module, _, name = WRITTEN[cmd_name].partition(":")
-            return getattr(import_module(module, __package__), name or "command")
-        if cmd_name in MEMORY_EVERYDAY:
-            return command_of(
-                getattr(import_module(f"memoradb.memory.operations.{MEMORY_EVERYDAY[cmd_name]}"), cmd_name)
-            )
-        from memoradb.memory.memory import OPERATIONS
-        from memoradb.memory.operation import procedure_name
+        command = _command_named(OPERATION_OF.get(cmd_name, cmd_name))
+        if command is not None and cmd_name in EVERYDAY_OPTIONS:
+            return BriefCommand(cmd_name, command, EVERYDAY_OPTIONS[cmd_name])
+        return command
 
-        operation = OPERATIONS.get(procedure_name(cmd_name))
-        return None if operation is None else command_of(operation)
+
+def _command_named(name: str) -> click.Command | None:
+    if name in WRITTEN:
+        module, _, attribute = WRITTEN[name].partition(":")
+        return getattr(import_module(module, __package__), attribute or "command")
+    if name in MEMORY_EVERYDAY:
+        return command_of(getattr(import_module(f"memoradb.memory.operations.{MEMORY_EVERYDAY[name]}"), name))
+    from memoradb.memory.memory import OPERATIONS
+    from memoradb.memory.operation import procedure_name
+
+    operation = OPERATIONS.get(procedure_name(name))
+    return None if operation is None else command_of(operation)
 
 
 @click.command(cls=_Operations)
 def memory() -> None:
-    """Store, search and update memories.
+    """Store, recall, correct, remove and import memories.
 
     \b
     Examples:
       memoradb memory store "Ada moved to Lisbon" --about Ada
       memoradb memory recall "Where does Ada live?"
-      memoradb memory recall --help
+      memoradb memory import ~/Notes --dry-run
     """  # noqa: D301 - click wants the backspace character itself
     click.get_current_context().meta["memoradb.is_memory"] = True  # for ``target.opened``
 
@@ -105,7 +112,7 @@ def command_of(operation: Operation[..., Any]) -> click.Command:
     elif operation.name == "add":
         options[0] = click.Argument(["messages"], required=False, callback=_messages)
         help += "\n\nMESSAGES is JSON, JSON Lines or a text, or a file with that. By default it is standard input."
-        help += " To remember one fact, use `store`."
+        help += " To store one fact, use `store`."
     made = click.Command(operation.command, callback=run, help=help, params=options)
     return target_options(format_option(made))
 

@@ -27,6 +27,7 @@ from memoradb.exchange.markdown_files import Export, write_file
 from .memory_output import say, say_masked, say_memory, say_undo
 from .options import target_options
 from .target import opened
+from .words import status_word
 
 if TYPE_CHECKING:
     from .target import Target
@@ -39,7 +40,13 @@ if TYPE_CHECKING:
 @click.option("--space", help="The space to open, and to store new paragraphs in.")
 @click.option("--limit", type=click.IntRange(0), default=200, show_default=True, help="Most memories to open.")
 @click.option("--yes", "-y", is_flag=True, help="Apply changes without asking. Missing memories are kept.")
-@click.option("--retract-missing", is_flag=True, help="Retract the memories whose paragraphs or files are missing.")
+@click.option(
+    "--remove-missing",
+    "--retract-missing",
+    "retract_missing",
+    is_flag=True,
+    help="Remove as wrong the memories whose paragraphs or files are missing.",
+)
 @target_options
 def command(
     path: Path | None,
@@ -54,7 +61,7 @@ def command(
     """Edit memories as Markdown.
 
     This opens the editor named by VISUAL or EDITOR. With PATH, it reads an exported file or folder that you edited
-    elsewhere. The differences are shown, confirmed and applied in one transaction, which `undo` reverts.
+    elsewhere. The differences are shown, confirmed and applied in one transaction, which you can `undo`.
     """
     edit = _Edit(partial(opened, data, url, token), selection["space"], yes, retract_missing)
     try:
@@ -117,13 +124,13 @@ class _Edit(Struct):
             _show(plan)
             retract = self.retract_missing
             if plan.missing and not retract:
-                retract = not self.yes and click.confirm(f"Retract the {len(plan.missing):,} missing?")
+                retract = not self.yes and click.confirm(f"Remove the {len(plan.missing):,} missing as wrong?")
                 if not retract:
                     say("The missing memories are kept.")
             counts = {
                 "corrected": len(plan.corrected),
                 "added": len(plan.added) + len(plan.conflicts),
-                "retracted": len(plan.missing) if retract else 0,
+                "removed": len(plan.missing) if retract else 0,
             }
             summary = ", ".join(f"{count:,} {name}" for name, count in counts.items() if count)
             if not summary or not (self.yes or click.confirm(f"Apply ({summary})?")):
@@ -146,7 +153,7 @@ def _show(plan: Plan) -> None:
     for entry in plan.added:
         _show_difference("New", [], _lines(entry))
     for held, entry in plan.conflicts:
-        what = "changed" if held.status == "active" else f"marked as {held.status}"
+        what = "changed" if held.status == "active" else f"marked as {status_word(held.status)}"
         heading = f"Conflict: {entry.id} was {what} meanwhile. It stays as it is (=), and yours is added (+)."
         _show_difference(heading, _lines(held.entry), _lines(entry), old_sign="=")
     for note, some in (

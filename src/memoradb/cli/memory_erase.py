@@ -46,19 +46,24 @@ def _run(data: str | None, url: str | None, token: str | None, form: str, yes: b
             if not (given["dry_run"] or _has_waited(database, wait)):
                 sys.exit(3)
             return
-        found = database.memory.run(erase, given | {"dry_run": True})
-        if not (found.total or found.others):
-            if not any(given.get(name) for name in ("ids", "text", "about", "session", "project", "until", "source")):
-                return click.echo("That space is empty, so there is nothing to erase.")
-            _show_all(found.related)
-            raise click.ClickException(" ".join(("Nothing matches the selection.", *found.notes[1:])))
-        show_plan(found)
-        if given["dry_run"]:
-            return
-        if not yes:
-            click.confirm(QUESTION, abort=True)
-        if not erase_and_wait(database, given, wait):
-            sys.exit(3)
+        confirm_and_erase(database, given, yes, wait)
+
+
+def confirm_and_erase(database: HasMemory, given: dict[str, Any], yes: bool, wait: float = WAIT_SECONDS) -> None:
+    """Show what a selection reaches, ask unless ``yes``, and erase it. Exit with 3 if a copy has not followed."""
+    found = database.memory.run(erase, given | {"dry_run": True})
+    if not (found.total or found.others):
+        if not any(given.get(name) for name in ("ids", "text", "about", "session", "project", "until", "source")):
+            return click.echo("That space is empty, so there is nothing to erase.")
+        _show_all(found.related)
+        raise click.ClickException(" ".join(("Nothing matches the selection.", *found.notes[1:])))
+    show_plan(found)
+    if given.get("dry_run"):
+        return
+    if not yes:
+        click.confirm(QUESTION, abort=True)
+    if not erase_and_wait(database, given, wait):
+        sys.exit(3)
 
 
 def show_plan(found: Erasure) -> None:
@@ -116,7 +121,8 @@ command = command_of(erase)
 command.callback = _run
 command.params = [
     click.Argument(["ids"], nargs=-1),
-    *(one for one in command.params if one.name != "ids"),
+    click.Option(["--source"], help="The memories of the imported source with this id or name."),
+    *(one for one in command.params if one.name not in ("ids", "source")),
     click.Option(["--yes", "-y"], is_flag=True, help="Do not ask."),
     click.Option(
         ["--wait"],

@@ -29,9 +29,9 @@ _OUTCOMES: Final = {
     "known": "already there",
     "moved": "moved from an earlier reading to their right time, space or project",
     "corrected": "corrected",
-    "retracted": "retracted",
+    "retracted": "removed as wrong",
     "disputed": "corrected on both sides (see `memoradb memory review`)",
-    "forgotten": "left retracted or archived",
+    "forgotten": "left removed",
     "ended": "ended because their source changed",
 }
 
@@ -145,7 +145,7 @@ def _show(report: Report, form: str, preview: Preview | None) -> None:
             if remark.count > len(remark.examples) == EXAMPLES_MAX:
                 say("...", "    ")
     for id in report.sources[:EXAMPLES_MAX] if report.memories["added"] else ():
-        say(f"To take it back: memoradb memory remove-source {id}")
+        say(f"To undo the import: memoradb memory remove-source {id}")
     if len(report.sources) > EXAMPLES_MAX:
         say(f"`memoradb memory sources` lists all {len(report.sources):,} sources.")
     if known:

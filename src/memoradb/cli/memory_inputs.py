@@ -34,7 +34,6 @@ class Words:
 
     def __init__(self, operation: Operation[..., Any]) -> None:
         positional = [p for p in operation.parameters if not p.is_option]
-        self._command = operation.command
         # Ids that other words may follow are an argument even if they may be omitted, as those of ``forget`` may.
         self._required = [p for p in positional if p.is_required or (p.name == "ids" and len(positional) > 1)]
         self._optional = [p for p in positional if p not in self._required]
@@ -77,8 +76,9 @@ class Words:
             second = {words[0]} if first == "number" and words[0].isdecimal() else set()
         if first and second:
             flag = option_of(self._optional[0]).opts[0]
+            command = click.get_current_context().info_name
             raise click.UsageError(
-                f"`{self._command}` takes one {first.upper()}, and {words[0]!r} is a second one. "
+                f"`{command}` takes one {first.upper()}, and {words[0]!r} is a second one. "
                 f"Run the command once for each. If you mean it as text, give it with {flag}."
             )
 
@@ -124,7 +124,10 @@ def option_of(parameter: Parameter) -> click.Option:
     if _item_type(parameter) is bool:
         return click.Option([f"--{flag}/--no-{flag}"], default=None, help=parameter.description)
     help = parameter.description + " May be repeated." * _is_list(parameter)
-    return click.Option([f"--{flag}"], type=_type_of(parameter), multiple=_is_list(parameter), help=help)
+    flags = [f"--{flag}", parameter.name]
+    if parameter.name in ("source", "sources"):  # the field of a memory; to people, a source is an import
+        flags.insert(0, f"--{flag.replace('source', 'origin')}")
+    return click.Option(flags, type=_type_of(parameter), multiple=_is_list(parameter), help=help)
 
 
 def _is_list(parameter: Parameter) -> bool:

@@ -14,6 +14,8 @@ import click
 from memoradb.core.errors import ConfigurationError
 from memoradb.core.printable import printable
 
+from .words import origin_word, status_word
+
 if TYPE_CHECKING:
     from memoradb.memory.operations.activity import Activity
     from memoradb.memory.operations.distilling import Distilling, Run, UndoneRun
@@ -72,13 +74,13 @@ def line_width() -> int:
 
 def say_undo(transaction: int) -> None:
     """Print the command that reverts a transaction."""
-    say(f"`memoradb memory undo {transaction}` takes it back.")
+    say(f"To undo: `memoradb memory undo {transaction}`")
 
 
 def say_masked(count: int | None) -> None:
     """Warn that secrets were not stored, if any."""
     if count:
-        say(f"Secrets replaced by [secret]: {count:,}. `store` and `update` keep them with --keep-secrets.")
+        say(f"Secrets replaced by [secret]: {count:,}. `store` and `correct` keep them with --keep-secrets.")
 
 
 def show_memories(memories: Sequence[Found | Remembered], space: str | None, execute: Callable[..., Any]) -> None:
@@ -97,8 +99,7 @@ def show_memories(memories: Sequence[Found | Remembered], space: str | None, exe
         if number:
             say("")
         day = memory.at and str(memory.at).partition("T")[0]
-        status = memory.status != "active" and memory.status
-        source = memory.source and f"from {memory.source}"
+        status = memory.status != "active" and status_word(memory.status)
         session = memory.session and f"in {memory.session}"
         page = "page" in memory.metadata and f"page {memory.metadata['page']}"
         project = memory.project and f"project {memory.project}"
@@ -122,7 +123,9 @@ def show_memories(memories: Sequence[Found | Remembered], space: str | None, exe
         if section:
             listed.update(item.id for item in section.items)
             text = section.heading if memory.id in listed else text
-        say_memory((memory.id, day, days, memory.type, status, memory.speaker, *place, source), text)
+        say_memory(
+            (memory.id, day, days, memory.type, status, memory.speaker, *place, origin_word(memory.source)), text
+        )
         if section:
             _say_section(section)
 
@@ -157,9 +160,9 @@ def _show_stored(stored: Stored) -> None:
 
     if stored.status == "rejected":
         if stored.similar[0].why == WAS_HIDDEN:
-            say(f"{stored.id}  rejected: it was hidden. `memoradb memory revive {stored.id}` restores it.")
+            say(f"{stored.id}  rejected: it is not to be kept. If it may be, run `memoradb memory revive {stored.id}`.")
         else:
-            say(f"{stored.id}  rejected: it was retracted. If it is true, store again with --supersedes {stored.id}.")
+            say(f"{stored.id}  rejected: it was removed as wrong. If it is true, add --supersedes {stored.id}.")
         return
     note = {
         "reinforced": ": it was already known",
@@ -189,7 +192,7 @@ def _show_context(context: Context) -> None:
 
 
 def _show_named(named: Named) -> None:
-    say(printable(f"Names of this entity: {', '.join(named.names)}", keep=""))
+    say(printable(f"Names of this topic: {', '.join(named.names)}", keep=""))
 
 
 def _show_activity(activity: Activity) -> None:
@@ -222,7 +225,7 @@ def _show_added(added: Added) -> None:
 
 
 def _show_briefing(briefing: Briefing) -> None:
-    say(briefing.text or "A model would be told nothing here yet. Pin a memory, or store a preference.")
+    say(briefing.text or "An assistant would be told nothing here yet. Pin a memory, or store a preference.")
 
 
 def _show_projects(projects: Sequence[Project]) -> None:
@@ -263,21 +266,21 @@ def show_distilling(status: Distilling) -> None:
     if status.error:
         say(f"Problem: {status.error}")
     if status.runs:
-        say("Latest runs, which `memoradb memory undo-run ID` takes back:", bold=True)
+        say("Latest runs, which `memoradb memory undo-run ID` undoes:", bold=True)
     for run in status.runs:
         say(f"{run.id}  {str(run.at)[:16].replace('T', ' ')}  {run.session or run.task}: {_outcome(run)}", "  ")
 
 
 def _outcome(run: Run) -> str:
     if run.error or run.undone:
-        return run.error or "taken back"
+        return run.error or "undone"
     if run.task == "cues":
         return f"written for {run.stored} of {run.messages} memories"
     return "judged" if run.task == "contradictions" else f"{run.stored} stored, {run.dropped} dropped"
 
 
 def _show_undone_run(undone: UndoneRun) -> None:
-    say(f"Retracted: {len(undone.retracted):,}. Current again: {len(undone.restored):,}.")
+    say(f"Removed: {len(undone.retracted):,}. In use again: {len(undone.restored):,}.")
     if undone.kept:
         say(f"Kept, being locked, held or corrected: {', '.join(undone.kept)}")
 

@@ -17,11 +17,12 @@ from .memory_erase import QUESTION, erase_and_wait, show_plan
 from .memory_output import say, say_memory, say_undo
 from .output import show
 from .target import opened
+from .words import origin_word, status_word
 
 _REASON: Final = "Decided in the terminal"
-_OF_ONE: Final = {"y": ("keep", "keep"), "n": ("wrong", "retract"), "a": ("put away", "archive")}
+_OF_ONE: Final = {"y": ("keep", "keep"), "n": ("wrong", "retract"), "a": ("outdated", "archive")}
 """The label and verdict of each key."""
-_OF_HIDDEN: Final = {"x": ("erase for good", "erase"), "r": ("restore", "revive")}
+_OF_HIDDEN: Final = {"x": ("erase for good", "erase"), "r": ("revive", "revive")}
 _OF_RIVALS: Final = {
     "1": ("is true", "prefer"),
     "2": ("is true", "prefer"),
@@ -82,10 +83,10 @@ def _ask(database: HasMemory, given: dict[str, Any]) -> None:
 
 
 def _show(memory: Memory, case: Case) -> None:
-    say(case.kind.capitalize(), bold=True)
+    say(status_word(case.kind).capitalize(), bold=True)
     for number, one in enumerate(case.memories, 1):
         place, space = len(case.memories) > 1 and f"[{number}]", one.space and f"in {one.space}"
-        say_memory((place, one.id, one.client, one.source, space), memory.inspect(one.id).text)
+        say_memory((place, one.id, one.client, origin_word(one.source), space), memory.inspect(one.id).text)
     say(f"{case.why}\n" if case.why else "", "  ", dim=True)
 
 

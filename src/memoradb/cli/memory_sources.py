@@ -9,6 +9,7 @@ from memoradb.memory.model.headings import own_text
 from memoradb.memory.operations.sources import PAGE_ITEMS, ImportedSource, RemovedSource, SourceItem
 
 from .memory_output import say
+from .words import status_word
 
 
 def _show_sources(sources: Sequence[ImportedSource], inputs: dict[str, Any]) -> None:
@@ -20,7 +21,7 @@ def _show_sources(sources: Sequence[ImportedSource], inputs: dict[str, Any]) -> 
         if source.removed:
             details.append(f"{source.removed:,} removed")
         if source.others:
-            details.append(f"{source.others:,} ended, forgotten or waiting")
+            details.append(f"{source.others:,} replaced, wrong or waiting")
         if source.at:
             details.append(f"imported {str(source.at)[:10]}")
         for name, value in ({"space": source.space} | source.options).items():
@@ -37,7 +38,7 @@ def _show_items(items: Sequence[SourceItem], inputs: dict[str, Any]) -> None:
         if title != (title := item.heading or item.session) and title:
             say(title, bold=True)
         speaker = f"{str(item.at)[:16].replace('T', ' ')} {item.speaker}: " if item.speaker else ""
-        status = "" if item.status == "active" else f", {item.status}"
+        status = "" if item.status == "active" else f", {status_word(item.status)}"
         say(f"{speaker}{own_text(item.content, item.heading)}  ({item.id}{status})", "  ")
     if len(items) == (inputs.get("limit") or PAGE_ITEMS):
         say(f"For more, add --skip {(inputs.get('skip') or 0) + len(items)}.")

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import textwrap
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Final
 
 from memoradb.core.printable import printable
@@ -11,6 +11,7 @@ from memoradb.core.temporal import DateTime
 from memoradb.display.notation import cell
 
 from .memory_output import line_width, say, shortened
+from .words import ORIGINS, origin_word, status_word
 
 if TYPE_CHECKING:
     from memoradb.memory.operation import Operation
@@ -31,7 +32,9 @@ def show_outline(operation: Operation[..., Any], rows: Sequence[Mapping[str, Any
     if not any(map(_filled, rows)):
         say("Nothing was changed." if operation.writes else "Nothing found.")
     for row in rows:
-        if operation.name == "explore":
+        if operation.name == "forget":  # its `mode` has the words of programs, and so has its answer
+            _record(row, "", status_of=str)
+        elif operation.name == "explore":
             say_parts([_end(row["source"]), f"-{row['relation']}->", _end(row["target"])])
         elif operation.is_list or _text_field(row):
             _record(row, "")
@@ -52,11 +55,15 @@ def _text_field(record: Mapping[str, Any]) -> str | None:
     return next((name for name in _TEXTS if isinstance(record.get(name), str) and record[name]), None)
 
 
-def _record(record: Mapping[str, Any], indent: str) -> None:
+def _record(record: Mapping[str, Any], indent: str, status_of: Callable[[str], str] = status_word) -> None:
     """Print a heading of the plain fields, and below it the text and the nested ones."""
     text = _text_field(record)
     fields = {n: v for n, v in _filled(record).items() if n != text and v is not False and v != _USUAL.get(n)}
     plain = {name: value for name, value in fields.items() if not isinstance(value, (list, dict))}
+    if "status" in plain:
+        plain["status"] = status_of(plain["status"])
+    if plain.get("source") in ORIGINS:
+        plain["origin"] = origin_word(plain.pop("source"))
     if "at" in plain:
         plain.pop("day", None)
     heading = [_word(plain[name]) for name in _NAMES if name in plain]

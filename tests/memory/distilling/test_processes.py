@@ -44,8 +44,8 @@ def test_a_command_is_chosen_distils_shows_its_cost_and_is_undone(run, tmp_path,
     assert "Requests today: 1 of 100" in run("model", "status").output == run("distilling").output
     assert "The user lives in Lisbon" in run("recall", "Where does the user live?").output
     (last,) = json.loads(run("model", "--format", "json").output)["runs"]
-    assert "Retracted: 1" in run("undo-run", last["id"]).output
-    assert "takes it back" not in run("undo-run", last["id"]).output
+    assert "Removed: 1" in run("undo-run", last["id"]).output
+    assert "To undo" not in run("undo-run", last["id"]).output
     assert run("model", "none").output.startswith("Model: none")
 
 

@@ -132,7 +132,7 @@ def test_the_review_and_the_briefing_ask_about_a_hidden_memory_until_it_is_erase
     id = db.memory.forget(db.memory.store(NUMBER).id, "hide")[0].id
     review, briefing = db.memory.review(), db.memory.briefing().text
     assert (review.total, review.cases[0].kind, review.cases[0].memories[0].id) == (1, "hidden", id)
-    assert "erase or restore" in briefing and "555" not in briefing
+    assert "erase or revive" in briefing and "555" not in briefing
     db.memory.erase(id)
     assert (db.memory.review().total, db.memory.briefing().text) == (0, "")
 

@@ -83,7 +83,7 @@ def test_what_stands_on_it_is_named_and_must_go_first(db: memoradb.Database):
     assert "Undo 2 first." in str(caught.value)
     taken = db.memory.undo(second.transaction or 0, "it was right")
     assert (taken.undone, taken.ids) == (2, [first.id])
-    with pytest.raises(ArgumentError, match="taken back already, by 3"):
+    with pytest.raises(ArgumentError, match="undone already, by 3"):
         db.memory.undo(2)
     db.memory.undo(3)  # undoing an undo restores the change
     assert db.memory.recent()[0].content == "two"
