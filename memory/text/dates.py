@@ -40,7 +40,7 @@ _ISO_SIGN: Final = re.compile(r"-(?<=\d{4}-)\d")
 _NAME_BEFORE: Final = re.compile(r"(?P<word>\w )?\b[A-Z][a-z]+ $")
 _TIME_AFTER: Final = re.compile(r",? (?:(?:at |from )?\d|at noon|morning|afternoon|evening|night)")
 _VERB_AFTER: Final = re.compile(r" (?:is|are|was|were|has|have)\b")
-_REPEATS_BEFORE: Final = re.compile(r"\b(?:every|each) \w+ $")
+_REPEATS_BEFORE: Final = re.compile(r"\b(?:(?:every|each) \w+|(?:never|not|always) \w* ?on a|any) $")
 _REPEATS_AFTER: Final = re.compile(
     r"(?:(?:,|,? and| &) \w+day)* (?:(?:morning|afternoon|evening|night)s|of (?:each|every) month)\b"
 )

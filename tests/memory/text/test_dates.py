@@ -46,6 +46,7 @@ def texts(found):
         ("Step 5 may fail, and June and April march on", ""),
         ("Yoga every Tuesday, closed on Saturdays", ""),
         ("Bins on Monday and Thursday nights, a retro every other Friday", ""),
+        ("Never release on a Friday, but any Monday is fine", ""),
         ("The club meets on the first Thursday of each month", ""),
         ("Tom supports Sheffield Wednesday", ""),
         ("Black Friday is a nuisance", ""),
