@@ -48,6 +48,10 @@ class Call:
         self._unguarded: Call | None = None
         self.given: list[tuple[str, str | None]] | None = None
         """The id and text of each memory in the answer. Reads that set this are recorded in the ``question_log``."""
+        self.why: dict[str, str] = {}
+        """Why each of them was given, by its id."""
+        self.given_bytes = 0
+        """The length of the answer, if it is not that of their texts."""
         self.recorded: dict[str, Any] = {}
         """Inputs as they are to be recorded, where that differs from how they came."""
 
@@ -75,6 +79,7 @@ class Call:
     def giving(self, memories: list[T]) -> list[T]:
         """Set ``given`` to these memories, and return them."""
         self.given = [(memory.id, memory.content) for memory in memories]
+        self.why = {memory.id: getattr(memory, "why", "") for memory in memories}
         return memories
 
     def conversation(self, session: str | None) -> Conversation:

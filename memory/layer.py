@@ -229,8 +229,9 @@ class MemoryLayer:
             if operation.writes:
                 make_cue_index(call)
             if call.given is not None and (client := call.client) and not call.is_by_window:
-                asked = {**inputs, **call.recorded}
-                call.layer.question_log.add(Asked(context.now_ns // 1_000, client, operation.name, asked, call.given))
+                asked = Asked(context.now_ns // 1_000, client, operation.name, {**inputs, **call.recorded}, call.given)
+                asked.why, asked.size_bytes = call.why, call.given_bytes
+                call.layer.question_log.add(asked)
             if call.given is not None and not operation.postpones:  # a briefing says it in its text
                 self._tell_if_outdated(context)
             results = answer if operation.is_list else [answer]

@@ -1,4 +1,5 @@
 """What clients asked and were given.
 
-``question_log`` records it, and ``conversations`` knows what each session of an assistant has seen.
+``question_log`` records it, ``sessions`` groups the record for people, and ``conversations`` knows what each session of
+an assistant has seen.
 """

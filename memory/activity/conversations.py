@@ -92,19 +92,24 @@ class Conversations:
             return found
 
     def prompted(self, client: str, projects: Sequence[str], now_ns: int) -> list[tuple[str, int]]:
-        """Return the sessions with a recent prompt from a client in a project, and the time of that prompt.
-
-        The hook of ``codex`` is called ``codex hook``, and its MCP client ``codex-mcp-client``.
-        """
+        """Return the sessions with a recent prompt from a client in a project, and the time of that prompt."""
         with self._lock:
             latest = [(session, known.prompted) for session, known in self._known.items()]
         found: list[tuple[str, int]] = []
         for session, prompt in latest:
             if session and prompt and now_ns - prompt.time_ns < TURN_NS_MAX:
-                is_same_client = prompt.client.removesuffix("hook").strip().casefold() in client.casefold()
-                if is_same_client and list(prompt.projects) == list(projects):
+                if is_same_assistant(prompt.client, client) and list(prompt.projects) == list(projects):
                     found.append((session, prompt.time_ns))
         return found
+
+
+def is_same_assistant(hook: str, client: str) -> bool:
+    """Return whether a hook and an MCP client belong to one assistant.
+
+    >>> is_same_assistant("codex hook", "codex-mcp-client")
+    True
+    """
+    return hook.removesuffix("hook").strip().casefold() in client.casefold()
 
 
 def _restored(recorded: Iterable[Asked]) -> Conversation:

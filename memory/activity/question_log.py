@@ -68,6 +68,10 @@ class Asked(msgspec.Struct, omit_defaults=True):
     """What the client could read. The question and its answer may be about any of these."""
     is_blank: bool = False
     """Whether its texts were removed, by an erasure or because its turn was off the record."""
+    why: Mapping[str, str] = {}
+    """Why each memory was given, by its id, if that is known. It may quote the question and other memories."""
+    size_bytes: int = 0
+    """The length of the texts that were given."""
 
     def reach(self) -> SpaceSet:
         """Return the spaces that it may be about: the only one that it searched, or else all that it could read."""
@@ -372,21 +376,26 @@ def _newest(files: dict[int, bytes], needle: bytes = b"") -> Iterator[Asked]:
 
 
 def _line(asked: Asked, number: int) -> bytes:
+    texts = [asked.reply] if asked.reply is not None else [str(text or "") for _, text in asked.given]
+    asked.size_bytes = asked.size_bytes or sum(len(text.encode(errors="replace")) for text in texts)
     if asked.reply is not None:
         asked.given = [(id, None) for id in dict.fromkeys(_ID.findall(asked.reply))]
         asked.reply = _cleaned(asked.reply)
     asked.number, asked.count = number, len(asked.given)
     # Plain MemQL can give a memory values of any type.
     asked.given = [(str(id), None if text is None else excerpt(str(text))) for id, text in asked.given[:ITEMS_MAX]]
+    asked.why = {id: _cleaned(asked.why[id], EXCERPT_MAX) for id, _ in asked.given if asked.why.get(id)}
     asked.inputs = {name: _cleaned(value) for name, value in asked.inputs.items() if value is not None}
     return _encode(asked)
 
 
 def _blanked(asked: Asked) -> Asked:
-    kept = ("session", "compacted") if asked.operation in ("briefing", "remind") else ()  # what a session has seen
+    kept = (
+        ("session", "agent", "compacted") if asked.operation in ("briefing", "remind") else ()
+    )  # what a session has seen
     inputs = {name: asked.inputs[name] for name in kept if name in asked.inputs}
     given = [(id, None) for id, _ in asked.given]
-    return msgspec.structs.replace(asked, inputs=inputs, given=given, reply=None, spaces=ALL, is_blank=True)
+    return msgspec.structs.replace(asked, inputs=inputs, given=given, reply=None, why={}, spaces=ALL, is_blank=True)
 
 
 def _withheld(asked: Asked) -> Asked:

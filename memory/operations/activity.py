@@ -13,13 +13,15 @@ from msgspec import Struct
 from memoradb.core.errors import ArgumentError
 from memoradb.core.temporal import DateTime, at_instant
 
-from ..activity.question_log import Asked
+from ..activity.question_log import Asked, excerpt
+from ..activity.sessions import RecordedSession, sessions_of
 from ..call import Call
 from ..fields import Choice
 from ..inputs import Moment
 from ..operation import Range, Written, operation
+from ..schema import CURRENT
 from ..selection import check_period
-from .questions import Client, Mentioned, Question, log_of, mentioned, question_of
+from .questions import Client, Mentioned, Question, log_of, mentioned, question_of, wording_of
 
 if TYPE_CHECKING:
     from ..history.journal import Digest
@@ -59,6 +61,22 @@ class Entry(Struct):
     change: Annotated[Change | None, "The change otherwise."] = None
 
 
+class AssistantSession(Struct):
+    """What one session of an assistant was given."""
+
+    number: Annotated[int, "The number of its first question, for `session_of` in `questions`."]
+    client: Annotated[str, "The client of that question."]
+    project: Annotated[str | None, "The project in which it worked."]
+    space: Annotated[str | None, "The space that it asked."]
+    first: Annotated[DateTime, "The time of its first question."]
+    last: Annotated[DateTime, "The time of its last one."]
+    title: Annotated[str, "The start of the first prompt or question that has a text."]
+    questions: Annotated[int, "Number of its recorded questions."]
+    given: Annotated[int, "Number of different memories that it was given."]
+    changed: Annotated[int, "Number of those that were corrected, replaced or removed since."]
+    size_bytes: Annotated[int, "The length of all texts that it was given."]
+
+
 class Activity(Struct):
     """The result of ``activity``."""
 
@@ -67,6 +85,7 @@ class Activity(Struct):
     clients: Annotated[list[str], "The clients seen so far."]
     recording: Annotated[bool, "Whether questions are recorded."]
     memql: Annotated[str, "A statement that lists these entries."]
+    sessions: Annotated[list[AssistantSession], "With `by_session`: the sessions, latest first."] = []
 
 
 @operation()
@@ -77,6 +96,7 @@ def activity(
     kind: Annotated[Kind | str | None, "Only entries of this kind."] = None,
     cursor: Annotated[str | None, "The `next` of the previous page."] = None,
     limit: Annotated[int, "Maximum number of entries.", Range(1, 1_000)] = 30,
+    by_session: Annotated[bool, "Instead of entries, list what each session of an assistant was given."] = False,
 ) -> Activity:
     """List which client stored, changed and asked what, and what it was given, newest first."""
     from memoradb.memql.syntax.print_expressions import print_string  # declarations must load without the parser
@@ -86,6 +106,8 @@ def activity(
         raise ArgumentError(f"`cursor` is the `next` of an earlier page, not {cursor!r}.")
     latest = next((asked.number for asked in log.newest()), 0)
     position, number = map(int, cursor.split("-")) if cursor else (call.context.position, latest)
+    if by_session:
+        return _by_session(call, client, number, limit)
     if cursor:
         next(journal.newest(call, call.context.position), None)  # learns of the latest undos
     questions = log.newest(number, client) if kind in (None, "asked") else ()
@@ -111,6 +133,43 @@ CALL memory.activity({{{options}limit: {limit}}}) YIELD entries
 UNWIND entries AS entry WITH entry.kind AS kind, coalesce(entry.question, entry.change) AS e
 RETURN e.at, e.client, kind, e.question, [m IN e.memories | m.content] AS memories"""
     return Activity(entries, following, sorted(journal.clients | log.clients()), log.is_on, memql)
+
+
+def _by_session(call: Call, client: str | None, upto: int, limit: int) -> Activity:
+    """List the sessions whose latest question has at most the number ``upto``."""
+    log = log_of(call)
+    sessions = [
+        session
+        for session in sessions_of(log.newest())
+        if session.questions[-1].number <= upto and client in (None, session.client)
+    ]
+    following = f"0-{sessions[limit].questions[-1].number}" if len(sessions) > limit else None
+    memql = "CALL memory.activity({by_session: true}) YIELD sessions UNWIND sessions AS session RETURN session"
+    summaries = [_summary_of(call, session) for session in sessions[:limit]]
+    return Activity([], following, sorted(log.clients()), log.is_on, memql, summaries)
+
+
+def _summary_of(call: Call, session: RecordedSession) -> AssistantSession:
+    first, last = session.questions[0], session.questions[-1]
+    given: dict[str, str | None] = {}
+    for asked in reversed(session.questions):  # so that the first text of each remains
+        given.update(asked.given)
+    present = mentioned(call, list(given.items()))
+    unchanged = sum(memory.status in CURRENT and memory.now is None for memory in present)
+    wordings = (wording_of(asked)[0] for asked in session.questions if not asked.is_blank)
+    return AssistantSession(
+        number=first.number,
+        client=session.client,
+        project=session.project,
+        space=session.space,
+        first=at_instant(first.time_us * 1_000, 0),
+        last=at_instant(last.time_us * 1_000, 0),
+        title=excerpt(next(filter(None, wordings), "")),
+        questions=len(session.questions),
+        given=len(given),
+        changed=len(given) - unchanged,
+        size_bytes=sum(asked.size_bytes for asked in session.questions),
+    )
 
 
 def _change_of(call: Call, digest: Digest) -> Change:

@@ -194,7 +194,7 @@ def _choose_questions(call: Call, choice: Choice, space: str | None) -> Counter[
     counts = Counter[str]()
     for asked in call.layer.question_log.newest():
         reach = asked.reach()
-        line = msgspec.json.encode((asked.inputs, asked.given, asked.reply)).decode()
+        line = msgspec.json.encode((asked.inputs, asked.given, asked.reply, asked.why)).decode()
         if (space is None or space in reach) and choice.matches([line]):
             counts["recorded questions"] += 1
             if not reach.is_all_but and spaces.isdisjoint(reach.names):

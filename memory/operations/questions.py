@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from itertools import islice
 from typing import Annotated, Any, Final
 
@@ -13,9 +13,10 @@ from memoradb.core.errors import ArgumentError
 from memoradb.core.temporal import DateTime, at_instant
 
 from ..activity.question_log import ITEMS_MAX, OFF, Asked, QuestionLog, VisibleQuestions, excerpt
+from ..activity.sessions import sessions_of
 from ..call import Call
 from ..model.status import status_of
-from ..operation import Limit, Written, operation
+from ..operation import Limit, Skip, Written, operation
 from .browse import concepts, explore, recent
 from .entities import readEntities
 from .facts import facts
@@ -43,6 +44,7 @@ class Mentioned(Struct):
     content: Annotated[str, "The start of its text at that time."]
     status: Annotated[str, "Its present status, or deleted."]
     now: Annotated[str | None, "The start of its present text, if that differs."] = None
+    why: Annotated[str | None, "Why it was given, if that is known."] = None
 
 
 class Question(Struct):
@@ -58,6 +60,7 @@ class Question(Struct):
     total: Annotated[int, "Number of memories in the answer."]
     reply: Annotated[str | None, "The start of the answer to a query or resource."] = None
     place: Annotated[int | None, "The place of `memory` in the answer, from 1."] = None
+    size_bytes: Annotated[int, "The length of the texts that were given; 0 if that is unknown."] = 0
 
 
 @operation(rows="questions")
@@ -66,11 +69,25 @@ def questions(
     *,
     memory: Annotated[str | None, "Only those answered with the memory of this id."] = None,
     client: Client = None,
+    session_of: Annotated[int | None, "Only those in the session of the question with this number."] = None,
+    skip: Skip = 0,
     limit: Limit = 20,
 ) -> list[Question]:
     """List what clients asked and which memories they were given, newest first."""
     found = log_of(call).newest(client=client, memory=memory)
-    return [question_of(call, asked, memory) for asked in islice(found, limit)]
+    if session_of is not None:
+        numbers = _numbers_beside(call, session_of)
+        found = (asked for asked in found if asked.number in numbers)
+    return [question_of(call, asked, memory) for asked in islice(islice(found, skip, None), limit)]
+
+
+def _numbers_beside(call: Call, number: int) -> set[int]:
+    """Return the numbers of the questions in the same session as one."""
+    for session in sessions_of(log_of(call).newest()):
+        numbers = {asked.number for asked in session.questions}
+        if number in numbers:
+            return numbers
+    return set()
 
 
 @operation()
@@ -85,7 +102,7 @@ def ask_again(call: Call, number: Annotated[int, "The number of a recorded quest
         raise ArgumentError(f"`{asked.operation}` cannot be asked again.", hint="Run its statement instead.")
     again = Call(call.context, call.layer, is_repeat=True)
     repeated.function(again, **repeated.checked(asked.inputs))
-    return mentioned(call, (again.given or [])[:ITEMS_MAX])
+    return mentioned(call, (again.given or [])[:ITEMS_MAX], again.why)
 
 
 class Recording(Written):
@@ -112,24 +129,33 @@ def log_of(call: Call) -> QuestionLog | VisibleQuestions:
 
 def question_of(call: Call, asked: Asked, memory: str | None = None) -> Question:
     """Describe a recorded question, with the present state of its memories."""
-    inputs = dict(asked.inputs)
-    wording = next((inputs.pop(name) for name in _WORDING if name in inputs), "(erased)" if asked.is_blank else "")
-    wording = wording or next(filter(None, map(inputs.get, _TOOL_CALL)), "")
+    wording, inputs = wording_of(asked)
     return Question(
         asked.number,
         at_instant(asked.time_us * 1_000, 0),
         asked.client,
         asked.operation,
-        ", ".join(wording) if isinstance(wording, list) else wording,
+        wording,
         inputs,
-        mentioned(call, asked.given),
+        mentioned(call, asked.given, asked.why),
         asked.count,
         asked.reply,
         next((place for place, (id, _) in enumerate(asked.given, 1) if id == memory), None),
+        asked.size_bytes,
     )
 
 
-def mentioned(call: Call, memories: Sequence[tuple[str, str | None]]) -> list[Mentioned]:
+def wording_of(asked: Asked) -> tuple[str, dict[str, Any]]:
+    """Return what was asked, and the other inputs."""
+    inputs = dict(asked.inputs)
+    wording = next((inputs.pop(name) for name in _WORDING if name in inputs), "(erased)" if asked.is_blank else "")
+    wording = wording or next(filter(None, map(inputs.get, _TOOL_CALL)), "")
+    return ", ".join(wording) if isinstance(wording, list) else wording, inputs
+
+
+def mentioned(
+    call: Call, memories: Sequence[tuple[str, str | None]], why: Mapping[str, str] | None = None
+) -> list[Mentioned]:
     """Compare pairs of an id and an earlier text, if known, with the present memories."""
     present = {id: rest for id, *rest in call.rows(_PRESENT, ids=[id for id, _ in memories])}
     found: list[Mentioned] = []
@@ -139,7 +165,8 @@ def mentioned(call: Call, memories: Sequence[tuple[str, str | None]]) -> list[Me
             status = status_of(call, present[id][1])
             # Of a long text, only a passage is known.
             is_same = then is None or then == now or (excerpt(now) != now and then.removesuffix("…") in now)
-            found.append(Mentioned(id, excerpt(then or now), status, None if is_same else excerpt(now)))
+            reason = why.get(id) if why else None
+            found.append(Mentioned(id, excerpt(then or now), status, None if is_same else excerpt(now), reason or None))
         elif then is not None:
             found.append(Mentioned(id, "", "deleted"))
     return found

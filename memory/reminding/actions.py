@@ -21,7 +21,7 @@ from ..model.status import has_status
 from ..recall.everyday import COMMON, FILLER
 from ..recall.space import Space
 from ..search.hits import HIT, whole
-from .offer import Offer, Situation
+from .offer import Ground, Offer, Situation
 
 RULES_MAX: Final = 2
 TEXT_BYTES_MAX: Final = 1_300
@@ -29,6 +29,7 @@ READ_MAX: Final = 4_000
 """Characters read of a command, and of a memory."""
 CANDIDATES_MAX: Final = 1_000
 
+_RULES: Final = Ground("these rules about what was just run or edited", "a rule that names this command or file")
 _IS_APPROVED: Final = "(m.distilled IS NULL OR m.source = 'human_curation')"
 """A memory that no model distilled, or that the user has approved since."""
 
@@ -96,7 +97,7 @@ def add_named_rules(
             named_files += its_files
         if len(chosen) == RULES_MAX:  # given ones count, or each call would bring the next two
             break
-    offer.add("these rules about what was just run or edited", whole(call, chosen, ""), RULES_MAX, TEXT_BYTES_MAX)
+    offer.add(_RULES, whole(call, chosen, ""), RULES_MAX, TEXT_BYTES_MAX)
     return "; ".join(dict.fromkeys(named_commands)), list(dict.fromkeys(named_files))
 
 

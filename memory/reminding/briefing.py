@@ -14,7 +14,7 @@ from ..recall.space import Space
 from ..search.hits import Found
 from ..text.dates import date_of
 from .notes import Notes
-from .offer import Offer, Situation, heading_bytes, line_bytes
+from .offer import Ground, Offer, Situation, heading_bytes, line_bytes
 from .standing import Part, Standing
 
 NOTES_MAX: Final = 3
@@ -24,12 +24,15 @@ NOTES_SHARE: Final = 0.4
 """The largest part of the budget that is kept for threads."""
 PINNED_SHARE: Final = 0.75
 """Pinned memories take this much of the budget first. Beyond it, they take turns with the other parts."""
-STOPPED: Final = "where other sessions stopped, newest first"
+STOPPED: Final = Ground("where other sessions stopped, newest first", "where another session stopped")
 
 _REMARK_BYTES: Final = 110
 _REVIEW: Final = "`memoradb memory review`"
 _STANDING: Final = "these standing facts and preferences"
-_PROJECT: Final = "this about the project"
+_PINNED: Final = Ground(_STANDING, "pinned")
+_PERSON: Final = Ground(_STANDING, "important, or about you")
+_PREFERENCES: Final = Ground(_STANDING, "a preference or rule")
+_PROJECT: Final = Ground("this about the project", "a rule, decision or fact of this project")
 
 
 class _Round(IntEnum):
@@ -42,8 +45,7 @@ class _Round(IntEnum):
 
 
 class _Line(NamedTuple):
-    about: str
-    """Its heading."""
+    ground: Ground
     memory: Found
     round: _Round = _Round.BEST
 
@@ -61,10 +63,10 @@ def brief(call: Call, space: Space, situation: Situation, offer: Offer, budget_b
     pinned, due = standing.pinned(), standing.due()
     today = date_of(local(call.now, call.zone).days)
     parts = [
-        (_STANDING, standing.person(with_profile=True)),
-        (_STANDING, standing.preferences()),
+        (_PERSON, standing.person(with_profile=True)),
+        (_PREFERENCES, standing.preferences()),
         (_PROJECT, standing.project()),
-        (f"what is due or coming up, as of {today:%A} {today}", due),
+        (Ground(f"what is due or coming up, as of {today:%A} {today}", "due or coming up"), due),
     ]
     _add(offer, pinned, parts, budget_bytes - reserved)
     offer.add_threads(STOPPED, stopped, NOTES_MAX, budget_bytes)
@@ -75,22 +77,22 @@ def brief_subagent(call: Call, space: Space, situation: Situation, offer: Offer,
     standing = Standing(call, space, situation, approved_only=True)
     pinned = standing.pinned()
     parts = [
-        (_STANDING, standing.person(with_profile=False)),
-        (_STANDING, standing.preferences()),
+        (_PERSON, standing.person(with_profile=False)),
+        (_PREFERENCES, standing.preferences()),
         (_PROJECT, standing.project()),
     ]
     _add(offer, pinned, parts, budget_bytes)
 
 
-def _add(offer: Offer, pinned: Part, parts: list[tuple[str, Part]], until_bytes: int) -> None:
+def _add(offer: Offer, pinned: Part, parts: list[tuple[Ground, Part]], until_bytes: int) -> None:
     """Add the lines that fit, and say how many do not."""
-    pins = [_Line(_STANDING, memory) for memory in pinned.memories if not offer.has_given(memory)]
-    others = [list(_lines(offer, about, part)) for about, part in parts]
+    pins = [_Line(_PINNED, memory) for memory in pinned.memories if not offer.has_given(memory)]
+    others = [list(_lines(offer, ground, part)) for ground, part in parts]
     chosen = _fitting(pins, others, until_bytes - offer.size_bytes - _REMARK_BYTES)
     for lines in (pins, *others):
         for line in lines:
             if line.memory.id in chosen:
-                offer.add(line.about, [line.memory], 1, until_bytes)
+                offer.add(line.ground, [line.memory], 1, until_bytes)
 
     def count_left(part: Part) -> int:
         return part.further + sum(not offer.has_given(memory) for memory in part.memories)
@@ -102,23 +104,23 @@ def _add(offer: Offer, pinned: Part, parts: list[tuple[str, Part]], until_bytes:
         offer.remark(f"{left} more that did not fit{of_them}, which recall finds")
 
 
-def _lines(offer: Offer, about: str, part: Part) -> Iterator[_Line]:
+def _lines(offer: Offer, ground: Ground, part: Part) -> Iterator[_Line]:
     ordinary = 0
     for memory in part.memories:
         if offer.has_given(memory):
             continue
         if memory.id in part.important:
-            yield _Line(about, memory)
+            yield _Line(ground, memory)
             continue
         ordinary += 1
         if ordinary > LINES_MAX and memory.id in part.imported:
             continue
         if memory.id in part.spare:
-            yield _Line(about, memory, _Round.SPARE)
+            yield _Line(ground, memory, _Round.SPARE)
         elif ordinary <= LINES_MAX:
-            yield _Line(about, memory)
+            yield _Line(ground, memory)
         else:
-            yield _Line(about, memory, _Round.REST_OF_PROJECT if about == _PROJECT else _Round.REST)
+            yield _Line(ground, memory, _Round.REST_OF_PROJECT if ground == _PROJECT else _Round.REST)
 
 
 def _fitting(pins: list[_Line], others: list[list[_Line]], room_bytes: int) -> set[str]:
@@ -127,11 +129,12 @@ def _fitting(pins: list[_Line], others: list[list[_Line]], room_bytes: int) -> s
 
     def take(line: _Line, limit_bytes: float) -> bool:
         nonlocal size_bytes
-        needed = line_bytes(line.memory) + (0 if line.about in headings else heading_bytes(line.about))
+        about = line.ground.about
+        needed = line_bytes(line.memory) + (0 if about in headings else heading_bytes(about))
         if size_bytes + needed > limit_bytes:
             return False
         chosen.add(line.memory.id)
-        headings.add(line.about)
+        headings.add(about)
         size_bytes += needed
         return True
 

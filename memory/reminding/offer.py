@@ -40,6 +40,15 @@ class Situation(NamedTuple):
         return Place(tuple(self.projects), self.branch or "").is_repository
 
 
+class Ground(NamedTuple):
+    """Why some memories are given."""
+
+    about: str
+    """What their heading tells the model."""
+    why: str
+    """What the record of questions tells the person."""
+
+
 class Offer:
     """One text for a model. It has no memory that the conversation has had, and no secret."""
 
@@ -48,6 +57,7 @@ class Offer:
         self._lines: list[str] = []
         self._heading = ""
         self._given: dict[str, str] = {}
+        self._why: dict[str, str] = {}
         self._earlier: list[tuple[Conversation, set[str]]] = []
         """The conversations before each ``turn_to``, and what the text had by then."""
         self.size_bytes = 0
@@ -64,7 +74,7 @@ class Offer:
 
     def add(
         self,
-        about: str,
+        ground: Ground,
         memories: Iterable[Found],
         count_max: int,
         until_bytes: int,
@@ -83,7 +93,7 @@ class Offer:
             if count == count_max:
                 break
             section = section_of.get(memory.id)
-            if section and self.add_threads(about, [_quotation(section)], 1, until_bytes):
+            if section and self.add_threads(ground, [_quotation(section)], 1, until_bytes):
                 count += 1
             elif not self.has_given(memory):
                 later = memory.followed_by
@@ -91,25 +101,26 @@ class Offer:
                     memory = replace(memory, outdated_by=memory.outdated_by or later)
                 answer = answer_to(memory)
                 both = [memory, answer] if answer and not self.has_given(answer) else [memory]
-                count += self._append(about, Quotation(list(map(_line, both)), both), until_bytes)
+                count += self._append(ground, Quotation(list(map(_line, both)), both), until_bytes)
         return count
 
-    def add_threads(self, about: str, quotes: Iterable[Quotation], count_max: int, until_bytes: int) -> int:
+    def add_threads(self, ground: Ground, quotes: Iterable[Quotation], count_max: int, until_bytes: int) -> int:
         """Like ``add``, but for threads. One is left out if the model has had all that it quotes."""
         count, unread = 0, iter(quotes)
         while count < count_max and (quote := next(unread, None)):
             if not all(map(self.has_given, quote.messages)):
-                count += self._append(about, quote, until_bytes)
+                count += self._append(ground, quote, until_bytes)
         return count
 
-    def _append(self, about: str, quote: Quotation, until_bytes: int) -> bool:
-        heading = _heading(about)
+    def _append(self, ground: Ground, quote: Quotation, until_bytes: int) -> bool:
+        heading = _heading(ground.about)
         lines = quote.lines if heading == self._heading else [heading, *quote.lines]
         size = self.size_bytes + sum(len(line.encode()) + 1 for line in lines)
         if size > until_bytes:
             return False
         for memory in quote.messages:
             self._given |= {memory.id: memory.content, _said(memory): ""}
+            self._why.setdefault(memory.id, "; ".join(filter(None, (ground.why, memory.why))))
         self._lines += lines
         self._heading, self.size_bytes = heading, size
         return True
@@ -128,6 +139,7 @@ class Offer:
             counted = said
         given: list[tuple[str, str | None]] = [(id, text) for id, text in self._given.items() if text]
         self._call.given = given or self._call.given  # other prompts stay unrecorded
+        self._call.why, self._call.given_bytes = self._why, self.size_bytes
         return "\n".join(self._lines), [id for id, _ in given]
 
 

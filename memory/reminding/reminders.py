@@ -13,7 +13,7 @@ from ..search.sections import Budget, Sections
 from ..threads.finding import RECORD, THREADS_BYTES, UNDER_WAY, UNPREPARED, whole_threads
 from .briefing import STOPPED
 from .notes import Notes
-from .offer import Offer, Situation, line_bytes
+from .offer import Ground, Offer, Situation, line_bytes
 from .prompts import errors, mentions, searches
 from .stored import Stored
 
@@ -35,10 +35,18 @@ _SECTIONS_BYTES: Final = 6_500
 _HEADING_BYTES: Final = 200
 _STORED_BYTES: Final = 1_500
 """What threads leave for the stored memories that fit."""
-_STORED: Final = "the following, which may be relevant"
-_STORED_PERHAPS: Final = "the following, which perhaps bears on this; ignore what does not"
-_PERHAPS: Final = "earlier threads that perhaps concern this; recall an id to read one"
-_PERHAPS_LATER: Final = "a later thread that perhaps amends this"
+_STORED: Final = Ground("the following, which may be relevant", "fits the prompt")
+_STORED_PERHAPS: Final = Ground(
+    "the following, which perhaps bears on this; ignore what does not", "perhaps fits the prompt"
+)
+_FIX: Final = _STORED._replace(why="mentions this error")
+_THREAD: Final = Ground(RECORD, "an earlier session on this subject")
+_THREAD_OF_FIX: Final = Ground(RECORD, "an earlier session with this error")
+_THREAD_OF_DAY: Final = Ground(RECORD, "a session of the time that was asked about")
+_PERHAPS: Final = Ground(
+    "earlier threads that perhaps concern this; recall an id to read one", "an earlier session, perhaps on this subject"
+)
+_PERHAPS_LATER: Final = Ground("a later thread that perhaps amends this", "a later session that perhaps amends this")
 _WHERE_STOPPED: Final = re.compile(
     r"\b(?:le(?:ft|ave) (?:it |things )?off|where (?:were|was|did) (?:we|i)(?: (?:stop|get to)\b|\W*$)"
     r"|what (?:were|was|did) (?:we|i) (?:do(?:ing)? last|(?:doing|working on)\W*$)|(?:last|previous) session\W*$"
@@ -72,7 +80,7 @@ def add_reminders(
     quoted = {message.id for quote in quotes for message in quote.messages}
     until_bytes = TEXT_BYTES_MAX - sum(quote.size_bytes + _HEADING_BYTES for quote in quotes)
     sure, unsure = ([*fixes, *fitting], []) if is_clear else (fixes, fitting)
-    for about, memories, count_max in ((_STORED, sure, MEMORIES_MAX), (_STORED_PERHAPS, unsure, PERHAPS_MAX)):
+    for ground, memories, count_max in ((_STORED, sure, MEMORIES_MAX), (_STORED_PERHAPS, unsure, PERHAPS_MAX)):
         others = [memory for memory in memories if memory.id not in quoted]
         excerpts = []
         if any(memory.heading for memory in others):
@@ -80,12 +88,13 @@ def add_reminders(
             budget = Budget(min(_SECTIONS_BYTES, until_bytes - offer.size_bytes - singles - _HEADING_BYTES))
             sections = Sections(call, texts[0], {}, is_discreet=situation.is_repository)
             excerpts = sections.of(others, budget, fills=fit >= CLEAR_FIT)
-        offer.add(about, others, count_max, until_bytes, notes.finder.answer_to, excerpts)
+        offer.add(ground, others, count_max, until_bytes, notes.finder.answer_to, excerpts)
 
-    count = offer.add_threads(RECORD, quotes, len(quotes), TEXT_BYTES_MAX)
+    count = offer.add_threads(_THREAD, quotes, len(quotes), TEXT_BYTES_MAX)
     count += _add_solved(notes, offer, pasted)
     if stored.dates:
-        offer.add_threads(RECORD, notes.within(Calendar(space, call.now), stored.dates), LINES_MAX, TEXT_BYTES_MAX)
+        of_dates = notes.within(Calendar(space, call.now), stored.dates)
+        offer.add_threads(_THREAD_OF_DAY, of_dates, LINES_MAX, TEXT_BYTES_MAX)
     elif _WHERE_STOPPED.search(texts[0]):
         offer.add_threads(STOPPED, notes.latest(), LINES_MAX, TEXT_BYTES_MAX)
     elif clear:
@@ -100,10 +109,10 @@ def add_fixes(call: Call, space: Space, situation: Situation, offer: Offer, fail
     stored, notes = Stored(call, space, situation), Notes(call, space, situation)
     for error in failures:
         fixes = [memory for memory, _ in stored.fitting(error, MEMORIES_MAX) if mentions(memory.content, error)]
-        offer.add(_STORED, fixes, FIXES_MAX, TEXT_BYTES_MAX, notes.finder.answer_to)
+        offer.add(_FIX, fixes, FIXES_MAX, TEXT_BYTES_MAX, notes.finder.answer_to)
     _add_solved(notes, offer, failures)
 
 
 def _add_solved(notes: Notes, offer: Offer, failures: list[str]) -> int:
     solved = (thread.whole(FIX_BYTES) for error in failures for thread in notes.solving(error))
-    return offer.add_threads(RECORD, solved, FIXES_MAX, TEXT_BYTES_MAX)
+    return offer.add_threads(_THREAD_OF_FIX, solved, FIXES_MAX, TEXT_BYTES_MAX)

@@ -212,9 +212,14 @@ def _show_activity(activity: Activity) -> None:
             say_parts([one.id, " ".join(shortened(one.content or "").split())], "  ")
         if call.total > MENTIONED_MAX:
             say(f"... and {call.total - MENTIONED_MAX:,} more", "  ")
+    for session in activity.sessions:
+        say_parts([minute(session.last), session.client, session.project or ""], bold=True)
+        say(shortened(session.title) or "Only the briefing", "  ")
+        counts = [f"given: {session.given:,}", f"changed since: {session.changed:,}"]
+        say_parts([*counts, f"`memoradb memory questions --session-of {session.number}`"], "  ", dim=True)
     if activity.next:
         say(f"Older entries: --cursor {activity.next}")
-    elif not activity.entries:
+    elif not (activity.entries or activity.sessions):
         say("No activity is recorded.")
 
 

@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 from memoradb.core.origin import Origin
 from memoradb.memory.memory import Memory
+from memoradb.memory.operations.remind import remind
 from memoradb.memql.options import Options
 
 if TYPE_CHECKING:
@@ -19,6 +20,7 @@ if TYPE_CHECKING:
 
 CHAT, CODE, MAIL, PHONE, OWNER = "Desktop chat", "Code editor", "Mail", "Phone", "window"
 FERRY_QUESTION: Final = "When does the last ferry leave the island?"
+CAKE_PROMPT: Final = "Plan a cake for Ines"
 
 
 def _item(content: str, names: str, **options: Any) -> dict[str, Any]:
@@ -65,6 +67,13 @@ class _Story:
         start = self._now - timedelta(days=days_ago)
         dated = [item | {"session": session, "at": start + timedelta(minutes=2 * i)} for i, item in enumerate(items)]
         return [stored.id for stored in self._as(client).store_all(dated)]
+
+    def _session(self, client: str, *prompts: str) -> None:
+        """Brief a session and remind it with each prompt, as the client's hook would."""
+        hook = self._as(f"{client} hook")
+        hook.briefing(session=client)
+        for prompt in prompts:
+            hook.run(remind, {"prompt": prompt, "session": client})
 
     def earlier_weeks(self) -> None:
         introduction, *_ = self._talk(
@@ -189,6 +198,7 @@ class _Story:
             "Sunday on the island",
             _plans("Dinner with Ines on Sunday starts at 19:00.", "Ines, family, food, Gull Island"),
         )
+        self._session(CODE, "Can we release the refunds on Friday?", "How are prices stored?")
         self._as(PHONE).recall(FERRY_QUESTION, limit=3)
         self._talk(
             MAIL,
@@ -198,3 +208,4 @@ class _Story:
             _read("The Golden Anchor is the only restaurant worth recommending.", "food, Northhaven", trust=1),
             self._last_ferry("This season, the last ferry from the island leaves at 20:10.", object="20:10"),
         )
+        self._session(CHAT, CAKE_PROMPT, "Which ferry gets me home afterwards?")

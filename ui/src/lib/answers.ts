@@ -18,10 +18,12 @@ export interface Answers {
           content: string;
           status: string;
           now?: string;
+          why?: string;
         }[];
         total: number;
         reply?: string;
         place?: number;
+        size_bytes: number;
       };
       change?: {
         transaction: number;
@@ -35,6 +37,7 @@ export interface Answers {
           content: string;
           status: string;
           now?: string;
+          why?: string;
         }[];
         total: number;
         undone: boolean;
@@ -44,6 +47,19 @@ export interface Answers {
     clients?: string[];
     recording: boolean;
     memql: string;
+    sessions?: {
+      number: number;
+      client: string;
+      project?: string;
+      space?: string;
+      first: string;
+      last: string;
+      title: string;
+      questions: number;
+      given: number;
+      changed: number;
+      size_bytes: number;
+    }[];
   };
   add: {
     transaction?: number;
@@ -63,6 +79,7 @@ export interface Answers {
       content: string;
       status: string;
       now?: string;
+      why?: string;
     }[];
   };
   briefing: {
@@ -452,10 +469,12 @@ export interface Answers {
         content: string;
         status: string;
         now?: string;
+        why?: string;
       }[];
       total: number;
       reply?: string;
       place?: number;
+      size_bytes: number;
     }[];
   };
   readSource: {
@@ -763,6 +782,7 @@ export interface Answers {
         content: string;
         status: string;
         now?: string;
+        why?: string;
       }[];
     }[];
     weeks?: Record<string, any>;
