@@ -66,7 +66,7 @@ def test_a_session_tells_what_it_was_given_why_and_what_has_changed_since(db):
     questions = db.memory.questions(session_of=session.number)
     assert [[memory.why for memory in question.memories] for question in reversed(questions)] == [
         ["pinned", "a preference or rule", "a preference or rule"],
-        ['fits the prompt; says "last", "ferry", "leave"'],
+        ['fits the prompt; says "last", "ferry", "leave"; names a time'],
         ["a rule that names this command or file"],
         ['says "ferry"'],
     ]
