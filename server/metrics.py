@@ -1,4 +1,4 @@
-"""Collect a server's metrics, and format them for Prometheus. docs/operations/monitoring.md defines each name."""
+"""Collect a server's metrics, and format them for Prometheus. ``metrics_help`` defines each name."""
 
 from __future__ import annotations
 

@@ -2,6 +2,9 @@
 
 A read hands over its rows while it runs, and its thread sleeps while the client lags. Other statements finish first, so
 that no lock waits for a client. A waiting result gives way to whatever it could hold up: it ends with an error.
+
+It gets ``TransactionLost`` if its database erases anything, closes or moves, or if too many results wait and it has
+waited longest. It gets ``QueryMemoryExceeded`` if it is the largest when the memory limit is exceeded.
 """
 
 from __future__ import annotations

@@ -1,8 +1,8 @@
 """Frames of the wire protocol.
 
-    length  4   bytes of payload, big-endian
-    crc32c  4   over type and payload
-    version 1   of the protocol
+    length  4   bytes of payload, unsigned and big-endian; at most FRAME_BYTES_MAX
+    crc32c  4   CRC-32C (Castagnoli) of the type byte followed by the payload, big-endian
+    version 1   of the protocol, which is 1
     type    1   what the payload is
     payload     MessagePack
 

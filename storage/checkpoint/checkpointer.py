@@ -12,6 +12,9 @@ orphaned files that the next checkpoint deletes.
 
 The size of the log and the cost of replaying it trigger a checkpoint. It runs in a background thread after ``start``,
 otherwise in the committing thread.
+
+Windows cannot map a file over memory, nor remove one that a reader has open or mapped. There the graph stays in process
+memory, and such a file stays until a later checkpoint.
 """
 
 from __future__ import annotations

@@ -5,11 +5,13 @@
     .lock-inode                             which file the last writer held as its lock
     superblock-0.json, superblock-1.json    the durable position of the log
     log/                                    log segments
-    metadata/                               checkpoint manifests
+    metadata/                               checkpoint manifests, and how far this copy and its backups have purged
     nodes/ edges/ vectors/ text/            checkpoint data files
     costs.json                              operator costs, if calibrated
     .model-command                          which command the memory layer may run as its language model
     questions/                              what clients asked the memory layer
+    .window-key                             the secret in the link to the window
+    tokens.json                             hashes of the named tokens
     keys/                                   the wrapped data key of an encrypted store
     tls/                                    a cluster member's certificates
     seat.json                               a member's second copy of memoradb.json

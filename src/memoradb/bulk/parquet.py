@@ -1,4 +1,8 @@
-"""Read Parquet files in batches, restoring the values that pyarrow leaves as bytes, overflows or omits."""
+"""Read Parquet files in batches, restoring the values that pyarrow leaves as bytes, overflows or omits.
+
+Spark's INT96 timestamps become local datetimes in UTC. They are cut to microseconds in a part with years outside 1677
+to 2262, which nanoseconds cannot hold.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,9 @@
-"""Treat a workbook as a folder of CSV files, so that ``shop.xlsx/Orders`` names a sheet. Nothing is written to disk."""
+"""Treat a workbook as a folder of CSV files, so that ``shop.xlsx/Orders`` names a sheet. Nothing is written to disk.
+
+If an xlsx sheet declares tables, only they are read, without their totals; a further one is named ``SHEET TABLE``.
+Errors, and formulas without a saved result, are missing values. Except in ods, a cell that is merged over rows fills
+each of them, and a merged heading precedes the names below it.
+"""
 
 from __future__ import annotations
 
