@@ -322,7 +322,7 @@ def _table_page(title: str, lead: str, head: str, rows: list[str]) -> str:
 def settings_page() -> str:
     words = {"None": "", "True": "true", "False": "false"}
     rows = [f"| `{s.name}` | {words.get(str(s.default), s.default)} | {s.help} |" for s in SETTINGS.values()]
-    lead = "`memoradb serve` takes these from [a flag, the environment or a file](../operations/settings.md)."
+    lead = "`memoradb serve` takes these from [a flag, the environment or a file](../operations/running.md#settings)."
     return _table_page("Settings", lead, "| Setting | Default | Meaning |", rows)
 
 
