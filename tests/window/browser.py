@@ -36,6 +36,12 @@ def settle(page: Page) -> None:
     page.locator("main[aria-busy=false] > *").first.wait_for(state="attached")
 
 
+def more(page: Page, action: str, menu: str = "More actions") -> None:
+    """Choose an action from a menu of rare ones."""
+    page.get_by_role("button", name=menu).click()
+    page.get_by_role("group", name=menu).get_by_role("button", name=action).click()
+
+
 def violations(page: Page) -> list[str]:
     """Return what axe finds, dark and light. Only colours differ, so the other rules run once."""
     if not page.evaluate("'axe' in window"):

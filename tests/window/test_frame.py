@@ -65,3 +65,25 @@ def test_the_window_names_the_other_machines_and_where_a_memory_came_from(db, wi
     page.get_by_role("button", name="1 other machine").click()
     expect(page.get_by_text("laptop was last heard")).to_be_visible()
     axe(page)
+
+
+def test_five_places_hold_every_released_address(db, window) -> None:
+    db.memory.store("The ferry leaves at nine")
+    page = window()
+    menu = page.get_by_role("navigation", name="Pages")
+    expect(menu.get_by_role("link")).to_contain_text(["Memories", "Sources", "Review", "Activity", "Console"])
+    for address, place, tab in (
+        ("stale", "Review", "Stale"),
+        ("briefing?space=work", "Activity", "Briefing"),
+        ("facts", "Memories", "Facts"),
+        ("concepts/Ada", "Memories", "Topics"),
+        ("insight?by=day", "Activity", "Figures"),
+        ("timeline", "Memories", "Timeline"),
+    ):
+        page.evaluate("address => location.hash = `#/${address}`", address)
+        expect(menu.locator("[aria-current=true]")).to_contain_text(place)
+        expect(page.get_by_role("banner").locator("[aria-current=page]")).to_contain_text(tab)
+    expect(page.get_by_text("The ferry leaves at nine")).to_be_visible()
+    page.keyboard.press("Control+k")
+    page.keyboard.type("query\n")
+    expect(page.get_by_role("textbox", name="Query")).to_contain_text("MATCH")

@@ -3,6 +3,8 @@
 import pytest
 from playwright.sync_api import expect
 
+from tests.window.browser import more
+
 pytestmark = pytest.mark.slow
 
 FERRY = "The last ferry leaves at 21:40."
@@ -39,7 +41,7 @@ def test_a_fact_follows_its_corrected_text_unless_it_was_edited_itself(db, windo
     fact, right = {"subject": "ferry", "predicate": "leaves"}, FERRY.replace("21:40", "20:10")
     id = db.memory.store(FERRY, object="21:40", **fact).id
     page = window(f"memories/{id}")
-    page.get_by_role("button", name="Change").click()
+    page.get_by_role("button", name="Correct").click()
     for text, value in ((right, "20:10"), (f"{FERRY} Be early.", "21:40"), ("Ask Ines", "21:40"), (right, "20:10")):
         page.locator("textarea").fill(text)
         expect(page.get_by_label("As a fact")).to_have_value(value)
@@ -54,20 +56,20 @@ def test_cues_are_shown_and_corrected(db, window, axe):
     id = db.memory.store(FERRY, cues="boat, train").id
     page = window(f"memories/{id}")
     expect(page.get_by_text("Also found by: boat, train")).to_be_visible()
-    page.get_by_role("button", name="Edit cues").click()
+    more(page, "Words to find it by")
     page.get_by_label("Cues", exact=True).fill("boat; timetable")
     axe(page)
     page.keyboard.press("Enter")
     expect(page.get_by_text("Also found by: boat, timetable")).to_be_visible()
-    page.get_by_role("button", name="Personal").click()
-    expect(page.get_by_role("button", name="Personal")).to_have_attribute("aria-pressed", "true")
+    more(page, "Mark as personal")
+    expect(page.get_by_text("Personal", exact=True)).to_be_visible()
     assert db.memory.get(id).personal
 
 
 def test_an_edit_survives_a_reload_a_lost_server_and_another_edit(db, window):
     id = db.memory.store(FERRY).id
     page = window(f"memories/{id}")
-    page.get_by_role("button", name="Change").click()
+    page.get_by_role("button", name="Correct").click()
     page.locator("textarea").fill("Mine")
     page.reload()
     page.route("**/memory/update", lambda route: route.abort(), times=1)
@@ -81,7 +83,7 @@ def test_an_edit_survives_a_reload_a_lost_server_and_another_edit(db, window):
     assert [one.after["content"] for one in db.memory.history(id).revisions] == ["Mine", "Theirs", FERRY]
 
 
-def test_many_are_paged_merged_and_brought_back_and_text_stays_text(db, window, axe):
+def test_many_are_paged_merged_and_revived_and_text_stays_text(db, window, axe):
     page = window()
     expect(page.get_by_text("Nothing is remembered yet")).to_be_visible()
     markup = "<img src=x onerror=alert(1)><script>alert(1)</script>"
@@ -90,16 +92,16 @@ def test_many_are_paged_merged_and_brought_back_and_text_stays_text(db, window, 
     page.get_by_label("Next page").click()
     expect(page.get_by_text("51 to 53 of 53")).to_be_visible()
     page.get_by_label("Select the whole page").check()
-    page.get_by_role("button", name="Merge").click()
+    more(page, "Merge", "More for the selected")
     axe(page)
     page.get_by_role("button", name=markup).click()
-    page.get_by_label("Status").select_option(label="Put away (2)")
+    page.get_by_label("Status").select_option(label="Outdated (2)")
     page.set_viewport_size({"width": 390, "height": 800})
     page.get_by_role("link", name="long text").click()
     expect(page.get_by_role("button", name="Show all 1,000,000 characters")).to_be_visible()
     assert page.locator("article .body").evaluate("body => body.scrollWidth") <= 390
-    page.get_by_role("button", name="Bring it back").click()
-    expect(page.get_by_role("status")).to_contain_text("Brought back")
+    page.get_by_role("button", name="Revive").click()
+    expect(page.get_by_role("status")).to_contain_text("Revived")
     assert db.memory.browse().total == 52
 
 
@@ -115,25 +117,26 @@ def test_projects_are_filtered_renamed_and_moved_between(db, window, axe):
     page.keyboard.press("Enter")
     expect(page.get_by_label("Project", exact=True)).to_have_value("books")
     page.get_by_label("Select the whole page").check()
-    page.get_by_role("button", name="Move…").click()
+    more(page, "Move", "More for the selected")
     page.get_by_label("To the project").fill("example.org/ada/shop")
     page.keyboard.press("Enter")
     expect(page.get_by_text("No memories here")).to_be_visible()
     page.get_by_role("link", name="Clear").click()
     page.get_by_role("link", name="Test the ledger with make").click()
-    page.get_by_role("button", name="Move…").click()
+    more(page, "Move")
     page.get_by_role("button", name="Holds everywhere").click()
     expect(page.get_by_text("Moved. It holds everywhere.")).to_be_visible()
     assert [(one.name, one.memories) for one in db.memory.projects()] == [("example.org/ada/shop", 1)]
 
 
-def test_what_a_model_was_told_not_to_keep_is_found_and_restored(db, window):
+def test_what_a_model_was_told_not_to_keep_is_found_and_revived(db, window):
     db.memory.forget(db.memory.store(FERRY).id, "hide")
     page = window("memories?state=hidden")
     page.get_by_role("link", name=FERRY).click()
     expect(page.get_by_role("article")).to_contain_text("Not to be kept.")
-    page.get_by_role("button", name="Bring it back").click()
-    expect(page.get_by_role("button", name="Do not keep")).to_have_attribute("aria-pressed", "false")
+    page.get_by_role("button", name="Revive").click()
+    expect(page.get_by_role("button", name="Correct")).to_be_visible()
+    page.keyboard.press("Delete")
     page.get_by_role("button", name="Do not keep").click()
     expect(page.get_by_role("article")).to_contain_text("Not to be kept.")
     assert db.memory.browse(state="hidden").total == 1
@@ -145,7 +148,7 @@ def test_all_hits_are_selected_and_a_question_gets_an_assistants_answer(db, wind
     page.get_by_label("Select the whole page").check()
     page.get_by_role("button", name="Select all 60").click()
     expect(page.get_by_text("60 selected")).to_be_visible()
-    page.get_by_role("button", name="Put away").click()
+    page.keyboard.type("ro")
     expect(page.get_by_role("status")).to_contain_text("60 memories")
     page.get_by_role("searchbox").fill("When is tea?")
     (found,) = db.memory.recall("When is tea?")
@@ -156,18 +159,46 @@ def test_the_briefing_is_edited_and_a_correction_says_what_rests_on_it(db, windo
     liked = db.memory.store("Likes tea", type="preference").id
     db.memory.store("Order a teapot", type="decision", based_on=[liked])
     page = window("briefing")
-    page.get_by_role("button", name="Change").click()
+    page.get_by_role("button", name="Correct").click()
     page.get_by_role("textbox", name="text").fill("Likes coffee")
     page.route("**/memory/inspect", lambda route: None)  # held until the route is removed
     page.get_by_role("button", name="Save").click()
     expect(page.get_by_role("status")).to_contain_text("1 memory rests on it and may be stale: “Order a teapot”")
     expect(page.get_by_role("button", name="Leave out")).to_be_disabled()  # it would name the old version
     page.unroute("**/memory/inspect")
-    expect(page.get_by_role("link", name="Stale 1")).to_be_visible()
+    expect(page.get_by_role("link", name=f"Review {db.memory.review().total + 1} waiting")).to_be_visible()
     page.get_by_role("button", name="Leave out").click()
     expect(page.get_by_text("The briefing is empty")).to_be_visible()
-    page.get_by_role("button", name="Add a line").click()
-    page.get_by_label("What to remember").fill("Call me Ada")
-    page.get_by_role("button", name="Remember").click()
+    page.get_by_role("button", name="New line").click()
+    page.get_by_label("The memory’s text").fill("Call me Ada")
+    page.get_by_role("button", name="Store").click()
     expect(page.locator("pre")).to_contain_text("Call me Ada")
     assert "Call me Ada" in db.memory.briefing().text
+
+
+def test_one_remove_asks_why_and_takes_one_key(db, window, axe):
+    id = db.memory.store(FERRY).id
+    page = window(f"memories/{id}")
+    for key, state in (("o", "archived"), ("w", "retracted"), ("d", "hidden")):
+        page.get_by_role("button", name="Remove R").click()
+        expect(page.get_by_role("dialog", name="Why remove this?")).to_contain_text(FERRY)
+        page.keyboard.press(key)
+        expect(page.get_by_role("button", name="Revive")).to_be_visible()
+        assert db.memory.browse(state=state).total == 1
+        page.get_by_role("button", name="Revive").click()
+        expect(page.get_by_role("button", name="Correct")).to_be_visible()
+    page.keyboard.press("r")
+    axe(page)
+    page.keyboard.press("e")
+    expect(page.get_by_role("dialog")).to_contain_text("Erase 1 memory for good?")
+    page.keyboard.press("Escape")
+    assert db.memory.browse().total == 1
+
+
+def test_the_hits_of_a_search_are_removed_together(db, window):
+    db.memory.store_all([{"content": f"Ferry note {number}"} for number in range(60)] + [{"content": "Tea at five"}])
+    page = window("memories?q=ferry")
+    page.get_by_role("button", name="Remove all of this").click()
+    page.get_by_role("dialog", name="Why remove 60 memories?").get_by_role("button", name="Wrong").click()
+    expect(page.get_by_role("status")).to_contain_text("Removed as wrong: 60 memories.")
+    assert db.memory.browse().total == 1

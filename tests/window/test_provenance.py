@@ -54,14 +54,15 @@ def test_a_wrong_decision_is_traced_to_its_source_and_becomes_stale(db, context,
         expect(page.locator("textarea")).to_have_count(0)
         assistant.submit(talk, address, sees_the_correction).result()
 
-        page.get_by_role("link", name="Stale").click()
+        page.get_by_role("link", name="Review").click()
+        page.get_by_role("link", name="Stale 1").click()
         expect(page.get_by_role("article")).to_contain_text("Corrected since")
         axe(page)
         page.get_by_role("button", name="It still holds").click()
         expect(page.get_by_role("heading", name="No decision is stale")).to_be_visible()
-        page.get_by_role("button", name="Undo").click()
+        page.get_by_role("button", name="Undo Z").click()
         page.get_by_role("link", name="See why").click()
-        expect(page.get_by_role("article")).to_contain_text("A source has changed")
+        expect(page.get_by_role("article")).to_contain_text("Its evidence has changed")
         axe(page)
 
 

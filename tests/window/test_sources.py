@@ -22,10 +22,10 @@ def test_a_note_is_previewed_read_removed_and_brought_back(db, window, axe) -> N
     expect(page.get_by_role("list", name="Samples")).to_contain_text("feldspar")
     assert db.memory.browse().total == 0
     upload(page, "Glaze.md", NOTE, "Import")
-    page.get_by_role("link", name="Read it, or take it back").click()
+    page.get_by_role("link", name="Read it, or remove it").click()
     expect(main.get_by_role("heading")).to_have_text(["Glaze.md", "Glaze", "Recipe", "Firing"])
     main.get_by_role("button", name="Remove…").click()
-    expect(main).to_contain_text("This takes back 3 memories.")
+    expect(main).to_contain_text("This removes 3 memories.")
     axe(page)
     main.get_by_role("button", name="Remove", exact=True).click()
     expect(main).to_contain_text("3 removed")
@@ -45,6 +45,6 @@ def test_importing_again_corrects_the_order_of_dates(db, window) -> None:
         main.get_by_role("button", name=button).click()
         page.get_by_label("Order of dates").select_option(order)
         upload(page, "chat.txt", CHAT, "Import")
-        page.get_by_role("link", name="Read it, or take it back").click()
+        page.get_by_role("link", name="Read it, or remove it").click()
         expect(main.get_by_role("heading", name=day)).to_be_visible()
     assert db.memory.browse().total == 2

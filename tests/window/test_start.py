@@ -28,19 +28,19 @@ def test_an_empty_store_is_filled_by_hand_and_from_a_file(db, window, axe) -> No
     expect(page.get_by_role("button", name="Load the sample")).to_be_visible()
     axe(page)
     page.get_by_role("button", name="Write a memory").click()
-    page.get_by_label("What to remember").fill("I fire on Fridays")
+    page.get_by_label("The memory’s text").fill("I fire on Fridays")
     page.get_by_label("Project").fill("pottery")
-    page.get_by_role("button", name="Remember").click()
+    page.get_by_role("button", name="Store").click()
     expect(page.get_by_role("link", name="I fire on Fridays")).to_contain_text("You wrote it")
     assert db.memory.browse(project="pottery").total == 1
 
     page.get_by_role("button", name="Import a file").click()
     dialog = page.get_by_role("dialog")
     for name, text, report in (
-        ("chat.txt", CHAT, "2 memories added."),
+        ("chat.txt", CHAT, "2 memories stored."),
         ("chat.txt", CHAT, "2 already there."),
-        ("note.md", "Glaze needs a day to dry.", "1 memory added."),
-        ("note.md", "Clay keeps in a bag.", "1 memory added. Read notes"),
+        ("note.md", "Glaze needs a day to dry.", "1 memory stored."),
+        ("note.md", "Clay keeps in a bag.", "1 memory stored. Read notes"),
         ("odd.json", '{"a": 1}', "Failed: files in no known format"),
     ):
         page.get_by_label("File", exact=True).set_input_files({"name": name, "mimeType": "", "buffer": text.encode()})
@@ -51,7 +51,7 @@ def test_an_empty_store_is_filled_by_hand_and_from_a_file(db, window, axe) -> No
     assert (db.memory.browse().total, db.memory.review().total) == (5, 0)
     page.get_by_label("Speaker").select_option("Bo")
     expect(page.get_by_role("link", name="kiln")).to_have_count(1)
-    for view in ("Memories", "Timeline", "Activity"):
+    for view in ("Activity", "Memories", "Timeline"):
         page.get_by_role("link", name=view, exact=True).click()
         expect(page.get_by_role("main")).to_contain_text("Bo: Mind the kiln door")
     page.get_by_role("link", name="Topics").click()
@@ -62,11 +62,13 @@ def test_the_sample_keeps_to_its_space_and_is_erased_in_one_step(db, window) -> 
     page = window()
     page.get_by_role("button", name="Load the sample").click()
     expect(page.get_by_role("banner")).to_contain_text("Space sample")
+    page.get_by_role("link", name="Activity").click()
     page.get_by_role("link", name="Briefing").click()
     expect(page.locator("pre")).to_contain_text("made-up person")
     assert db.memory.briefing().text == ""
     page.get_by_role("link", name="Memories", exact=True).click()
-    page.get_by_role("button", name="Erase all of this").click()
+    page.get_by_role("button", name="Remove all of this").click()
+    page.get_by_role("button", name="Erase for good").click()
     page.get_by_role("button", name="Erase, with no undo").click()
     expect(page.get_by_role("heading", name="Erased")).to_be_visible()
     assert db.memory.browse(state="all").total == 0

@@ -1,10 +1,11 @@
 <script lang="ts">
   import { untrack } from 'svelte';
+  import Bar from './Bar.svelte';
   import Copies from './Copies.svelte';
   import Help from './Help.svelte';
   import Menu from './Menu.svelte';
   import Palette from './Palette.svelte';
-  import Place from './Place.svelte';
+
   import Toast from './Toast.svelte';
   import { undo } from './lib/changes.svelte';
   import { keys } from './lib/keys.svelte';
@@ -14,10 +15,12 @@
   import { go, route } from './lib/route.svelte';
   import { askStore, store, type About } from './lib/store.svelte';
   import Erase from './views/memories/Erase.svelte';
+  import Remove from './views/memories/Remove.svelte';
+  import { removing } from './views/memories/removing.svelte';
   import Add from './views/start/Add.svelte';
   import Connect from './views/start/Connect.svelte';
   import Import from './views/start/Import.svelte';
-  import { views } from './views';
+  import { titleOf, views, type View } from './views';
 
   const view = $derived(views.find(({ name }) => name === route.view) ?? views[0]);
   let help: Help;
@@ -26,6 +29,8 @@
   const DIALOGS = { add: Add, pin: Add, import: Import, connect: Connect, palette: Palette };
   const Open = $derived(store.dialog && DIALOGS[store.dialog]);
   const about = load(() => askStore<About>('about'));
+  const counted = load(() => Promise.all(views.map(({ waiting }) => waiting?.().catch(() => 0))));
+  const waitingIn = (view: View) => counted.value?.[views.indexOf(view)] ?? 0;
 
   $effect(() => {
     const [isFirst, found] = [untrack(() => !store.about), about.value];
@@ -41,15 +46,15 @@
   }
 
   keys('Everywhere', () => ({
-    '+': ['Add a memory', () => (store.dialog = 'add')],
+    '+': ['New memory', () => (store.dialog = 'add')],
     z: ['Undo the last change', () => undo()],
     '?': ['List the keys', () => help.open()],
   }));
-  keys('Go to', () => Object.fromEntries(views.map(({ name, label, key }) => [`g+${key}`, [label, () => go(name)]])));
+  keys('Go to', () => Object.fromEntries(views.map((to) => [`g+${to.key}`, [titleOf(to), () => go(to.name)]])));
 </script>
 
 <svelte:window {onkeydown} />
-<svelte:head><title>{view.label} · MemoraDB</title></svelte:head>
+<svelte:head><title>{titleOf(view)} · MemoraDB</title></svelte:head>
 
 {#snippet failure()}
   <div class="empty">
@@ -67,14 +72,15 @@
       <p role="alert"><b>This browser is not signed in.</b> Open the link that <code>memoradb window</code> prints.</p>
     {/if}
     <Copies />
-    <Place />
+    <Bar {view} {waitingIn} />
   </header>
-  <Menu current={view.name} onhelp={() => help.open()} />
+  <Menu {view} {waitingIn} onhelp={() => help.open()} />
   <main bind:this={main} tabindex="-1" aria-busy={live.requests > 0}>
-    {#await view.load()}<Loading />{:then View}<View.default />{:catch}{@render failure()}{/await}
+    {#await view.load()}<Loading />{:then loaded}<loaded.default />{:catch}{@render failure()}{/await}
   </main>
 </div>
 <Toast />
+{#if removing.asked}<Remove />{/if}
 <Erase />
 {#if Open}<Open />{/if}
 <Help bind:this={help} />

@@ -1,30 +1,16 @@
-<!-- @component The number of things that wait on a page, for the menu. -->
+<!-- @component The number of things that wait in a place or view. -->
 <script lang="ts">
-  import { load } from './lib/load.svelte';
-
-  let { read }: { read: () => Promise<number | undefined> } = $props();
-  const counted = load(() => read());
-  const total = $derived(counted.value);
+  let { total }: { total: number } = $props();
 </script>
 
 {#if total}<b>{total > 99 ? '99+' : total} <span class="hidden">waiting</span></b>{/if}
 
 <style>
   b {
-    margin-left: auto;
     padding: 0 6px;
     border-radius: 10px;
     background: var(--marker);
     color: var(--marker-ink);
-    font: 600 12px/20px var(--sans);
-  }
-  @media (max-width: 1100px) {
-    b {
-      position: absolute;
-      top: 2px;
-      left: calc(50% + 8px);
-      padding: 0 5px;
-      font: 600 10px/16px var(--sans);
-    }
+    font: 600 11px/18px var(--sans);
   }
 </style>

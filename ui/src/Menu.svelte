@@ -1,34 +1,21 @@
 <script lang="ts">
   import Count from './Count.svelte';
-  import { call } from './lib/api';
+
   import Icon from './lib/Icon.svelte';
-  import { address } from './lib/route.svelte';
-  import { chosen } from './lib/store.svelte';
-  import { views } from './views';
+  import { linkTo, places, type View } from './views';
 
-  let { current, onhelp }: { current: string; onhelp: () => void } = $props();
-
-  /** The pages that stay in the chosen space. */
-  const BY_SPACE = ['memories', 'briefing', 'facts'];
-  const COUNTS: Record<string, () => Promise<number | undefined>> = {
-    review: async () => (await call('review', { limit: 0 })).total,
-    stale: async () => (await call('stale', { all_spaces: true, limit: 100 })).memories?.length,
-  };
+  let { view, waitingIn, onhelp }: { view: View; waitingIn: (view: View) => number; onhelp: () => void } = $props();
 </script>
 
 <nav aria-label="Pages">
   <p class="brand"><img src="icon.svg" alt="" width="22" height="22" /> <span>MemoraDB</span></p>
   <ul>
-    {#each views as { name, label, key }}
+    {#each places as { label, icon, views }}
       <li>
-        <a
-          href={address(name, '', BY_SPACE.includes(name) ? { space: chosen('space') } : {})}
-          title="{label} (G {key.toUpperCase()})"
-          aria-current={current === name ? 'page' : undefined}
-        >
-          <Icon {name} />
+        <a href={linkTo(views[0])} title="{label} (G {views[0].key.toUpperCase()})" aria-current={views.includes(view)}>
+          <Icon name={icon} />
           {label}
-          {#if name in COUNTS}<Count read={COUNTS[name]} />{/if}
+          <span class="count"><Count total={views.reduce((sum, counted) => sum + waitingIn(counted), 0)} /></span>
         </a>
       </li>
     {/each}
@@ -63,12 +50,16 @@
     text-decoration: none;
   }
   a:hover,
-  a[aria-current] {
+  a[aria-current='true'] {
     background: var(--current);
     color: var(--ink);
   }
-  a[aria-current] {
+  a[aria-current='true'] {
     font-weight: 600;
+  }
+  .count {
+    margin-left: auto;
+    display: flex;
   }
   button {
     margin-top: auto;
@@ -93,6 +84,11 @@
       padding: 8px 0 6px;
       font-size: 11px;
     }
+    .count {
+      position: absolute;
+      top: 0;
+      left: calc(50% + 8px);
+    }
   }
   @media (max-width: 720px) {
     nav {
@@ -106,7 +102,7 @@
     }
     ul {
       display: grid;
-      grid-template-columns: repeat(6, 1fr);
+      grid-template-columns: repeat(5, 1fr);
     }
     a {
       gap: 1px;

@@ -1,15 +1,26 @@
-<!-- @component Stored text, in the serif and in its own direction. Beyond `limit` characters it offers the rest. -->
+<!--
+@component
+Stored text, with its Markdown rendered, in the serif and in its own direction. Beyond `limit` characters it offers the
+rest. Without `blocks` it fits into a line or a link, and a parent of the class `clamp` cuts it to two lines.
+-->
 <script lang="ts">
+  import { render, type Style } from './markdown';
+  import './markdown.css';
   import { count } from './words';
 
   const INVISIBLE = /[\u00ad\u200b\u202a-\u202e\u2060-\u2069\ufeff\u{e0000}-\u{e007f}]/gu;
-  let { text = '', limit = 2000 }: { text?: string; limit?: number } = $props();
+  let { text = '', limit = 2000, blocks, verbatim, search }: { text?: string; limit?: number } & Style = $props();
   let expanded = $state<string>();
   const isCut = $derived(text.length > limit && expanded !== text);
+  const shown = $derived(isCut ? `${text.slice(0, limit)}…` : text);
   const invisible = $derived(text.match(INVISIBLE)?.length);
+  // Props are read again with each answer of the server. These change only with their values, so a selection stays.
+  const words = $derived(search);
+  const fill = (parent: HTMLElement) => parent.replaceChildren(render(shown, { blocks, verbatim, search: words }));
 </script>
 
-<bdi class="said">{isCut ? `${text.slice(0, limit)}…` : text}</bdi>
+{#if blocks}<div class="said markdown blocks" {@attach fill}></div>
+{:else}<bdi class="said markdown" {@attach fill}></bdi>{/if}
 {#if isCut}<button onclick={() => (expanded = text)}>Show all {count(text.length, 'character')}</button>{/if}
 {#if invisible}<span class="tag waiting" title="Assistants read these too.">
     {count(invisible, 'invisible character')}

@@ -41,7 +41,7 @@ export async function change<Name extends Operation>(
   }
 }
 
-/** Take back a transaction, by default this tab's latest. */
+/** Undo a transaction, by default this tab's latest. */
 export async function undo(transaction = done.at(-1)): Promise<void> {
   if (!transaction) return say('There is nothing to undo.');
   const place = done.indexOf(transaction);

@@ -27,7 +27,7 @@
         </select>
       </span>
     {/each}
-    {#if store.about?.writes}<button onclick={() => (store.dialog = 'pin')}>Add a line</button>{/if}
+    {#if store.about?.writes}<button onclick={() => (store.dialog = 'pin')}>New line</button>{/if}
   </div>
   {#if briefing.error?.status}<p class="error" role="alert">{briefing.error.message}</p>{/if}
 </header>
@@ -45,7 +45,7 @@
 {:else if briefing.value}
   <div class="empty">
     <h2>The briefing is empty</h2>
-    <p>Add a line, or pin a memory, and assistants are told it before you say anything.</p>
+    <p>Write a line, or pin a memory, and assistants are told it before you say anything.</p>
   </div>
 {:else if !briefing.error}<Loading />{/if}
 

@@ -1,4 +1,4 @@
-<!-- @component One memory of the briefing, to change or to leave out. -->
+<!-- @component One memory of the briefing, to correct or to leave out. -->
 <script lang="ts">
   import { call } from '../../lib/api';
   import { change } from '../../lib/changes.svelte';
@@ -8,7 +8,8 @@
   import Stored from '../../lib/Stored.svelte';
   import { drafts } from '../memories/drafts.svelte';
   import Editor from '../memories/Editor.svelte';
-  import { archive, togglePin, type Inspected } from '../memories/memory';
+  import { ownText, togglePin, type Inspected } from '../memories/memory';
+  import { askToRemove } from '../memories/removing.svelte';
 
   /** Only memories of a higher importance are repeated in every session. */
   const MINOR = 2;
@@ -33,12 +34,17 @@
   {#if found && drafts[id]}
     <Editor {found} bind:draft={drafts[id]} />
   {:else if found}
-    <p><Speaker name={found.memory.speaker} /><Stored text={found.text} limit={600} /></p>
+    <p>
+      <Speaker name={found.memory.speaker} /><Stored
+        text={ownText({ ...found.memory, content: found.text })}
+        limit={600}
+      />
+    </p>
     <div class="filters">
-      <button class="quiet" {disabled} onclick={() => edit(found)}>Change</button>
+      <button class="quiet" {disabled} onclick={() => edit(found)}>Correct</button>
       {#if found.memory.pinned}<button class="quiet" onclick={() => togglePin([found.memory])}>Unpin</button>
       {:else if found.session?.startsWith('captured:')}
-        <button class="quiet" onclick={() => archive([found.memory])}>Put away</button>
+        <button class="quiet" onclick={() => askToRemove([found.memory])}>Remove</button>
       {:else}<button class="quiet" {disabled} onclick={() => leaveOut(found)}>Leave out</button>{/if}
       <a class="lead" href={address('memories', id)}>Open</a>
     </div>

@@ -1,11 +1,11 @@
-<!-- @component How long one memory lasts: its strength, expiry and hold. -->
+<!-- @component How long one memory lasts: its strength, expiry and hold. Unless it `isOpen`, it shows only if one is set. -->
 <script lang="ts">
   import { call, type Operation } from '../../lib/api';
   import { change } from '../../lib/changes.svelte';
   import { load } from '../../lib/load.svelte';
   import { exact, instant } from '../../lib/words';
 
-  let { id, isCurrent }: { id: string; isCurrent: boolean } = $props();
+  let { id, isCurrent, isOpen }: { id: string; isCurrent: boolean; isOpen: boolean } = $props();
   const life = load(() => call('lifecycle', { id }));
   let day = $state('');
 
@@ -17,12 +17,12 @@
   }
 </script>
 
-{#if life.value && (isCurrent || life.value.held)}
+{#if life.value && (life.value.held || (isCurrent && (isOpen || life.value.expires)))}
   {const { strength, held, expires } = $derived(life.value)}
   <h2>How long it lasts</h2>
   <p class="lead">
     {#if held}
-      <b>On hold.</b> It does not fade or expire, and cannot be put away or marked wrong.
+      <b>On hold.</b> It does not fade or expire, and cannot be removed as outdated or wrong.
       {#if expires}Once released, it is valid until {exact(expires)}.{/if}
     {:else}
       <b>Strength {Math.round(strength * 100)} %.</b> Of two equally good answers, the stronger comes first.

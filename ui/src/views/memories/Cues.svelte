@@ -1,12 +1,14 @@
 <!-- @component Shows and edits the further words by which a memory is found. -->
 <script lang="ts">
-  import { isCurrent, setCues, type Listed } from './memory';
+  import { setCues, type Listed } from './memory';
 
   /** The server keeps no more characters. */
   const CUES_MAX = 300;
 
   let { memory, cues }: { memory: Listed; cues?: string } = $props();
   let draft = $state<string>();
+
+  export const edit = () => (draft = cues ?? '');
 
   async function onsubmit(event: SubmitEvent) {
     event.preventDefault();
@@ -34,13 +36,8 @@
     <button>Save cues</button>
     <button type="button" class="quiet" onclick={() => (draft = undefined)}>Cancel</button>
   </form>
-{:else if cues || isCurrent(memory)}
-  <p>
-    {#if cues}Also found by: <bdi>{cues}</bdi>{/if}
-    {#if isCurrent(memory)}
-      <button class="link" onclick={() => (draft = cues ?? '')}>{cues ? 'Edit cues' : 'Add cues'}</button>
-    {/if}
-  </p>
+{:else if cues}
+  <p>Also found by: <bdi>{cues}</bdi></p>
 {/if}
 
 <style>

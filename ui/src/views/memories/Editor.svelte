@@ -16,13 +16,20 @@
 
   async function save() {
     if (isStored(draft)) return discard();
-    if (!isCurrent(found.memory)) return (error = 'Bring this memory back first.');
+    if (!isCurrent(found.memory)) return (error = 'Revive this memory first.');
     const { id, version: expected, locked } = found.memory;
     const { text: content, object, reason } = draft;
     // Naming the lock lets its owner edit a locked memory.
-    const inputs = { id, content, object, expected, locked: locked || null, reason: reason || 'Changed in the window' };
+    const inputs = {
+      id,
+      content,
+      object,
+      expected,
+      locked: locked || null,
+      reason: reason || 'Corrected in the window',
+    };
     const { memory } = found;
-    const summary = async () => `Changed.${await affected(memory)}`;
+    const summary = async () => `Corrected.${await affected(memory)}`;
     isSaving = true;
     if (await change('update', inputs, summary, (failure) => (error = failure.message))) delete drafts[id];
     isSaving = false;

@@ -3,6 +3,7 @@
   import Speaker from '../../lib/Speaker.svelte';
   import { call, post, type Answer, type Failure, type Item } from '../../lib/api';
   import { live } from '../../lib/live.svelte';
+  import Stored from '../../lib/Stored.svelte';
   import { count, figure } from '../../lib/words';
   import { erasing } from './erasing.svelte';
 
@@ -59,7 +60,7 @@
   <ul>
     {#each memories as { id, content, why, space }}
       <li>
-        <span><Speaker {id} /><bdi class="said">{content}</bdi></span>
+        <span><Speaker {id} /><Stored text={content} verbatim /></span>
         <small>
           {why}{#if space}, in the space <bdi>{space}</bdi>{/if}
         </small>

@@ -125,8 +125,8 @@
     {@render choice('client', 'Stored by', 'Any assistant', counted('client', who))}
     {@render choice(
       'source',
-      'Source',
-      'Any source',
+      'Origin',
+      'Any origin',
       counted('source', (source) => sourceWords(source)[0]),
     )}
     {@render choice(

@@ -12,8 +12,8 @@
   type History = Answer<'history'>;
 
   const STATUSES: Values = {
-    archived: 'put it away',
-    retracted: 'marked it wrong',
+    archived: 'removed it as outdated',
+    retracted: 'removed it as wrong',
     ended: 'replaced it',
     conflict: 'contradicted it',
     active: 'put it into use',
@@ -42,15 +42,15 @@
     return kept.answer;
   });
 
-  async function takeBack({ transaction: number }: Revision) {
-    const undone = await change('undo', { number }, 'Taken back.');
-    if (undone?.ids?.[1]) say(`Taken back, for all ${undone.ids.length} memories of that change.`, undone.transaction);
+  async function undo({ transaction: number }: Revision) {
+    const undone = await change('undo', { number }, 'Undone.');
+    if (undone?.ids?.[1]) say(`Undone, for all ${undone.ids.length} memories of that change.`, undone.transaction);
   }
 
   function deed({ change, tool, before = {}, after = {} }: Revision): string {
     if (change === 'created') return 'stored it';
     if (tool === 'memory.merge') return 'merged it with another';
-    if (tool === 'memory.markChecked') return 'checked it against its sources';
+    if (tool === 'memory.markChecked') return 'checked it against its evidence';
     if (tool === 'memory.hold') return after.held ? 'put it on hold' : 'released the hold';
     const flags = ['pinned', 'locked'].filter((flag) => !before[flag] !== !after[flag]);
     const deeds = [
@@ -59,7 +59,7 @@
       ...flags.map((flag) => `${after[flag] ? '' : 'un'}${flag} it`),
     ];
     return (
-      deeds.filter(Boolean).join(' and ') || (after.reviewed || after.reviewed_earlier ? 'reviewed it' : 'changed it')
+      deeds.filter(Boolean).join(' and ') || (after.reviewed || after.reviewed_earlier ? 'reviewed it' : 'corrected it')
     );
   }
 
@@ -79,7 +79,7 @@
             {#if reason}· <bdi>{reason}</bdi>{/if}
           {/if}
           {#if place === 0 && revision.change === 'changed'}
-            · <button class="link" onclick={() => takeBack(revision)}> Take back </button>
+            · <button class="link" onclick={() => undo(revision)}>Undo</button>
           {/if}
         </p>
         {#if after.content}<p class="text">

@@ -17,11 +17,12 @@
   import { store } from '../../lib/store.svelte';
   import { count, figure, group, moment } from '../../lib/words';
   import Start from '../start/Start.svelte';
-  import { askToErase } from './erasing.svelte';
+
   import Filters, { inputs, isAsking } from './Filters.svelte';
   import type { Listed } from './memory';
   import Memory from './Memory.svelte';
   import Recalled from './Recalled.svelte';
+  import { askToRemove } from './removing.svelte';
   import Row from './Row.svelte';
   import Selection from './Selection.svelte';
   import { isNew, lastVisit } from './visit';
@@ -38,7 +39,7 @@
   const position = $derived(rows.findIndex(({ id }) => id === route.id));
   const isFiltered = $derived(Object.keys(route.params).some((name) => !['order', 'page', 'as'].includes(name)));
   const isNewStore = $derived(store.about?.has_memories === false && !isFiltered && !route.id && !states.all);
-  /** The filters that erasing knows. It is offered only if no other one narrows the list. */
+  /** The filters that erasing knows. It takes them in place of the hits, unless another one narrows the list. */
   const erasable = $derived.by(() => {
     const { q: text, about, session, space, order, page, as, state = 'all', ...others } = route.params;
     const isPlain = !isAsking() && state === 'all' && !Object.keys(others).length;
@@ -89,13 +90,15 @@
     for (const row of some) isChosen ? chosen.set(row.id, row) : chosen.delete(row.id);
   }
 
-  async function chooseAll() {
-    const found = call('browse', { ...inputs(), limit: SELECTED_MAX });
-    await found.then(
-      ({ memories = [] }) => choose(memories, true),
+  /** Pass the hits of all pages to `take`. */
+  async function withHits(take: (hits: Listed[]) => void) {
+    await call('browse', { ...inputs(), limit: SELECTED_MAX }).then(
+      ({ memories = [] }) => take(memories),
       (failure: Failure) => say(failure.message),
     );
   }
+  const chooseAll = () => withHits((hits) => choose(hits, true));
+  const removeAll = () => withHits((hits) => askToRemove(hits, () => chosen.clear(), erasable));
 
   function toggle(place: number, isRange = false) {
     const last = rows.findIndex(({ id }) => id === lastChosen);
@@ -150,7 +153,7 @@
               onchange={() => choose(rows, !isAllChosen)}
             />
             <p aria-hidden="true">
-              <span>Memory</span><span>Trust and source</span><span>Stored by</span><span class="right">When</span>
+              <span>Memory</span><span>Trust and origin</span><span>Stored by</span><span class="right">When</span>
             </p>
           </div>
           <ol>
@@ -188,7 +191,9 @@
           </button>
         {/if}
         <span class="space"></span>
-        {#if erasable}<button class="quiet" onclick={() => askToErase(erasable)}>Erase all of this…</button>{/if}
+        {#if erasable || (isFiltered && total)}<button class="quiet" onclick={removeAll}>
+            Remove all of this…
+          </button>{/if}
         <Query text={page.value?.memql} />
       </footer>
     </section>

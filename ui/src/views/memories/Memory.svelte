@@ -6,6 +6,7 @@
   import Icon from '../../lib/Icon.svelte';
   import { keys } from '../../lib/keys.svelte';
   import { load } from '../../lib/load.svelte';
+  import More from '../../lib/More.svelte';
   import Query from '../../lib/Query.svelte';
   import { address, route } from '../../lib/route.svelte';
   import Stored from '../../lib/Stored.svelte';
@@ -16,15 +17,13 @@
   import Cues from './Cues.svelte';
   import { drafts } from './drafts.svelte';
   import Editor from './Editor.svelte';
-  import { askToErase } from './erasing.svelte';
+
   import Given from './Given.svelte';
   import History from './History.svelte';
   import {
-    archive,
-    hide,
     isCurrent,
     moveTo,
-    retract,
+    remove,
     revive,
     setPersonal,
     sourceWords,
@@ -38,6 +37,7 @@
   import type { Listed } from './memory';
   import Neighbours from './Neighbours.svelte';
   import ProjectForm from './ProjectForm.svelte';
+  import { askToRemove } from './removing.svelte';
   import Trust from './Trust.svelte';
   import Wordings from './Wordings.svelte';
 
@@ -55,11 +55,14 @@
   const found = $derived(inspected.value);
   const memory = $derived(found?.memory ?? row);
   const text = $derived(found?.text ?? row?.content ?? '');
+  const own = $derived(ownText({ ...memory, content: text }));
   const details = $derived(found?.details ?? {});
   const rival = $derived(found?.neighbours?.find((one) => one.relation === 'contradicts' && isCurrent(one.memory)));
   const draft = $derived(drafts[id]);
   let wantsEdit = $state(false);
   let isMoving = $state(false);
+  let isLifeOpen = $state(false);
+  let cues = $state<Cues>();
   let body: HTMLElement;
 
   $effect(() => {
@@ -73,17 +76,19 @@
   });
 
   const edit = () => (wantsEdit = true);
-  const wrong = () => memory && (memory.status === 'retracted' ? revive : retract)([memory]);
-  const away = () =>
-    memory && memory.status !== 'retracted' && (memory.status === 'archived' ? revive : archive)([memory]);
-  const erase = () => askToErase({ ids: [id] }, close);
+  const isRemoved = $derived(!!memory && !isCurrent(memory) && memory.status !== 'pending');
+  const askWhy = () => memory && askToRemove([memory]);
+  /** The key of a reason removes at once, and revives what was removed for that reason. */
+  const toggle = (mode: 'retract' | 'archive', status: string) =>
+    memory && (memory.status === status ? revive([memory]) : remove([memory], mode));
   const pin = () => memory && togglePin([memory]);
   const lock = () => memory && toggleLock([memory]);
 
   keys('The open memory', () => ({
-    e: ['Change the text', edit],
-    w: ['Mark as wrong', wrong],
-    a: ['Put away', away],
+    e: ['Correct', edit],
+    'r Delete': ['Remove', askWhy],
+    w: ['Remove as wrong', () => toggle('retract', 'retracted')],
+    a: ['Remove as outdated', () => memory?.status !== 'retracted' && toggle('archive', 'archived')],
     p: ['Pin', pin],
     l: ['Lock against assistants', lock],
   }));
@@ -99,7 +104,25 @@
       <Icon name="down" />
     </button>
     <small class="space">{place}</small>
-    {#if found}<Query text={found.memql} />{/if}
+    {#if memory && !draft}
+      {#if isRemoved}<button onclick={() => revive([memory])}><Icon name="undo" /> Revive</button>
+      {:else}<button onclick={edit}><Icon name="edit" /> Correct <kbd>E</kbd></button>{/if}
+      <button onclick={askWhy}><Icon name="remove" /> Remove <kbd>R</kbd></button>
+      <More
+        actions={[
+          [memory.pinned ? 'Unpin' : 'Pin to every session', pin, 'P'],
+          [memory.locked ? 'Unlock' : 'Lock against assistants', lock, 'L'],
+          [
+            details.personal ? 'Mark as not personal' : 'Mark as personal',
+            () => setPersonal(memory, !details.personal),
+          ],
+          ['Move to a project…', () => (isMoving = true)],
+          isCurrent(memory) && ['Words to find it by…', () => cues?.edit()],
+          isCurrent(memory) && ['Expiry and hold…', () => (isLifeOpen = true)],
+        ]}
+      />
+    {/if}
+    <Query text={found?.memql} of="memory" />
   </header>
 
   <div class="body" bind:this={body} tabindex="-1">
@@ -119,12 +142,11 @@
           <b>{stateWords(memory)}.</b> Assistants are not given this any more.
           {#if details.ended_by}<a href={address('memories', details.ended_by, route.params)}>Another memory</a> took its
             place.{/if}
-          <button class="link" onclick={() => revive([memory])}>Bring it back</button>
         </p>
       {:else if rival && (memory.status === 'conflict' || rival.memory.status === 'conflict')}
         <p class="note waiting">
-          Another memory says something else: <Speaker name={rival.memory.speaker} /><q dir="auto">
-            {rival.memory.content}
+          Another memory says something else: <Speaker name={rival.memory.speaker} /><q>
+            <Stored text={rival.memory.content} />
           </q>
           <a href={address('review', id)}><b>Which one is true?</b></a>
         </p>
@@ -135,12 +157,10 @@
       {#if draft && found}
         <Editor {found} bind:draft={drafts[id]} />
       {:else}
-        <p class={['text', { long: text.length >= 300, wrong: memory.status === 'retracted' }]}>
-          <Caption heading={memory.heading} /><Speaker name={memory.speaker} /><Stored
-            text={ownText({ ...memory, content: text })}
-            limit={1000}
-          />
-        </p>
+        <div class={['text', { long: own.length >= 160 || own.includes('\n'), wrong: memory.status === 'retracted' }]}>
+          <Caption heading={memory.heading} /><Speaker name={memory.speaker} />
+          <Stored text={own} limit={4000} search={route.params.q} blocks />
+        </div>
       {/if}
       <p class="lead">
         {#if details.distilled && memory.source === 'human_curation'}
@@ -155,6 +175,14 @@
           <Trust level={memory.trust} /> <span aria-hidden="true">{TRUST[memory.trust]}</span>
           {#if memory.at}· said {moment(memory.at)}{/if}
         </span>
+        {#if memory.pinned}<span class="tag" title="Every session starts with it.">Pinned</span>{/if}
+        {#if memory.locked}<span class="tag" title="Assistants cannot change it.">Locked</span>{/if}
+        {#if details.personal}<span
+            class="tag"
+            title="Unless it is pinned, briefings in git repositories leave it out."
+          >
+            Personal
+          </span>{/if}
         {#if memory.space}<a class="chip" href={address('memories', '', { space: memory.space })}>
             Space <bdi>{memory.space}</bdi>
           </a>{/if}
@@ -166,57 +194,21 @@
           </a>{/each}
       </p>
 
-      {#if found && !draft}{#key id}<Cues {memory} cues={details.cues} />{/key}{/if}
+      {#if found && !draft}{#key id}<Cues bind:this={cues} {memory} cues={details.cues} />{/key}{/if}
 
-      {#if !draft}
-        <p class="line actions">
-          <button onclick={edit}><Icon name="edit" /> Change <kbd>E</kbd></button>
-          <button onclick={wrong} aria-pressed={memory.status === 'retracted' && !memory.hidden}>
-            <Icon name="wrong" /> Wrong <kbd>W</kbd>
-          </button>
-          <button onclick={away} aria-pressed={memory.status === 'archived'} disabled={memory.status === 'retracted'}>
-            <Icon name="away" /> Put away <kbd>A</kbd>
-          </button>
-          <button onclick={pin} aria-pressed={memory.pinned} title="Include it in every context">
-            <Icon name="pin" />
-            {memory.pinned ? 'Pinned' : 'Pin'} <kbd>P</kbd>
-          </button>
-          <button onclick={lock} aria-pressed={memory.locked} title="Keep assistants from changing it">
-            <Icon name="lock" />
-            {memory.locked ? 'Locked' : 'Lock'} <kbd>L</kbd>
-          </button>
-          <button
-            onclick={() => setPersonal(memory, !details.personal)}
-            aria-pressed={!!details.personal}
-            title="Keep it out of the briefing in git repositories, unless it is pinned"
-          >
-            Personal
-          </button>
-          <button
-            onclick={() => (memory.hidden ? revive : hide)([memory])}
-            aria-pressed={!!memory.hidden}
-            title="Hide it from every assistant, and bring no earlier value back"
-          >
-            Do not keep
-          </button>
-          <button onclick={() => (isMoving = !isMoving)} aria-pressed={isMoving} title="Move it to a project">
-            Move…
-          </button>
-          <button onclick={erase} title="Remove it from the store and its history">Erase…</button>
-        </p>
-        {#if isMoving}
-          <ProjectForm
-            label="To the project"
-            action="Move"
-            value={memory.project}
-            mayBeNone
-            submit={async (name) => (isMoving = !(await moveTo([memory], name)))}
-            cancel={() => (isMoving = false)}
-          />
-        {/if}
+      {#if isMoving && !draft}
+        <ProjectForm
+          label="To the project"
+          action="Move"
+          value={memory.project}
+          mayBeNone
+          submit={async (name) => (isMoving = !(await moveTo([memory], name)))}
+          cancel={() => (isMoving = false)}
+        />
       {/if}
 
       {#if found}
+        <Life {id} isCurrent={isCurrent(memory)} isOpen={isLifeOpen} />
         <Provenance {id} space={memory.space} isCurrent={isCurrent(memory)} />
         {#if found.session || !details.distilled}
           <h2>Where it comes from</h2>
@@ -228,7 +220,7 @@
         {/if}
         <h2>Who was given it</h2>
         <Given {id} />
-        <Life {id} isCurrent={isCurrent(memory)} />
+
         <h2>How it changed</h2>
         <History {id} fingerprint={JSON.stringify([memory, details, text.length])} />
         {#if found.neighbours}
@@ -252,6 +244,9 @@
     padding: 8px 12px;
     border-bottom: 1px solid var(--line);
   }
+  header small {
+    white-space: nowrap;
+  }
   .body {
     position: relative;
     flex: 1;
@@ -266,9 +261,7 @@
     line-height: 1.35;
     letter-spacing: -0.01em;
   }
-  .text :global(.said) {
-    display: block;
-  }
+
   .long {
     font-size: 16px;
     line-height: 1.6;
@@ -291,15 +284,17 @@
     font-size: 13px;
     color: var(--soft);
   }
-  .actions {
-    margin-top: 18px;
-  }
+
   h2 {
     margin: 32px 0 10px;
     font-size: 13px;
     font-weight: 650;
   }
   @media (max-width: 720px) {
+    header small {
+      visibility: hidden;
+      width: 0;
+    }
     .body {
       padding: 20px 16px 96px;
     }

@@ -1,9 +1,11 @@
 <!-- @component The memories that are linked to one memory or worded like it, each with the reason. -->
 <script lang="ts">
+  import Caption from '../../lib/Caption.svelte';
   import Speaker from '../../lib/Speaker.svelte';
   import { address, route } from '../../lib/route.svelte';
+  import Stored from '../../lib/Stored.svelte';
   import { when } from '../../lib/words';
-  import { STATES, type Inspected } from './memory';
+  import { ownText, STATES, type Inspected } from './memory';
 
   const RELATIONS: Record<string, [outgoing: string, incoming?: string]> = {
     supersedes: ['Replaced by this memory', 'Replaces this memory'],
@@ -26,7 +28,8 @@
   {#each neighbours ?? [] as { memory, relation, incoming }}
     <li>
       <a href={address('memories', memory.id, route.params)}>
-        <span class="said" dir="auto"><Speaker name={memory.speaker} />{memory.content}</span>
+        <Caption heading={memory.heading} />
+        <span class="clamp" dir="auto"><Speaker name={memory.speaker} /><Stored text={ownText(memory)} /></span>
         <small>
           {[reason(relation, incoming), STATES[memory.status], when(memory.at)].filter(Boolean).join(' · ')}
         </small>
@@ -46,7 +49,7 @@
   a:hover {
     background: var(--hover);
   }
-  .said {
+  span {
     font-size: 15px;
   }
 </style>

@@ -4,6 +4,7 @@
   import Speaker from '../../lib/Speaker.svelte';
   import Icon from '../../lib/Icon.svelte';
   import { address, route } from '../../lib/route.svelte';
+  import Stored from '../../lib/Stored.svelte';
   import { exact, when } from '../../lib/words';
   import { drafts } from './drafts.svelte';
   import { isCurrent, isWaiting, ownText, sourceWords, stateWords, TRUST, who, type Listed } from './memory';
@@ -13,11 +14,6 @@
   let { memory, isChosen, onchoose }: { memory: Listed; isChosen: boolean; onchoose: (isRange: boolean) => void } =
     $props();
   const isOpen = $derived(memory.id === route.id);
-  const words = $derived(route.params.q?.match(/[\p{L}\p{M}\p{N}]{3,}/gu));
-  /** The text, with the searched words at the odd places. */
-  const parts = $derived(
-    words ? ownText(memory).split(new RegExp(`(?<!\\p{L})(${words.join('|')})`, 'iu')) : [ownText(memory)],
-  );
 </script>
 
 <li class={{ on: isOpen || isChosen, former: !isCurrent(memory) }}>
@@ -32,10 +28,11 @@
   <a id="row-{memory.id}" href={address('memories', memory.id, route.params)} aria-current={isOpen}>
     <Caption heading={memory.heading} />
     <span class="first">
-      <span class="said" dir="auto">
-        {#if isNew(memory)}<span class="new" role="img" title="New"></span>{/if}<Speaker
-          name={memory.speaker}
-        />{#each parts as part, place}{#if place % 2}<b>{part}</b>{:else}{part}{/if}{/each}
+      <span class="text clamp" dir="auto">
+        {#if isNew(memory)}<span class="new" role="img" title="New"></span>{/if}<Speaker name={memory.speaker} /><Stored
+          text={ownText(memory)}
+          search={route.params.q}
+        />
       </span>
       {#if drafts[memory.id]}<span class="tag">Unsaved edit</span>{/if}
       {#if memory.space}<bdi class="tag" title="Space">{memory.space}</bdi>{/if}
@@ -102,17 +99,11 @@
     gap: 8px;
     align-items: baseline;
   }
-  .said {
-    display: -webkit-box;
-    -webkit-box-orient: vertical;
-    -webkit-line-clamp: 2;
-    line-clamp: 2;
-    overflow: hidden;
-    white-space: normal;
+  .text {
     font-size: 15px;
     color: var(--ink);
   }
-  .former .said {
+  .former .text {
     color: var(--faint);
   }
   .tag,

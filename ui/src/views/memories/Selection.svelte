@@ -2,10 +2,13 @@
 <script lang="ts">
   import Speaker from '../../lib/Speaker.svelte';
   import Icon from '../../lib/Icon.svelte';
+  import { keys } from '../../lib/keys.svelte';
+  import More from '../../lib/More.svelte';
+  import Stored from '../../lib/Stored.svelte';
   import { figure } from '../../lib/words';
-  import { askToErase } from './erasing.svelte';
-  import { archive, isCurrent, merge, moveTo, retract, revive, toggleLock, togglePin, type Listed } from './memory';
+  import { isCurrent, merge, moveTo, ownText, revive, toggleLock, togglePin, type Listed } from './memory';
   import ProjectForm from './ProjectForm.svelte';
+  import { askToRemove } from './removing.svelte';
 
   let { memories, clear }: { memories: Listed[]; clear: () => void } = $props();
   const MERGED_MAX = 100;
@@ -16,30 +19,28 @@
   async function run(action: typeof merge, ordered = memories) {
     if (await action(ordered)) clear();
   }
+
+  const askWhy = () => askToRemove(memories, clear);
+  keys('The selected memories', () => ({ 'r Delete': ['Remove', askWhy] }));
 </script>
 
 <div class="selection" role="group" aria-label="Selected memories">
-  <p>
+  <div class="bar">
     <b>{figure(memories.length)} selected</b>
     <button class="quiet" onclick={clear}>Select none</button>
     <span class="space"></span>
-    {#if canMerge}<button aria-pressed={isMerging} onclick={() => (isMerging = !isMerging)}>Merge…</button>{/if}
-    <button aria-pressed={isMoving} onclick={() => (isMoving = !isMoving)}>Move…</button>
-    {#if !memories.every(isCurrent)}<button onclick={() => run(revive)}><Icon name="undo" /> Bring back</button>{/if}
-    {#if memories.some(isCurrent)}
-      <button onclick={() => run(retract)}><Icon name="wrong" /> Wrong</button>
-      <button onclick={() => run(archive)}><Icon name="away" /> Put away</button>
-    {/if}
-    <button onclick={() => run(togglePin)}>
-      <Icon name="pin" />
-      {memories.every(({ pinned }) => pinned) ? 'Unpin' : 'Pin'}
-    </button>
-    <button onclick={() => run(toggleLock)}>
-      <Icon name="lock" />
-      {memories.every(({ locked }) => locked) ? 'Unlock' : 'Lock'}
-    </button>
-    <button onclick={() => askToErase({ ids: memories.map(({ id }) => id) }, clear)}>Erase…</button>
-  </p>
+    {#if !memories.every(isCurrent)}<button onclick={() => run(revive)}><Icon name="undo" /> Revive</button>{/if}
+    <button onclick={askWhy}><Icon name="remove" /> Remove</button>
+    <More
+      label="More for the selected"
+      actions={[
+        [memories.every(({ pinned }) => pinned) ? 'Unpin' : 'Pin to every session', () => run(togglePin)],
+        [memories.every(({ locked }) => locked) ? 'Unlock' : 'Lock against assistants', () => run(toggleLock)],
+        ['Move to a project…', () => (isMoving = true)],
+        canMerge && ['Merge…', () => (isMerging = true)],
+      ]}
+    />
+  </div>
   {#if isMoving}
     <ProjectForm
       label="To the project"
@@ -50,12 +51,12 @@
     />
   {/if}
   {#if canMerge && isMerging}
-    <p class="lead">Which wording stays? It takes over the topics of the others, which are put away.</p>
+    <p class="lead">Which wording stays? It takes over the topics of the others, which become outdated.</p>
     <ul>
       {#each memories as kept (kept.id)}
         <li>
           <button onclick={() => run(merge, [kept, ...memories.filter(({ id }) => id !== kept.id)])}>
-            <Speaker name={kept.speaker} /><bdi class="said">{kept.content}</bdi>
+            <Speaker name={kept.speaker} /><Stored text={ownText(kept)} />
           </button>
         </li>
       {/each}
@@ -71,7 +72,7 @@
     background: var(--desk);
     border-top: 1px solid var(--edge);
   }
-  p {
+  .bar {
     display: flex;
     flex-wrap: wrap;
     gap: 6px;
@@ -91,10 +92,5 @@
     text-align: start;
     font-size: 15px;
     outline-offset: -2px;
-  }
-  @container (max-width: 760px) {
-    .space {
-      flex-basis: 100%;
-    }
   }
 </style>

@@ -6,6 +6,9 @@ import { count } from '../../lib/words';
 
 export type Listed = Item<Answer<'browse'>['memories']>;
 
+/** A memory of which a view knows at least this much. */
+export type Known = Pick<Listed, 'id' | 'content'> & Partial<Listed>;
+
 export type Page = Answer<'browse'>;
 
 export type Wording = Item<Inspected['wordings']>;
@@ -13,7 +16,7 @@ export type Wording = Item<Inspected['wordings']>;
 export type Inspected = Answer<'inspect'>;
 
 const SOURCES: Record<string, [short: string, long: string]> = {
-  '': ['Unknown source', 'No source was given.'],
+  '': ['Unknown origin', 'Its origin was not given.'],
   user_input: ['Said by a person', 'A person said it in a conversation.'],
   llm_inference: ['Concluded', 'The assistant concluded it.'],
   system_observation: ['Noticed at work', 'The assistant noticed it while working.'],
@@ -30,8 +33,8 @@ export const STATES: Record<string, string> = {
   conflict: 'Contradicted',
   pinned: 'Pinned',
   locked: 'Locked',
-  archived: 'Put away',
-  retracted: 'Marked wrong',
+  archived: 'Outdated',
+  retracted: 'Wrong',
   hidden: 'Not to be kept',
   ended: 'Replaced or expired',
   all: 'Everything',
@@ -41,7 +44,7 @@ export const TRUST = ['', 'Very low trust', 'Low trust', 'Medium trust', 'High t
 export const sourceWords = (source = '', speaker?: string) =>
   source === 'user_input' && speaker
     ? [`${speaker} said it`, `${speaker} said it in a conversation.`]
-    : (SOURCES[source] ?? [source, `Its source is “${source}”.`]);
+    : (SOURCES[source] ?? [source, `Its origin is “${source}”.`]);
 export const stateWords = ({ hidden, status }: Listed) => (hidden ? STATES.hidden : (STATES[status] ?? status));
 export const who = (client?: string) => (client === 'window' ? 'You' : client || 'A program');
 export const isWaiting = ({ status }: { status: string }) => status === 'proposed' || status === 'conflict';
@@ -54,7 +57,7 @@ export function ownText({ content, heading }: { content: string; heading?: strin
 }
 
 /** A sentence on the decisions and conclusions that rest on a memory which has just changed, if there are any. */
-export async function affected({ id, space }: Listed): Promise<string> {
+export async function affected({ id, space }: Known): Promise<string> {
   const { memories } = await call('impact', { id, space, limit: 1000 }).catch(() => ({ memories: [] }));
   const resting = memories.filter(isCurrent);
   if (!resting.length) return '';
@@ -63,7 +66,7 @@ export async function affected({ id, space }: Listed): Promise<string> {
   return ` ${count(resting.length, 'memory rests', 'memories rest')} on it and may be stale${resting.length > 1 ? ', such as' : ':'} ${first}`;
 }
 
-function apply(operation: Operation, memories: Listed[], inputs: object, done: string, effect = '') {
+function apply(operation: Operation, memories: Known[], inputs: object, done: string, effect = '') {
   const ids = memories.map(({ id }) => id);
   const summary = ids.length > 1 ? `${done}: ${count(ids.length, 'memory', 'memories')}.` : `${done}. ${effect}`;
   return change(operation, { ids, reason: 'Decided in the window', ...inputs }, async () =>
@@ -79,12 +82,18 @@ const unlessLocked: typeof apply = async (operation, memories, ...rest) => {
 };
 
 const GONE = 'No assistant is given it any more.';
-export const retract = (memories: Listed[]) =>
-  unlessLocked('forget', memories, { mode: 'retract' }, 'Marked wrong', GONE);
-export const archive = (memories: Listed[]) => unlessLocked('forget', memories, { mode: 'archive' }, 'Put away', GONE);
-export const hide = (memories: Listed[]) =>
-  unlessLocked('forget', memories, { mode: 'hide' }, 'Hidden', 'No assistant can read it any more.');
-export const revive = (memories: Listed[]) => unlessLocked('revive', memories, {}, 'Brought back');
+const REMOVED = {
+  archive: ['Removed as outdated', GONE],
+  retract: ['Removed as wrong', GONE],
+  hide: ['Removed as not to be kept', 'No assistant can read it any more.'],
+} as const;
+export type Mode = keyof typeof REMOVED;
+/** Views call `askToRemove`, which asks for the mode. */
+export function remove(memories: Known[], mode: Mode) {
+  const [done, effect] = REMOVED[mode];
+  return unlessLocked('forget', memories, { mode }, done, effect);
+}
+export const revive = (memories: Known[]) => unlessLocked('revive', memories, {}, 'Revived');
 /** The first one remains. */
 export const merge = (memories: Listed[]) =>
   apply('merge', memories, { expected: memories.map(({ version }) => version) }, 'Merged');
@@ -104,7 +113,11 @@ export const toggleLock = (memories: Listed[]) =>
 
 /** Naming the lock lets its owner edit a locked memory. */
 const update = ({ id, version, locked }: Listed, inputs: object, done: string) =>
-  change('update', { id, expected: version, locked: locked || null, reason: 'Changed in the window', ...inputs }, done);
-export const setCues = (memory: Listed, cues: string) => update(memory, { cues }, 'Cues changed.');
+  change(
+    'update',
+    { id, expected: version, locked: locked || null, reason: 'Corrected in the window', ...inputs },
+    done,
+  );
+export const setCues = (memory: Listed, cues: string) => update(memory, { cues }, 'Cues corrected.');
 export const setPersonal = (memory: Listed, personal: boolean) =>
   update(memory, { personal }, personal ? 'Marked personal.' : 'No longer personal.');

@@ -25,11 +25,11 @@
       {/if}
       {#if step.tool}
         <dt>{step.ok === false ? 'Failed call' : 'Called'}</dt>
-        <dd class="call"><Stored text="{step.tool} {step.arguments ?? ''}" limit={300} /></dd>
+        <dd class="call"><Stored text="{step.tool} {step.arguments ?? ''}" limit={300} verbatim /></dd>
       {/if}
       {#if step.result}
         <dt>Result</dt>
-        <dd><Stored text={step.result} limit={300} /></dd>
+        <dd><Stored text={step.result} limit={300} verbatim /></dd>
       {/if}
     {/each}
   </dl>

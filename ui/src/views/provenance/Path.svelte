@@ -2,6 +2,7 @@
 <script lang="ts">
   import Speaker from '../../lib/Speaker.svelte';
   import { address, route } from '../../lib/route.svelte';
+  import Stored from '../../lib/Stored.svelte';
   import { sourceWords, STATES, TRUST } from '../memories/memory';
   import Trust from '../memories/Trust.svelte';
   import Evidence from './Evidence.svelte';
@@ -21,7 +22,9 @@
 <ul aria-label={label}>
   {#each memories.filter((memory) => memory.via === via) as memory (memory.id)}
     <li>
-      <Speaker id={memory.id} /><a class="said" href={link(memory.id)}><bdi>{memory.content}</bdi></a>
+      <Speaker id={memory.id} /><a class="said" href={link(memory.id)}>
+        <Stored text={memory.content} limit={Infinity} />
+      </a>
       <small>
         <span>
           <Trust level={memory.trust} />

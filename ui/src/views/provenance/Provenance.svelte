@@ -19,13 +19,13 @@
   <h2>What it rests on</h2>
   {#if own.stale && isCurrent}
     <p class="note waiting">
-      A source has changed, so this may be out of date.
+      Its evidence has changed, so this may be out of date.
       <button class="link" onclick={() => markChecked(id)}><b>Confirm that it holds</b></button>
     </p>
   {/if}
   <Evidence memory={own} />
   <Path memories={sources} via={id} label="What it rests on" />
-  {#if sources.length === limit}<button onclick={() => (limit *= 4)}>More sources</button>{/if}
+  {#if sources.length === limit}<button onclick={() => (limit *= 4)}>More evidence</button>{/if}
 {/if}
 {#if dependants.length}
   <h2>What rests on it</h2>

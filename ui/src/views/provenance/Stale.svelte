@@ -3,17 +3,18 @@
   import Loading from '../../lib/Loading.svelte';
   import Speaker from '../../lib/Speaker.svelte';
   import { call } from '../../lib/api';
-  import { change } from '../../lib/changes.svelte';
+
   import { load } from '../../lib/load.svelte';
   import { address } from '../../lib/route.svelte';
+  import Stored from '../../lib/Stored.svelte';
   import { date } from '../../lib/words';
+  import { askToRemove } from '../memories/removing.svelte';
   import Path from './Path.svelte';
   import { markChecked } from './provenance';
 
   let limit = $state(20);
   const stale = load(() => call('stale', { all_spaces: true, limit: limit + 1 }));
   const decisions = $derived(stale.value?.memories ?? []);
-  const retract = (id: string) => change('forget', { ids: [id], reason: 'Its source has changed' }, 'Marked wrong.');
 </script>
 
 {#if stale.error?.status}<p class="error" role="alert">{stale.error.message}</p>{/if}
@@ -25,13 +26,13 @@
   <div class="decisions">
     {#each decisions.slice(0, limit) as { id, content, at, because = [] } (id)}
       <article>
-        <h2 class="said"><Speaker {id} /><bdi>{content}</bdi></h2>
+        <h2 class="said"><Speaker {id} /><Stored text={content} limit={400} /></h2>
         <small>Dated {date(at)}, resting on</small>
         <Path memories={because} />
         <p>
           <a class="button" href={address('memories', id)}>See why</a>
           <button onclick={() => markChecked(id)}>It still holds</button>
-          <button onclick={() => retract(id)}>It is wrong</button>
+          <button onclick={() => askToRemove([{ id, content }])}>Remove</button>
         </p>
       </article>
     {/each}
@@ -40,7 +41,9 @@
 {:else if stale.value}
   <div class="empty">
     <h1>No decision is stale</h1>
-    <p>A decision appears here when a memory that it rests on is corrected, replaced or marked wrong, or expires.</p>
+    <p>
+      A decision appears here when a memory that it rests on is corrected, replaced or removed as wrong, or expires.
+    </p>
   </div>
 {:else if !stale.error}<Loading />
 {/if}

@@ -11,7 +11,7 @@ export const PROBLEMS: Record<string, string> = {
   corrected: 'Corrected since',
   ended: 'Replaced',
   expired: 'Expired',
-  retracted: 'Marked wrong',
+  retracted: 'Wrong',
 };
 
 export const markChecked = (id: string) =>

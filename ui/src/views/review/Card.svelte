@@ -2,6 +2,7 @@
 <script lang="ts">
   import Speaker from '../../lib/Speaker.svelte';
   import type { Snippet } from 'svelte';
+  import Caption from '../../lib/Caption.svelte';
   import Diff from '../../lib/Diff.svelte';
   import Stored from '../../lib/Stored.svelte';
   import { call } from '../../lib/api';
@@ -10,7 +11,7 @@
   import { moment } from '../../lib/words';
   import Editor from '../memories/Editor.svelte';
   import { drafts } from '../memories/drafts.svelte';
-  import { sourceWords, TRUST, who, type Listed } from '../memories/memory';
+  import { ownText, sourceWords, TRUST, who, type Listed } from '../memories/memory';
 
   let { memory, other, children }: { memory: Listed; other?: Listed; children: Snippet } = $props();
   const id = $derived(memory.id);
@@ -27,13 +28,17 @@
   {#if drafts[id] && whole.value}
     <Editor found={whole.value} bind:draft={drafts[id]} />
   {:else}
-    <p class={{ long: text.length > 200 }} dir="auto">
+    <div class={['text', { long: text.length > 200 }]} dir="auto">
       <Speaker name={memory.speaker} />{#if other && isPlain}<Diff before={other.content} after={text} only="new" />
-      {:else}<Stored {text} limit={1000} />{/if}
-    </p>
+      {:else}<Caption heading={memory.heading} /><Stored
+          text={ownText({ ...memory, content: text })}
+          limit={1000}
+          blocks
+        />{/if}
+    </div>
   {/if}
   <dl>
-    <dt>Source</dt>
+    <dt>Origin</dt>
     <dd>{sourceWords(memory.source, memory.speaker)[0]} · {TRUST[memory.trust]}{memory.locked ? ' · Locked' : ''}</dd>
     <dt>Stored</dt>
     <dd>
@@ -69,7 +74,7 @@
     border: 1px solid var(--line);
     border-radius: 10px;
   }
-  p {
+  .text {
     font-size: clamp(18px, 2vw, 22px);
   }
   .long {

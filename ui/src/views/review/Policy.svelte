@@ -63,12 +63,12 @@
           </option>{/each}
       </select>
     </label>
-    {@render list('sources', 'By source', ['llm_inference', 'external_tool', 'external_api', 'memory_transfer'])}
+    {@render list('sources', 'By origin', ['llm_inference', 'external_tool', 'external_api', 'memory_transfer'])}
     {@render list('types', 'By type', ['fact', 'decision', 'preference', 'skill', 'intention'])}
-    {@render list('clients', 'By client', clients)}
+    {@render list('clients', 'By assistant', clients)}
     {@render list('spaces', 'By space', seen('space'))}
     <h2>More settings</h2>
-    {@render flag('allow_query', 'Let the MemQL of assistants read what waits or is hidden')}
+    {@render flag('allow_query', 'Let the MemQL of assistants read what waits or is not to be kept')}
     <label>
       Stop asking after
       <input
@@ -80,7 +80,7 @@
         onchange={(e) => e.currentTarget.reportValidity() && save({ days: +e.currentTarget.value })}
       /> days
     </label>
-    <p class="none">An expired question approves nothing and deletes nothing.</p>
+    <p class="none">An expired question approves nothing and removes nothing.</p>
   {/if}
 </div>
 

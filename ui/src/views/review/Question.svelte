@@ -6,6 +6,7 @@
   import { drafts } from '../memories/drafts.svelte';
   import { askToErase } from '../memories/erasing.svelte';
   import { revive, type Listed } from '../memories/memory';
+  import { askToRemove } from '../memories/removing.svelte';
   import Card from './Card.svelte';
   import { KINDS, type Case, type DONE } from './cases';
 
@@ -18,27 +19,28 @@
   const isEditing = $derived(memories.some(({ id }) => drafts[id]));
   const isTwice = $derived(kind === 'duplicate');
   const isFinal = $derived(kind === 'hidden' || kind === 'deleted');
-  const [main, others] = $derived(isFinal ? ['xr', 's'] : kind === 'faded' ? ['ya', 'ens'] : ['yn', 'eas']);
+  const [main, others] = $derived(isFinal ? ['xv', 's'] : kind === 'faded' ? ['ya', 'ers'] : ['yn', 'ers']);
 
   const answers = $derived.by((): Bindings => {
     if (kind === 'hidden')
       return {
         x: ['Erase it', () => askToErase({ ids: [first.id] })],
-        r: ['Restore it', () => revive(memories)],
+        'v r': ['Revive it', () => revive(memories)],
         s: ['Later', skip],
       };
     if (kind === 'deleted')
       return {
         x: ['Remove them all', () => confirm('Remove them all? It cannot be undone.') && decide('retract', memories)],
-        r: ['Bring them all back', () => decide('keep', memories)],
+        'v r': ['Revive them all', () => decide('keep', memories)],
         s: ['Later', skip],
       };
     if (!second)
       return {
         y: ['Yes, keep it', () => decide('keep', memories)],
         n: ['No, it is wrong', () => decide('retract', memories)],
-        a: ['Put away', () => decide('archive', memories)],
-        e: ['Nearly: change it', () => edit().catch(({ message }) => say(message))],
+        a: ['No, it is outdated', () => decide('archive', memories)],
+        'r Delete': ['Remove…', () => askToRemove(memories, skip)],
+        e: ['Correct', () => edit().catch(({ message }) => say(message))],
         s: ['Later', skip],
       };
     const [verdict, label] = isTwice ? (['merge', 'Keep this one'] as const) : (['prefer', 'This is true'] as const);
@@ -53,6 +55,8 @@
   });
   keys('Your decision', () => (isEditing ? {} : answers));
 
+  const answerTo = (key: string) => Object.entries(answers).find(([names]) => names.startsWith(key))![1];
+
   async function edit() {
     const { memory, text, details } = await call('inspect', { id: first.id });
     const base = { text, object: details?.object };
@@ -63,9 +67,10 @@
 {#snippet buttons(names: string)}
   <div class="answers">
     {#each names as key}
-      <button disabled={isEditing} class={{ quiet: key === 's' }} onclick={answers[key][1]}>
+      {const [label, action] = $derived(answerTo(key))}
+      <button disabled={isEditing} class={{ quiet: key === 's' }} onclick={action}>
         <kbd>{key.toUpperCase()}</kbd>
-        {answers[key][0]}
+        {label}
       </button>
     {/each}
   </div>
@@ -81,7 +86,7 @@
 </div>
 {@render buttons(second ? 'rbns' : others)}
 <p class="none">
-  {#if second}If you choose one, the other is {isTwice ? 'merged into it' : 'marked wrong'}.{/if}
+  {#if second}If you choose one, the other is {isTwice ? 'merged into it' : 'removed as wrong'}.{/if}
   {#if kind === 'hidden'}Erasing first shows what will go.{/if}
   {isFinal ? 'It cannot be undone.' : 'You can undo every decision.'}
 </p>

@@ -9,8 +9,9 @@
   import { keys } from '../../lib/keys.svelte';
   import { load } from '../../lib/load.svelte';
   import { address, go, route } from '../../lib/route.svelte';
+  import Stored from '../../lib/Stored.svelte';
   import { count } from '../../lib/words';
-  import type { Listed } from '../memories/memory';
+  import { ownText, type Listed } from '../memories/memory';
   import Policy from './Policy.svelte';
   import Question from './Question.svelte';
   import { DONE, KINDS, newer, type Case, type Review } from './cases';
@@ -93,7 +94,7 @@
         <li>
           <a href={address('review', newer(one).id, route.params)} aria-current={one === current}>
             <small>{KINDS[one.kind].label}</small>
-            <bdi class="said"><Speaker name={newer(one).speaker} />{newer(one).content}</bdi>
+            <span class="clamp"><Speaker name={newer(one).speaker} /><Stored text={ownText(newer(one))} /></span>
           </a>
         </li>
       {/each}
@@ -146,13 +147,7 @@
   li a[aria-current='true'] {
     background: var(--current);
   }
-  bdi {
-    display: -webkit-box;
-    -webkit-box-orient: vertical;
-    -webkit-line-clamp: 2;
-    line-clamp: 2;
-    overflow: hidden;
-  }
+
   footer {
     display: flex;
     justify-content: space-between;

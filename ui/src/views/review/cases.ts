@@ -58,9 +58,9 @@ export const KINDS = {
 /** What each verdict reports, and records as the reason. */
 export const DONE = {
   keep: 'Kept',
-  retract: 'Marked wrong',
-  archive: 'Put away',
-  prefer: 'Kept one and marked the other wrong',
+  retract: 'Removed as wrong',
+  archive: 'Removed as outdated',
+  prefer: 'Kept one and removed the other as wrong',
   supersede: 'Replaced the older one',
   merge: 'Merged',
 };

@@ -42,7 +42,7 @@
   {#if plan}
     <div class="note waiting" role="alert">
       <p>
-        <b>This takes back {count(plan.removed, 'memory', 'memories')}.</b>
+        <b>This removes {count(plan.removed, 'memory', 'memories')}.</b>
         {#if plan.kept}Kept because they were corrected, locked or held: {figure(plan.kept)}.{/if}
         {#if plan.shared}Kept because another source has them: {figure(plan.shared)}.{/if}
         {#if plan.resting}Other memories rest on them, and may become stale.{/if}

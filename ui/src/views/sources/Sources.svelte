@@ -39,7 +39,7 @@
 {:else if listed.value}
   <div class="empty">
     <h1>Nothing was imported yet</h1>
-    <p>Notes, chats, mail and documents appear here. You can preview an import, and take it back.</p>
+    <p>Notes, chats, mail and documents appear here. You can preview an import, and remove it later.</p>
     {#if store.about?.writes}
       <button onclick={() => (store.dialog = 'import')}><Icon name="upload" /> Import a file</button>
     {/if}

@@ -12,7 +12,7 @@ export function summary({ memories, removed, others, at }: Source): string {
   const parts = [
     (memories || !removed) && `${count(memories, 'memory', 'memories')} in use`,
     removed && `${figure(removed)} removed`,
-    others && `${figure(others)} ended or forgotten`,
+    others && `${figure(others)} no longer in use`,
     at && `imported ${moment(at)}`,
   ];
   return parts.filter(Boolean).join(' · ');

@@ -28,25 +28,25 @@
       'store',
       inputs,
       ({ status, masked }) =>
-        ({ reinforced: 'That was remembered already.', rejected: 'Not stored: it was marked wrong before.' })[status] ??
-        (masked ? 'Remembered, with [secret] in place of what looked like one.' : 'Remembered.'),
+        ({ reinforced: 'That was stored already.', rejected: 'Not stored: it was removed as wrong before.' })[status] ??
+        (masked ? 'Stored, with [secret] in place of what looked like one.' : 'Stored.'),
       (failure) => (error = failure.message),
     );
     if (stored && isPinned && stored.status !== 'rejected')
-      await change('pin', { ids: [stored.id] }, 'Remembered and pinned.');
+      await change('pin', { ids: [stored.id] }, 'Stored and pinned.');
     if (stored) content = store.dialog = '';
     isSaving = false;
   }
 </script>
 
-<Dialog title="Add a memory">
+<Dialog title="New memory">
   <form bind:this={form} {onsubmit}>
     <textarea
       class="field said"
       rows="4"
       dir="auto"
       required
-      aria-label="What to remember"
+      aria-label="The memory’s text"
       placeholder="One thing, in a whole sentence"
       bind:value={content}
       onkeydown={({ key, ctrlKey, metaKey }) => key === 'Enter' && (ctrlKey || metaKey) && form.requestSubmit()}
@@ -55,10 +55,10 @@
       <label>About <input name="topics" dir="auto" placeholder="Names, with commas" /></label>
       <Where />
     </div>
-    {#if error}<p class="error" role="alert">Not saved. {error}</p>{/if}
+    {#if error}<p class="error" role="alert">Not stored. {error}</p>{/if}
     <p class="submit">
       <label><input type="checkbox" bind:checked={isPinned} /> Pin it, so that every session starts with it</label>
-      <button class="main" disabled={isSaving}>Remember <kbd>Ctrl ⏎</kbd></button>
+      <button class="main" disabled={isSaving}>Store <kbd>Ctrl ⏎</kbd></button>
     </p>
   </form>
 </Dialog>

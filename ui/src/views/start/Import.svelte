@@ -23,7 +23,7 @@
   const REMARKS = { failed: 'Failed', warnings: 'Warnings', skipped: 'Skipped' };
   const OUTCOMES = {
     known: 'already there',
-    forgotten: 'left wrong or put away',
+    forgotten: 'left removed',
     ended: 'ended',
     moved: 'moved',
     erased: 'left erased',
@@ -86,7 +86,7 @@
     {#if report}
       <p class="note">
         {#if report.preview}<b>{count(report.preview.memories, 'memory', 'memories')} found. Nothing was stored.</b>
-        {:else}<b>{count(report.memories.added ?? 0, 'memory', 'memories')} added.</b>{/if}
+        {:else}<b>{count(report.memories.added ?? 0, 'memory', 'memories')} stored.</b>{/if}
         {#each Object.entries(OUTCOMES) as [name, words]}
           {#if report.memories[name]}{figure(report.memories[name])} {words}.{' '}{/if}
         {/each}
@@ -96,7 +96,7 @@
             href={address('sources', report.sources.length > 1 ? '' : report.sources[0])}
             onclick={() => (store.dialog = '')}
           >
-            Read it, or take it back
+            Read it, or remove it
           </a>
         {/if}
       </p>

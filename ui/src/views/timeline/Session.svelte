@@ -32,12 +32,12 @@
   const { memories = [] } = $derived(longer.value ?? conversation);
 
   async function undoSession() {
-    const undone = await change('undoSession', { session, reason: 'Took back a whole conversation' }, '');
+    const undone = await change('undoSession', { session, reason: 'Undid a whole conversation' }, '');
     if (!undone) return;
     const { retracted = [], restored, kept, transaction } = undone;
     const parts = [
-      `Took back ${count(retracted.length, 'memory', 'memories')}.`,
-      restored && `Restored ${figure(restored.length)}.`,
+      `Removed ${count(retracted.length, 'memory', 'memories')}.`,
+      restored && `Revived ${figure(restored.length)}.`,
       kept && `Kept ${figure(kept.length)}: locked, or also said elsewhere.`,
     ];
     say(parts.filter(Boolean).join(' '), transaction);
@@ -52,7 +52,7 @@
     </h3>
     {#if session !== undefined}
       <button class="quiet" onclick={() => summarise({ session })}>Summarise</button>
-      <button class="quiet" title="Take back all that it stored, on any day" onclick={undoSession}>
+      <button class="quiet" title="Undo all that it stored, on any day" onclick={undoSession}>
         <Icon name="undo" /> Undo conversation
       </button>
     {/if}

@@ -1,27 +1,40 @@
-<!-- @component The bar above every page: the store, space and project that it shows, and the ways to add to them. -->
+<!-- @component The bar above every page: the tabs of its place, the store, space and project, and the ways to fill it. -->
 <script lang="ts">
+  import Count from './Count.svelte';
   import Icon from './lib/Icon.svelte';
   import { route } from './lib/route.svelte';
   import { chosen, store } from './lib/store.svelte';
   import { count, moment } from './lib/words';
   import { isAsking } from './views/memories/Filters.svelte';
+  import { linkTo, placeOf, type View } from './views';
 
+  let { view, waitingIn }: { view: View; waitingIn: (view: View) => number } = $props();
+  const place = $derived(placeOf(view));
   const about = $derived(store.about);
   /** These pages read one space, like an assistant. */
   const isOneSpace = $derived(['facts', 'briefing'].includes(route.view) || isAsking());
   const [space, project] = $derived([chosen('space'), chosen('project')]);
-  const unnamed = $derived(about?.home ? 'Your spaces' : isOneSpace ? 'Default space' : 'All spaces');
 </script>
 
 <div>
+  {#if place.views.length > 1}
+    <nav aria-label="Views of {place.label}">
+      {#each place.views as tab}
+        <a href={linkTo(tab)} title="G {tab.key.toUpperCase()}" aria-current={tab === view ? 'page' : undefined}>
+          {tab.label}
+          <Count total={waitingIn(tab)} />
+        </a>
+      {/each}
+    </nav>
+  {/if}
   <p>
     <b title="The store {about?.path ?? ''}"><bdi>{about?.name}</bdi></b>
-    <span><bdi>{space ? `Space ${space}` : space === '' ? 'Default space' : unnamed}</bdi></span>
-    <span class={{ unset: project === undefined }}>
-      <bdi>
-        {project ? `Project ${project}` : project === '' || route.view === 'briefing' ? 'No project' : 'All projects'}
-      </bdi>
-    </span>
+    {#if space !== undefined || about?.home || isOneSpace}
+      <span>
+        <bdi>{space ? `Space ${space}` : space === undefined && about?.home ? 'Your spaces' : 'Default space'}</bdi>
+      </span>
+    {/if}
+    {#if project !== undefined}<span><bdi>{project ? `Project ${project}` : 'No project'}</bdi></span>{/if}
   </p>
   {#if about?.machines.length}
     <button class="quiet" popovertarget="machines">{count(about.machines.length, 'other machine')}</button>
@@ -30,8 +43,8 @@
     </ul>
   {/if}
   {#if about?.writes}
-    <button class="quiet" aria-label="Add a memory" title="Add a memory (+)" onclick={() => (store.dialog = 'add')}>
-      <Icon name="add" /> <span>Add</span>
+    <button class="quiet" aria-label="New memory" title="New memory (+)" onclick={() => (store.dialog = 'add')}>
+      <Icon name="add" /> <span>New</span>
     </button>
     <button class="quiet" aria-label="Import a file" onclick={() => (store.dialog = 'import')}>
       <Icon name="upload" /> <span>Import</span>
@@ -46,15 +59,40 @@
   div {
     display: flex;
     align-items: center;
-    padding: 4px 14px 4px 24px;
+    min-height: 45px;
+    padding: 0 14px 0 24px;
     font-size: 13px;
     color: var(--soft);
     border-bottom: 1px solid var(--line);
   }
+  nav {
+    display: flex;
+    gap: 22px;
+    align-self: stretch;
+    margin-right: 24px;
+  }
+  a {
+    display: flex;
+    gap: 6px;
+    align-items: center;
+    font-size: 14px;
+    text-decoration: none;
+    outline-offset: -2px;
+  }
+  a:hover,
+  a[aria-current] {
+    color: var(--ink);
+  }
+  a[aria-current] {
+    font-weight: 600;
+    box-shadow: inset 0 -2px var(--ink);
+  }
   p {
     flex: 1;
     display: flex;
+    justify-content: end;
     min-width: 0;
+    margin-right: 14px;
   }
   p > * {
     overflow: hidden;
@@ -67,8 +105,7 @@
     color: var(--edge);
   }
   b {
-    font-weight: 600;
-    color: var(--ink);
+    font-weight: 500;
   }
   ul {
     inset: 44px 14px auto auto;
@@ -81,9 +118,19 @@
   }
   @media (max-width: 720px) {
     div {
-      padding-inline: 16px 6px;
+      flex-wrap: wrap;
+      padding: 4px 6px 0 16px;
     }
-    .unset,
+    nav {
+      order: 1;
+      width: 100%;
+      height: 36px;
+      margin: 0;
+    }
+    p {
+      justify-content: start;
+    }
+
     button span {
       display: none;
     }
