@@ -1,6 +1,24 @@
 """Renders a report as JSON-compatible values, for ``Summary.plan_tree`` and the network protocols.
 
-``docs/memql/explain-profile.md`` lists the fields.
+An operator has these fields. A subquery's heading has no ``id``.
+
+    id, operator, details, depth    number, name, arguments, distance from the root
+    rows_estimated, cost_ns         estimated rows, and estimated nanoseconds including children
+    adjacency, taken                how it reads relationships; the physical alternatives that it uses
+    rows, batches, q_error          PROFILE: actual output; ``q_error`` is omitted if unknown
+    time_ms, total_ms, bytes_held   PROFILE: own time, time including children, peak memory
+    arguments, drained              PROFILE: number of outer rows, if not 1; whether all output was consumed
+    alternatives, why               VERBOSE: the rejected alternatives (``cost_ns`` is null if disabled), and the reason
+    children                        input operators
+
+The root also has ``statement``, with these fields:
+
+    rules, taken                    rewrite rules and physical alternatives; VERBOSE adds ``before`` and ``after``
+    facts, statistics               facts about the graph, as sentences; VERBOSE: the statistics that were asked
+    corrections, revision           correction factors learned from earlier runs; number of replans
+    costs                           "default", or "calibrated" after ``memoradb calibrate``
+    bytes_held, disk_bytes          PROFILE: the statement's peak memory and size of temporary files
+    surprises                       PROFILE: ids of the operators with a q-error above 10, worst first
 """
 
 from __future__ import annotations

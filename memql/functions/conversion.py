@@ -1,4 +1,9 @@
-"""Type conversion functions and ``valueType``."""
+"""Type conversion functions and ``valueType``.
+
+``toInteger`` and ``toFloat`` read a string as a number literal, and also binary numbers such as "0b101". Leading zeros
+are decimal, and surrounding spaces are ignored. ``toFloat`` also reads "NaN", "Infinity" and Java's forms "1.5f" and
+"0x1p3". Any other string gives null, as does an integer beyond 64 bits.
+"""
 
 from __future__ import annotations
 

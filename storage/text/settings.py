@@ -20,7 +20,10 @@ Analysed: TypeAlias = list[tuple[int, int, list[str]]]
 
 
 class Settings:
-    """The options of one index; see ``docs/memql/full-text.md``."""
+    """The options of one index; see ``docs/memql/full-text.md``.
+
+    The further option ``stored`` keeps properties with few distinct values beside the words. Only recall reads them.
+    """
 
     def __init__(self, definition: IndexDefinition) -> None:
         # Imported lazily: compiling their patterns would delay every database without a full-text index by 15 ms.

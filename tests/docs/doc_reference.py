@@ -32,16 +32,16 @@ NOTE = "<!-- Made from the code's declarations by `pytest --rewrite-golden tests
 FAMILIES = {
     "aggregate": (
         "Aggregating functions",
-        "These compute one value from a group of rows: see [Aggregates](../aggregates.md).",
+        "These compute one value from a group of rows: see [Aggregates](../reading.md#aggregates).",
     ),
     "numeric": ("Numbers", "Integers and floats; a result that does not fit 64 bits is an error."),
     "text": ("Strings", "Positions are zero-based character offsets."),
     "lists": ("Lists", "Most of these also accept strings."),
     "graph": ("Graph elements and maps", "Nodes, relationships, paths, and their properties."),
-    "temporal": ("Temporal functions", "See [Temporal values](../temporal.md)."),
-    "vector": ("Vectors and points", "See [Vectors](../vectors.md) and [Points](../spatial.md)."),
+    "temporal": ("Temporal functions", "See [Temporal values](../expressions.md#dates-times-and-durations)."),
+    "vector": ("Vectors and points", "See [Vectors](../search.md#vectors) and [Points](../expressions.md#points)."),
     "conversion": ("Conversion", "A string that cannot be parsed gives null; an unsupported type is an error."),
-    "ai": ("Embedding", "Text to vectors: see [Vectors](../vectors.md)."),
+    "ai": ("Embedding", "Text to vectors: see [Vectors](../search.md#vectors)."),
 }
 
 
@@ -135,8 +135,11 @@ def _people_directive(lines: list[str]) -> list[str]:
 def procedures_page(database: Database) -> str:
     """Generate the page of built-in procedures."""
     lines = ["# Procedures", "", NOTE, ""]
-    lines += ["[CALL](call.md) runs a procedure as part of the calling statement."]
-    lines += ["A `?` marks a nullable type. The [mode](call.md#transactions) says whether a procedure writes.", ""]
+    lines += ["[CALL](reading.md#call-a-procedure) runs a procedure as part of the calling statement."]
+    lines += [
+        "A `?` marks a nullable type. The [mode](reading.md#call-a-procedure) says whether a procedure writes.",
+        "",
+    ]
     for procedure in database.query_engine.procedures:
         if procedure.name.startswith("memory.") or registry.family_of(procedure.name):  # they have their own pages
             continue

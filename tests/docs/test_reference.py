@@ -26,7 +26,7 @@ def test_a_page_says_what_the_code_declares(page: Path) -> None:
 
 
 def test_every_kind_of_notification_is_on_its_page() -> None:
-    page = (ROOT / "docs/memql/notifications.md").read_text("utf-8")
+    page = (ROOT / "docs/memql/explain-profile.md").read_text("utf-8")
     codes = {kind.value.code.rpartition(".")[2]: kind.value.gqlstatus for kind in NotificationKind}
     assert [c for c, status in codes.items() if f"| `{c}` | {status} |" not in page] == []
 
