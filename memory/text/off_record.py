@@ -47,7 +47,8 @@ _TOOL_FIELDS: Final = ("tool_name", "toolName", "ToolName")
 """Where a client that has one tool for all MCP calls names the tool."""
 _COMMAND_FIELDS: Final = ("command", "commands", "cmd", "CommandLine", "code")
 _COMMAND: Final = re.compile(
-    r"""\bmemoradb(?:\.exe)?['",\s]+(?:forget|memory['",\s]+(?:forget|hide|erase))\b(?!\s+--help)|forget_memory\s*\("""
+    r"""\bmemoradb(?:\.exe)?['",\s]+(?:memory['",\s]+)?(?:forget|hide|erase|remove(?!-source))\b(?!\s+--help)"""
+    r"""|forget_memory\s*\("""
 )
 _WHOLE_SESSION: Final = re.compile(r"""keep[_-]out[\\'"\s:=,]+session\b""")
 
