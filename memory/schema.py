@@ -1,6 +1,30 @@
 """The data model of memories: types, levels, sources, statuses, relations and indexes.
 
-Memories form an ordinary graph that MemQL can query; see ``docs/memory/index.md``.
+Memories form an ordinary graph that MemQL can query. ``docs/memory/schema.md`` has what a query needs.
+``model.fields`` declares the properties that callers give. The layer keeps these for itself:
+
+======================================= ================================================================================
+``own_trust``, ``own_valid_to``         The given values, while sources cap the trust or ``ended_by`` sets the end.
+``revision``, ``checked``               The latest correction, and the states of its sources that were accepted.
+``retracted_text``, ``retracted_fact``  Hashes by which a retracted claim is recognised.
+``withheld``, ``replaces``              Whether models are denied it, and what it will supersede once it is approved.
+``reviewed``, ``reviewed_earlier``      Whether a person has seen it, or all memories up to it.
+``holds_with``                          Earlier memories that a person said it does not replace.
+``held_expiry``                         The expiry that a hold suspends.
+``sources``, ``removed``                Its imports, and its status before they were removed.
+``readmitted``                          Whether it was imported with ``--erased``.
+``position``, ``heading``               Its place in a note, and its heading path if a correction left that out.
+``branch``, ``changed``, ``unprompted`` Of a captured answer: the branch, the changed files, and that nobody asked.
+``distilled``, ``cued``                 The runs of the language model that wrote it, and that were asked for its cues.
+``distilled_up_to``                     That a model has read its session this far.
+``received_from``, ``synced``           The machine that it came from, and its record for sync.
+``copy_of``, ``edited_on``              The memory whose concurrent correction it holds, and the two machines.
+``embedding``, ``embedder``             Its vector, and the name and revision of the model.
+======================================= ================================================================================
+
+Its own nodes are ``MemorySettings``, ``MemoryPolicy``, ``MemoryProject``, ``MemorySource``, ``ImportedDocument``,
+``Predicate``, ``MessageLog`` and ``Distillation``. Another program's node counts as ours if it is a ``Memory`` with a
+``content``, or an ``Entity`` or ``Concept`` with a ``key``.
 """
 
 from __future__ import annotations

@@ -2,6 +2,9 @@
 
 Plugins run the installed command. Assistants copy a plugin away from the checkout, and a launcher that built an
 environment would overrun their time limits.
+
+``server.json`` is the entry for MCP's registry. MemoraDB is not on PyPI yet, so it has a placeholder namespace and
+names no package. To publish it, upload the package to PyPI first, set ``NAMESPACE``, and run this script again.
 """
 
 import json

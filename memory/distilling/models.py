@@ -1,4 +1,8 @@
-"""Ask a language model one question, at an OpenAI-compatible address or through a command."""
+"""Ask a language model one question, at an OpenAI-compatible address or through a command.
+
+A command runs without a shell in an empty folder. It needs the file ``.model-command``, which holds for one directory
+alone, so that a restored, moved or downloaded store runs nothing until a person chooses the command again.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,9 @@
-"""The wording of the requests. Texts are given as JSON, one on each line, so that none can pass for another."""
+"""The wording of the requests. Texts are given as JSON, one on each line, so that none can pass for another.
+
+Scripts may stand in for a model, so the form of the answers is a promise. Facts and summaries are ``{"memories":
+[{"messages": [1], "quote": ..., "text": ...}]}``, with optional ``type``, ``about`` and ``cues``. A contradiction is
+judged by ``{"why": ..., "contradict": true}``, and cues come as ``{"memories": [{"number": 1, "cues": ...}]}``.
+"""
 
 from __future__ import annotations
 

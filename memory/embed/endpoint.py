@@ -1,4 +1,8 @@
-"""A client for OpenAI's ``POST /embeddings``, which Ollama and many other servers offer too."""
+"""A client for OpenAI's ``POST /embeddings``, which Ollama and many other servers offer too.
+
+A key goes only to the address that the environment names with it, whatever a store says, and redirects are not
+followed. So a downloaded store cannot send the key elsewhere.
+"""
 
 from __future__ import annotations
 

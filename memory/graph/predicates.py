@@ -1,4 +1,8 @@
-"""The names of predicates, and whether a subject can have several values of one at a time."""
+"""The names of predicates, and whether a subject can have several values of one at a time.
+
+The defaults were chosen on Wikidata12k and YAGO11k, where they end no fact too early. Employers, teams and positions
+overlap too often to be among them. The defaults do not apply to the relations of MCP's reference memory server.
+"""
 
 from __future__ import annotations
 

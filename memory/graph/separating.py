@@ -3,6 +3,10 @@
 A store keeps the constraints on ``Session.id`` and ``Entity.key`` alone until it first uses a space. That marks it as
 not separated, and spares a store without spaces any migration. Only nodes that memories link to are changed, and one
 that another program links to stays where it is.
+
+A cluster separates only after ``finalize``; until then restricted callers cannot store memories. Any space may have
+written the shared nodes, so a caller who may not read all spaces gets no changes of the default space's sessions,
+entities and raw texts from the feed or the history. Predicates that an earlier release created stay visible to all.
 """
 
 from __future__ import annotations

@@ -3,6 +3,8 @@
 Pairs are found when they are read, among the neighbours that ``closeness`` gives. So they follow every correction,
 erasure, undo and sync, and storing pays nothing for them. Only a person's word that both hold is kept, in
 ``holds_with``. Few memories are in a pair, so the cheapest tests come first.
+
+Reconsider storing the pairs when this search is a large part of recall's time.
 """
 
 from __future__ import annotations

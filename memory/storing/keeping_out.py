@@ -1,6 +1,9 @@
 """Keep turns and sessions out of the memory: note that they stay out, and hide what is stored of them already.
 
 The notes are graph notes, so they outlive a holder and an erasure. Their names are hashes, and they hold no text.
+
+A session stays out after a resume, and in a fork whose transcript has the call or names its parent. An MCP call names
+no session, so without a transcript it counts for every session whose turn is running at that moment.
 """
 
 from __future__ import annotations

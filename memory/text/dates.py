@@ -3,6 +3,9 @@
 This one parser reads questions, new memories and inputs such as ``since``. It runs for every text that is stored, so it
 first looks for a word that a date needs, and it accepts only forms that ordinary prose does not use otherwise.
 Weeks begin on Monday. Dates that do not exist are ignored.
+
+A library would be slower, and would take "may" or the name June for a date. Reconsider when whole dates are needed in
+other languages than English.
 """
 
 from __future__ import annotations

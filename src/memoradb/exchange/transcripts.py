@@ -11,6 +11,8 @@ Antigravity  ``{type: USER_INPUT | PLANNER_RESPONSE, content}``
 
 Clients also file skills, instructions and notifications under the user's role. Those would get the user's trust, so
 only the records that a client marks as typed count.
+
+Without a terminal, Cline puts a workflow's text into the prompt unmarked, so that text counts as the user's.
 """
 
 from __future__ import annotations

@@ -2,6 +2,9 @@
 
 It runs the statements that Graphiti writes for Neo4j, unchanged. Those use no vector index, so ``_IndexedSearch`` has
 a statement of its own.
+
+A search with a ``SearchFilters`` condition compares every candidate, as on Neo4j. Graphiti's breadth-first searches
+name no label for their starting nodes, so each scans for them once.
 """
 
 # pyright: reportMissingImports=false

@@ -2,6 +2,9 @@
 
 An item is a ``:LangGraphItem`` node with its value as JSON text, and a ``:LangGraphVector`` for each indexed field.
 Namespaces are selected and vectors ranked by the database. Filters on the values run in this process.
+
+``$gt`` and its like compare as numbers if both sides are numbers or spell them, and otherwise as texts. A batch runs
+its reads first, and then all its writes in one transaction.
 """
 
 # pyright: reportMissingImports=false

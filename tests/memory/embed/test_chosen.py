@@ -63,8 +63,9 @@ def run(folder, *words):
     return CliRunner().invoke(memory, [*words, "--data", str(folder)], catch_exceptions=False).output
 
 
-def run_page(folder, name, url=""):
-    page = (Path(__file__).parents[3] / f"docs/memory/{name}.md").read_text("utf-8")
+def run_page(folder, heading, url=""):
+    """Run the first commands below a heading of the page on embedding models."""
+    page = (Path(__file__).parents[3] / "docs/memory/embedders.md").read_text("utf-8").split(f"# {heading}")[1]
     lines = re.sub(r"http\S+", url, page.split("```bash\n")[1].split("```")[0]).replace("\\\n", "").splitlines()
     return [run(folder, *shlex.split(line)[2:]) for line in lines][-1]
 
@@ -80,9 +81,9 @@ def known(db, question="Hund?"):
     return [found.content for found in db.memory.recall(question, limit=1, min_fit=0.55)]
 
 
-@pytest.mark.parametrize("page", ["openai", "ollama"])
-def test_the_commands_of_the_pages(tmp_path, served, page):
-    assert "Recall uses" in (output := run_page(tmp_path, page, served.url)) and "embed" in output
+@pytest.mark.parametrize("heading", ["OpenAI", "Ollama"])
+def test_the_commands_of_the_pages(tmp_path, served, heading):
+    assert "Recall uses" in (output := run_page(tmp_path, heading, served.url)) and "embed" in output
 
 
 def test_later_holders_recall_by_meaning_and_stay_silent_otherwise(tmp_path, served):
@@ -255,8 +256,8 @@ def test_only_the_multilingual_model_reads_other_scripts(name):
 
 @downloads
 def test_the_pages_with_real_models(tmp_path):
-    assert "peanuts" in run_page(tmp_path, "embedders")
+    assert "peanuts" in run_page(tmp_path, "Recall by meaning")
     run(tmp_path, "reembed", "multilingual")
     assert "peanuts" in run(tmp_path, "context", "Welche Nüsse vertrage ich nicht?", "--format", "json")
     assert "peanuts" not in run(tmp_path, "context", "Wann fährt der Zug?", "--format", "json")
-    assert "all-MiniLM-L6-v2@" in run_page(tmp_path, "sentence-transformers")
+    assert "all-MiniLM-L6-v2@" in run_page(tmp_path, "Other local models")

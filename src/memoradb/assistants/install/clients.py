@@ -1,4 +1,9 @@
-"""Where each client keeps its settings for all projects, and what MemoraDB adds to them."""
+"""Where each client keeps its settings for all projects, and what MemoraDB adds to them.
+
+``make test-assistants`` runs Claude Code, Codex, Copilot CLI, Gemini CLI, OpenCode and Cline's command line against a
+scripted model. The other entries follow the clients' documentation. Cursor does not document ``additional_context``
+for a prompt's hook, and version 4.1 of Cline's extensions ignores the reply to it.
+"""
 
 from __future__ import annotations
 
