@@ -170,7 +170,7 @@ def test_the_briefing_is_edited_and_a_correction_says_what_rests_on_it(db, windo
     page.get_by_role("button", name="Leave out").click()
     expect(page.get_by_text("The briefing is empty")).to_be_visible()
     page.get_by_role("button", name="New line").click()
-    page.get_by_label("The memory’s text").fill("Call me Ada")
+    page.get_by_role("textbox", name="text").fill("Call me Ada")
     page.get_by_role("button", name="Store").click()
     expect(page.locator("pre")).to_contain_text("Call me Ada")
     assert "Call me Ada" in db.memory.briefing().text

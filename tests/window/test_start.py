@@ -28,7 +28,7 @@ def test_an_empty_store_is_filled_by_hand_and_from_a_file(db, window, axe) -> No
     expect(page.get_by_role("button", name="Load the sample")).to_be_visible()
     axe(page)
     page.get_by_role("button", name="Write a memory").click()
-    page.get_by_label("The memory’s text").fill("I fire on Fridays")
+    page.get_by_role("textbox", name="text").fill("I fire on Fridays")
     page.get_by_label("Project").fill("pottery")
     page.get_by_role("button", name="Store").click()
     expect(page.get_by_role("link", name="I fire on Fridays")).to_contain_text("You wrote it")
