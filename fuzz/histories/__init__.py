@@ -4,6 +4,20 @@ Start with ``operations``, which defines the records. ``text`` reads and writes 
 ``linearizability`` checks single-key operations against the specifications in ``models``, and ``sessions`` checks
 session guarantees. ``transactions`` checks serializability: ``versions`` infers the version order, and ``cycles``
 classifies dependency cycles with the algorithms in ``graph``.
+
+Record outcomes accurately: an unknown write that is recorded as ``failed`` causes false alarms, and a failed one that
+is recorded as ``unknown`` can hide bugs. Write unique values, so that each read identifies its writer.
+
+Here the first read shows that the unacknowledged write took effect, so the second must not return the old value:
+
+>>> history = [
+...     Operation(1, "write", "x", 1, invoked=0, returned=3),
+...     Operation(2, "write", "x", 2, invoked=4, returned=9, outcome="unknown"),
+...     Operation(1, "read", "x", result=2, invoked=5, returned=6),
+...     Operation(3, "read", "x", result=1, invoked=7, returned=8),
+... ]
+>>> check_linearizable(history, Register()).answer
+'invalid'
 """
 
 from .linearizability import check_linearizable

@@ -1,4 +1,9 @@
-"""Records a simulation and renders it as an event log or a space-time diagram."""
+"""Records a simulation and renders it as an event log or a space-time diagram.
+
+The log lists the faults that remain after shrinking, then every event and message. Read it backwards from the
+violation; ``grep "node 1:"`` follows one member. The diagram shows the last half second. Time runs down, nodes are
+lines, and messages are arrows with tooltips, dashed if they were lost.
+"""
 
 from __future__ import annotations
 
