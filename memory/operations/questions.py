@@ -15,6 +15,7 @@ from memoradb.core.temporal import DateTime, at_instant
 from ..activity.question_log import ITEMS_MAX, OFF, Asked, QuestionLog, VisibleQuestions, excerpt
 from ..activity.sessions import sessions_of
 from ..call import Call
+from ..model.headings import heading_of
 from ..model.status import status_of
 from ..operation import Limit, Skip, Written, operation
 from .browse import concepts, explore, recent
@@ -32,7 +33,9 @@ _WORDING: Final = ("question", "task", "to", "prompt", "names", "start", "query"
 """The inputs that hold the question itself."""
 _TOOL_CALL: Final = ("output", "command", "files")
 """The inputs that ``remind`` has instead of a prompt."""
-_PRESENT: Final = "UNWIND $ids AS id MATCH (m:Memory {id: id}) RETURN m.id, m.content, id(m)"
+_PRESENT: Final = """\
+UNWIND $ids AS id MATCH (m:Memory {id: id})
+RETURN m.id, m.content, id(m), [(m)-[:IN_SESSION]->(note) | note.id][0], m.key, m.heading"""
 
 Client = Annotated[str | None, "Only those of this client."]
 
@@ -45,6 +48,7 @@ class Mentioned(Struct):
     status: Annotated[str, "Its present status, or deleted."]
     now: Annotated[str | None, "The start of its present text, if that differs."] = None
     why: Annotated[str | None, "Why it was given, if that is known."] = None
+    heading: Annotated[str | None, "The heading path of a note's item, with which its text may begin."] = None
 
 
 class Question(Struct):
@@ -161,12 +165,14 @@ def mentioned(
     found: list[Mentioned] = []
     for id, then in memories:
         if id in present:
-            now = str(present[id][0])
-            status = status_of(call, present[id][1])
+            content, node, *place = present[id]
+            now = str(content)
             # Of a long text, only a passage is known.
             is_same = then is None or then == now or (excerpt(now) != now and then.removesuffix("…") in now)
-            reason = why.get(id) if why else None
-            found.append(Mentioned(id, excerpt(then or now), status, None if is_same else excerpt(now), reason or None))
+            memory = Mentioned(id, excerpt(then or now), status_of(call, node), None if is_same else excerpt(now))
+            memory.why = (why or {}).get(id) or None
+            memory.heading = heading_of(content, *place)
+            found.append(memory)
         elif then is not None:
             found.append(Mentioned(id, "", "deleted"))
     return found

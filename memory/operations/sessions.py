@@ -11,16 +11,14 @@ from msgspec import Struct
 from memoradb.core.errors import ArgumentError
 from memoradb.core.temporal import DateTime
 
-from ..activity.question_log import excerpt
 from ..call import Call
 from ..editing.changes import forget_all
 from ..graph.spaces import is_limited, written
 from ..local_time import bound
 from ..model.changing import Edit
-from ..model.status import status_of
 from ..operation import Range, Skip, Written, operation
 from ..selection import session_in
-from .questions import Mentioned
+from .questions import Mentioned, mentioned
 
 _LATEST: Final = DateTime(3_000_000, 0, 0)
 """Later than any memory: after the year 9999."""
@@ -41,10 +39,10 @@ _FIRST: Final = "m.at >= $start AND m.at < $end WITH m ORDER BY m.at, id(m) LIMI
 _INSIDE: Final = f"""\
 UNWIND $sessions AS session
 CALL (session) {{ MATCH (s)<-[:IN_SESSION]-(m) WHERE id(s) = session AND {_FIRST} RETURN m }}
-RETURN session, m.id, m.content, id(m) ORDER BY m.at, id(m)"""
+RETURN session, m.id ORDER BY m.at, id(m)"""
 _OUTSIDE: Final = f"""\
 MATCH (m:Memory) WHERE NOT EXISTS {{ (m)-[:IN_SESSION]->() }} AND {_FIRST}
-RETURN null, m.id, m.content, id(m)"""
+RETURN null, m.id"""
 _WEEK_ENDS: Final = """\
 UNWIND range(0, 52) AS ago WITH date({timezone: $zone}) - duration({weeks: ago * $step}) AS day
 RETURN toString(day), datetime({date: day + duration('P1D'), timezone: $zone})"""
@@ -100,8 +98,7 @@ def timeline(
         rows = call.rows(_INSIDE, **given, sessions=names, shown=shown)
         rows += call.rows(_OUTSIDE, **given, shown=shown) if None in names else []
         for place, (session, title, at, total, session_node) in enumerate(sessions, skip):
-            inside = [row for row in rows if row[0] == session_node]
-            memories = [Mentioned(str(id), excerpt(str(text)), status_of(call, node)) for _, id, text, node in inside]
+            memories = mentioned(call, [(id, None) for node, id in rows if node == session_node])
             found.append(Conversation(date, place, session, title, at, total, memories))
         skip = 0
     oldest: list[Any] = call.rows(_AGE_DAYS, end=bound(_LATEST))

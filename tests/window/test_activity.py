@@ -1,4 +1,4 @@
-"""Activity and Timeline, and the walk from a wrong answer to a right one."""
+"""Sessions, the log and the timeline, and the walk from a wrong answer to a right one."""
 
 import csv
 import json
@@ -8,6 +8,7 @@ import mcp.server  # noqa: F401 - or the client and the server would import its 
 import pytest
 from playwright.sync_api import expect
 
+from memoradb.memory.operations.remind import remind
 from memoradb.server.app import running
 from memoradb.server.config import ServerConfig
 from memoradb.server.window_key import ensure_key
@@ -34,14 +35,14 @@ def test_a_person_finds_out_why_an_answer_was_wrong_and_mends_it(db, context, ax
 
     id = client(db, "Mail").store(WRONG).id
     with running(db, config), context.new_page() as page:
-        page.goto(f"http://127.0.0.1:{config.http_port}/?token={ensure_key(db.path)}#/activity")
+        page.goto(f"http://127.0.0.1:{config.http_port}/?token={ensure_key(db.path)}#/log")
         expect(page.locator(".entry")).to_contain_text("Mail stored")
         assert answer() == WRONG
         asked = page.locator(".entry", has_text=QUESTION).last
         expect(asked).to_contain_text("an assistant asked")
         asked.get_by_role("link", name=WRONG).click()
 
-        page.get_by_role("button", name="Change").click()
+        page.get_by_role("button", name="Correct").click()
         page.locator("textarea").fill(RIGHT)
         page.keyboard.press("Control+Enter")
         expect(page.locator("textarea")).to_have_count(0)
@@ -60,13 +61,47 @@ def test_a_person_finds_out_why_an_answer_was_wrong_and_mends_it(db, context, ax
         axe(page)
 
 
+def test_a_session_shows_what_it_was_given_and_why_and_one_key_corrects_it(db, window, axe) -> None:
+    page = window("activity")
+    expect(page.get_by_role("heading", name="No assistant was given anything yet")).to_be_visible()
+    db.memory.store("Answer in **short** sentences", type="preference")
+    db.memory.store(WRONG)
+    hook = client(db, "codex hook")
+    hook.briefing(session="first")
+    hook.run(remind, {"prompt": QUESTION, "session": "first"})
+    session = page.get_by_role("article")
+    expect(session.get_by_role("heading", level=3)).to_contain_text(["The session began", f"You wrote {QUESTION}"])
+    expect(session.locator(".given")).to_contain_text(["Why: a preference", 'Why: fits the prompt; says "last"'])
+    axe(page)
+
+    hook.briefing(session="second")
+    listed = page.get_by_role("region", name="Sessions").get_by_role("link")
+    expect(listed).to_contain_text(["1 memory", "2 memories"])
+    page.keyboard.type("jje")
+    page.get_by_label("The memory’s text").fill(RIGHT)  # noqa: RUF001
+    page.keyboard.press("Control+Enter")
+    expect(session.locator(".given").last).to_contain_text(f"{WRONG} now says {RIGHT}")
+    page.keyboard.type("kr")
+    page.get_by_role("dialog").get_by_role("button", name="Outdated").click()
+    expect(listed.last).to_contain_text("2 changed since")
+    assert current(db) == [RIGHT]
+
+    page.set_viewport_size({"width": 390, "height": 800})
+    listed.first.click()
+    expect(session.locator(".given")).to_contain_text(["removed"])
+    axe(page)
+    page.get_by_role("link", name="All sessions").click()
+    expect(session).to_be_hidden()
+
+
 def test_the_trail_is_filtered_paged_saved_and_undone(db, window) -> None:
     mail = client(db, "Mail")
     texts = ["=1+1", '<img src=x onerror=alert(1)>, "a"\nb', "שלום עולם", *(f"Note {n}" for n in range(29))]
     for text in texts:
         mail.store(text)
     db.memory.store("Mine")
-    page = window("activity")
+    page = window("activity?kind=stored")  # its earlier address
+    page.get_by_role("button", name="Everything").click()
     page.get_by_label("Who").select_option("Mail")
     expect(page.locator(".entry").first).to_contain_text("Note 28")
 
@@ -93,9 +128,9 @@ def test_a_conversation_is_undone_and_brought_back(db, window, axe) -> None:
     db.memory.storeAll([{"content": f"Stop {n}", "session": "Trip"} for n in range(7)])
     page.get_by_role("button", name="2 more").click()
     page.get_by_role("button", name="Undo conversation").click()
-    expect(page.get_by_text("wrong", exact=True)).to_have_count(7)
+    expect(page.get_by_text("removed", exact=True)).to_have_count(7)
     axe(page)
     page.keyboard.press("z")
-    expect(page.get_by_text("wrong", exact=True)).to_have_count(0)
+    expect(page.get_by_text("removed", exact=True)).to_have_count(0)
     page.get_by_label("Go to").fill("2024-03-05")
     expect(page.locator("article")).to_have_count(1)

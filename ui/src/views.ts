@@ -45,7 +45,8 @@ export const places: Place[] = [
     { name: 'stale', label: 'Stale', key: 's', load: () => import('./views/provenance/Stale.svelte'), waiting: countStale },
   ] },
   { label: 'Activity', icon: 'activity', views: [
-    { name: 'activity', label: 'Sessions', key: 'a', load: () => import('./views/activity/Activity.svelte'), keepsSpace: true },
+    { name: 'activity', label: 'Sessions', key: 'a', load: () => import('./views/activity/Sessions.svelte'), keepsSpace: true },
+    { name: 'log', label: 'Log', key: 'l', load: () => import('./views/activity/Log.svelte') },
     { name: 'briefing', label: 'Briefing', key: 'b', load: () => import('./views/briefing/Briefing.svelte'), keepsSpace: true },
     { name: 'insight', label: 'Figures', key: 'i', load: () => import('./views/lifecycle/Insight.svelte') },
   ] },

@@ -19,6 +19,7 @@ export interface Answers {
           status: string;
           now?: string;
           why?: string;
+          heading?: string;
         }[];
         total: number;
         reply?: string;
@@ -38,6 +39,7 @@ export interface Answers {
           status: string;
           now?: string;
           why?: string;
+          heading?: string;
         }[];
         total: number;
         undone: boolean;
@@ -80,6 +82,7 @@ export interface Answers {
       status: string;
       now?: string;
       why?: string;
+      heading?: string;
     }[];
   };
   briefing: {
@@ -470,6 +473,7 @@ export interface Answers {
         status: string;
         now?: string;
         why?: string;
+        heading?: string;
       }[];
       total: number;
       reply?: string;
@@ -783,6 +787,7 @@ export interface Answers {
         status: string;
         now?: string;
         why?: string;
+        heading?: string;
       }[];
     }[];
     weeks?: Record<string, any>;

@@ -11,7 +11,7 @@
   import { verb, type Entry, type Mentioned } from './trail';
 
   const SHOWN = 3;
-  /** `isByClient` says that the list holds all entries of one client, so that it shows what "up to here" takes back. */
+  /** `isByClient` says that the list holds all entries of one client, so that it shows what "up to here" undoes. */
   let { entry, isByClient }: { entry: Entry; isByClient: boolean } = $props();
   let expanded = $state(false);
   let isAskedAgain = $state(false);
@@ -24,8 +24,7 @@
   const inputs = $derived(Object.entries(entry.inputs ?? {}).map(([name, value]) => `${name}: ${value}`));
   const texts = (list: Mentioned[]) => JSON.stringify(list.map(({ id, content }) => [id, content]));
 
-  const undoSince = () =>
-    change('undoSince', { number: entry.transaction }, 'Took back that change and the later ones.');
+  const undoSince = () => change('undoSince', { number: entry.transaction }, 'Undid that change and the later ones.');
 </script>
 
 <li class="entry" tabindex="-1">

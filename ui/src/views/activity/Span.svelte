@@ -1,4 +1,4 @@
-<!-- @component Takes back all changes in a span of time, or says what stands on them. -->
+<!-- @component Undoes all changes in a span of time, or says what stands on them. -->
 <script lang="ts">
   import type { Problem } from '../../lib/api';
   import { change } from '../../lib/changes.svelte';
@@ -14,16 +14,16 @@
     event.preventDefault();
     refusal = undefined;
     const inputs = { since: instant(since), until: instant(until), client, reason: 'Decided in the window' };
-    change('undoSpan', inputs, 'Took back the changes of that span.', (failure) => (refusal = failure.problem));
+    change('undoSpan', inputs, 'Undid the changes of that span.', (failure) => (refusal = failure.problem));
   }
 </script>
 
 <form class="note" {onsubmit}>
-  <p>Take back what <b>{client ? who(client) : 'anybody'}</b> stored or changed in this span. You can undo that too.</p>
+  <p>Undo what <b>{client ? who(client) : 'anybody'}</b> stored or changed in this span. You can undo that too.</p>
   <div class="fields">
     <label>From <input type="datetime-local" required bind:value={since} /></label>
     <label>Until, or now <input type="datetime-local" min={since} bind:value={until} /></label>
-    <button class="main">Take back</button>
+    <button class="main">Undo</button>
   </div>
-  {#if refusal}<p class="error" role="alert">Nothing was taken back. {refusal.detail} {refusal.hint}</p>{/if}
+  {#if refusal}<p class="error" role="alert">Nothing was undone. {refusal.detail} {refusal.hint}</p>{/if}
 </form>

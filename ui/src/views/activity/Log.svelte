@@ -1,3 +1,4 @@
+<!-- @component Every question and change, newest first. -->
 <script lang="ts">
   import Loading from '../../lib/Loading.svelte';
   import { call, type Failure } from '../../lib/api';
@@ -25,7 +26,7 @@
   const entries = $derived(trail.value?.entries ?? []);
   const { next, recording, memql } = $derived({ ...trail.value });
   const clients = $derived(new Set([...(trail.value?.clients ?? []), filters.client].filter(Boolean)));
-  const filter = (more: Params) => go('activity', '', { ...filters, ...more });
+  const filter = (more: Params) => go('log', '', { ...filters, ...more });
   let isSpanOpen = $state(false);
   let saving = $state(false);
 
@@ -40,7 +41,7 @@
     live.edits++;
   }
 
-  keys('Activity', () => stepping('main .entry'));
+  keys('Log', () => stepping('main .entry'));
 </script>
 
 <header class="top">
@@ -64,7 +65,7 @@
     </div>
     <span class="space"></span>
     <button class="quiet" aria-expanded={isSpanOpen} onclick={() => (isSpanOpen = !isSpanOpen)}>
-      <Icon name="undo" /> Take back a span
+      <Icon name="undo" /> Undo a span of time
     </button>
     <div role="group" aria-label="Save all pages">
       <button class="quiet" disabled={saving} onclick={() => saveAs('csv')}><Icon name="save" /> CSV</button>
