@@ -2,6 +2,9 @@
 
 A memory that the model was asked about has the run's id in ``cued``. That is false if it is to stay
 without: a person removed its cues, or the model gave none with its fact.
+
+Memories that are ``personal`` or locked, or that came from another machine, are not sent. A store whose model was
+chosen without this task keeps its tasks until the model is chosen again.
 """
 
 from __future__ import annotations

@@ -2,6 +2,9 @@
 
 A command runs without a shell in an empty folder. It needs the file ``.model-command``, which holds for one directory
 alone, so that a restored, moved or downloaded store runs nothing until a person chooses the command again.
+
+If the command is an assistant, MemoraDB neither reminds nor captures it, offers it no tools, and does not import its
+session later.
 """
 
 from __future__ import annotations

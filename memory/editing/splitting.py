@@ -1,4 +1,8 @@
-"""Take apart what was merged into a memory, or counted as a repetition of it."""
+"""Take apart what was merged into a memory, or counted as a repetition of it.
+
+A repetition becomes a memory with its own time, session and source, but no triple. What a merge added to the remaining
+memory, such as topics, a pin or a later expiry, stays; only ``undo`` reverts that too.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,8 @@
-"""Find and load a chosen model: in a folder, on the Hugging Face hub, or behind an endpoint."""
+"""Find and load a chosen model: in a folder, on the Hugging Face hub, or behind an endpoint.
+
+The store records the commit of a model from the hub. A folder's revision is a digest of its files, so after they
+change, recall uses words alone until the folder is chosen again.
+"""
 
 from __future__ import annotations
 

@@ -4,6 +4,9 @@ A fact is valid from ``valid_from`` until ``valid_to``, or indefinitely. If its 
 a subject has one value at a time. A value without an explicit end ends where the next one begins, regardless of
 the order in which they were stored. Different values that overlap in time are marked as a conflict, and neither is
 ended. Ends and statuses are derived from the unretracted facts, and are recomputed whenever one is stored or retracted.
+
+A fact with only a ``valid_to`` before the time at which it was said has an unknown start: it holds at all earlier
+times, and ends no other. Facts without dates in one ``store_all`` are from the same moment, and so can conflict.
 """
 
 from __future__ import annotations

@@ -2,6 +2,10 @@
 
 In a list of spaces, the default one is the empty string. These functions only choose spaces and explain refusals;
 ``storage.guard`` enforces the caller's rights.
+
+For a restricted caller, the change feed shows a node that moves into or out of its spaces as created or deleted, and
+``functional`` on ``store`` declares nothing beyond that call. ``based_on`` and ``relates`` may point into any space
+that the caller reads, but ``supersedes`` and ``contradicts`` never cross spaces.
 """
 
 from __future__ import annotations

@@ -3,6 +3,8 @@
 ``storage.guard`` hides it from a model, with all that ``lineage`` names. A model's read runs wholly behind the guard.
 Its write cannot, since it must refuse a hidden text again and join a session of waiting memories. So a write takes
 the texts that it gives back from ``Call.guarded``, and reads a memory by its id as a ``StoredMemory``.
+
+A model is also denied a summary that rests on a withheld memory, and the ``reason`` of a transaction that wrote one.
 """
 
 from __future__ import annotations

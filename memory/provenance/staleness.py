@@ -3,6 +3,9 @@
 Staleness is computed when it is read, so expiry and undo need no upkeep. A memory's ``checked`` lists the states of
 sources that it has taken into account; see ``sources.Mark``. Any other lapse or revision of a source makes it stale,
 along with all that rests on it.
+
+After a merge, the remaining memory counts as a source too, until a split. Checking a conclusion also clears the
+decisions that were stale only through it.
 """
 
 from __future__ import annotations

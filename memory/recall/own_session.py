@@ -1,4 +1,8 @@
-"""Leave out what was captured of the asker's own session, as far as its model still has that in its context."""
+"""Leave out what was captured of the asker's own session, as far as its model still has that in its context.
+
+MCP has no id for a session. Codex adds one to each call. For other clients it is worked out from their hook's recent
+prompts, and a subagent counts as its parent's session.
+"""
 
 from __future__ import annotations
 

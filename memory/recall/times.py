@@ -1,4 +1,8 @@
-"""Compare the times of memories with the dates in a question or a filter."""
+"""Compare the times of memories with the dates in a question or a filter.
+
+A question with only a date gets the memories of that day with ``fit`` 1, or else those of nearby days with a ``fit``
+below 0.3. If it has a topic too, the memories of the date come first. "What is coming up?" covers two years.
+"""
 
 from __future__ import annotations
 

@@ -2,6 +2,9 @@
 
 Messages have no ids, so they are recognised by their order. ``MessageLog`` nodes list a digest of each message that a
 session was given. Memories could not serve for that, since they are corrected, rejected and erased.
+
+Messages that repeat the last ones of the session, or three earlier ones in a row, count as known unless their times
+differ.
 """
 
 from __future__ import annotations

@@ -2,6 +2,9 @@
 
 Neither the time at which it is said nor its key counts, since hooks and imports give each occurrence its own. A text of
 another speaker is another claim, as is anything with other explicit dates of validity.
+
+The ways back are deliberate: ``revive``, ``supersedes``, ``update``, or a person's ``store`` with the source
+``human_curation``. A hidden text is rejected in every project, and ``supersedes`` does not override that.
 """
 
 from __future__ import annotations

@@ -1,4 +1,8 @@
-"""Find the days on which an English text says that something recurs: birthdays, anniversaries and weekly events."""
+"""Find the days on which an English text says that something recurs: birthdays, anniversaries and weekly events.
+
+The days are read from the text at each question, so ``refers_to`` does not list them. 29 February falls on 28 February
+in the years that lack it. A birthday party, "every other Tuesday" and monthly events do not recur.
+"""
 
 from __future__ import annotations
 

@@ -6,6 +6,9 @@ Weeks begin on Monday. Dates that do not exist are ignored.
 
 A library would be slower, and would take "may" or the name June for a date. Reconsider when whole dates are needed in
 other languages than English.
+
+"Next Tuesday" is the first one after today, and "last Tuesday" the last one before. "On Tuesday", and a date without a
+year, follow the tense of their sentence. A weekday that ends a name, as in "Sheffield Wednesday", is no date.
 """
 
 from __future__ import annotations

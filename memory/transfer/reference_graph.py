@@ -6,6 +6,9 @@
 
 That server compares names exactly and keeps duplicates within one call, whereas ``Entity`` nodes ignore case. So a
 memory's place in the graph is in its key, which survives updates: a JSON list that ends in a number for duplicates.
+
+As with that server, each call reads the whole graph, and replies have no size limit. Unlike there, deleting retracts
+memories and fails for a locked one, and a subscription to the resource ends when the store's holder changes.
 """
 
 from __future__ import annotations

@@ -1,4 +1,8 @@
-"""The detached process that captures an event, then holds the store for hooks unless another process does."""
+"""The detached process that captures an event, then holds the store for hooks unless another process does.
+
+As a holder it answers from words first, and loads the embedding model afterwards. It hands the store over to ``serve``,
+``check``, ``calibrate`` and ``memoradb.open``, unless it is working for another process at that moment.
+"""
 
 from __future__ import annotations
 

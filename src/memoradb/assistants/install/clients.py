@@ -3,6 +3,9 @@
 ``make test-assistants`` runs Claude Code, Codex, Copilot CLI, Gemini CLI, OpenCode and Cline's command line against a
 scripted model. The other entries follow the clients' documentation. Cursor does not document ``additional_context``
 for a prompt's hook, and version 4.1 of Cline's extensions ignores the reply to it.
+
+Gemini CLI has no event for a subagent, and does not tell a subagent's calls from its parent's, so a rule goes to the
+one that meets it first. VS Code shares Copilot CLI's hooks, but its tool calls are not recognised.
 """
 
 from __future__ import annotations

@@ -2,6 +2,8 @@
 
 A file has up to two backups: ``previous``, from before the last change, and ``original``, from before MemoraDB was
 added. The latter tells a removal whether the file and its empty containers were there before.
+
+A removal keeps what the user has changed since. If there is no such change, it restores the file byte for byte.
 """
 
 from __future__ import annotations

@@ -1,4 +1,7 @@
-"""Tell whether an import has the memories of several users of mem0, before the first of them is stored."""
+"""Tell whether an import has the memories of several users of mem0, before the first of them is stored.
+
+If an earlier import put all of them into the default space, importing again moves each user's to their own.
+"""
 
 from __future__ import annotations
 

@@ -2,6 +2,10 @@
 
 Each item is a memory about its note and the notes it links to, so links meet at entities. Tags become concepts.
 Earlier releases stored whole paragraphs. A document names those as ``former``, so that what a person did to them holds.
+
+A note's day is that of its journal name, or else its field ``date`` or ``created``, a day within its name, or the
+file's time. The fields of the front matter are one memory. A long text is split, and each part of a table repeats its
+header.
 """
 
 from __future__ import annotations
