@@ -45,9 +45,12 @@ def paste(line: str, cwd: Path) -> str:
     return done.stdout
 
 
-def paste_readme(checkout: Path, ports: Ports) -> None:
-    """Type each example into a shell or Python's prompt, and compare the output with the page."""
-    for block in read_page(checkout / "README.md").examples:
+def paste_examples(checkout: Path, ports: Ports) -> None:
+    """Type the examples of README and the sample's page into a shell or Python's prompt, and compare the output."""
+    # The results of the sample's MemQL blocks depend on the version of Python.
+    of_sample = [block for block in read_page(checkout / "docs/sample.md").examples if block.language != "memql"]
+    assert [block.language for block in of_sample] == ["bash", "bash", "python"]
+    for block in (*read_page(checkout / "README.md").examples, *of_sample):
         text = block.text.replace("8080", str(ports.http)).replace("7688", str(ports.wire))
         if block.language == "python":
             text = f"python -qi <<'END'\n{text}\n\nEND"
@@ -92,7 +95,7 @@ def test_make_run_serves_the_sample_and_what_it_prints_can_be_pasted(tmp_path: P
             rows = ast.literal_eval(paste(python, checkout))
             assert rows[0][0] in ("ValueError", "TypeError")
             assert rows == sorted(rows, key=lambda row: -row[1])
-        paste_readme(checkout, ports)
+        paste_examples(checkout, ports)
         stop(server)
 
     # The second start skips installation and loading, so it is fast.
