@@ -1,4 +1,7 @@
-"""The running statements and open transactions of one database, for SHOW and TERMINATE TRANSACTIONS."""
+"""The running statements and open transactions of one database, for SHOW and TERMINATE TRANSACTIONS.
+
+Embedded point lookups and simple CREATEs without a time limit are not listed.
+"""
 
 from __future__ import annotations
 

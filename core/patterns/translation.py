@@ -1,7 +1,8 @@
 r"""Translate a pattern from the syntax of ``java.util.regex`` for ``re``, ``regex`` or RE2.
 
 The engines disagree with Java and each other on ``\w``, ``.``, ``$`` and case folding, so the output has neither flags
-nor named classes: each class lists its code points. A few forms of Python that are errors in Java are accepted too.
+nor named classes: each class lists its code points. A few forms of Python that are errors in Java are accepted too:
+``(?P<name>...)``, ``(?P=name)``, ``(?(1)...)``, ``(?#...)`` and ``{,n}``.
 """
 
 from __future__ import annotations

@@ -1,6 +1,9 @@
 """Guess whether a text is German, French or Spanish rather than English.
 
 Each token votes for the languages in which it is a common word, or else for those whose spelling it has.
+
+The analyzer ``conversation`` adds the stems of that language to the English ones, tagged as in ``haus/g``. A question
+tries every language that it could be in, so one word is enough.
 """
 
 from __future__ import annotations

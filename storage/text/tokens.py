@@ -1,4 +1,8 @@
-"""Split text into tokens, and normalise their spelling."""
+"""Split text into tokens, and normalise their spelling.
+
+Full-width forms, ligatures, soft hyphens, and Arabic and Hebrew vowel signs make no difference. An emoji is a token,
+whatever its skin tone.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,8 @@
-"""Find the credentials and settings for S3 as the AWS tools do. obstore alone knows no profiles."""
+"""Find the credentials and settings for S3 as the AWS tools do. obstore alone knows no profiles.
+
+Uploads carry a SHA-256 checksum, which buckets with Object Lock require. It is left out if the store does not know the
+header, or with ``AWS_REQUEST_CHECKSUM_CALCULATION=when_required``.
+"""
 
 from __future__ import annotations
 

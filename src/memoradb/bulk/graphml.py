@@ -12,6 +12,8 @@ only the text of a yEd label is kept. Undirected edges point from source to targ
 hyperedges are bad rows.
 
 Files that declare XML entities are rejected, so nothing is ever expanded. Each file is read twice, first for nodes.
+
+The ids of unlabelled nodes are stored as ``id`` (or ``_id``), unless they are ``n0``, ``n1`` and so on.
 """
 
 from __future__ import annotations

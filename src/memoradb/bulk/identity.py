@@ -1,4 +1,7 @@
-"""Fingerprint input files, so that a resumed import can recognise them."""
+"""Fingerprint input files, so that a resumed import can recognise them.
+
+An import is identified by its parsing options, and by the names, sizes and samples of its files.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,7 @@
-"""The ways in which spreadsheets write numbers, money, percentages and dates in different countries."""
+"""The ways in which spreadsheets write numbers, money, percentages and dates in different countries.
+
+A column is read as money only if all its values have the same currency.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,9 @@
-"""Decide which columns of foreign files an engine reads exactly as ``memoradb import`` does, and check their values."""
+"""Decide which columns of foreign files an engine reads exactly as ``memoradb import`` does, and check their values.
+
+Refused are structs, maps, nested lists, lists with nulls, times of day, durations, UUIDs, zones other than UTC,
+fractions of microseconds, dates outside 1582 to 9999, and decimals with more digits than a float. A file may lack a
+column, but may not give it another type.
+"""
 
 from __future__ import annotations
 
