@@ -11,6 +11,8 @@
 
   let { memory }: { memory: Mentioned } = $props();
   const id = $derived(memory.id);
+  /** Recall names its strongest reasons first, and the others are alike for all hits. */
+  const mainReasons = $derived(memory.why?.split('; ', 2).join('; '));
   let editing = $state<'no' | 'asked' | 'open'>('no');
   const isWanted = $derived(editing !== 'no');
   const inspected = load(async () => (isWanted ? call('inspect', { id }) : undefined));
@@ -35,7 +37,7 @@
   {:else}
     <div>
       <Mention {memory} />
-      {#if memory.why}<p class="why"><small dir="auto">Why: {memory.why}</small></p>{/if}
+      {#if memory.why}<p class="why"><small dir="auto" title={memory.why}>Why: {mainReasons}</small></p>{/if}
       {#if inspected.error}<p class="error" role="alert">{inspected.error.message}</p>{/if}
     </div>
     {#if isCurrent(memory)}
