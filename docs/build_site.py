@@ -1,6 +1,7 @@
 """Build the manual into ``build/site``, a site that needs neither a server nor a network.
 
-The navigation is the outline of ``docs/index.md``, so the pages read the same in a repository's browser.
+The navigation is the outline of ``docs/index.md``, so the pages read the same in a repository's browser. Only the pages
+in the navigation are searched. The others, such as the design pages and the lists of names, are reached by links.
 """
 
 from __future__ import annotations
@@ -18,6 +19,7 @@ ROOT: Final = Path(__file__).parents[1]
 SHIM: Final = "iframe-worker.js"
 """Lets the search run in pages that are opened as files. The generator would fetch it from another host."""
 _LINK: Final = re.compile(r"\[([^]\[]+)\]\(([^)#\s]+)[^)\s]*\)")
+_NOT_SEARCHED: Final = "---\nsearch:\n  exclude: true\n---\n\n"
 _PALETTE: Final = (("light", "default"), ("dark", "slate"))
 _CONFIG: Final[dict[str, Any]] = {
     "site_name": "MemoraDB",
@@ -54,18 +56,25 @@ def _name(path: Path) -> str:
 
 def navigation() -> list[Any]:
     """Return the manual's outline, with that of MemQL's reference as a further section."""
-    (start, *sections), memql = outline(ROOT / "docs/index.md"), ROOT / "docs/memql/index.md"
-    start["Start"][:0] = [{"MemoraDB": "README.md"}, {"All pages": "docs/index.md"}]
+    start, *sections = outline(ROOT / "docs/index.md")
+    start["Start"].insert(0, {"MemoraDB": "README.md"})
+    memql = ROOT / "docs/memql/index.md"
     language = [{"Overview": _name(memql)}, {"The people graph": "docs/memql/people.md"}, *outline(memql)]
-    for section in sections[1]["Reference"]:
-        for pages in section.values():
-            pages[:] = [{"MemQL": language} if page == {"MemQL": _name(memql)} else page for page in pages]
-    return [start, *sections]
+    return [start, *sections, {"MemQL": language}]
+
+
+def pages_in(entry: Any) -> list[str]:
+    """Return the pages of the navigation, or of a part of it."""
+    if isinstance(entry, str):
+        return [entry]
+    parts = entry.values() if isinstance(entry, dict) else entry
+    return [page for part in parts for page in pages_in(part)]
 
 
 def gather(source: Path) -> None:
     """Copy the pages and the files that they link to, as they lie in the repository."""
     waiting, seen = [ROOT / "README.md"], set[Path]()
+    searched = pages_in(navigation())
     for file in waiting:
         if file in seen:
             continue
@@ -75,7 +84,8 @@ def gather(source: Path) -> None:
             shutil.copy(file, copy)
             continue
         text = file.read_text("utf-8")
-        copy.write_text(re.sub(r"(?m)^```memql.*", "```cypher", text), "utf-8")  # Pygments knows no MemQL
+        shown = re.sub(r"(?m)^```memql.*", "```cypher", text)  # Pygments knows no MemQL
+        copy.write_text(shown if _name(file) in searched else _NOT_SEARCHED + shown, "utf-8")
         linked = ((file.parent / target).resolve() for _, target in _LINK.findall(text) if ":" not in target)
         waiting += filter(Path.is_file, linked)
 

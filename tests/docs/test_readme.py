@@ -5,7 +5,12 @@ import re
 
 import pytest
 
+import memoradb
+from memoradb.memory.operations.remind import remind
+from memoradb.sample import memories
 from tests.docs.doc_blocks import read_page
+from tests.docs.doc_reference import NOTE
+from tests.docs.doc_rendering import agrees
 from tests.docs.doc_runner import ROOT
 from tests.sample.queries import QUESTIONS
 
@@ -23,6 +28,24 @@ def test_the_questions_are_those_of_the_sample() -> None:
 def test_the_picture_is_there_and_drawn_by_a_script() -> None:
     assert (ROOT / "docs/images/asyncio-imports.svg").read_text("utf-8").startswith("<svg")
     assert "asyncio-imports.svg" in (ROOT / "docs/images/draw_imports.py").read_text("utf-8")
+
+
+def test_the_readme_shows_what_an_assistant_is_really_told() -> None:
+    text = README.read_text("utf-8")
+    shown = re.search(r"<!-- told:.*?```text\n(.*?)\n\.\.\.\n```", text, re.DOTALL)[1]
+    with memoradb.open() as db:
+        memories.load(db)
+        told = db.memory.run(remind, {"prompt": memories.CAKE_PROMPT}).text
+    assert memories.CAKE_PROMPT in text and agrees(shown, "\n".join(told.splitlines()[:2]))
+
+
+def test_the_manual_stays_short() -> None:
+    """Words are counted as by ``wc -w``. Before adding some, look for what is said twice."""
+    pages = [README, ROOT / "CHANGELOG.md", *(ROOT / "docs").rglob("*.md")]
+    texts = {page: page.read_text("utf-8") for page in pages}
+    words = {page: len(text.split()) for page, text in texts.items() if NOTE not in text}
+    design = sum(count for page, count in words.items() if page.parent.name == "architecture")
+    assert words[README] <= 700 and design <= 13_050 and sum(words.values()) - design <= 55_000
 
 
 def test_figures_stand_in_the_results_of_benchmarks() -> None:

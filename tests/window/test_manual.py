@@ -1,19 +1,40 @@
-"""The manual builds into a site with every page, which is searched from files alone."""
+"""The manual builds into a site, which is searched from files alone."""
+
+from pathlib import PurePosixPath
 
 import pytest
-from docs.build_site import ROOT, build, navigation
+from docs.build_site import ROOT, build, navigation, pages_in
 from playwright.sync_api import expect
 
+SEARCHES = {
+    "delete a memory": "correction",
+    "uninstall": "installing",
+    "coming from Mem0": "from-mem0",
+    "undo an import": "sources",
+    "two laptops": "sync",
+}
+"""What people look for, and the page that must be among the first three."""
 
-def pages_in(entry):
-    if isinstance(entry, str):
-        return [entry]
-    return [page for part in (entry.values() if isinstance(entry, dict) else entry) for page in pages_in(part)]
+
+def is_for_contributors_or_a_list_of_names(page):
+    return page.parent.name == "architecture" or page.stem in ("optimizer", "apoc-names", "gds-names")
 
 
-def test_the_navigation_has_every_page_once():
+def test_the_navigation_has_every_page_for_users_once():
     listed = [page for page in pages_in(navigation()) if page.startswith("docs/")]
-    assert sorted(listed) == sorted(page.relative_to(ROOT).as_posix() for page in (ROOT / "docs").rglob("*.md"))
+    pages = (page for page in (ROOT / "docs").rglob("*.md") if not is_for_contributors_or_a_list_of_names(page))
+    assert sorted([*listed, "docs/index.md"]) == sorted(page.relative_to(ROOT).as_posix() for page in pages)
+
+
+def found(page, words):
+    """Return the pages of a search's results, best first."""
+    page.reload()
+    page.get_by_role("button", name="Search").first.click()
+    page.keyboard.insert_text(words)
+    results = page.locator("ol a[href*='?h='], ol a[href*='.html']").filter(has=page.locator("mark"))
+    expect(results.first).to_be_visible()
+    addresses = results.evaluate_all("links => links.map(link => link.pathname)")
+    return [PurePosixPath(address) for address in dict.fromkeys(addresses)]
 
 
 @pytest.mark.slow
@@ -23,8 +44,11 @@ def test_the_site_is_searched_without_a_network(tmp_path, context):
     context.on("request", lambda request: asked.append(request.url))
     page = context.new_page()
     page.goto(first.as_uri())
-    page.get_by_role("button", name="Search").first.click()
-    page.keyboard.type("rekey")
-    page.locator("a", has_text="Changing the key").first.click()
+    best = {words: [result.stem for result in found(page, words)[:3]] for words in SEARCHES}
+    assert {words: pages for words, pages in best.items() if SEARCHES[words] not in pages} == {}
+    for words in ("Raft", "pageRank", "apoc"):
+        assert not any(map(is_for_contributors_or_a_list_of_names, found(page, words)))
+    found(page, "rekey")
+    page.locator("a", has_text="Encryption at rest").last.click()
     expect(page.get_by_role("heading", level=1)).to_contain_text("Encryption at rest")
     assert [url for url in asked if not url.startswith(("file:", "blob:", "data:", "about:"))] == []
