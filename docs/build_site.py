@@ -6,6 +6,7 @@ in the navigation are searched. The others, such as the design pages and the lis
 
 from __future__ import annotations
 
+import html
 import json
 import os
 import re
@@ -16,17 +17,19 @@ from pathlib import Path
 from typing import Any, Final
 
 ROOT: Final = Path(__file__).parents[1]
-SHIM: Final = "iframe-worker.js"
-"""Lets the search run in pages that are opened as files. The generator would fetch it from another host."""
+_GENERATED: Final = "<!-- Made from the code"
 _LINK: Final = re.compile(r"\[([^]\[]+)\]\(([^)#\s]+)[^)\s]*\)")
 _NOT_SEARCHED: Final = "---\nsearch:\n  exclude: true\n---\n\n"
 _PALETTE: Final = (("light", "default"), ("dark", "slate"))
 _CONFIG: Final[dict[str, Any]] = {
     "site_name": "MemoraDB",
     "docs_dir": "source",
-    "plugins": ["search", "offline"],
-    "extra": {"polyfills": [SHIM], "generator": False},
+    "use_directory_urls": False,
+    "plugins": ["search"],  # it cuts the pages into sections, and ui/manual searches them
+    "extra": {"generator": False},
+    "extra_javascript": ["search.js"],
     "theme": {
+        "custom_dir": "theme",
         "font": False,
         "features": ["navigation.tabs", "navigation.sections", "navigation.footer", "content.code.copy"],
         "palette": [{"media": f"(prefers-color-scheme: {name})", "scheme": scheme} for name, scheme in _PALETTE],
@@ -90,17 +93,38 @@ def gather(source: Path) -> None:
         waiting += filter(Path.is_file, linked)
 
 
+def write_sections(folder: Path) -> None:
+    """Write the text of the searched sections as a script, in the form that ``ui/manual/ranking.ts`` reads."""
+    sections, pages = [], dict[str, tuple[str, bool]]()
+    for item in json.loads((folder / "site/search.json").read_text("utf-8"))["items"]:
+        file, title = item["location"].partition("#")[0], _plain(item["title"])
+        if file not in pages:
+            source = (folder / "source" / file).with_suffix(".md")
+            pages[file] = title, source.is_file() and source.read_text("utf-8").startswith(_GENERATED)
+        page, is_reference = pages[file]
+        section = {"address": item["location"], "page": page, "title": title, "text": _plain(item["text"])}
+        sections.append(section | {"isReference": is_reference})
+    (folder / "site/sections.js").write_text(f"var sections = {json.dumps(sections)};", "utf-8")
+
+
+def _plain(markup: str) -> str:
+    return html.unescape(re.sub(r"<[^>]*>", "", markup))
+
+
 def build(folder: Path) -> Path:
     """Build the site in a folder, and return its first page. A broken link fails the build."""
     sys.path.insert(0, str(ROOT))
-    from ui.build import UI, install
+    from ui.build import UI, install, npm
 
     install()
     shutil.rmtree(folder / "source", ignore_errors=True)
     gather(folder / "source")
-    shutil.copy(UI / "node_modules/iframe-worker/shim/index.js", folder / "source" / SHIM)
+    npm("run", "--silent", "manual", "--", "--outDir", str(folder / "source"))
+    (folder / "theme/partials").mkdir(parents=True, exist_ok=True)
+    shutil.copy(UI / "manual/search.html", folder / "theme/partials")
     (folder / "mkdocs.yml").write_text(json.dumps(_CONFIG | {"nav": navigation()}), "utf-8")
     subprocess.run([sys.executable, "-m", "zensical", "build", "--strict", "--clean"], cwd=folder, check=True)
+    write_sections(folder)
     return folder / "site" / "index.html"
 
 

@@ -12,6 +12,9 @@ SEARCHES = {
     "coming from Mem0": "from-mem0",
     "undo an import": "sources",
     "two laptops": "sync",
+    "stop capturing": "capture",
+    "encrpyt my memories": "encryption",
+    "hook not working": "not-remembering",
 }
 """What people look for, and the page that must be among the first three."""
 
@@ -31,10 +34,9 @@ def found(page, words):
     page.reload()
     page.get_by_role("button", name="Search").first.click()
     page.keyboard.insert_text(words)
-    results = page.locator("ol a[href*='?h='], ol a[href*='.html']").filter(has=page.locator("mark"))
+    results = page.get_by_role("dialog").get_by_role("link")
     expect(results.first).to_be_visible()
-    addresses = results.evaluate_all("links => links.map(link => link.pathname)")
-    return [PurePosixPath(address) for address in dict.fromkeys(addresses)]
+    return [PurePosixPath(path) for path in results.evaluate_all("links => links.map(link => link.pathname)")]
 
 
 @pytest.mark.slow
@@ -49,6 +51,6 @@ def test_the_site_is_searched_without_a_network(tmp_path, context):
     for words in ("Raft", "pageRank", "apoc"):
         assert not any(map(is_for_contributors_or_a_list_of_names, found(page, words)))
     found(page, "rekey")
-    page.locator("a", has_text="Encryption at rest").last.click()
+    page.keyboard.press("Enter")
     expect(page.get_by_role("heading", level=1)).to_contain_text("Encryption at rest")
     assert [url for url in asked if not url.startswith(("file:", "blob:", "data:", "about:"))] == []
