@@ -1,4 +1,4 @@
-"""The examples and import paths in the manual of a release still run. The pages come from git's history."""
+"""The examples and import paths in the manual of a release still work. The pages come from git's history."""
 
 import io
 import pkgutil
@@ -9,11 +9,25 @@ import tarfile
 import pytest
 
 from tests.docs.doc_blocks import parse_page, read_page
+from tests.docs.doc_rendering import agrees
 from tests.docs.doc_runner import ROOT, PageRun
 
 RELEASES = ("14e83bd", "4312983")
 _PATHS = re.compile(r"\bfrom (memoradb[\w.]*) import ([\w, ]+)|(?:`|import )(memoradb(?:\.\w+)+)(?=[`(\s])")
 _FILES = (".json", ".toml", ".mcpb", ".yaml", ".service")
+PRINTS_OTHERWISE = {
+    "docs/memory/import.md": "an import says how to undo it",
+    "docs/memory/notes.md": "an import says how to undo it",
+    "docs/memory/server-memory.md": "an import says how to undo it",
+    "docs/memory/index.md": "times have seconds",
+    "docs/memory/operations.md": "recall has other reasons and memories more properties",
+    "docs/memory/programs.md": "`match` is measured against chance",
+    "docs/memql/call.md": "the version",
+    "docs/operations/http-api.md": "the version",
+    "docs/operations/cluster.md": "the cluster's format",
+    "docs/operations/settings.md": "there are more settings",
+}
+"""The pages whose examples run, but print something else on purpose. The others print what they did."""
 
 
 def released_pages(release):
@@ -46,13 +60,26 @@ def has_changed(release, name):
     return old != (examples(read_page(ROOT / name)) if (ROOT / name).exists() else [])[: len(old)]
 
 
+def pages_to_run():
+    """Return each changed page once, also if several releases have the same examples."""
+    distinct = {}
+    for release, name in PAGES:
+        if has_changed(release, name):
+            distinct[name, tuple(examples(parse_page(PAGES[release, name], ROOT / name)))] = release, name
+    return list(distinct.values())
+
+
 @pytest.mark.slow
-@pytest.mark.parametrize(("release", "name"), [page for page in PAGES if has_changed(*page)])
+@pytest.mark.parametrize(("release", "name"), pages_to_run())
 def test_the_examples_of_a_released_page_run(release, name, tmp_path, monkeypatch):
     page = parse_page(PAGES[release, name], ROOT / name)
     monkeypatch.chdir(tmp_path)
     with PageRun(page, tmp_path) as run:
-        assert [run.run(block) for block in promised(page)]
+        outcomes = [(block, run.run(block)) for block in promised(page)]
+    assert outcomes
+    for block, outcome in outcomes if name not in PRINTS_OTHERWISE else ():
+        if block.result and outcome.compared:
+            assert agrees(block.result.text, outcome.text, outcome.ordered), f"{block.text}\nprints\n{outcome.text}"
 
 
 def import_paths():
