@@ -71,3 +71,7 @@ def test_the_policy_moves_with_an_export_and_cases_are_decided_in_the_terminal(t
     assert 'One says "bonn"' in memoradb("memory", "review", *second).stdout
     assert "Waiting: 1." in memoradb("memory", "review", "--ask", *second, stdin="s\nr\n").stdout
     assert json.loads(memoradb("memory", "recent", "--format", "json", *second).stdout)["content"].endswith("Rome")
+
+
+def test_stopping_the_record_of_questions_promises_no_undo(tmp_path: Path) -> None:
+    assert memoradb("memory", "record-questions", "false", "--data", tmp_path).stdout == "recording: no\n"

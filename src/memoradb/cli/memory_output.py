@@ -74,7 +74,7 @@ def line_width() -> int:
 
 def say_undo(transaction: int) -> None:
     """Print the command that reverts a transaction."""
-    say(f"To undo: `memoradb memory undo {transaction}`")
+    say(f"`memoradb memory undo {transaction}` takes it back.")
 
 
 def say_masked(count: int | None) -> None:

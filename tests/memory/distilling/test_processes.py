@@ -45,7 +45,7 @@ def test_a_command_is_chosen_distils_shows_its_cost_and_is_undone(run, tmp_path,
     assert "The user lives in Lisbon" in run("recall", "Where does the user live?").output
     (last,) = json.loads(run("model", "--format", "json").output)["runs"]
     assert "Removed: 1" in run("undo-run", last["id"]).output
-    assert "To undo" not in run("undo-run", last["id"]).output
+    assert "takes it back" not in run("undo-run", last["id"]).output
     assert run("model", "none").output.startswith("Model: none")
 
 
