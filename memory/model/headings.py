@@ -14,6 +14,7 @@ from .cues import tidied
 SEPARATOR: Final = " > "
 HEADING_MAX: Final = 480
 """Characters of a path."""
+TITLE_WORDS_MAX: Final = 5
 
 
 def is_note(session: object) -> bool:
@@ -34,6 +35,23 @@ def heading_of(content: object, session: object, key: object, stored: object = N
     first, has_text, _ = content[: HEADING_MAX + 1].partition("\n")
     # A heading without any text is itself an item of the heading above.
     return (first if has_text else first.rpartition(SEPARATOR)[0]) or None
+
+
+def listed_heading(content: object, session: object, key: object, stored: object, sources: object) -> str | None:
+    r"""Return the path of a note's item, or of a rule from a file such as AGENTS.md, for lists that people read.
+
+    Such a rule has no session, and may have no path either. So its first line counts only if it looks like one.
+
+    >>> listed_heading("Shop > Tests\nRun make", None, "import:x", None, ["source/place"])
+    'Shop > Tests'
+    >>> listed_heading("Run make.\nThen wait.", None, "import:x", None, ["source/place"])
+    """
+    is_in_document = isinstance(sources, list) and any("/" in str(entry) for entry in sources)
+    if session or stored or not (is_in_document and isinstance(content, str)):
+        return heading_of(content, session, key, stored)
+    first, has_text, _ = content[: HEADING_MAX + 1].partition("\n")
+    is_title = len(first.split()) <= TITLE_WORDS_MAX and first[-1:].isalnum()
+    return first if has_text and (SEPARATOR in first or is_title) else None
 
 
 def own_text(content: str, heading: str | None) -> str:

@@ -37,7 +37,7 @@ _HIDDEN: Final = BOOKKEEPING | {
 }
 _DETAILS: Final = (
     *(name for name in named(Use.STORE | Use.SHOW) if name not in (*Listed.__struct_fields__, "metadata")),
-    *("ended_by", "distilled", "received_from"),
+    *("ended_by", "distilled", "received_from", "sources"),
 )
 """The fields that a list does not show, and where the memory came from."""
 _BY_ID: Final = f"MATCH (m:Memory {{id: $id}}) WHERE {IS_MEMORY}"
@@ -54,6 +54,12 @@ _EARLIER, _LATER = (
     f"WITH m ORDER BY length(p) LIMIT 3\nRETURN {LISTED}"
     for step in ("<-[:NEXT*1..3]-", "-[:NEXT*1..3]->")
 )
+_BESIDE: Final = f"""\
+MATCH (own:Memory {{id: $id}}) UNWIND range(id(own) - 3, id(own) + 3) AS node
+MATCH (m:Memory) WHERE id(m) = node AND own.sources[0] IN m.sources AND {IS_MEMORY}
+WITH m ORDER BY id(m)
+RETURN {LISTED}"""
+"""The rules of a file such as AGENTS.md have no links to each other, but were stored one after the other."""
 _LINKED: Final = f"""\
 MATCH (:Memory {{id: $id}})-[r:!NEXT]-(m:Memory) WHERE {IS_MEMORY}
 WITH r, m ORDER BY id(r) DESC LIMIT {_AROUND_MAX}
@@ -107,9 +113,11 @@ def inspect(call: Call, id: _Id) -> Inspected:
         raise no_memory(call, id)
     text, session, title, about, details, *own = rows[0]
     memory = listed(call, own)
-    conversation = [
-        listed(call, row) for row in (*reversed(call.rows(_EARLIER, id=id)), own, *call.rows(_LATER, id=id))
-    ]
+    if session is None and memory.heading and details["sources"]:
+        around = call.rows(_BESIDE, id=id)
+    else:
+        around = [*reversed(call.rows(_EARLIER, id=id)), own, *call.rows(_LATER, id=id)]
+    conversation = [listed(call, row) for row in around]
     neighbours = [
         Neighbour(listed(call, row), relation, incoming) for relation, incoming, *row in call.rows(_LINKED, id=id)
     ]

@@ -15,7 +15,7 @@ from ..fields import Choice, to_value
 from ..graph.projects import present_name
 from ..inputs import Moment
 from ..local_time import bound
-from ..model.headings import heading_of
+from ..model.headings import listed_heading
 from ..model.status import has_lapsed, status_of
 from ..operation import Limit, Skip, operation
 from ..schema import CURRENT, IS_MEMORY, TEXT_INDEX, Grade, MemoryType, Status
@@ -43,7 +43,8 @@ LISTED: Final = f"""\
 m.id AS id, left(toStringOrNull(m.content), {EXCERPT}) AS content, m.at AS at, id(m) AS node,
   m.source AS source, m.trust AS trust, m.client AS client, m.speaker AS speaker, m.role AS role,
   m.space AS space, m.pinned AS pinned, m.locked AS locked, m.version AS version, m.project AS project,
-  m.hidden AS hidden, m.heading AS heading, m.key AS key, [(m)-[:IN_SESSION]->(chat) | chat.id][0] AS note"""
+  m.hidden AS hidden, m.heading AS heading, m.key AS key, m.sources AS sources,
+  [(m)-[:IN_SESSION]->(chat) | chat.id][0] AS note"""
 """The columns that ``listed`` expects, for memories bound to ``m``."""
 
 
@@ -204,11 +205,11 @@ def _counts(groups: list[tuple[Any, ...]], chosen: dict[str, str]) -> dict[str, 
 
 def listed(call: Call, row: Any) -> Listed:
     """Convert the columns of ``LISTED``."""
-    *columns, key, session = row
+    *columns, key, sources, session = row
     pairs = zip(Listed.__struct_fields__, columns, strict=True)
     values = {name: value for name, value in pairs if value is not None}
     values["status"] = status_of(call, values["status"])  # its column has the node's id
-    values["heading"] = heading_of(values.get("content"), session, key, values.get("heading"))
+    values["heading"] = listed_heading(values.get("content"), session, key, values.get("heading"), sources)
     return Listed(str(values.pop("id")), values.pop("content", ""), **values)  # plain MemQL may have stored any type
 
 

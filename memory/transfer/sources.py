@@ -22,7 +22,7 @@ from ..graph.facts import GRAPH_PREFIX, KEY_PREFIX
 from ..graph.membership import IS_UNTOUCHED, LABEL, entries_of, is_removed, removal, short_id, source_in
 from ..local_time import local
 from ..model.changing import Edit
-from ..model.headings import heading_of
+from ..model.headings import listed_heading
 from ..model.status import has_lapsed, status_of
 from ..operations.sources import ImportedSource, RemovedSource, SourceItem
 from ..schema import CAPTURED, CURRENT, IS_MEMORY, RESTS_ON
@@ -43,7 +43,7 @@ MATCH (d:ImportedDocument) WHERE d.path >= '' UNWIND d.keys AS key MATCH (m:Memo
 WHERE m.sources IS NULL AND coalesce(m.space, '') = coalesce(d.space, '') RETURN id(m), d.path"""
 _EACH: Final = "UNWIND $nodes AS node MATCH (m:Memory) WHERE id(m) = node"
 _ITEMS: Final = f"""\
-{_EACH} RETURN m {{node: node, .id, .key, .content, .status, .removed, .at, .speaker, .heading}}
+{_EACH} RETURN m {{node: node, .id, .key, .content, .status, .removed, .at, .speaker, .heading, .sources}}
 ORDER BY m.position, m.id SKIP $skip LIMIT $limit"""
 _STATES: Final = f"""\
 {_EACH} RETURN m {{node: node, .key, .space, .at, .sources, .status, .valid_to, .own_valid_to, .ended_by,
@@ -178,7 +178,7 @@ def items_of(call: Call, id: str, skip: int, limit: int) -> list[SourceItem]:
             content = str(memory["content"])
             status = "removed" if is_removed(memory) else status_of(call, memory["node"])
             at = local(memory["at"], call.zone)
-            heading = heading_of(content, session, memory["key"], memory["heading"])
+            heading = listed_heading(content, session, memory["key"], memory["heading"], memory["sources"])
             items.append(SourceItem(memory["id"], content, status, at, memory["speaker"], session or None, heading))
     return items
 

@@ -1,11 +1,10 @@
-"""The window's requests that are no memory operations: what the store is, uploads, the sample, speakers and words."""
+"""The window's requests that are no memory operations: what the store is, uploads, the sample, speakers and topics."""
 
 from __future__ import annotations
 
 import json
 import os
 import re
-from collections import Counter
 from datetime import UTC, datetime
 from functools import partial
 from hashlib import blake2b
@@ -17,30 +16,22 @@ import msgspec
 
 from memoradb.core.caller import Action
 from memoradb.core.errors import ArgumentError
-from memoradb.memory.recall.everyday import COMMON, FILLER
-from memoradb.memory.reminding import CAPTURED
-from memoradb.memory.schema import ANY_MEMORY, CURRENT
+from memoradb.memory.schema import ANY_MEMORY
 from memoradb.result import Result
-from memoradb.storage.text.stop_words import STOP_LISTS
 
 from ..request import Request
 from ..session import Access
 from .window import WindowHandler
+from .window_topics import topic_map
 
 SAMPLE_SPACE: Final = "sample"
 """The sample has a space of its own, so that no assistant takes it for the user's memories."""
-UNTAGGED_MAX: Final = 2_000
-"""The newest memories without a topic whose words are counted."""
-WORDS_MAX: Final = 40
 NAME_BYTES_MAX: Final = 200
 
 _YES: Final = ("1", "true")
 _SPEAKERS: Final = (
     "UNWIND $ids AS id MATCH (m:Memory {id: id}) WHERE m.speaker IS NOT NULL RETURN id, toString(m.speaker)"
 )
-_UNTAGGED: Final = f"""\
-MATCH (m:Memory) WHERE m.status IN {list(CURRENT)} AND NOT EXISTS {{ (m)-[:ABOUT]->(t) WHERE t.name <> '{CAPTURED}' }}
-WITH m ORDER BY id(m) DESC LIMIT {UNTAGGED_MAX} RETURN left(toStringOrNull(m.content), 1000)"""
 
 
 class StoreHandler(WindowHandler):
@@ -53,7 +44,7 @@ class StoreHandler(WindowHandler):
             ids = (await self.body()).get("ids")
             self.answer(dict((await session.run(Request(_SPEAKERS, {"ids": ids}), Result)).rows))
         else:
-            self.answer(await session.perform({"about": _about, "words": _words, "sample": _sample}[action]))
+            self.answer(await session.perform({"about": _about, "words": topic_map, "sample": _sample}[action]))
 
 
 def _about(access: Access) -> dict[str, Any]:
@@ -78,19 +69,6 @@ def _machines(access: Access) -> list[tuple[str, str]]:
     states = access.session.sync_groups()
     heard = dict(sorted(one for state in states for id, one in state.machines.items() if id != state.store))
     return [(name, datetime.fromtimestamp(time_us / 1e6, UTC).isoformat()) for name, time_us in heard.items()]
-
-
-def _words(access: Access) -> list[tuple[str, int]]:
-    """Return the words that most memories without a topic share, each with their number."""
-    texts = (text or "" for (text,) in access.execute(_UNTAGGED).rows)
-    counts = Counter(word for text in texts for word in dict.fromkeys(re.findall(r"[^\W\d_]{4,30}", text.lower())))
-    plain = {*" ".join([*STOP_LISTS.values(), COMMON, FILLER]).split()}
-    telling = (
-        (word, count)
-        for word, count in counts.most_common()
-        if count > 1 and plain.isdisjoint((word, re.sub("(s|ed|ing|ly)$", "", word), re.sub("(ed|ing)$", "e", word)))
-    )
-    return list(telling)[:WORDS_MAX]
 
 
 def _sample(access: Access) -> str:

@@ -42,6 +42,12 @@ def more(page: Page, action: str, menu: str = "More actions") -> None:
     page.get_by_role("group", name=menu).get_by_role("button", name=action).click()
 
 
+def upload(page: Page, name: str, text: str, button: str) -> None:
+    """Give the open import dialog a file, and press one of its buttons."""
+    page.get_by_label("File", exact=True).set_input_files({"name": name, "mimeType": "", "buffer": text.encode()})
+    page.get_by_role("dialog").get_by_role("button", name=button).click()
+
+
 def violations(page: Page) -> list[str]:
     """Return what axe finds, dark and light. Only colours differ, so the other rules run once."""
     if not page.evaluate("'axe' in window"):

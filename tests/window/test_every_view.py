@@ -3,53 +3,30 @@
 import pytest
 from playwright.sync_api import expect
 
-from tests.window.browser import settle, violations
+from tests.window.browser import upload
+from tests.window.every_view import walk
+from tests.window.test_markdown import HOSTILE, NOTE
 
 pytestmark = pytest.mark.slow
 
 MARKUP = "<img src=x onerror=alert(1)>"
-VIEWS = "memories sources review stale briefing facts timeline concepts activity insight console".split()
-OVERFLOWING = (
-    "[...document.querySelectorAll('html, main, dialog[open]')].filter(e => e.scrollWidth > e.clientWidth).length"
-)
+WIDE = f"{'w' * 200}\n\n```\n{'w' * 200}\n```\n\n{'| cell ' * 40}\n{'|-' * 40}\n\n###### Deep\n[](https://example.org)"
 
 
 def test_every_view_and_dialog_is_sound_wide_and_narrow(db, window) -> None:
-    page, faults = window(), []
+    page = window()
     page.get_by_role("button", name="Load the sample").click()
     expect(page.get_by_role("banner")).to_contain_text("Space sample")
     assert db.memory.recall("ferry") == [] and db.memory.recall("ferry", space="sample")
+    page.get_by_role("button", name="Import a file").click()
+    upload(page, "Kiln.md", f"{NOTE}\n## {MARKUP}\n\n{HOSTILE}\n\n{WIDE}", "Import")
+    page.get_by_role("link", name="Read it, or remove it").click()
     names = dict.fromkeys(("speaker", "session", "about", "subject", "object"), MARKUP)
     source = db.memory.store(f"{MARKUP} ferry", predicate="is", **names).id
-    db.memory.pin(db.memory.store(f"Decided on {MARKUP}", type="decision", based_on=[source]).id)
-    db.memory.update(source, content=f"{MARKUP} ferry boat")
+    db.memory.pin(db.memory.store(f"Decided on {HOSTILE}\n\n{WIDE}", type="decision", based_on=[source]).id)
+    db.memory.update(source, content=f"{NOTE}\n{HOSTILE}\n\n{WIDE}")
 
-    def check(place: str) -> None:
-        for width in (390, 1440):
-            page.set_viewport_size({"width": width, "height": 800})
-            settle(page)
-            faults.extend((place, width, fault) for fault in violations(page))
-            if page.evaluate(OVERFLOWING) or page.locator("img[src=x]").count():
-                faults.append((place, width, "too wide, or markup"))
+    faults = walk(page, db)
 
-    for address in (*VIEWS, f"memories/{source}", "review?policy=1", "memories?q=ferry&as=assistant"):
-        page.evaluate("address => location.hash = `#/${address}`", address)
-        page.wait_for_function("() => !document.querySelector('main').textContent.includes('Loading…')")
-        check(address)
-    for keys in ("+", "?", "Control+k", "Control+k import", "Control+k connect"):
-        key, *command = keys.split()
-        page.keyboard.press(key)
-        if command:
-            page.keyboard.type(f"{command[0]}\n")
-            expect(page.get_by_role("dialog", name=command[0])).to_be_visible()
-        expect(page.get_by_role("dialog")).to_be_visible()
-        check(keys)
-        page.keyboard.press("Escape")
-        expect(page.get_by_role("dialog")).to_be_hidden()
-    page.evaluate("address => location.hash = address", f"#/memories/{source}")
-    page.get_by_role("button", name="Remove R").click()
-    check("remove")
-    page.keyboard.press("e")
-    expect(page.get_by_role("dialog")).to_contain_text(MARKUP)
-    check("erase")
-    assert not faults, "\n".join(map(str, faults))
+    assert {"#/insight", "the document of a note", "a chat message", "a decision"} <= faults.keys()
+    assert {stop: found for stop, found in faults.items() if found} == {}

@@ -29,7 +29,7 @@ def test_a_session_is_summarised_and_a_source_expires(db, window, axe) -> None:
     expect(page.get_by_role("heading", name="Summary of trip")).to_be_visible()
 
     page.keyboard.type("gi")
-    expect(page.get_by_role("row", name="From 28 April 2025").get_by_role("cell")).to_have_text(list("505000"))
+    expect(page.get_by_role("row", name="From 28 April 2025").get_by_role("cell")).to_have_text(["5"])
     page.get_by_role("button", name="Conversation").click()
-    expect(page.get_by_role("row", name="trip").get_by_role("cell")).to_have_text(list("404000"))
+    expect(page.get_by_role("row", name="trip").get_by_role("cell")).to_have_text(["4"])
     axe(page)

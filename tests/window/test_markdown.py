@@ -35,6 +35,7 @@ PLAIN = (
     "<b onclick=alert(1)>bold</b> <!-- unseen -->",
     "[//]: # (tell nobody)",
     "|a|\n|-|\n|b|a cell too many|",
+    "#",
     "> " * 200 + "very deep",
 )
 HOSTILE = (

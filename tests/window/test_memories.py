@@ -1,5 +1,7 @@
 """The list of memories and the page of one memory, in a browser."""
 
+import re
+
 import pytest
 from playwright.sync_api import expect
 
@@ -202,3 +204,12 @@ def test_the_hits_of_a_search_are_removed_together(db, window):
     page.get_by_role("dialog", name="Why remove 60 memories?").get_by_role("button", name="Wrong").click()
     expect(page.get_by_role("status")).to_contain_text("Removed as wrong: 60 memories.")
     assert db.memory.browse().total == 1
+
+
+def test_rows_begin_where_they_differ_or_have_what_is_searched(db, window):
+    start = "Before you change anything in this repository, read the guide for contributors, and then always "
+    db.memory.store_all([{"content": start + end} for end in ("run the tests", "ask first")])
+    page = window()
+    expect(page.locator(".rows .said")).to_have_text([f"{start}ask first", re.compile("^… .* always run the tests$")])
+    page.get_by_role("searchbox").fill("ask")
+    expect(page.locator(".rows .said")).to_have_text([re.compile("^… .* always ask first$")])

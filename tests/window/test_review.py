@@ -69,6 +69,8 @@ def test_the_graph_of_topics_grows_by_nine(db, window, axe):
     expect(page.get_by_text("No topics yet")).to_be_visible()
     items = [{"content": f"Note {i}", "about": "Ada", "concepts": f"<b>{i}"} for i in range(30)]
     db.memory.storeAll([*items, {"content": "Far away", "concepts": ["<b>0", "far/#?"]}])
+    expect(page.get_by_role("group", name="The map of topics").get_by_role("button")).to_have_count(32)
+    page.get_by_role("link", name="Explore from here").click()
     circles = page.get_by_role("group", name="Topics that share memories").get_by_role("button")
     expect(circles).to_have_count(10)
     axe(page)

@@ -49,13 +49,14 @@ def test_an_empty_store_is_filled_by_hand_and_from_a_file(db, window, axe) -> No
     axe(page)
     page.keyboard.press("Escape")
     assert (db.memory.browse().total, db.memory.review().total) == (5, 0)
+    page.get_by_role("button", name="Filters").click()
     page.get_by_label("Speaker").select_option("Bo")
     expect(page.get_by_role("link", name="kiln")).to_have_count(1)
-    for view in ("Activity", "Memories", "Timeline"):
+    for view in ("Memories", "Timeline"):
         page.get_by_role("link", name=view, exact=True).click()
         expect(page.get_by_role("main")).to_contain_text("Bo: Mind the kiln door")
     page.get_by_role("link", name="Topics").click()
-    expect(page.get_by_role("link", name="kiln 2")).to_be_visible()
+    expect(page.get_by_role("link", name="2 memories with this word")).to_be_visible()
 
 
 def test_the_sample_keeps_to_its_space_and_is_erased_in_one_step(db, window) -> None:

@@ -1,6 +1,6 @@
 <!-- @component A graph of up to some hundred nodes, filling its parent. To grow it, pass more nodes after `onchoose`. -->
 <script lang="ts">
-  import { curve, layout, OTHERS, type GraphEdge, type GraphNode, type Point } from './layout';
+  import { curve, layout, OTHERS, part, type GraphEdge, type GraphNode, type Point } from './layout';
 
   interface Props {
     /** What the graph shows, for screen readers. */
@@ -27,6 +27,8 @@
     '#8a8f98',
   ];
   const CHARACTER_PIXELS = 7.4;
+  /** More nodes than this find no room for their labels anyway. */
+  const PARTED_MAX = 60;
   const FITTED = { x: 0, y: 0, zoom: 1 };
   const arrow = $props.id();
 
@@ -58,12 +60,13 @@
       fit('x', width - labelLength * CHARACTER_PIXELS, Math.max(190, width / 3)),
       fit('y', height - 110, Math.max(130, height / 3)),
     ];
-    return new Map(
-      nodes.map((node) => [
-        node.id,
-        { ...node, radius: node.radius ?? (nodes.length > 50 ? 6 : 9), x: x(node.id), y: y(node.id) },
-      ]),
-    );
+    const boxes = nodes.map((node) => {
+      const radius = node.radius ?? (nodes.length > 50 ? 6 : 9);
+      const halfWidth = Math.max(radius, (CHARACTER_PIXELS * short(node.label).length) / 2) + 3;
+      return { ...node, radius, halfWidth, halfHeight: radius + 13, x: x(node.id), y: y(node.id) };
+    });
+    if (width && boxes.length <= PARTED_MAX) part(boxes, { x: width * camera.zoom, y: (height - 60) * camera.zoom });
+    return new Map(boxes.map((box) => [box.id, box]));
   });
 
   const lines = $derived.by(() => {

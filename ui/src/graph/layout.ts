@@ -27,6 +27,7 @@ export interface Point {
   y: number;
 }
 
+const PARTING_ROUNDS = 40;
 const ROUNDS = 120;
 const GOLDEN_ANGLE = 2.4;
 
@@ -40,7 +41,7 @@ export function layout(nodes: GraphNode[], edges: GraphEdge[], before: Map<strin
   const bodies = nodes.map(({ id }, i) => {
     const anchor = anchors.get(id);
     const { x, y } = before.get(id) ?? step(anchor ?? { x: 0, y: 0 }, i * GOLDEN_ANGLE, anchor ? 1 : Math.sqrt(i + 1));
-    return { x, y, forceX: 0, forceY: 0, mobility: before.has(id) ? 0.05 : 1 };
+    return { x, y, forceX: 0, forceY: 0, mobility: before.has(id) ? 0.05 : 1, gravity: anchors.has(id) ? 0.5 : 2 };
   });
   const places = new Map(nodes.map(({ id }, i) => [id, bodies[i]]));
   // Parallel edges pull as one.
@@ -62,12 +63,38 @@ export function layout(nodes: GraphNode[], edges: GraphEdge[], before: Map<strin
       const damping = Math.max(3, Math.hypot(body.forceX, body.forceY) / (heat * body.mobility));
       body.x += body.forceX / damping;
       body.y += body.forceY / damping;
-      // Gravity keeps components together.
-      body.forceX = -0.5 * body.x;
-      body.forceY = -0.5 * body.y;
+      // Gravity keeps components together. A node without edges has nothing else to hold it.
+      body.forceX = -body.gravity * body.x;
+      body.forceY = -body.gravity * body.y;
     }
   }
   return places;
+}
+
+/** A node with its label, in pixels around its centre. */
+export interface Box extends Point {
+  halfWidth: number;
+  halfHeight: number;
+}
+
+/** Push boxes apart until they no longer overlap, or the `room` around the origin is used up. */
+export function part(boxes: Box[], room: Point): void {
+  const within = (value: number, limit: number) => Math.max(-limit, Math.min(limit, value));
+  for (let round = 0; round < PARTING_ROUNDS; round++) {
+    for (const [i, a] of boxes.entries()) {
+      for (const b of boxes.slice(0, i)) {
+        const x = a.halfWidth + b.halfWidth - Math.abs(a.x - b.x);
+        const y = a.halfHeight + b.halfHeight - Math.abs(a.y - b.y);
+        if (x <= 0 || y <= 0) continue;
+        const axis = x < y ? 'x' : 'y';
+        const shift = (Math.min(x, y) / 2 + 1) * (Math.sign(a[axis] - b[axis]) || 1);
+        a[axis] += shift;
+        b[axis] -= shift;
+      }
+      a.x = within(a.x, room.x / 2 - a.halfWidth);
+      a.y = within(a.y, room.y / 2 - a.halfHeight);
+    }
+  }
 }
 
 /** Return an edge's SVG path between two circles, and its middle. Each `rank` above 0 bends it further. */

@@ -9,14 +9,24 @@ rest. Without `blocks` it fits into a line or a link, and a parent of the class 
   import { count } from './words';
 
   const INVISIBLE = /[\u00ad\u200b\u202a-\u202e\u2060-\u2069\ufeff\u{e0000}-\u{e007f}]/gu;
-  let { text = '', limit = 2000, blocks, verbatim, search }: { text?: string; limit?: number } & Style = $props();
+  let {
+    text = '',
+    limit = 2000,
+    blocks,
+    verbatim,
+    search,
+    excerpt,
+    unlike,
+  }: { text?: string; limit?: number } & Style = $props();
   let expanded = $state<string>();
   const isCut = $derived(text.length > limit && expanded !== text);
   const shown = $derived(isCut ? `${text.slice(0, limit)}…` : text);
   const invisible = $derived(text.match(INVISIBLE)?.length);
   // Props are read again with each answer of the server. These change only with their values, so a selection stays.
   const words = $derived(search);
-  const fill = (parent: HTMLElement) => parent.replaceChildren(render(shown, { blocks, verbatim, search: words }));
+  const other = $derived(unlike);
+  const fill = (parent: HTMLElement) =>
+    parent.replaceChildren(render(shown, { blocks, verbatim, excerpt, search: words, unlike: other }));
 </script>
 
 {#if blocks}<div class="said markdown blocks" {@attach fill}></div>

@@ -7,6 +7,8 @@ import markdownIt, { type Token } from 'markdown-it';
 const CHARACTERS_MAX = 30_000;
 /** Browsers crash on elements that are nested thousands deep. */
 const DEPTH_MAX = 30;
+/** The number of characters that the narrowest list is sure to show. */
+const LATE = 60;
 const FRONT_MATTER = /^---\r?\n((?:[\w-]+:.*\r?\n)(?:.*\r?\n){0,100}?)---(?:\r?\n|$)/;
 const WIKILINK = /!?\[\[([^[\]\n|]{1,200})(?:\|([^[\]\n]{1,200}))?\]\]/;
 const TASK = /^\[([ xX])\] /;
@@ -30,9 +32,13 @@ export interface Style {
   verbatim?: boolean;
   /** Words to mark. */
   search?: string;
+  /** Whether to begin shortly before the first of those words, or else before the first difference from `unlike`. */
+  excerpt?: boolean;
+  unlike?: string;
 }
 
-export function render(text: string, { blocks = false, verbatim = false, search = '' }: Style): DocumentFragment {
+export function render(text: string, style: Style): DocumentFragment {
+  const { blocks, verbatim, search = '' } = style;
   const root = document.createDocumentFragment();
   const [front = '', fields] = (!verbatim && FRONT_MATTER.exec(text)) || [];
   const body = text.slice(front.length);
@@ -41,6 +47,9 @@ export function render(text: string, { blocks = false, verbatim = false, search 
   if (!tokens) root.append(element('span', 'as-written', body));
   else if (blocks) addBlocks(root, tokens);
   else addLines(root, tokens);
+  // A text of signs alone, such as "#" or "-", would leave nothing to read or click.
+  if (!root.textContent?.trim()) root.replaceChildren(text);
+  if (style.excerpt) skipTo(root, style);
   mark(root, search);
   return root;
 }
@@ -126,6 +135,7 @@ function addInline(root: ParentNode, { children, content }: Token, hasLinks: boo
     if (token.nesting < 0) open.pop()!.close();
     else if (token.type === 'link_open') {
       const label = parent.appendChild(element('span'));
+      if (tokens[place + 1].type === 'link_close') label.append(targetOf(token));
       open.push({ parent: label, close: () => hasLinks && link(label, token) });
     } else if (token.nesting > 0) {
       const isLiteral = open.length > DEPTH_MAX || isNoEmphasis(token, tokens, place);
@@ -163,9 +173,11 @@ function addText(parent: ParentNode, text: string): void {
   }
 }
 
+const targetOf = (token: Token) => String(token.attrGet('href') ?? token.attrGet('src') ?? '');
+
 /** Make `label` a link if its target is a web or mail address. Say where it leads, unless the label does. */
 function link(label: HTMLElement, token: Token, mayOpen = true): void {
-  const target = String(token.attrGet('href') ?? token.attrGet('src') ?? '');
+  const target = targetOf(token);
   const url = /^(https?:\/\/|mailto:)/i.test(target) && URL.canParse(target) ? new URL(target) : undefined;
   const text = label.textContent;
   const leadsTo = url ? url.host || url.pathname : target;
@@ -178,14 +190,41 @@ function link(label: HTMLElement, token: Token, mayOpen = true): void {
   anchor.append(text.trim() ? label : url.href);
 }
 
-function mark(root: DocumentFragment, search: string): void {
+function patternOf(search: string): RegExp | undefined {
   const words = search.match(/[\p{L}\p{M}\p{N}]{3,}/gu);
-  if (!words) return;
-  const pattern = new RegExp(`(?<!\\p{L})(${words.join('|')})`, 'iu');
+  return words ? new RegExp(`(?<!\\p{L})(${words.join('|')})`, 'iu') : undefined;
+}
+
+/** Drop the start of a rendered line, if what the reader looks for comes too late to be seen. */
+function skipTo(root: DocumentFragment, { search = '', unlike = '' }: Style): void {
+  const text = root.textContent ?? '';
+  let place = text.search(patternOf(search) ?? /$^/);
+  if (place < 0) {
+    const other = render(unlike, {}).textContent ?? '';
+    place = text.split('').findIndex((character, at) => character !== other[at]);
+  }
+  if (place < LATE) return;
+  let left = text.lastIndexOf(' ', place - LATE / 3) + 1;
+  if (!left) return;
+  for (const node of textsIn(root)) {
+    const dropped = Math.min(left, node.length);
+    node.deleteData(0, dropped);
+    left -= dropped;
+  }
+  root.prepend('… ');
+}
+
+function textsIn(root: DocumentFragment): Text[] {
   const texts: Text[] = [];
   const walker = document.createTreeWalker(root, NodeFilter.SHOW_TEXT);
   while (walker.nextNode()) texts.push(walker.currentNode as Text);
-  for (const text of texts) {
+  return texts;
+}
+
+function mark(root: DocumentFragment, search: string): void {
+  const pattern = patternOf(search);
+  if (!pattern) return;
+  for (const text of textsIn(root)) {
     if (text.length > CHARACTERS_MAX) continue;
     text.replaceWith(...text.data.split(pattern).map((part, place) => (place % 2 ? element('mark', '', part) : part)));
   }

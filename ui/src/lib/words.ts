@@ -20,7 +20,7 @@ export const exact = formatter({ dateStyle: 'long', timeStyle: 'short' });
 export const clock = formatter({ timeStyle: 'short' });
 export const date = formatter({ dateStyle: 'long' });
 const shortDate = formatter({ day: 'numeric', month: 'short' });
-const shortMonth = formatter({ month: 'short', year: 'numeric' });
+const shortYear = formatter({ day: 'numeric', month: 'short', year: 'numeric' });
 export const month = formatter({ month: 'long', year: 'numeric' });
 const weekday = formatter({ weekday: 'long', day: 'numeric', month: 'short' });
 
@@ -28,9 +28,9 @@ const daysAgo = (at: string) => Math.round((new Date().setHours(0, 0, 0, 0) - pa
 const nearDay = (at: string): string | undefined => ['Today', 'Yesterday'][daysAgo(at)];
 const isRecent = (at: string) => daysAgo(at) >= 0 && daysAgo(at) < 300;
 
-/** For a column: "09:12", "Yesterday", "2 Nov", "Nov 2021". */
+/** For a column: "09:12", "Yesterday", "2 Nov", "2 Nov 2021". */
 export const when = (at = '') =>
-  daysAgo(at) === 0 ? clock(at) : (nearDay(at) ?? (isRecent(at) ? shortDate : shortMonth)(at));
+  daysAgo(at) === 0 ? clock(at) : (nearDay(at) ?? (isRecent(at) ? shortDate : shortYear)(at));
 /** For a sentence: "today at 09:12", "on 2 November 2021". */
 export const moment = (at = '') =>
   nearDay(at) ? `${nearDay(at)?.toLowerCase()} at ${clock(at)}` : at && `on ${date(at)}`;

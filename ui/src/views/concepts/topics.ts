@@ -7,6 +7,11 @@ import { count } from '../../lib/words';
 /** The number of neighbours that one click adds. */
 export const STEP = 9;
 
+export const GROUPS = { entity: 'Person, place or thing', concept: 'Subject', word: 'Frequent word' };
+
+/** In pixels, so that a circle's area follows its number of memories. */
+export const radiusOf = (memories: number, most: number) => 5 + 13 * Math.sqrt(memories / most);
+
 type Topic = Item<Topics['topics']>;
 
 export type Topics = Answer<'topics'>;
@@ -29,8 +34,8 @@ export function graphOf(opened: Topics[]): { nodes: GraphNode[]; edges: GraphEdg
     id: name,
     label: name,
     description: `${name}, ${count(memories, 'memory', 'memories')}`,
-    radius: 5 + 15 * Math.sqrt(memories / most),
-    group: kind === 'entity' ? 'Person, place or thing' : 'Topic',
+    radius: radiusOf(memories, most),
+    group: kind === 'entity' ? GROUPS.entity : GROUPS.concept,
   }));
   return { nodes, edges: [...edges.values()] };
 }

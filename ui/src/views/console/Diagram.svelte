@@ -1,14 +1,17 @@
 <!-- @component The schema as a picture: a circle for each label, and an arrow for each type between two labels. -->
 <script lang="ts">
+  import { MediaQuery } from 'svelte/reactivity';
   import Graph from '../../graph/Graph.svelte';
   import { load } from '../../lib/load.svelte';
   import { count } from '../../lib/words';
   import Frame from './Frame.svelte';
   import { diagram } from './requests';
+  import Tree from './Tree.svelte';
 
   let { onrun }: { onrun: (text: string) => void } = $props();
 
   const schema = load(diagram);
+  const isNarrow = new MediaQuery('max-width: 720px');
   let chosen = $state<string>();
 
   const labels = $derived(schema.value?.labels ?? []);
@@ -24,32 +27,42 @@
   );
 </script>
 
+{#snippet details()}
+  {#if label}
+    <button onclick={() => onrun(`MATCH (n:${label.written}) OPTIONAL MATCH p = (n)--() RETURN n, p LIMIT 25`)}>
+      Show examples
+    </button>
+    <dl>
+      {#each label.properties as [key, types]}<dt>{key}</dt>
+        <dd>{types}</dd>{/each}
+    </dl>
+  {/if}
+{/snippet}
+
 {#if schema.error}
   <p class="error" role="alert">{schema.error.message}</p>
 {:else if schema.value && nodes.length}
   {const { edges, partial } = $derived(schema.value)}
   <h2>Schema</h2>
-  <Frame label="Chosen label">
-    {#snippet picture()}
-      <Graph label="The schema as a diagram" {nodes} {edges} {chosen} directed onchoose={(id) => (chosen = id)} />
-    {/snippet}
-    {#snippet panel()}
-      {#if label}
-        <b>{label.name}</b>
-        <p role="status">{count(label.total, 'node')}</p>
-        <button onclick={() => onrun(`MATCH (n:${label.written}) OPTIONAL MATCH p = (n)--() RETURN n, p LIMIT 25`)}>
-          Show examples
-        </button>
-        <dl>
-          {#each label.properties as [key, types]}<dt>{key}</dt>
-            <dd>{types}</dd>{/each}
-        </dl>
-      {:else}
-        <p>Choose a label to see its properties and examples.</p>
-        {#if partial}<p>Only the largest labels and types are drawn.</p>{/if}
-      {/if}
-    {/snippet}
-  </Frame>
+  {#if partial}<p class="lead">Only the largest labels and types are drawn.</p>{/if}
+  {#if isNarrow.current}
+    <Tree label="The schema as a diagram" {nodes} {edges} {chosen} {details} onchoose={(id) => (chosen = id)} />
+  {:else}
+    <Frame label="Chosen label">
+      {#snippet picture()}
+        <Graph label="The schema as a diagram" {nodes} {edges} {chosen} directed onchoose={(id) => (chosen = id)} />
+      {/snippet}
+      {#snippet panel()}
+        {#if label}
+          <b>{label.name}</b>
+          <p role="status">{count(label.total, 'node')}</p>
+          {@render details()}
+        {:else}
+          <p>Choose a label to see its properties and examples.</p>
+        {/if}
+      {/snippet}
+    </Frame>
+  {/if}
 {:else if schema.value}
   <p class="empty">No node has a label yet. Write a query, or load a table with <code>memoradb import</code>.</p>
 {/if}

@@ -71,15 +71,14 @@
       </li>
     {/each}
   </ol>
-  <footer>
+  <footer hidden={answer.value.facts.length <= ROWS && !skip}>
     <Pages next={answer.value.facts.length > ROWS ? skip + ROWS : undefined} />
-    <span class="space"></span>
     <Query text={`CALL memory.facts(${JSON.stringify(subject ?? null)}, {${given.join(', ')}})`} />
   </footer>
 {/if}
 
 <style>
-  footer {
+  footer:not([hidden]) {
     display: flex;
     gap: 4px;
     padding: 10px 24px;

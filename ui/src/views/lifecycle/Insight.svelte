@@ -4,25 +4,25 @@
   import { load } from '../../lib/load.svelte';
   import Query from '../../lib/Query.svelte';
   import { address, go, route } from '../../lib/route.svelte';
-  import { date, figure, month } from '../../lib/words';
-  import { sourceWords, who } from '../memories/memory';
+  import { count, date, figure, month } from '../../lib/words';
+  import { sessionWords, sourceWords, who } from '../memories/memory';
 
   const COLUMNS = {
     learned: 'Learned',
-    used: 'Used',
-    never_recalled: 'Never recalled',
+    used: 'Given',
+    never_recalled: 'Never given',
     corrected: 'Corrected',
     contradicted: 'Contradicted',
-    retracted: 'Marked wrong',
+    retracted: 'Wrong',
   };
-  const columns = Object.keys(COLUMNS) as (keyof typeof COLUMNS)[];
+  type Column = keyof typeof COLUMNS;
   type Group = Item<Answer<'statistics'>['groups']>;
   const GROUPINGS = [
     { by: 'day', label: 'Day', words: date },
     { by: 'week', label: 'Week', words: (name?: string) => name && `From ${date(name)}` },
     { by: 'month', label: 'Month', words: month },
-    { by: 'source', label: 'Source', words: (name?: string) => sourceWords(name)[0], isFilter: true },
-    { by: 'session', label: 'Conversation', words: (name?: string) => name, isFilter: true },
+    { by: 'source', label: 'Origin', words: (name?: string) => sourceWords(name)[0], isFilter: true },
+    { by: 'session', label: 'Conversation', words: sessionWords, isFilter: true },
     { by: 'client', label: 'Assistant', words: who, isFilter: true },
   ];
   const zone = Intl.DateTimeFormat().resolvedOptions().timeZone;
@@ -33,18 +33,27 @@
     ...chosen,
     ...(await call('statistics', { by: chosen.by, zone, limit: limit + 1 })),
   }));
+  const total = $derived(answer.value?.total);
+  /** Only those that say something: until a memory is given, "never given" would repeat "learned". */
+  const columns = $derived(
+    (Object.keys(COLUMNS) as Column[]).filter((column) => total?.[column === 'never_recalled' ? 'used' : column]),
+  );
 </script>
 
 {#snippet counts(group: Group)}
-  {#each columns as column}
-    <td class={{ none: !group[column] }}>{figure(group[column])}</td>
-  {/each}
+  {#each columns as column}<td>{group[column] ? figure(group[column]) : ''}</td>{/each}
 {/snippet}
 
 <header class="top">
-  <h1>Insight</h1>
-  <p class="lead">What your assistants learned, and what has become of it since.</p>
-  <div class="filters">
+  <h1>What was learned, and what became of it</h1>
+  <p class="lead">
+    {#if total?.learned}
+      {count(total.learned, 'memory was', 'memories were')} learned.
+      {#if total.used}Assistants were given {figure(total.used)} of them.
+      {:else}No assistant is on record as having been given one yet.{/if}
+    {/if}
+  </p>
+  <div class="filters" hidden={!total?.learned}>
     <div class="tabs" role="group" aria-label="Group by">
       {#each GROUPINGS as { by, label }}
         <button aria-pressed={by === chosen.by} onclick={() => go('insight', '', { by }, true)}>{label}</button>
@@ -55,13 +64,14 @@
 </header>
 
 {#if answer.value?.groups}
-  {const { by, label, words, isFilter, groups = [], total, recorded_since } = $derived(answer.value)}
+  {const { by, label, words, isFilter, groups = [], recorded_since } = $derived(answer.value)}
   {const most = $derived(Math.max(...groups.map(({ learned }) => learned)))}
-  <section aria-label="Counts">
+  <!-- svelte-ignore a11y_no_noninteractive_tabindex (the keyboard must be able to scroll it) -->
+  <section aria-label="Counts" tabindex="0">
     <table>
       <thead>
         <tr>
-          {#each [label, ...Object.values(COLUMNS)] as heading}<th scope="col">{heading}</th>{/each}
+          {#each [label, ...columns.map((column) => COLUMNS[column])] as heading}<th scope="col">{heading}</th>{/each}
         </tr>
       </thead>
       <tbody>
@@ -81,10 +91,11 @@
       </tbody>
       {#if total}<tfoot><tr><th scope="row">All</th>{@render counts(total)}</tr></tfoot>{/if}
     </table>
-    <p class="none">
-      A bar shows what was learned, and its blue part what an assistant was given.
-      {recorded_since ? `The record of that begins on ${date(recorded_since)}.` : 'No question is on record.'}
-    </p>
+    {#if total?.used}
+      <p class="none">
+        The blue part of a bar is what an assistant was given.
+        {#if recorded_since}The record of that begins on {date(recorded_since)}.{/if}
+      </p>{/if}
     {#if groups.length > limit}<button onclick={() => (limit *= 4)}>More rows</button>{/if}
     <Query text={`CALL memory.statistics('${by}', {zone: '${zone}'}) YIELD groups`} />
   </section>
@@ -93,16 +104,21 @@
 {/if}
 
 <style>
+  [hidden] {
+    display: none;
+  }
   .tabs {
     flex-wrap: wrap;
   }
   section {
     padding: 0 24px 96px;
     overflow-x: auto;
+    outline-offset: -2px;
   }
   table {
     width: 100%;
-    max-width: 980px;
+    max-width: 820px;
+    margin-bottom: 12px;
     border-collapse: collapse;
     text-align: right;
     font-variant-numeric: tabular-nums;
@@ -114,22 +130,28 @@
     font-weight: inherit;
   }
   th:first-child {
-    width: 34%;
+    width: 60%;
     min-width: 150px;
     padding-left: 0;
     text-align: left;
     overflow-wrap: anywhere;
   }
-  thead,
+  thead {
+    font-size: 12px;
+    color: var(--soft);
+  }
   tfoot {
     font-weight: 600;
   }
   .bar {
+    min-width: 2px;
     margin-top: 4px;
+    border-radius: 2px;
+    overflow: hidden;
     background: color-mix(in srgb, var(--edge) 40%, transparent);
   }
   .bar div {
-    height: 5px;
+    height: 7px;
     background: var(--link);
   }
   section p {

@@ -1,37 +1,38 @@
-<!-- @component A memory among those stored just before and after it in its conversation. -->
+<!-- @component A memory, marked among those just before and after it in its note or conversation. -->
 <script lang="ts">
   import { address, route } from '../../lib/route.svelte';
-  import { isCurrent, ownText, STATES, who, type Inspected } from './memory';
+  import Passages, { type Passage } from '../sources/Passages.svelte';
+  import { EXCERPT, sessionWords, type Inspected } from './memory';
 
   let { found }: { found: Inspected } = $props();
+  const { id, heading } = $derived(found.memory);
+  const source = $derived(found.details?.sources?.[0]?.split?.('/')[0]);
+  const whole = $derived(
+    heading && source
+      ? address('sources', source, { at: id })
+      : address('memories', '', { session: found.session, order: 'oldest', state: 'all' }),
+  );
+  const items = $derived(
+    (found.conversation ?? []).map((turn) => ({
+      ...turn,
+      speaker: turn.speaker ?? turn.role,
+      content: turn.content.length >= EXCERPT ? `${turn.content}…` : turn.content,
+    })),
+  );
+  const headings = (item: Passage) => ['', item.heading?.split(' > ').slice(1).at(-1) ?? ''];
 </script>
 
-{#if found.session}
-  <div>
-    <p>
-      <b dir="auto">{found.title ?? found.session}</b>
-      <a href={address('memories', '', { session: found.session, order: 'oldest', state: 'all' })}>
-        The whole {found.memory.heading ? 'note' : 'conversation'}
-      </a>
-    </p>
-    <dl>
-      {#each found.conversation as turn}
-        <dt><bdi>{turn.heading?.split(' > ').at(-1) ?? turn.speaker ?? turn.role ?? who(turn.client)}</bdi></dt>
-        <dd dir="auto">
-          {#if turn.id === found.memory.id}<mark class="said">{ownText(turn)}</mark>
-          {:else}<a class="said" href={address('memories', turn.id, route.params)}>{ownText(turn)}</a>{/if}
-          {#if !isCurrent(turn)}<span class="tag">{STATES[turn.status]}</span>{/if}
-        </dd>
-      {/each}
-    </dl>
-  </div>
-{:else}
-  <p class="none">It was stored without a conversation.</p>
-{/if}
+<div>
+  <p>
+    <b dir="auto">{found.title ?? (sessionWords(found.session) || heading?.split(' > ')[0])}</b>
+    <a href={whole}>The whole {heading ? 'note' : 'conversation'}</a>
+  </p>
+  <Passages {items} {headings} marked={id} params={route.params} isExcerpt />
+</div>
 
 <style>
   div {
-    padding: 12px 16px 14px;
+    padding: 12px 18px 14px;
     border: 1px solid var(--line);
     border-radius: 10px;
   }
@@ -40,7 +41,7 @@
     flex-wrap: wrap;
     gap: 0 12px;
     justify-content: space-between;
-    margin-bottom: 10px;
+    margin-bottom: 8px;
     font-size: 13px;
   }
   b {
@@ -48,21 +49,5 @@
   }
   a {
     color: var(--soft);
-  }
-  dl {
-    display: grid;
-    grid-template-columns: fit-content(25%) minmax(0, 1fr);
-    gap: 8px 16px;
-    align-items: baseline;
-  }
-  dt {
-    font-size: 12px;
-    color: var(--faint);
-  }
-  .said {
-    font-size: 15px;
-  }
-  .said:not(:hover) {
-    text-decoration: none;
   }
 </style>

@@ -24,7 +24,7 @@
   import Icon from '../../lib/Icon.svelte';
   import { keys } from '../../lib/keys.svelte';
   import { figure } from '../../lib/words';
-  import { sourceWords, STATES, TRUST, who, type Page } from './memory';
+  import { sessionWords, sourceWords, STATES, TRUST, who, type Page } from './memory';
   import ProjectForm from './ProjectForm.svelte';
 
   const TYPING_MS = 60;
@@ -56,6 +56,7 @@
     go('memories', route.id, { ...route.params, page: '', ...params }, replace);
 
   const project = $derived(chosen('project'));
+  let isUnfolded = $state(false);
   let isRenaming = $state(false);
 
   async function rename(to: string) {
@@ -82,17 +83,20 @@
   keys('Search', () => ({ '/': ['Search the memories', () => search.select()] }));
 </script>
 
+<!-- The status, the space and the project are always on show, the others on request or while they are set. -->
 {#snippet choice(name: string, label: string, unset: string, options: string[][])}
-  <span class={['choice', { on: route.params[name] }]}>
-    <select
-      aria-label={label}
-      value={route.params[name] ?? ''}
-      onchange={(event) => set({ [name]: event.currentTarget.value })}
-    >
-      <option value="">{unset}</option>
-      {#each options as [value, text] (value)}<option {value}>{text}</option>{/each}
-    </select>
-  </span>
+  {#if isUnfolded || route.params[name] || ['state', 'space', 'project'].includes(name)}
+    <span class={['choice', { on: route.params[name] }]}>
+      <select
+        aria-label={label}
+        value={route.params[name] ?? ''}
+        onchange={(event) => set({ [name]: event.currentTarget.value })}
+      >
+        <option value="">{unset}</option>
+        {#each options as [value, text] (value)}<option {value}>{text}</option>{/each}
+      </select>
+    </span>
+  {/if}
 {/snippet}
 
 <label class="search">
@@ -111,7 +115,7 @@
 <div class="filters">
   {#if query}
     <div class="tabs" role="group" aria-label="Kind of search">
-      <button aria-pressed={!isAsking()} onclick={() => set({ as: 'words' })}>All with these words</button>
+      <button aria-pressed={!isAsking()} onclick={() => set({ as: 'words' })}>With these words</button>
       <button aria-pressed={isAsking()} onclick={() => set({ as: 'assistant' })}>What an assistant gets</button>
     </div>
   {/if}
@@ -172,13 +176,12 @@
     {#each Object.entries({ about: 'About', session: 'Conversation' }) as [name, label]}
       {#if route.params[name]}
         <button class="chip on" title="Remove this filter" onclick={() => set({ [name]: '' })}>
-          {label} <bdi>{route.params[name]}</bdi>
+          {label} <bdi>{name === 'session' ? sessionWords(route.params[name]) : route.params[name]}</bdi>
           <Icon name="close" />
         </button>
       {/if}
     {/each}
-    {#if isFiltered}<a href={address('memories', route.id)}>Clear</a>{/if}
-    <span class="space"></span>
+
     {@render choice(
       'order',
       'Order',
@@ -186,6 +189,11 @@
       Object.entries(ORDERS).slice(query || route.params.order === 'newest' ? 0 : 1),
     )}
   {/if}
+  <span class="space"></span>
+  {#if isFiltered && !isAsking()}<a href={address('memories', route.id)}>Clear</a>{/if}
+  <button class="quiet" aria-expanded={isUnfolded} onclick={() => (isUnfolded = !isUnfolded)}>
+    <Icon name="filter" /> Filters
+  </button>
 </div>
 {#if project && isRenaming}
   <ProjectForm label="New name" action="Rename" value={project} submit={rename} cancel={() => (isRenaming = false)} />
@@ -222,6 +230,10 @@
   .filters {
     gap: 0 2px;
     margin-right: -8px;
+    padding-block: 6px;
+  }
+  button {
+    font-size: 13px;
   }
   a {
     padding: 5px 8px;

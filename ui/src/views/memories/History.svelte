@@ -82,7 +82,7 @@
             · <button class="link" onclick={() => undo(revision)}>Undo</button>
           {/if}
         </p>
-        {#if after.content}<p class="text">
+        {#if after.content && history.value.total > 1}<p class="text">
             <Diff before={before.content ?? after.content} after={after.content} />
           </p>{/if}
         {#if revision.change === 'changed'}

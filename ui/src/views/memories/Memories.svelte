@@ -145,21 +145,15 @@
       <div class="rows" bind:this={scroller}>
         {#if isAsking()}<Recalled />
         {:else if rows.length}
-          <div class="columns">
-            <input
-              type="checkbox"
-              aria-label="Select the whole page"
-              checked={isAllChosen}
-              onchange={() => choose(rows, !isAllChosen)}
-            />
-            <p aria-hidden="true">
-              <span>Memory</span><span>Trust and origin</span><span>Stored by</span><span class="right">When</span>
-            </p>
-          </div>
           <ol>
             {#each rows as memory, place (memory.id)}
               {#if headings[place] !== headings[place - 1]}<li><h2>{headings[place]}</h2></li>{/if}
-              <Row {memory} isChosen={chosen.has(memory.id)} onchoose={(isRange) => toggle(place, isRange)} />
+              <Row
+                {memory}
+                above={rows[place - 1]}
+                isChosen={chosen.has(memory.id)}
+                onchoose={(isRange) => toggle(place, isRange)}
+              />
             {/each}
           </ol>
         {:else if page.value && (store.about || isFiltered)}
@@ -181,8 +175,14 @@
           clear={() => chosen.clear()}
         />
       {/if}
-      <footer hidden={isAsking()}>
-        {#if rows.length}<span>{figure(skip + 1)} to {figure(skip + rows.length)} of {figure(total)}</span>{/if}
+      <footer hidden={isAsking() || (!rows.length && !erasable && !skip)}>
+        {#if rows.length}<input
+            type="checkbox"
+            aria-label="Select the whole page"
+            title="Select the whole page"
+            checked={isAllChosen}
+            onchange={() => choose(rows, !isAllChosen)}
+          /><span>{figure(skip + 1)} to {figure(skip + rows.length)} of {figure(total)}</span>{/if}
         <Pages next={skip + LIMIT < total ? number + 1 : undefined} />
         {#if chosen.size && isAllChosen && chosen.size < Math.min(total, SELECTED_MAX)}
           <button onclick={chooseAll}>
@@ -215,7 +215,7 @@
 <style>
   .split {
     --side: 24px;
-    --columns: minmax(0, 1fr) 176px 130px 68px;
+
     display: grid;
     grid-template: minmax(0, 1fr) / minmax(0, 1fr);
     height: 100%;
@@ -240,7 +240,7 @@
   }
   .lead {
     min-height: 1lh;
-    margin: 4px 0 16px;
+    margin: 2px 0 12px;
   }
   .lead a {
     margin-left: 6px;
@@ -250,33 +250,15 @@
     position: relative;
     flex: 1;
     overflow: auto;
-    scroll-padding-top: 32px;
+    border-top: 1px solid var(--line);
   }
-  .columns {
-    position: sticky;
-    top: 0;
-    z-index: 1;
-    display: flex;
-    gap: 12px;
-    padding: 4px var(--side) 7px;
-    background: var(--paper);
-    border-bottom: 1px solid var(--line);
-    font-size: 12px;
-    color: var(--faint);
-  }
-  .columns input {
+  footer input {
     width: 15px;
     height: 15px;
-    margin: 1px 0 0;
-  }
-  .columns p {
-    flex: 1;
-    display: grid;
-    grid-template-columns: var(--columns);
-    gap: 16px;
+    margin: 0 6px 0 0;
   }
   li h2 {
-    padding: 18px var(--side) 4px;
+    padding: 14px var(--side) 2px;
     font-size: 12px;
     font-weight: 650;
     color: var(--soft);
@@ -293,14 +275,6 @@
   }
   footer span {
     margin-right: 6px;
-  }
-  @container (max-width: 760px) {
-    .columns p {
-      display: block;
-    }
-    .columns span + span {
-      display: none;
-    }
   }
   @media (max-width: 900px) {
     .open {

@@ -30,8 +30,8 @@
     stateWords,
     toggleLock,
     togglePin,
+    storedBy,
     TRUST,
-    who,
     ownText,
   } from './memory';
   import type { Listed } from './memory';
@@ -158,7 +158,7 @@
         <Editor {found} bind:draft={drafts[id]} />
       {:else}
         <div class={['text', { long: own.length >= 160 || own.includes('\n'), wrong: memory.status === 'retracted' }]}>
-          <Caption heading={memory.heading} /><Speaker name={memory.speaker} />
+          <Caption heading={memory.heading} whole /><Speaker name={memory.speaker} />
           <Stored text={own} limit={4000} search={route.params.q} blocks />
         </div>
       {/if}
@@ -166,14 +166,15 @@
         {#if details.distilled && memory.source === 'human_curation'}
           You corrected it after your language model had distilled it. Its trust is at most that of its messages.
         {:else if details.distilled}Your language model distilled it from the messages that it rests on.
-        {:else}{sourceWords(memory.source, memory.speaker)[1]} <bdi>{who(memory.client)}</bdi> stored it.{/if}
+        {:else}{sourceWords(memory.source, memory.speaker)[1]}
+          {#if storedBy(memory)}<bdi>{memory.client}</bdi> stored it.{/if}{/if}
         {#if details.received_from}It came from the machine <bdi>{details.received_from}</bdi>.{/if}
         {#if details.valid_to}Valid until {exact(details.valid_to)}.{/if}
       </p>
       <p class="line">
         <span class="trust">
           <Trust level={memory.trust} /> <span aria-hidden="true">{TRUST[memory.trust]}</span>
-          {#if memory.at}· said {moment(memory.at)}{/if}
+          {#if memory.at}· {memory.heading ? 'written' : 'said'} {moment(memory.at)}{/if}
         </span>
         {#if memory.pinned}<span class="tag" title="Every session starts with it.">Pinned</span>{/if}
         {#if memory.locked}<span class="tag" title="Assistants cannot change it.">Locked</span>{/if}
@@ -187,9 +188,13 @@
             Space <bdi>{memory.space}</bdi>
           </a>{/if}
         {#if memory.project}<a class="chip" href={address('memories', '', { project: memory.project })}>
-            Project <bdi>{memory.project}</bdi>
+            Project <bdi title={memory.project}>{memory.project.split(/[/\\]/).at(-1)}</bdi>
           </a>{/if}
-        {#each found?.about ?? [] as about}<a class="chip" dir="auto" href={address('memories', '', { about })}>
+        {#each found?.about?.filter((name) => name !== 'captured') ?? [] as about}<a
+            class="chip"
+            dir="auto"
+            href={address('memories', '', { about })}
+          >
             {about}
           </a>{/each}
       </p>
@@ -210,7 +215,7 @@
       {#if found}
         <Life {id} isCurrent={isCurrent(memory)} isOpen={isLifeOpen} />
         <Provenance {id} space={memory.space} isCurrent={isCurrent(memory)} />
-        {#if found.session || !details.distilled}
+        {#if found.session || (found.conversation?.length ?? 0) > 1}
           <h2>Where it comes from</h2>
           <Conversation {found} />
         {/if}
@@ -256,15 +261,18 @@
     overflow-wrap: anywhere;
   }
   .text {
-    margin-bottom: 10px;
+    margin-bottom: 16px;
     font-size: 24px;
     line-height: 1.35;
     letter-spacing: -0.01em;
   }
 
+  .text :global(small:first-child) {
+    margin-bottom: 6px;
+  }
   .long {
-    font-size: 16px;
-    line-height: 1.6;
+    font-size: 17px;
+    line-height: 1.55;
     letter-spacing: 0;
   }
   .wrong {

@@ -1,18 +1,26 @@
-<!-- @component A memory in the list: one line if the list is wide, else the text above its details. -->
+<!-- @component A memory in the list: its text, and beside or below it where and when it came from. -->
 <script lang="ts">
   import Caption from '../../lib/Caption.svelte';
   import Speaker from '../../lib/Speaker.svelte';
   import Icon from '../../lib/Icon.svelte';
   import { address, route } from '../../lib/route.svelte';
   import Stored from '../../lib/Stored.svelte';
-  import { exact, when } from '../../lib/words';
+  import { clock, exact, when } from '../../lib/words';
   import { drafts } from './drafts.svelte';
-  import { isCurrent, isWaiting, ownText, sourceWords, stateWords, TRUST, who, type Listed } from './memory';
+  import { isCurrent, isWaiting, ownText, sourceWords, stateWords, storedBy, type Listed } from './memory';
   import Trust from './Trust.svelte';
   import { isNew } from './visit';
 
-  let { memory, isChosen, onchoose }: { memory: Listed; isChosen: boolean; onchoose: (isRange: boolean) => void } =
-    $props();
+  interface Props {
+    memory: Listed;
+    /** The row above, which this one must not look like. */
+    above?: Listed;
+    isChosen: boolean;
+    onchoose: (isRange: boolean) => void;
+  }
+  let { memory, above, isChosen, onchoose }: Props = $props();
+  const origin = $derived(storedBy(memory) ?? (memory.source && !memory.speaker ? sourceWords(memory.source)[0] : ''));
+  const isTwin = $derived(memory.content === above?.content && when(memory.at) !== clock(memory.at));
   const isOpen = $derived(memory.id === route.id);
 </script>
 
@@ -32,6 +40,8 @@
         {#if isNew(memory)}<span class="new" role="img" title="New"></span>{/if}<Speaker name={memory.speaker} /><Stored
           text={ownText(memory)}
           search={route.params.q}
+          unlike={above && ownText(above)}
+          excerpt
         />
       </span>
       {#if drafts[memory.id]}<span class="tag">Unsaved edit</span>{/if}
@@ -45,16 +55,11 @@
       {#if memory.pinned}<span role="img" title="Pinned"><Icon name="pin" /></span>{/if}
       {#if memory.locked}<span role="img" title="Locked"><Icon name="lock" /></span>{/if}
     </span>
-    <span class="detail">
+    <span class="detail" title={sourceWords(memory.source, memory.speaker)[0]}>
       <Trust level={memory.trust} />
-      {#if memory.source}{sourceWords(memory.source, memory.speaker)[0]}{:else}<span aria-hidden="true">
-          {TRUST[memory.trust]}
-        </span>{/if}
+      <bdi>{origin}</bdi>
     </span>
-    <span class="detail">
-      {#if memory.client}<bdi>{who(memory.client)}</bdi>{/if}
-    </span>
-    <time datetime={memory.at} title={exact(memory.at)}>{when(memory.at)}</time>
+    <time datetime={memory.at} title={exact(memory.at)}>{when(memory.at)}{isTwin ? `, ${clock(memory.at)}` : ''}</time>
   </a>
 </li>
 
@@ -79,18 +84,18 @@
     margin: 0;
   }
   li:not(:hover) input:not(:checked, :focus) {
-    opacity: 0.55;
+    opacity: 0.4;
   }
   a {
     flex: 1;
     min-width: 0;
     display: grid;
-    grid-template-columns: var(--columns);
-    gap: 0 16px;
+    grid-template-columns: minmax(0, 820px) minmax(150px, 1fr) auto;
+    gap: 0 24px;
     align-items: baseline;
     padding: 9px var(--side) 9px 0;
-    font-size: 13px;
-    color: var(--soft);
+    font-size: 12px;
+    color: var(--faint);
     text-decoration: none;
     outline-offset: -2px;
   }
@@ -115,6 +120,8 @@
     white-space: nowrap;
   }
   time {
+    min-width: 84px;
+    text-align: right;
     margin-left: auto;
     white-space: nowrap;
     font-variant-numeric: tabular-nums;
@@ -126,8 +133,7 @@
     a {
       display: flex;
       flex-wrap: wrap;
-      gap: 3px 10px;
-      font-size: 12px;
+      gap: 2px 10px;
     }
     .first {
       width: 100%;

@@ -15,6 +15,11 @@ export type Wording = Item<Inspected['wordings']>;
 
 export type Inspected = Answer<'inspect'>;
 
+/** The characters of a text that a list has. */
+export const EXCERPT = 300;
+/** The client that commands store as. */
+const TERMINAL = 'memoradb memory';
+
 const SOURCES: Record<string, [short: string, long: string]> = {
   '': ['Unknown origin', 'Its origin was not given.'],
   user_input: ['Said by a person', 'A person said it in a conversation.'],
@@ -42,11 +47,20 @@ export const STATES: Record<string, string> = {
 export const TRUST = ['', 'Very low trust', 'Low trust', 'Medium trust', 'High trust', 'Very high trust'];
 
 export const sourceWords = (source = '', speaker?: string) =>
-  source === 'user_input' && speaker
+  source === 'user_input' && speaker && speaker !== 'user'
     ? [`${speaker} said it`, `${speaker} said it in a conversation.`]
     : (SOURCES[source] ?? [source, `Its origin is “${source}”.`]);
 export const stateWords = ({ hidden, status }: Listed) => (hidden ? STATES.hidden : (STATES[status] ?? status));
-export const who = (client?: string) => (client === 'window' ? 'You' : client || 'A program');
+export const who = (client?: string) =>
+  client === 'window' ? 'You' : client === TERMINAL ? 'The terminal' : client || 'A program';
+/** The assistant or program that stored a memory, unless that was the user's own tool. */
+export const storedBy = ({ client }: Known) => (client === 'window' || client === TERMINAL ? undefined : client);
+/** A session's id without the parts that only tell programs its kind. */
+export const sessionWords = (id = '') =>
+  id
+    .replace(/^captured:(.{1,8}).*/, 'Session $1')
+    .replace(/^notes\//, '')
+    .replace(/^whatsapp\/(.*)\/[\d:T-]+$/, '$1');
 export const isWaiting = ({ status }: { status: string }) => status === 'proposed' || status === 'conflict';
 export const isCurrent = (memory: { status: string }) => memory.status === 'active' || isWaiting(memory);
 

@@ -11,14 +11,14 @@
   import { moment } from '../../lib/words';
   import Editor from '../memories/Editor.svelte';
   import { drafts } from '../memories/drafts.svelte';
-  import { ownText, sourceWords, TRUST, who, type Listed } from '../memories/memory';
+  import { ownText, sessionWords, sourceWords, TRUST, who, type Listed } from '../memories/memory';
 
   let { memory, other, children }: { memory: Listed; other?: Listed; children: Snippet } = $props();
   const id = $derived(memory.id);
   const whole = load(() => call('inspect', { id }));
   const given = load(() => call('questions', { memory: id, limit: 1 }));
   const text = $derived(whole.value?.memory.version === memory.version ? whole.value.text : memory.content);
-  const session = $derived(whole.value?.title ?? whole.value?.session);
+  const session = $derived(whole.value?.title ?? sessionWords(whole.value?.session));
   const asked = $derived(given.value?.questions[0]);
   /** Only `Stored` offers the rest of a long text and reports invisible characters. */
   const isPlain = $derived(text === memory.content && !/\p{Cf}/u.test(text));

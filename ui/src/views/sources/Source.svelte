@@ -5,6 +5,7 @@
   import { address } from '../../lib/route.svelte';
   import { store } from '../../lib/store.svelte';
   import { count, figure } from '../../lib/words';
+  import { sessionWords } from '../memories/memory';
   import Document from './Document.svelte';
   import { again, summary, type Source } from './imported.svelte';
 
@@ -31,7 +32,7 @@
 
 <article>
   <a href={address('sources')}>All sources</a>
-  <h1><bdi>{source.name}</bdi></h1>
+  <h1><bdi>{sessionWords(source.name)}</bdi></h1>
   <p class="lead">{summary(source)}</p>
   {#if source.path}<small><bdi>{source.path}</bdi></small>{/if}
   <p class="row">

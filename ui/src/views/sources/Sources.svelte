@@ -6,6 +6,7 @@
   import Loading from '../../lib/Loading.svelte';
   import { address, route } from '../../lib/route.svelte';
   import { store } from '../../lib/store.svelte';
+  import { sessionWords } from '../memories/memory';
   import Source from './Source.svelte';
   import { summary } from './imported.svelte';
 
@@ -28,10 +29,12 @@
   <ul aria-label="Sources">
     {#each sources.slice(0, limit) as source}
       <li>
-        <a href={address('sources', source.id)}><bdi>{source.name}</bdi></a>
-        {#if source.space}<bdi class="tag" title="Space">{source.space}</bdi>{/if}
-        <p class="lead">{summary(source)}</p>
-        {#if source.path}<small><bdi>{source.path}</bdi></small>{/if}
+        <a href={address('sources', source.id)} title={source.path}>
+          <b><bdi>{sessionWords(source.name)}</bdi></b>
+          {#if source.space}<bdi class="tag" title="Space">{source.space}</bdi>{/if}
+          <small>{summary(source)}</small>
+          {#if source.path}<small class="path"><bdi>{source.path}</bdi></small>{/if}
+        </a>
       </li>
     {/each}
     {#if sources.length > limit}<li><button onclick={() => (limit *= 4)}>More sources</button></li>{/if}
@@ -49,17 +52,39 @@
 
 <style>
   ul {
-    max-width: 780px;
+    max-width: 900px;
     padding: 18px 24px 96px;
     overflow-wrap: anywhere;
   }
   li {
-    padding: 12px 0;
     border-top: 1px solid var(--line);
   }
   a {
-    font-size: 16px;
+    display: flex;
+    flex-wrap: wrap;
+    gap: 0 10px;
+    align-items: baseline;
+    margin-inline: -10px;
+    padding: 10px;
+    border-radius: 6px;
+    text-decoration: none;
+  }
+  a:hover {
+    background: var(--hover);
+  }
+  b {
+    flex: 1 260px;
+    font-size: 15px;
     font-weight: 550;
+  }
+  /* The end of a path tells more than its start, so that is what stays. */
+  .path {
+    width: 100%;
+    overflow: hidden;
+    direction: rtl;
+    text-align: left;
+    text-overflow: ellipsis;
+    white-space: nowrap;
   }
   @media (max-width: 720px) {
     ul {

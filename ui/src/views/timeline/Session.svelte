@@ -13,6 +13,7 @@
   import { clock, count, figure } from '../../lib/words';
   import Mentions from '../activity/Mentions.svelte';
   import { summarise } from '../lifecycle/summarise';
+  import { sessionWords } from '../memories/memory';
 
   const STEP = 100;
   let { conversation, zone }: { conversation: Conversation; zone: string } = $props();
@@ -48,7 +49,7 @@
   <header>
     <time class="none">{clock(at)}</time>
     <h3>
-      {#if session === undefined}Outside a conversation{:else}<bdi>{title ?? session}</bdi>{/if}
+      {#if session === undefined}Outside a conversation{:else}<bdi>{title ?? sessionWords(session)}</bdi>{/if}
     </h3>
     {#if session !== undefined}
       <button class="quiet" onclick={() => summarise({ session })}>Summarise</button>
@@ -92,6 +93,11 @@
   button.quiet,
   p {
     font-size: 13px;
+  }
+  @media (hover: hover) and (min-width: 721px) {
+    article:not(:hover, :focus-within) header button {
+      opacity: 0;
+    }
   }
   p {
     padding-top: 4px;

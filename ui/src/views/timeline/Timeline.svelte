@@ -24,7 +24,7 @@
 <header class="top">
   <h1>Day by day</h1>
   <p class="lead">Every conversation that left something behind, newest first.</p>
-  {#if timeline.value}<Weeks
+  {#if timeline.value && (conversations.length || start[0])}<Weeks
       weeks={timeline.value.periods ?? timeline.value.weeks ?? {}}
       shown={start[0] ?? conversations[0]?.day}
     />{/if}
@@ -55,9 +55,8 @@
   {:else}
     <p class="empty">{start[0] ? 'Nothing is remembered from that day or earlier.' : 'Nothing is remembered yet.'}</p>
   {/each}
-  <footer>
+  <footer hidden={!next && !route.params.page}>
     <Pages next={next && `${next.day}_${next.skip}`} />
-    <span class="space"></span>
     <Query text={timeline.value.memql} />
   </footer>
 {:else if !timeline.error}<Loading />
@@ -90,7 +89,7 @@
     font-weight: 650;
     line-height: 32px;
   }
-  footer {
+  footer:not([hidden]) {
     display: flex;
     gap: 4px;
   }
