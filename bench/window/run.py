@@ -40,7 +40,8 @@ CLICK_SECONDS: Final = 3
 ROUND_SECONDS: Final = 6
 TARGETS_MS: Final = {"click": 150, "change": 1_000}
 
-VIEWS: Final = ("review", "stale", "facts", "timeline", "concepts", "activity", "insight", "console", "memories")
+VIEWS: Final = ("facts", "timeline", "concepts", "review", "stale", "activity", "log", "insight", "console", "memories")
+"""In an order in which each has a link on the page before: a tab comes after its place."""
 CLICKS: Final = {
     **{view: f"nav a[href='#/{view}']" for view in VIEWS},
     "next page": "main [aria-label='Next page']",

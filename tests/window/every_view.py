@@ -25,7 +25,7 @@ _LONGEST = """\
 MATCH (m:Memory) WITH m, coalesce([(m)-[:IN_SESSION]->(s) | s.id][0], '') AS session
 WHERE {} RETURN m.id ORDER BY size(m.content) DESC, m.id LIMIT 1"""
 _KINDS = {
-    "a note": "session STARTS WITH 'notes/'",
+    "a note": "session CONTAINS 'notes/'",
     "a rule of a memory file": "session = '' AND m.sources IS NOT NULL",
     "a chat message": "m.speaker IS NOT NULL AND NOT session STARTS WITH 'captured:'",
     "a turn of a session": "session STARTS WITH 'captured:'",

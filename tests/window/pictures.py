@@ -1,4 +1,4 @@
-"""Draw the window's views on the sample's memories into ``docs/images``. Run it with ``make pictures``."""
+"""Draw the pictures that the manual shows of the window, on the sample's memories. Run it with ``make pictures``."""
 
 import io
 from urllib.parse import quote
@@ -35,15 +35,9 @@ def main() -> None:
         wrong = db.execute("MATCH (m:Memory {object: '21:40'}) RETURN m.id").value()
         link = f"http://127.0.0.1:{config.http_port}/?token={config.token}#/"
         page = browser.new_page(viewport={"width": 1280, "height": 760})
-        for name in ("memories", "review", "briefing", "facts", "timeline", "concepts", "activity", "insight"):
-            page.goto(link + name)
+        for name, address in (("memory", f"memories/{wrong}"), ("concepts", "concepts"), ("activity", "activity")):
+            page.goto(link + address)
             draw(page, name)
-        page.goto(f"{link}memories/{wrong}")
-        draw(page, "memory")
-        db.memory.store("Stay for dessert on Sunday, and take the last ferry.", type="decision", based_on=[wrong])
-        db.memory.forget(wrong, "retract")
-        page.goto(f"{link}stale")
-        draw(page, "stale")
         page.emulate_media(color_scheme="dark")
         page.goto(f"{link}console?query={quote(QUERY)}")
         page.get_by_role("button", name="Run Ctrl Enter").click()

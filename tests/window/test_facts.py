@@ -27,7 +27,7 @@ def test_facts_are_listed_by_time(db, window, axe) -> None:
     expect(page.get_by_text("No facts match")).to_be_visible()
 
 
-def test_a_merge_is_split_and_a_span_is_taken_back(db, window, axe) -> None:
+def test_a_merge_is_split_and_a_span_is_undone(db, window, axe) -> None:
     ids = [db.memory.store(text).id for text in ("Ada likes tea", "Bo likes tea")]
     db.memory.merge(ids, "They like tea")
     page = window(f"memories/{ids[0]}")
@@ -37,13 +37,14 @@ def test_a_merge_is_split_and_a_span_is_taken_back(db, window, axe) -> None:
     assert {memory.content for memory in db.memory.recent()} == {"Ada likes tea", "Bo likes tea"}
 
     page.get_by_role("link", name="Activity").click()
-    page.get_by_role("button", name="Take back a span").click()
+    page.get_by_role("link", name="Log", exact=True).click()
+    page.get_by_role("button", name="Undo a span").click()
     page.get_by_label("From").fill("2020-01-01T00:00")
     page.get_by_label("Until").fill("2020-01-02T00:00")
-    page.get_by_role("button", name="Take back", exact=True).click()
+    page.locator("form").get_by_role("button", name="Undo").click()
     expect(page.get_by_role("alert")).to_contain_text("There is no change left")
     axe(page)
     page.get_by_label("Until").fill("")
-    page.get_by_role("button", name="Take back", exact=True).click()
-    expect(page.locator(".entry").first).to_contain_text("You took back")
+    page.locator("form").get_by_role("button", name="Undo").click()
+    expect(page.locator(".entry").first).to_contain_text("You undid")
     assert db.memory.recent() == []

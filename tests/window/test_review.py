@@ -18,7 +18,7 @@ def test_each_case_is_decided_with_one_key_and_can_be_undone(db, window, axe):
         expect(question).to_contain_text(shown)
         expect(menu).to_contain_text(f"{waiting} waiting")
 
-    expect(question).to_contain_text(memories.FERRY_QUESTION)
+    expect(question).to_contain_text("Given to Desktop chat")
     axe(page)
     press("2", "sleeps badly", 6)
     assert "21:40" not in str([found.content for found in db.memory.recall(memories.FERRY_QUESTION)])

@@ -59,7 +59,7 @@ export const storedBy = ({ client }: Known) => (client === 'window' || client ==
 export const sessionWords = (id = '') =>
   id
     .replace(/^captured:(.{1,8}).*/, 'Session $1')
-    .replace(/^notes\//, '')
+    .replace(/^(.*?\/)??notes\//, '')
     .replace(/^whatsapp\/(.*)\/[\d:T-]+$/, '$1');
 export const isWaiting = ({ status }: { status: string }) => status === 'proposed' || status === 'conflict';
 export const isCurrent = (memory: { status: string }) => memory.status === 'active' || isWaiting(memory);
