@@ -77,6 +77,7 @@ class Asked(msgspec.Struct, omit_defaults=True):
         """Return the spaces that it may be about: the only one that it searched, or else all that it could read."""
         space = self.inputs.get("space")
         is_search = self.operation in ("recall", "context", "search", "remind", "briefing")
+        is_search &= "id" not in self.inputs  # earlier releases read an id from any space
         # The record may have masked or shortened a name with other characters.
         if is_search and isinstance(space, str) and re.fullmatch(r"[\w@.:/ -]+", space):
             return self.spaces if self.inputs.get("spaces") else SpaceSet.of(space)

@@ -59,7 +59,8 @@ class Choice:
             elif self.matches(node.texts()) or (len(self._text) >= KEY_MIN and self.matches(_hashed_keys(node))):
                 spare = RENEWABLE.get(node.kind, ())
                 if node.is_deleted or not spare or self.matches(node.texts("id", "name", "space")):
-                    self.going[node] = SELECTED
+                    is_by_space = self.matches(node.texts("space")) and not self.matches(node.texts("content"))
+                    self.going[node] = "the name of its space has the text" if is_by_space else SELECTED
                 else:
                     self.stripped[node] = list(spare)
         self.take(())

@@ -17,7 +17,7 @@ from ..search.context import Context, context_of
 from ..search.hits import Found, Quote, find
 from ..search.opening import is_memory, opened
 from ..search.similar import Similar, similar_to
-from ..selection import Selection
+from ..selection import Selection, spaces_of
 
 _Question = Annotated[str | None, "What you want to know, in plain words. Omit it to list memories, stored ones first."]
 _Fit = Annotated[float, "Return no matches if `fit` is below this; 0 always returns the best ones.", Range(0, 1)]
@@ -59,7 +59,8 @@ def recall(
         elif not words or asks_for_all(words):
             question = None
     if id:
-        return _given(call, opened(call, id)[skip:], None, {})
+        names_spaces = selection.get("space") is not None or selection.get("spaces") is not None
+        return _given(call, opened(call, id, spaces_of(call, selection) if names_spaces else None)[skip:], None, {})
     chosen = {**selection, "current_project": current_project, "current_session": current_session}
     chosen["other_words"] = other_words
     found = find(call, question, limit, chosen, fit_min=min_fit, skip=skip, as_turns=True)

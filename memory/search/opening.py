@@ -29,10 +29,10 @@ def is_memory(call: Call, id: str) -> bool:
     return bool(call.rows(_BY_ID, id=id))
 
 
-def opened(call: Call, id: str) -> list[Found]:
-    """Return a memory of any space or status, then the other messages of its thread in order.
+def opened(call: Call, id: str, spaces: list[str] | None) -> list[Found]:
+    """Return a memory of any status, then the other messages of its thread in order.
 
-    For a model, a very long text comes in several results.
+    Without ``spaces``, it may be of any space. For a model, a very long text comes in several results.
     """
     from ..threads.reading import thread_of  # loads NumPy
 
@@ -40,6 +40,8 @@ def opened(call: Call, id: str) -> list[Found]:
     if not rows:
         raise no_memory(call, id)
     (memory,) = whole(call, rows, "opened")
+    if spaces is not None and (memory.space or "") not in spaces:
+        raise no_memory(call.unguarded, id)
     memory.status = status_of(call, rows[0][0])
     if call.is_by_model and _is_off_record(call, rows[0][0], memory):
         raise ArgumentError(f"Memory `{id}` is from a turn that the user did not want remembered.")

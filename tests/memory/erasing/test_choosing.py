@@ -194,3 +194,21 @@ def test_a_reply_and_mentions_in_other_spaces_are_told(db):
     assert [left.id for left in db.memory.erase(text="Marta", dry_run=True).related] == [reply]
     assert "other spaces have the name too, and stay (1)" in db.memory.erase(about="Marta Quill", dry_run=True).notes[1]
     assert len(db.restricted("cy").memory.erase(about="Marta Quill", dry_run=True).notes) == 1
+
+
+def test_a_memory_that_only_its_space_selects_says_so():
+    with memoradb.open() as db:
+        db.memory.store("I like tea", space="joanna")
+        db.memory.store("Ann rows", space="joanna")
+        found = {one.content: one.why for one in db.memory.erase(text="Ann", dry_run=True).memories}
+    assert found == {"I like tea": "the name of its space has the text", "Ann rows": "selected"}
+
+
+def test_recall_by_id_stays_in_the_named_spaces_so_that_their_record_quotes_no_other():
+    with memoradb.open() as db:
+        id = db.memory.store("Bo rows", space="bo").id
+        for spaces in ({"space": "ada"}, {"space": ""}, {"spaces": ["ada", "cy"]}):
+            with pytest.raises(memoradb.MemoraDBError, match="There is no memory"):
+                db.memory.recall(id=id, **spaces)
+        for spaces in ({}, {"space": "bo"}, {"spaces": ["ada", "bo"]}):
+            assert db.memory.recall(id=id, **spaces)[0].content == "Bo rows"
