@@ -153,7 +153,7 @@ def _record(finder: Finder, task: str, words_max: int) -> list[_Entry]:
 
     threads, bytes_max = finder.matching(task, UNPREPARED).clear, int(words_max * _THREADS_SHARE * _WORD_BYTES)
     quotes = whole_threads(threads, bytes_max)
-    lines = [f"And {RECORD}:", *(line for quote in quotes for line in quote.lines)]
+    lines = [f"From {RECORD}:", *(line for quote in quotes for line in quote.lines)]
     entry = _Entry([message for quote in quotes for message in quote.messages], "\n".join(lines))
     return _within([entry], words_max) if quotes else []
 

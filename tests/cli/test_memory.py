@@ -1,9 +1,12 @@
 """Each operation of the memory layer is a command."""
 
 import json
+import shlex
+import sys
 from pathlib import Path
 
 import click
+import pytest
 from rich.cells import cell_len
 
 from memoradb.cli.memory_output import say_memory
@@ -75,3 +78,14 @@ def test_the_policy_moves_with_an_export_and_cases_are_decided_in_the_terminal(t
 
 def test_stopping_the_record_of_questions_promises_no_undo(tmp_path: Path) -> None:
     assert memoradb("memory", "record-questions", "false", "--data", tmp_path).stdout == "recording: no\n"
+
+
+@pytest.mark.skipif(sys.platform == "win32", reason="the line is split as a POSIX shell would")
+def test_a_suggested_undo_names_the_same_store(tmp_path: Path) -> None:
+    data = tmp_path / "Ada's store"
+    (tmp_path / "note.md").write_text("Bo sails")
+    stored = memoradb("memory", "store", "Bo rows", "--data", data).stdout
+    imported = memoradb("memory", "import", tmp_path / "note.md", "--data", data).stdout
+    for line in (stored.split("`")[1], imported.partition("To undo the import: ")[2]):
+        assert memoradb(*shlex.split(line)[1:]).exit_code == 0
+    assert memoradb("memory", "list", "--data", data).stdout.startswith("No memories found.")

@@ -26,7 +26,7 @@ def listed(data, *options):
 def test_each_reason_removes_in_its_way_and_can_be_undone(tmp_path, why, word, state):
     id = stored(tmp_path, "Bo rows")
     done = memoradb("memory", "remove", id, "--why", why, "--data", tmp_path)
-    assert done.stdout == f"{id}  removed: {word}\n`memoradb memory undo 2` takes it back.\n"
+    assert done.stdout.startswith(f"{id}  removed: {word}\n`memoradb memory undo 2 --data ")
     assert "Bo rows" not in listed(tmp_path)
     found = memoradb("memory", "browse", "--state", state, "--format", "json", "--data", tmp_path)
     assert [memory["id"] for memory in json.loads(found.stdout)["memories"]] == [id]

@@ -161,7 +161,7 @@ EVERYDAY_OPTIONS: Final = {
     "remove": ("why", "reason", "yes"),
     "undo": ("reason",),
     "review": ("limit", "ask"),
-    "import": ("assistants", "dry_run", "again", "space", "project", "me", "dates", "encoding"),
+    "import": ("assistants", "dry_run", "again", "erased", "space", "project", "me", "dates", "encoding"),
     "export": ("form", "force", "spaces"),
 }
 """The options that ``--help`` shows for each everyday command of ``memory``, besides ``--data``."""

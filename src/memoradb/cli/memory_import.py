@@ -18,7 +18,7 @@ from memoradb.exchange.origin import read_again
 from memoradb.exchange.previewing import Preview
 from memoradb.exchange.report import EXAMPLES_MAX, Report
 
-from .memory_output import say
+from .memory_output import same_store, say
 from .memory_preview import show_preview
 from .options import project_named, target_options
 from .progress import progress
@@ -145,7 +145,7 @@ def _show(report: Report, form: str, preview: Preview | None) -> None:
             if remark.count > len(remark.examples) == EXAMPLES_MAX:
                 say("...", "    ")
     for id in report.sources[:EXAMPLES_MAX] if report.memories["added"] else ():
-        say(f"To undo the import: memoradb memory remove-source {id}")
+        say(f"To undo the import: memoradb memory remove-source {id}{same_store()}")
     if len(report.sources) > EXAMPLES_MAX:
         say(f"`memoradb memory sources` lists all {len(report.sources):,} sources.")
     if known:

@@ -3,10 +3,13 @@
 from __future__ import annotations
 
 import os
+import re
+import shlex
 import shutil
 import sys
 from collections.abc import Callable, Sequence
 from contextlib import suppress
+from subprocess import list2cmdline
 from typing import TYPE_CHECKING, Any, Final
 
 import click
@@ -74,7 +77,17 @@ def line_width() -> int:
 
 def say_undo(transaction: int) -> None:
     """Print the command that reverts a transaction."""
-    say(f"`memoradb memory undo {transaction}` takes it back.")
+    say(f"`memoradb memory undo {transaction}{same_store()}` takes it back.")
+
+
+def same_store() -> str:
+    """Return the option that named this command's store. A suggested command without it would change another store."""
+    given = click.get_current_context().params
+    for name in ("data", "url"):
+        if value := given.get(name):
+            value = re.sub(r"(?<=://)[^/]*@", "", value) if name == "url" else value
+            return f" --{name} {list2cmdline([value]) if sys.platform == 'win32' else shlex.quote(value)}"
+    return ""
 
 
 def say_masked(count: int | None) -> None:

@@ -50,7 +50,7 @@ BATCH_CHARACTERS: Final = 1 << 20
 """A batch is stored when it reaches either size, so that other writers wait only briefly."""
 _MASKED: Final = "secrets replaced by [secret]; if they are none, import with --keep-secrets"
 _MASKED_SESSIONS: Final = "secrets replaced by [secret] in assistants' sessions"
-_ERASED: Final = "things that were erased from this store"
+_ERASED: Final = "things that were erased from this store; --erased imports them too"
 _DIFFERING: Final = (
     "memories that differ from the source, and stay as they are here; `memoradb sync` keeps stores equal"
 )

@@ -30,7 +30,7 @@ _REREAD: Final = ("me", "encoding", "keep_secrets")
 """The options that can change an item without changing its key."""
 _HELD: Final = "UNWIND $keys AS key MATCH (:Memory {key: key}) RETURN count(DISTINCT key)"
 _ANY: Final = "MATCH (:Memory) RETURN 1 LIMIT 1"
-_COPY: Final = "earlier imports of this path into another space or project, which stay until you remove them"
+_COPY: Final = "earlier imports of this path into another space or project, whose texts stay until you erase them"
 
 
 class SourceOfImport:
