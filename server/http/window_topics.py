@@ -28,6 +28,8 @@ NAMED_MAX: Final = 28
 """Number of the terms that go to named topics first."""
 PASSAGES_MIN: Final = 3
 """Number of conversations or notes that must have a word, if the store has many."""
+COSINE_MIN: Final = 0.15
+"""The likeness of two terms below which they only meet by chance."""
 
 _SAMPLE: Final = f"""\
 MATCH (m:Memory) WHERE id(m) % $step = 0 AND m.status IN {list(CURRENT)}
@@ -138,12 +140,12 @@ def _links(terms: list[Term]) -> list[tuple[int, int]]:
     for (first, one), (second, other) in combinations(enumerate(terms), 2):
         if shared := len(one.passages & other.passages):
             cosine = shared / math.sqrt(len(one.passages) * len(other.passages))
-            near[first].append((-cosine, second))
-            near[second].append((-cosine, first))
+            near[first].append((cosine, second))
+            near[second].append((cosine, first))
     links: set[tuple[int, int]] = set()
     for place, others in near.items():
-        closest = [other for _, other in sorted(others)]
+        others.sort(key=lambda pair: -pair[0])
         # A second link leads to an earlier term, so that the first terms hold together when a phone shows only them.
-        earlier = [other for other in closest if other < place][:1]
-        links.update((min(place, other), max(place, other)) for other in closest[:1] + earlier)
+        earlier = [other for cosine, other in others if other < place and cosine >= COSINE_MIN]
+        links.update((min(place, other), max(place, other)) for other in [others[0][1], *earlier[:1]])
     return sorted(links)

@@ -43,7 +43,7 @@ def faults_of(page: Page) -> list[str]:
         found += page.locator("main img, main script, main [role=alert].error").evaluate_all(
             "all => all.map(element => element.outerHTML)"
         )
-        faults += [f"{width} px: {fault}" for fault in found]
+        faults += [f"{width} px: {' '.join(fault.split())}" for fault in found]
     return faults
 
 

@@ -200,7 +200,7 @@ def test_one_remove_asks_why_and_takes_one_key(db, window, axe):
 def test_the_hits_of_a_search_are_removed_together(db, window):
     db.memory.store_all([{"content": f"Ferry note {number}"} for number in range(60)] + [{"content": "Tea at five"}])
     page = window("memories?q=ferry")
-    page.get_by_role("button", name="Remove all of this").click()
+    page.get_by_role("button", name="Remove all").click()
     page.get_by_role("dialog", name="Why remove 60 memories?").get_by_role("button", name="Wrong").click()
     expect(page.get_by_role("status")).to_contain_text("Removed as wrong: 60 memories.")
     assert db.memory.browse().total == 1

@@ -26,7 +26,7 @@ export interface Place {
   views: View[];
 }
 
-const countQuestions = async () => (await call('review', { limit: 0 })).total;
+const countWaiting = async () => (await call('review', { limit: 0 })).total;
 const countStale = async () => (await call('stale', { all_spaces: true, limit: 100 })).memories?.length;
 
 // prettier-ignore
@@ -41,7 +41,7 @@ export const places: Place[] = [
     { name: 'sources', label: 'Sources', key: 'u', load: () => import('./views/sources/Sources.svelte') },
   ] },
   { label: 'Review', icon: 'review', views: [
-    { name: 'review', label: 'Questions', key: 'r', load: () => import('./views/review/Review.svelte'), waiting: countQuestions },
+    { name: 'review', label: 'Waiting', key: 'r', load: () => import('./views/review/Review.svelte'), waiting: countWaiting },
     { name: 'stale', label: 'Stale', key: 's', load: () => import('./views/provenance/Stale.svelte'), waiting: countStale },
   ] },
   { label: 'Activity', icon: 'activity', views: [

@@ -11,6 +11,8 @@ const DEPTH_MAX = 30;
 const LATE = 60;
 const FRONT_MATTER = /^---\r?\n((?:[\w-]+:.*\r?\n)(?:.*\r?\n){0,100}?)---(?:\r?\n|$)/;
 const WIKILINK = /!?\[\[([^[\]\n|]{1,200})(?:\|([^[\]\n]{1,200}))?\]\]/;
+/** The start of a link at the end of an excerpt. */
+const CUT_LINK = /\[([^[\]\n]{1,200})\]\([^\s)]{0,300}$/;
 const TASK = /^\[([ xX])\] /;
 
 // Link definitions would be invisible. The other rules turn too much plain text into something else.
@@ -41,7 +43,7 @@ export function render(text: string, style: Style): DocumentFragment {
   const { blocks, verbatim, search = '' } = style;
   const root = document.createDocumentFragment();
   const [front = '', fields] = (!verbatim && FRONT_MATTER.exec(text)) || [];
-  const body = text.slice(front.length);
+  const body = blocks || verbatim ? text.slice(front.length) : text.slice(front.length).replace(CUT_LINK, '$1…');
   const tokens = verbatim ? undefined : parse(body);
   if (fields) root.append(element('span', 'fields-of-note', fields.trim()), blocks ? '' : '\n');
   if (!tokens) root.append(element('span', 'as-written', body));

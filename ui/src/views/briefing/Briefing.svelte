@@ -56,7 +56,8 @@
     gap: 20px 32px;
     padding: 4px 24px 64px;
   }
-  h2 {
+  section h2 {
+    margin-bottom: 6px;
     font-size: 13px;
     font-weight: 650;
   }

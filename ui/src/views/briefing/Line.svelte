@@ -45,7 +45,14 @@
       {#if found.memory.pinned}<button class="quiet" onclick={() => togglePin([found.memory])}>Unpin</button>
       {:else if found.session?.startsWith('captured:')}
         <button class="quiet" onclick={() => askToRemove([found.memory])}>Remove</button>
-      {:else}<button class="quiet" {disabled} onclick={() => leaveOut(found)}>Leave out</button>{/if}
+      {:else}<button
+          class="quiet"
+          {disabled}
+          onclick={() => leaveOut(found)}
+          title="Lower its importance, so that only recall finds it"
+        >
+          Leave out
+        </button>{/if}
       <a class="lead" href={address('memories', id)}>Open</a>
     </div>
   {/if}
@@ -53,17 +60,32 @@
 
 <style>
   li {
-    min-height: 70px;
-    padding-top: 10px;
+    position: relative;
+    min-height: 46px;
+    padding: 10px 0;
     border-top: 1px solid var(--line);
   }
   p {
     font-size: 16px;
   }
   div {
-    padding: 0 0 4px;
-    margin-left: -11px;
+    margin: 0 0 -6px -11px;
+    padding: 0;
     font-size: 13px;
+  }
+  /* With a pointer, the text comes first, and the actions appear on the line that it rests on. */
+  @media (hover: hover) and (min-width: 721px) {
+    div {
+      position: absolute;
+      top: 5px;
+      right: 0;
+      border-radius: 6px;
+      background: var(--paper);
+      box-shadow: 0 0 0 1px var(--line);
+    }
+    li:not(:hover, :focus-within) div {
+      opacity: 0;
+    }
   }
   a:not(:hover) {
     text-decoration: none;

@@ -1,4 +1,4 @@
-<!-- @component A graph that fills the page and, beside it, the newest memories of the chosen topic or word. -->
+<!-- @component A graph that fills the page and, beside it, the first memories of the chosen topic or word. -->
 <script lang="ts">
   import type { Snippet } from 'svelte';
   import { call } from '../../lib/api';
@@ -18,7 +18,7 @@
     actions: Snippet;
   }
   let { name, isWord = false, graph, actions }: Props = $props();
-  const page = load(() => call('browse', { [isWord ? 'search' : 'about']: name, order: 'newest', limit: 20 }));
+  const page = load(() => call('browse', { [isWord ? 'search' : 'about']: name, limit: 20 }));
 </script>
 
 <div class="beside">

@@ -10,7 +10,7 @@
   const COLUMNS = {
     learned: 'Learned',
     used: 'Given',
-    never_recalled: 'Never given',
+
     corrected: 'Corrected',
     contradicted: 'Contradicted',
     retracted: 'Wrong',
@@ -34,10 +34,7 @@
     ...(await call('statistics', { by: chosen.by, zone, limit: limit + 1 })),
   }));
   const total = $derived(answer.value?.total);
-  /** Only those that say something: until a memory is given, "never given" would repeat "learned". */
-  const columns = $derived(
-    (Object.keys(COLUMNS) as Column[]).filter((column) => total?.[column === 'never_recalled' ? 'used' : column]),
-  );
+  const columns = $derived((Object.keys(COLUMNS) as Column[]).filter((column) => total?.[column]));
 </script>
 
 {#snippet counts(group: Group)}
@@ -45,7 +42,7 @@
 {/snippet}
 
 <header class="top">
-  <h1>What was learned, and what became of it</h1>
+  <h1>What became of your memories</h1>
   <p class="lead">
     {#if total?.learned}
       {count(total.learned, 'memory was', 'memories were')} learned.
@@ -160,6 +157,16 @@
   @media (max-width: 720px) {
     section {
       padding-inline: 16px;
+    }
+    thead {
+      font-size: 11px;
+    }
+    th,
+    td {
+      padding-left: 8px;
+    }
+    th:first-child {
+      min-width: 90px;
     }
   }
 </style>

@@ -276,6 +276,9 @@
   footer span {
     margin-right: 6px;
   }
+  footer .space {
+    margin: 0;
+  }
   @media (max-width: 900px) {
     .open {
       grid-template-columns: minmax(0, 1fr);

@@ -19,7 +19,16 @@
     onchoose: (isRange: boolean) => void;
   }
   let { memory, above, isChosen, onchoose }: Props = $props();
-  const origin = $derived(storedBy(memory) ?? (memory.source && !memory.speaker ? sourceWords(memory.source)[0] : ''));
+  const origin = $derived(storedBy(memory) ?? (memory.source ? sourceWords(memory.source)[0] : ''));
+  const tip = $derived(
+    [
+      sourceWords(memory.source, memory.speaker)[0],
+      memory.space && `Space ${memory.space}`,
+      memory.project && `Project ${memory.project}`,
+    ]
+      .filter(Boolean)
+      .join('\n'),
+  );
   const isTwin = $derived(memory.content === above?.content && when(memory.at) !== clock(memory.at));
   const isOpen = $derived(memory.id === route.id);
 </script>
@@ -45,19 +54,15 @@
         />
       </span>
       {#if drafts[memory.id]}<span class="tag">Unsaved edit</span>{/if}
-      {#if memory.space}<bdi class="tag" title="Space">{memory.space}</bdi>{/if}
-      {#if memory.project}<bdi class="tag" title="Project {memory.project}">
-          {memory.project.split(/[/\\]/).at(-1)}
-        </bdi>{/if}
       {#if memory.status !== 'active'}<span class={['tag', { waiting: isWaiting(memory) }]}>
           {stateWords(memory)}
         </span>{/if}
       {#if memory.pinned}<span role="img" title="Pinned"><Icon name="pin" /></span>{/if}
       {#if memory.locked}<span role="img" title="Locked"><Icon name="lock" /></span>{/if}
     </span>
-    <span class="detail" title={sourceWords(memory.source, memory.speaker)[0]}>
+    <span class="detail" title={tip}>
       <Trust level={memory.trust} />
-      <bdi>{origin}</bdi>
+      <bdi>{[origin, memory.space, memory.project?.split(/[/\\]/).at(-1)].filter(Boolean).join(' · ')}</bdi>
     </span>
     <time datetime={memory.at} title={exact(memory.at)}>{when(memory.at)}{isTwin ? `, ${clock(memory.at)}` : ''}</time>
   </a>
@@ -90,7 +95,7 @@
     flex: 1;
     min-width: 0;
     display: grid;
-    grid-template-columns: minmax(0, 820px) minmax(150px, 1fr) auto;
+    grid-template-columns: minmax(0, 820px) minmax(220px, 1fr) auto;
     gap: 0 24px;
     align-items: baseline;
     padding: 9px var(--side) 9px 0;
@@ -114,7 +119,7 @@
   .tag,
   .detail {
     flex: none;
-    max-width: 176px;
+    max-width: 220px;
     overflow: hidden;
     text-overflow: ellipsis;
     white-space: nowrap;

@@ -2,8 +2,9 @@
 <script lang="ts">
   import Speaker from '../../lib/Speaker.svelte';
   import Icon from '../../lib/Icon.svelte';
-  import { keys } from '../../lib/keys.svelte';
+  import { keys, type Bindings } from '../../lib/keys.svelte';
   import More from '../../lib/More.svelte';
+  import { route } from '../../lib/route.svelte';
   import Stored from '../../lib/Stored.svelte';
   import { figure } from '../../lib/words';
   import { isCurrent, merge, moveTo, ownText, revive, toggleLock, togglePin, type Listed } from './memory';
@@ -21,7 +22,8 @@
   }
 
   const askWhy = () => askToRemove(memories, clear);
-  keys('The selected memories', () => ({ 'r Delete': ['Remove', askWhy] }));
+  // While a memory is open, its button shows this key.
+  keys('The selected memories', (): Bindings => (route.id ? {} : { 'r Delete': ['Remove', askWhy] }));
 </script>
 
 <div class="selection" role="group" aria-label="Selected memories">

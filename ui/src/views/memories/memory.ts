@@ -46,10 +46,14 @@ export const STATES: Record<string, string> = {
 };
 export const TRUST = ['', 'Very low trust', 'Low trust', 'Medium trust', 'High trust', 'Very high trust'];
 
-export const sourceWords = (source = '', speaker?: string) =>
-  source === 'user_input' && speaker && speaker !== 'user'
-    ? [`${speaker} said it`, `${speaker} said it in a conversation.`]
-    : (SOURCES[source] ?? [source, `Its origin is “${source}”.`]);
+export function sourceWords(source = '', speaker?: string): [short: string, long: string] {
+  if (speaker && speaker !== 'user') {
+    if (source === 'user_input') return [`${speaker} said it`, `${speaker} said it in a conversation.`];
+    if (source === 'external_tool')
+      return [SOURCES[source][0], `${speaker} said it, so it counts as somebody else’s text.`];
+  }
+  return SOURCES[source] ?? [source, `Its origin is “${source}”.`];
+}
 export const stateWords = ({ hidden, status }: Listed) => (hidden ? STATES.hidden : (STATES[status] ?? status));
 export const who = (client?: string) =>
   client === 'window' ? 'You' : client === TERMINAL ? 'The terminal' : client || 'A program';

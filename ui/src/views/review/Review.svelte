@@ -164,7 +164,7 @@
       gap: 10px;
       padding-left: 16px;
     }
-    h1 {
+    header h1 {
       font-size: 14px;
     }
     section {

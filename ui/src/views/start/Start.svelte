@@ -13,7 +13,7 @@
     isLoading = true;
     try {
       go('memories', '', { space: await askStore<string>('sample') });
-      say('The sample is in a space of its own. To get rid of it, choose “Remove all of this”.');
+      say('The sample is in a space of its own. To get rid of it, choose “Remove all”.');
     } catch (error) {
       say((error as Failure).message);
     }

@@ -99,6 +99,9 @@
       opacity: 0;
     }
   }
+  div :global(li) {
+    margin-bottom: 5px;
+  }
   p {
     padding-top: 4px;
   }
