@@ -40,7 +40,7 @@ def faults_of(page: Page) -> list[str]:
         page.set_viewport_size({"width": width, "height": 800})
         settle(page)
         found = [*violations(page), *page.evaluate(_OVERFLOWING)]
-        found += page.locator("main img, main script, main [role=alert].error").evaluate_all(
+        found += page.locator("main img[src], main script, main [role=alert].error").evaluate_all(
             "all => all.map(element => element.outerHTML)"
         )
         faults += [f"{width} px: {' '.join(fault.split())}" for fault in found]

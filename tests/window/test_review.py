@@ -119,3 +119,15 @@ def test_the_memories_that_say_the_same_can_be_erased_in_one_step(db, window):
     dialog.get_by_role("button", name="Erase, with no undo").click()
     expect(dialog).to_contain_text("The files are purged.")
     assert db.memory.browse(state="all").memories == []
+
+
+def test_what_is_held_back_is_removed_with_the_same_dialog(db, window):
+    db.memory.set_policy(sources=["external_tool"])
+    db.memory.store_all([{"content": text, "source": "external_tool"} for text in ("Bo rows", "Ada is ill")])
+    page = window("review")
+    for key, left in (("d", 1), ("o", 0)):
+        page.get_by_role("link", name="Held back").first.click()
+        page.get_by_role("button", name="Remove…").click()
+        page.keyboard.press(key)
+        expect(page.get_by_role("link", name="Held back")).to_have_count(left)
+    assert [db.memory.browse(state=state).total for state in ("hidden", "archived")] == [1, 1]

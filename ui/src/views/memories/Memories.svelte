@@ -191,9 +191,7 @@
           </button>
         {/if}
         <span class="space"></span>
-        {#if erasable || (isFiltered && total)}<button class="quiet" onclick={removeAll}>
-            Remove all of this…
-          </button>{/if}
+        {#if erasable || (isFiltered && total)}<button class="quiet" onclick={removeAll}> Remove all… </button>{/if}
         <Query text={page.value?.memql} />
       </footer>
     </section>
