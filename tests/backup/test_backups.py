@@ -381,6 +381,16 @@ def test_a_follower_holds_the_log_through_a_short_outage_only(monkeypatch, caplo
     assert "no longer held" in caplog.text
 
 
+def test_a_follower_of_an_earlier_state_asks_for_a_new_target(tmp_path, caplog):
+    (site := Site().write(4)).back_up()
+    with site.store.restored(tmp_path, 3) as copy:
+        follower = Follower(copy.path, lambda: site.store, lambda: copy.position)
+        follower.step()
+        follower.stop()
+    failed, stopped = caplog.messages
+    assert "to a new target" in failed and "to a new target" in stopped and "next backup" not in stopped
+
+
 def test_a_follower_connects_again_and_refills_an_emptied_target():
     site, connections = Site().write(), []
     follower = Follower("/d", lambda: connections.append(1) or site.store, vfs=site.vfs)

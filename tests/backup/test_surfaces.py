@@ -50,14 +50,14 @@ def test_the_commands_copy_a_database_in_use(db, monkeypatch):
     with memoradb.open("db") as joined:
         joined.execute("CREATE ()")
         assert joined.backup("vault").position == 2
-    command("restore", "vault", "copy", "--to", json.loads(first.stdout)["time"])
-    assert nodes("copy") == 1
+    restored = command("restore", "vault", "copy", "--to", json.loads(first.stdout)["time"])
+    assert nodes("copy") == 1 and "new backup target" in restored.stderr
     assert "as in the database" in command("backup", "verify", "vault", "--data", "db").output
     for file in Path("vault/objects").iterdir():
         file.write_bytes(b"!")
     assert command("backup", "verify", "vault").exit_code == 1
     command("backup", "repair", "vault", "--data", "db")
-    command("restore", "vault", "salvaged", "--salvage")
+    assert "new backup target" not in command("restore", "vault", "salvaged", "--salvage").stderr
     assert nodes("salvaged") == 2
 
 

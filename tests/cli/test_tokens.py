@@ -22,7 +22,8 @@ def test_a_token_is_added_listed_and_revoked_and_authentication_stays_on(tmp_pat
     assert tokens.find(found.sha256) is None
     assert secret not in (tmp_path / FILE).read_text()
     assert os.name == "nt" or (tmp_path / FILE).stat().st_mode & 0o077 == 0
-    assert memoradb("token", "list", "--data", tmp_path).stdout.split()[:2] == ["ada", "read-only"]
+    listed = memoradb("token", "list", "--data", tmp_path)
+    assert listed.stdout.split()[:2] == ["ada", "read-only"] and "SHOW TOKENS" in listed.stderr
     assert memoradb("check", "--data", tmp_path).exit_code == 0
     assert "exists" in str(memoradb("token", "add", "ada", "--data", tmp_path).exception)
     assert "Did you mean `ada`" in str(memoradb("token", "revoke", "adda", "--data", tmp_path).exception)

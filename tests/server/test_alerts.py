@@ -59,6 +59,7 @@ def test_promtool_accepts_the_configuration_in_the_manual(tmp_path):
     (tmp_path / "prometheus.yml").write_text(re.search(r"```yaml\n(.*?)```", MANUAL.read_text(), re.DOTALL)[1])
     (tmp_path / "alerts.yml").write_text(RULES.read_text())
     (tmp_path / "memoradb.token").touch()
+    (tmp_path / "cert.pem").touch()
     promtool("check", "config", str(tmp_path / "prometheus.yml"))
 
 

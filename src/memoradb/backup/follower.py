@@ -83,6 +83,8 @@ class Follower:
         """The log's newest segment at the last successful round, or else at the first round."""
         self._position = self._failures = self._sent_before = 0
         self._error: str | None = None
+        self._explanation = ""
+        """The latest error with its hint, for the log."""
         self._level_ns = self._round_ns = self._clock.monotonic_ns()
         self._stopping = threading.Event()
         self._is_abandoned = False
@@ -99,7 +101,10 @@ class Follower:
             self._thread.start()
         self._thread.join(STOP_SECONDS)
         self._is_abandoned = True
-        if behind := self.status().behind_positions:
+        behind = self.status().behind_positions
+        if behind and self._error:  # the next backup may fail too, and the backup's position may be unknown
+            _log.warning("The backup is not up to date, because its last attempt failed: %s", self._explanation)
+        elif behind:
             _log.warning("The backup lacks the last %d log entries. The next backup sends them.", behind)
 
     def status(self) -> Status:
@@ -155,9 +160,10 @@ class Follower:
             raise BackupError("The database was closed before its backup finished.")
 
     def _fail(self, error: Exception) -> None:
-        message = error.message if isinstance(error, MemoraDBError) else repr(error)
+        message, hint = (error.message, error.hint) if isinstance(error, MemoraDBError) else (repr(error), None)
+        self._explanation = f"{message} {hint}" if hint else message
         if self._error is None:
-            _log.warning("The backup failed, and is retried: %s", message)
+            _log.warning("The backup failed, and is retried: %s", self._explanation)
         self._error, self._failures = message, self._failures + 1
         record_problem(self._vfs, self._path, self._location, message)
         if sender := self._sender:  # connect again: an emptied target has also lost its keys

@@ -174,8 +174,10 @@ def restore(target: Backup, directory: str, to: str | None, salvage: bool, as_js
     if done.users and not as_json:
         click.echo(printable(f"Users: {', '.join(done.users)}. Their tokens: {', '.join(done.tokens) or 'none'}."))
         click.echo("They have the passwords and rights of that moment. Revoke again what was revoked since.")
-    if not (done.users or as_json):
+    if not as_json:
         click.echo("A backup has no tokens of `memoradb token add`. Add them again before you serve it.", err=True)
+    if to is not None and not as_json:
+        click.echo("Give this database a new backup target: a backup with later changes refuses it.", err=True)
     if done.lost_positions:
         click.echo(f"A manifest is lost, so {done.lost_positions:,} later positions could not be restored.", err=True)
 

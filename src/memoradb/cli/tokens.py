@@ -78,6 +78,8 @@ def list_tokens(settings: Settings, as_json: bool) -> None:
         limits = "".join(f"  {kind} {name!r}" for kind, names in named.items() for name in names or ())
         limits += f"  expires {found.expires.isoformat()}" if found.expires else ""
         click.echo(printable(f"{found.name:<20} {rights:<11} {found.created}{limits}", keep=""))
+    if not as_json:
+        click.echo("The tokens of users are not in this list. The statement SHOW TOKENS lists them.", err=True)
 
 
 @token.command()
