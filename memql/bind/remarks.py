@@ -12,6 +12,7 @@ from typing import Final
 from memoradb.core.cancellation import check_cancelled
 from memoradb.core.semantics import type_name
 from memoradb.core.spans import Span
+from memoradb.core.temporal import Date, DateTime, LocalDateTime, LocalTime, Time
 from memoradb.storage.view import Element, IndexKind
 
 from ..notifications import NotificationKind, Remark
@@ -228,7 +229,11 @@ class _Reader:
                     f"Nodes `{node.labels.name}` have {type_name(stored[0])} values in `{key}`, "
                     f"which are never equal to, less than or greater than {kind}."
                 )
-                self._add(Remark(NotificationKind.DIFFERENT_TYPES, description, node.span), description)
+                quoted: tuple[Span, ...] = ()
+                if kind == "a string" and (function := _TEMPORAL_FUNCTIONS.get(type(stored[0]))):
+                    escaped = description.replace("{", "{{").replace("}", "}}")
+                    description, quoted = f"{escaped} Write {function}({{}}).", (given.span,)
+                self._add(Remark(NotificationKind.DIFFERENT_TYPES, description, node.span, quoted=quoted), description)
 
     def _cartesian(self, clause: a.Match, bound: set[str]) -> None:
         groups: list[tuple[set[str], list[p.PathPattern]]] = []
@@ -290,6 +295,10 @@ class _Reader:
 
 _LOOK_UPS: Final = (IndexKind.RANGE, IndexKind.UNIQUE, IndexKind.KEY)
 _LITERAL_KINDS: Final[dict[type | None, str]] = {str: "a string", int: "a number", float: "a number"}
+_TEMPORAL_FUNCTIONS: Final[dict[type, str]] = {
+    kind: kind.__name__.lower() for kind in (Date, DateTime, LocalDateTime, Time, LocalTime)
+}
+"""The function that reads a value of each type from a string."""
 
 
 def _literal_kind(given: e.Expression) -> str | None:

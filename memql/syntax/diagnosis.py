@@ -68,6 +68,9 @@ _FOREIGN: Final = {
     "UPDATE": "MemQL changes what MATCH found with SET: MATCH (n:Person) SET n.age = 30.",
     "GROUP": "There is no GROUP BY: an aggregate groups by the other items of its RETURN or WITH.",
     "HAVING": "Conditions on aggregates follow a WITH: WITH n.city AS city, count(*) AS c WHERE c > 1.",
+    "OVER": "There are no window functions: sort with WITH ... ORDER BY, collect the rows, and UNWIND their positions.",
+    "NULLS": "Null sorts as the greatest value. To put it last, write ORDER BY n.x IS NULL, n.x DESC; to put it first, "
+    "ORDER BY n.x IS NOT NULL, n.x.",
     "JOIN": "Patterns join: MATCH (a)-[:KNOWS]->(b).",
     "LIKE": "Strings are compared by STARTS WITH, ENDS WITH, CONTAINS, and by =~ for regular expressions.",
     "BETWEEN": "Comparisons chain: 1 <= n.x <= 10.",

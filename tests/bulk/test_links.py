@@ -99,3 +99,9 @@ def test_the_headers_of_other_databases(db, put, reader, nodes, relationships):
     assert db.import_csv(nodes=put(nodes), relationships=relationships and put(relationships)).nodes == 2
     found = db.execute("MATCH (a:P:Q)-[r:R]->(b:P) RETURN properties(a), properties(r), b.name").rows
     assert found == [({"name": "Ana"}, {"w": 5}, "Bo")]
+
+
+def test_a_suggested_foreign_key_reads_forwards_and_needs_a_new_directory(load):
+    done = load({"Customers": "id,name\n1,Ana\n", "Orders": "id,customer_id\n7,1\n"})
+    advice = 'import into a new directory with foreign_keys="HAS_CUSTOMER=Orders.customer_id:Customers"'
+    assert any(advice in note for note in done.notes)

@@ -43,6 +43,12 @@ def test_statements_create_a_store_with_the_first_write(home, where):
     assert memoradb("query", count, "--format", "csv", *where).output == "count(n)\n1\n"
 
 
+def test_a_statement_without_a_database_says_where_it_ran_and_names_an_import(home):
+    memoradb("query", "--data", "graph.memoradb", "CREATE ()")
+    note = memoradb("query", "MATCH (n) RETURN n").stderr
+    assert "so this statement ran on an empty graph" in note and "Did you mean --data graph.memoradb?" in note
+
+
 def test_a_plain_memory_command_names_the_server_of_the_assistants(home):
     (home / ".cursor").mkdir()
     entry = {"command": "memoradb", "args": ["mcp", "--url", "http://127.0.0.1:1", "--token-file", "mine"]}

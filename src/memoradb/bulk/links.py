@@ -227,10 +227,21 @@ class _Linker:
             for one in header.fields:
                 if header.names and one.is_guessed and _plain(one.name).endswith("id"):
                     for space in sorted(self._named_by(one.name) - {_space(header), ""}):
-                        option = f"HAS_{space.upper()}={header.names[0]}.{one.name}:{space}"
+                        option = f"HAS_{_referent(one.name, space)}={header.names[0]}.{one.name}:{space}"
                         self._note(
-                            f'{header.where}: for relationships from `{one.name}`, pass --foreign-key "{option}"'
+                            f"{header.where}: for relationships from `{one.name}`, import into a new directory with "
+                            f'--foreign-key "{option}"; importing into this one again doubles the rows'
                         )
+
+
+def _referent(column: str, space: str) -> str:
+    """Name the one thing that a column refers to. The label of its table is often a plural.
+
+    >>> _referent("customer_id", "Customers"), _referent("CategoryID", "Categories"), _referent("pid", "Person")
+    ('CUSTOMER', 'CATEGORY', 'PERSON')
+    """
+    words = re.findall(r"[^\W_]+", re.sub(r"(?<=[a-z])(?=[A-Z])", " ", column))
+    return ("_".join(words[:-1]) or space).upper()
 
 
 def _plain(name: str) -> str:

@@ -121,7 +121,11 @@ class _Deferred:
                     raise
             else:
                 if not self._has_warned:
-                    click.echo(f"{_missing(self.path)} An empty one answers, and the first write creates it.", err=True)
+                    note = (
+                        f"There is no database in {self.path}, so this statement ran on an empty graph. "
+                        f"A statement that writes creates the database.{_similar(self.path)}"
+                    )
+                    click.echo(printable(note), err=True)
                     self._has_warned = True
                 return result
         return self._store().execute(statement, parameters)

@@ -12,6 +12,9 @@ import memoradb
         ("MATCH (e) WHERE e.x NOT IN [1] RETURN e", "NOT stands before"),
         ("MATCH (e) WHERE e.x NOT CONTAINS 'a' RETURN e", "NOT stands before"),
         ("RETURN SUBSTR('ab', 1)", "`substring`"),
+        ("MATCH (e) RETURN row_number() OVER (ORDER BY e.x)", "no window functions"),
+        ("MATCH (e) RETURN e ORDER BY e.x DESC NULLS LAST", "ORDER BY n.x IS NULL, n.x DESC"),
+        ("MATCH (e) RETURN e ORDER BY e.x NULLS FIRST", "ORDER BY n.x IS NOT NULL, n.x"),
         ("RETURN len('ab')", "`size`"),
     ],
 )
@@ -34,3 +37,12 @@ def test_comparing_different_types_gets_a_note(pattern, stored):
         db.execute("CREATE (:E {id: '3', age: 31, hired: date()})")
         notes = db.execute(f"MATCH {pattern} RETURN e", {"years": 31}).summary.notifications
     assert [note.description.split()[3] for note in notes] == stored
+
+
+@pytest.mark.parametrize("function", ["date", "datetime", "localdatetime"])
+def test_the_note_on_a_date_and_a_string_says_what_to_write(function):
+    with memoradb.open() as db:
+        db.execute(f"CREATE (:E {{`{{day}}`: {function}('2025-03-01')}})")
+        for text in ("'2025-02-01'", "'2025-02'"):  # the second finds the plan of the first
+            (note,) = db.execute(f"MATCH (e:E) WHERE e.`{{day}}` >= {text} RETURN e").summary.notifications
+            assert "`{day}`" in note.description and note.description.endswith(f"Write {function}({text}).")
