@@ -29,12 +29,16 @@ rest. Without `blocks` it fits into a line or a link, and a parent of the class 
     parent.replaceChildren(render(shown, { blocks, verbatim, excerpt, search: words, unlike: other }));
 </script>
 
+{#snippet remarks()}
+  {#if isCut}<button onclick={() => (expanded = text)}>Show all {count(text.length, 'character')}</button>{/if}
+  {#if invisible}<span class="tag waiting" title="Assistants read these too.">
+      {count(invisible, 'invisible character')}
+    </span>{/if}
+{/snippet}
+
+<!-- No space follows the text, since it may stand in quotation marks. -->
 {#if blocks}<div class="said markdown blocks" {@attach fill}></div>
-{:else}<bdi class="said markdown" {@attach fill}></bdi>{/if}
-{#if isCut}<button onclick={() => (expanded = text)}>Show all {count(text.length, 'character')}</button>{/if}
-{#if invisible}<span class="tag waiting" title="Assistants read these too.">
-    {count(invisible, 'invisible character')}
-  </span>{/if}
+{:else}<bdi class="said markdown" {@attach fill}></bdi>{/if}{#if isCut || invisible}{' '}{@render remarks()}{/if}
 
 <style>
   button,
