@@ -15,7 +15,7 @@ from memoradb.core.temporal import DateTime, at_instant
 from ..activity.question_log import ITEMS_MAX, OFF, Asked, QuestionLog, VisibleQuestions, excerpt
 from ..activity.sessions import sessions_of
 from ..call import Call
-from ..model.headings import heading_of
+from ..model.headings import listed_heading, own_text
 from ..model.status import status_of
 from ..operation import Limit, Skip, Written, operation
 from .browse import concepts, explore, recent
@@ -35,7 +35,7 @@ _TOOL_CALL: Final = ("output", "command", "files")
 """The inputs that ``remind`` has instead of a prompt."""
 _PRESENT: Final = """\
 UNWIND $ids AS id MATCH (m:Memory {id: id})
-RETURN m.id, m.content, id(m), [(m)-[:IN_SESSION]->(note) | note.id][0], m.key, m.heading"""
+RETURN m.id, m.content, id(m), [(m)-[:IN_SESSION]->(note) | note.id][0], m.key, m.heading, m.sources"""
 
 Client = Annotated[str | None, "Only those of this client."]
 
@@ -166,12 +166,13 @@ def mentioned(
     for id, then in memories:
         if id in present:
             content, node, *place = present[id]
-            now = str(content)
-            # Of a long text, only a passage is known.
-            is_same = then is None or then == now or (excerpt(now) != now and then.removesuffix("…") in now)
+            now, heading = str(content), listed_heading(content, *place)
+            # A note's item is given without its path, and of a long text only a passage is known.
+            is_same = then in (None, now, own_text(now, heading))
+            is_same = is_same or (excerpt(now) != now and str(then).removesuffix("…") in now)
             memory = Mentioned(id, excerpt(then or now), status_of(call, node), None if is_same else excerpt(now))
             memory.why = (why or {}).get(id) or None
-            memory.heading = heading_of(content, *place)
+            memory.heading = heading
             found.append(memory)
         elif then is not None:
             found.append(Mentioned(id, "", "deleted"))

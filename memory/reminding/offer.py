@@ -93,6 +93,8 @@ class Offer:
             if count == count_max:
                 break
             section = section_of.get(memory.id)
+            if memory.why and not self.has_given(memory):
+                self._why[memory.id] = f"{ground.why}; {memory.why}"
             if section and self.add_threads(ground, [_quotation(section)], 1, until_bytes):
                 count += 1
             elif not self.has_given(memory):
@@ -120,7 +122,7 @@ class Offer:
             return False
         for memory in quote.messages:
             self._given |= {memory.id: memory.content, _said(memory): ""}
-            self._why.setdefault(memory.id, "; ".join(filter(None, (ground.why, memory.why))))
+            self._why.setdefault(memory.id, ground.why)
         self._lines += lines
         self._heading, self.size_bytes = heading, size
         return True

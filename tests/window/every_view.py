@@ -69,6 +69,7 @@ def stops(page: Page, db: memoradb.Database) -> Iterator[str]:
     word = quote(max(newest.content.split(), key=len))
     addresses = ["review?policy=1", f"memories?q={word}&as=assistant", f"memories?q={word}&as=words"]
     addresses += [f"concepts/{quote(topic.name, safe='')}" for topic in db.memory.topics(limit=1).topics]
+    addresses += [f"activity/{session.number}" for session in db.memory.activity(by_session=True, limit=2).sessions]
     addresses += [f"sources/{source.id}" for source in db.memory.sources()[:1]]
     for address in addresses:
         _go(page, f"#/{address}")

@@ -91,3 +91,14 @@ def test_the_reasons_go_with_an_erasure(db, tmp_path):
     assert not any(b"ferry" in file.read_bytes() for file in (tmp_path / "questions").iterdir())
     (session,) = db.memory.activity(by_session=True).sessions
     assert (session.title, session.given, session.changed) == ("", 1, 1)
+
+
+def test_the_items_of_a_note_do_not_count_as_changed_for_being_given_without_their_path(db, tmp_path_factory):
+    note = tmp_path_factory.mktemp("notes") / "Tart.md"
+    note.write_text("# Pastry\n\n- 200 g flour\n- 100 g butter\n")
+    assert command("memory", "import", note, "--data", db.path).exit_code == 0
+    client(db, "codex hook").run(remind, {"prompt": "How much flour goes into the tart's pastry?", "session": "a"})
+    client(db, "codex-mcp-client").recall("tart pastry flour")
+    (session,) = db.memory.activity(by_session=True).sessions
+    assert (session.given, session.changed) == (2, 0)
+    assert {memory.heading for question in db.memory.questions() for memory in question.memories} == {"Tart > Pastry"}

@@ -9,10 +9,9 @@
   import Mention from './Mention.svelte';
   import type { Mentioned } from './trail';
 
-  let { memory }: { memory: Mentioned } = $props();
+  /** `reason` is empty if it is that of the memory above. */
+  let { memory, reason }: { memory: Mentioned; reason?: string } = $props();
   const id = $derived(memory.id);
-  /** Recall names its strongest reasons first, and the others are alike for all hits. */
-  const mainReasons = $derived(memory.why?.split('; ', 2).join('; '));
   let editing = $state<'no' | 'asked' | 'open'>('no');
   const isWanted = $derived(editing !== 'no');
   const inspected = load(async () => (isWanted ? call('inspect', { id }) : undefined));
@@ -36,8 +35,8 @@
     <Editor found={inspected.value} bind:draft={drafts[id]} />
   {:else}
     <div>
+      {#if reason}<p class="why"><small dir="auto" title={memory.why}>Why: {reason}</small></p>{/if}
       <Mention {memory} />
-      {#if memory.why}<p class="why"><small dir="auto" title={memory.why}>Why: {mainReasons}</small></p>{/if}
       {#if inspected.error}<p class="error" role="alert">{inspected.error.message}</p>{/if}
     </div>
     {#if isCurrent(memory)}
@@ -69,6 +68,7 @@
     min-width: 0;
   }
   .why {
+    margin-bottom: 2px;
     line-height: 1.2;
   }
   .actions {

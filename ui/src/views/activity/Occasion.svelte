@@ -1,9 +1,9 @@
-<!-- @component One prompt, command or question of a session, with the memories that it brought. -->
+<!-- @component One prompt, command or question of a session, with the memories that it brought and why. -->
 <script lang="ts">
   import Stored from '../../lib/Stored.svelte';
   import { clock, count, exact } from '../../lib/words';
   import GivenMemory from './GivenMemory.svelte';
-  import { occasionOf, type Question } from './sessions';
+  import { occasionOf, reasonOf, type Question } from './sessions';
 
   let { question }: { question: Question } = $props();
   let expanded = $state(false);
@@ -18,8 +18,8 @@
     {#if question.question}<Stored text={question.question} limit={300} verbatim />{/if}
   </h3>
   <ol>
-    {#each expanded ? memories : memories.slice(0, shown) as memory}
-      <GivenMemory {memory} />
+    {#each expanded ? memories : memories.slice(0, shown) as memory, place}
+      <GivenMemory {memory} reason={reasonOf(memory) === reasonOf(memories[place - 1]) ? '' : reasonOf(memory)} />
     {:else}
       {#if !question.reply}<li class="none">Nothing was given.</li>{/if}
     {/each}

@@ -34,3 +34,6 @@ export function occasionOf({ operation, question, inputs = {} }: Question): stri
   if (inputs.command) return 'The assistant ran';
   return inputs.files ? 'The assistant edited' : 'You wrote';
 }
+
+/** Recall names its strongest reasons first, and the others are alike for all hits. */
+export const reasonOf = (memory?: { why?: string }) => memory?.why?.split('; ', 2).join('; ');
