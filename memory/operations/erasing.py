@@ -17,6 +17,7 @@ from ..graph.membership import source_in
 from ..inputs import Moment
 from ..model.changing import check_hold
 from ..operation import operation
+from ..search.similar import SAME_SCORE_MIN, similar_to_each
 
 if TYPE_CHECKING:
     from ..erasing.choosing import Choice
@@ -27,6 +28,12 @@ UNREACHED: Final = (
     "Erasing cannot reach exports, backups until they next run, the files that were imported, the "
     "assistants' own transcripts, statement logs, or what was sent to a model."
 )
+_LOSES_RECORD: Final = (
+    "Activity loses the texts of all earlier prompts and questions, since any may quote this. That holds for each "
+    "space that this touches, whose graph projections are dropped too."
+)
+_COMPARED_MAX: Final = 10
+"""The most memories of an erasure for each of which similar ones are listed."""
 
 
 class Affected(Struct):
@@ -127,8 +134,9 @@ def erase(
         )
     if names:
         notes += in_other_spaces(choice, names, space)
-    if others["recorded questions"] or len({node.space for node in memories}) > 1:
-        notes.append("Each space that this touches loses the texts of all its recorded questions, and its projections.")
+    has_record = bool(memories) and call.layer.question_log.oldest() is not None
+    if has_record or others["recorded questions"] or len({node.space for node in memories}) > 1:
+        notes.append(_LOSES_RECORD)
     if text or names:
         notes += of_other_programs(call, [text] if text else names, space)
     notes += _of_other_machines(call, is_by_text=bool(text))
@@ -143,11 +151,22 @@ def erase(
             return [Affected(str(node.last("id")), why) for node, why in first]
         return [Affected(str(n.last("id")), why, excerpt(str(n.last("content"))), n.space or None) for n, why in first]
 
-    going, related = listed(choice.going), listed(choice.related() | mentions)
+    alike = _alike(call, choice) if ids and len(memories) <= _COMPARED_MAX else {}
+    going, related = listed(choice.going), listed(alike | choice.related() | mentions)
     erasure = remove(call, choice, reason) if gone and not dry_run else None
     if others.total() and not (gone or dry_run):
         erasure = remove_questions(call, choice, reason)
     return Erasure(erasure, len(memories), going, +others, related, notes)
+
+
+def _alike(call: Call, choice: Choice) -> dict[Node, str]:
+    """Return the memories in use that resemble a chosen one, such as the message from which it was learned."""
+    ids: set[str] = set()
+    for node in choice.memories():
+        (similar,) = similar_to_each(call, [(str(node.last("content")), _COMPARED_MAX)], node.space, explains=False)
+        ids.update(other.id for other in similar if other.score >= SAME_SCORE_MIN)
+    staying = (node for node in choice.past.of("Memory") if node not in choice.going and not node.is_deleted)
+    return {node: "may say the same" for node in staying if str(node.last("id")) in ids}
 
 
 def _of_other_machines(call: Call, is_by_text: bool) -> list[str]:

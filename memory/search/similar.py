@@ -24,6 +24,8 @@ if TYPE_CHECKING:
     from ..recall.space import Space
 
 SIMILAR_MAX: Final = 3
+SAME_SCORE_MIN: Final = 0.35
+"""The score from which a person is asked whether a memory says the same as one that is removed."""
 TEXT_MAX: Final = 1_000
 """Leading characters of the text that are compared."""
 WRITER_WAIT_SECONDS: Final = 0.2

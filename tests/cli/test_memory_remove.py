@@ -57,3 +57,12 @@ def test_a_terminal_is_asked_why_and_a_script_must_say_it(tmp_path, monkeypatch)
     monkeypatch.setattr("click.testing._NamedTextIOWrapper.isatty", lambda self: True)
     asked = memoradb("memory", "remove", id, "--data", tmp_path, stdin="o\n").stdout
     assert asked.index("Bo rows") < asked.index("[w] wrong") < asked.index("removed: outdated")
+
+
+@pytest.mark.parametrize("why", ["wrong", "do-not-keep", "erase"])
+def test_the_message_that_a_memory_was_learned_from_is_named(tmp_path, why):
+    message = stored(tmp_path, "My sister Marta lives at 12 Rua das Flores in Porto.", "--speaker", "user")
+    other = stored(tmp_path, "It rains in Porto today.")
+    id = stored(tmp_path, "The user's sister Marta lives at 12 Rua das Flores in Porto.")
+    printed = memoradb("memory", "remove", id, "--why", why, "--yes", "--data", tmp_path).stdout
+    assert message in printed and other not in printed

@@ -7,6 +7,7 @@ import sys
 import click
 
 from memoradb.memory.attribute import HasMemory
+from memoradb.memory.search.similar import SAME_SCORE_MIN
 
 from .memory_output import say, say_memory, say_undo
 from .options import target_options
@@ -70,6 +71,8 @@ def _forget(database: HasMemory, ids: tuple[str, ...], mode: str, reason: str | 
         if memory.restored:
             say(f"In use again, since it had replaced them: {', '.join(memory.restored)}")
     others = {other.id: other for memory in removed for other in memory.same}
+    if mode != "hide" and len(ids) == 1:  # hiding has searched for them already
+        others = {other.id: other for other in database.memory.similar(ids[0]) if other.score >= SAME_SCORE_MIN}
     if others:
         say("\nThese may say the same, and stay until you remove them too:")
         for other in others.values():

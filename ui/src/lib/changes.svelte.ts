@@ -5,18 +5,24 @@ import { live } from './live.svelte';
 
 const TOAST_MS = 8000;
 
-export const toast = $state({ text: '', transaction: undefined as number | undefined });
+type Action = [label: string, run: () => unknown];
+
+export const toast = $state({
+  text: '',
+  transaction: undefined as number | undefined,
+  action: undefined as Action | undefined,
+});
 
 /** The transactions of this tab that have not been undone, oldest first. */
 export const done: number[] = $state([]);
 
 let timer: number | undefined;
 
-/** Show a message for a moment, with Undo if it is about a transaction. */
-export function say(text: string, transaction?: number): void {
-  Object.assign(toast, { text, transaction });
+/** Show a message for a moment, with Undo if it is about a transaction. One with an action stays longer. */
+export function say(text: string, transaction?: number, action?: Action): void {
+  Object.assign(toast, { text, transaction, action });
   clearTimeout(timer);
-  timer = setTimeout(() => (toast.text = ''), TOAST_MS);
+  timer = setTimeout(() => (toast.text = ''), action ? 3 * TOAST_MS : TOAST_MS);
 }
 
 /** Run an operation that writes, and show `summary` with Undo. If it fails, call `onfailure` and return undefined. */

@@ -5,11 +5,12 @@
   import GivenMemory from './GivenMemory.svelte';
   import { occasionOf, reasonOf, type Question } from './sessions';
 
+  const SHOWN = 8;
   let { question }: { question: Question } = $props();
   let expanded = $state(false);
   const memories = $derived(question.memories ?? []);
-  /** A briefing is much the same in every session. */
-  const shown = $derived(question.operation === 'briefing' ? 2 : 6);
+  /** A long briefing is much the same in every session. */
+  const shown = $derived(question.operation === 'briefing' && memories.length > SHOWN ? 2 : SHOWN);
 </script>
 
 <section>

@@ -21,7 +21,9 @@
   const memories = $derived(entry.memories ?? []);
   const isQuestion = $derived(entry.kind === 'asked');
   const isSearch = $derived(isQuestion && entry.reply === undefined && entry.operation !== 'statistics');
-  const inputs = $derived(Object.entries(entry.inputs ?? {}).map(([name, value]) => `${name}: ${value}`));
+  /** A hook's inputs tell programs the session and the turn, and tell a person nothing. */
+  const isByHook = $derived(entry.operation === 'briefing' || entry.operation === 'remind');
+  const inputs = $derived(isByHook ? [] : Object.entries(entry.inputs ?? {}).map(([name, it]) => `${name}: ${it}`));
   const texts = (list: Mentioned[]) => JSON.stringify(list.map(({ id, content }) => [id, content]));
 
   const undoSince = () => change('undoSince', { number: entry.transaction }, 'Undid that change and the later ones.');

@@ -30,6 +30,7 @@ export function occasionOf({ operation, question, inputs = {} }: Question): stri
     return inputs.compacted ? 'The conversation was compacted' : 'The session began';
   }
   if (operation !== 'remind') return question ? 'The assistant asked' : 'The assistant listed memories';
+  if (question === '(erased)') return 'The assistant was reminded';
   if (inputs.output) return 'A command failed with';
   if (inputs.command) return 'The assistant ran';
   return inputs.files ? 'The assistant edited' : 'You wrote';

@@ -4,6 +4,7 @@
   import Diff from '../../lib/Diff.svelte';
   import { drafts, setText, type Draft } from './drafts.svelte';
   import { affected, isCurrent, type Inspected } from './memory';
+  import { mentionRepeats } from './repeats.svelte';
 
   let { found, draft = $bindable() }: { found: Inspected; draft: Draft } = $props();
   const stored = $derived({ text: found.text, object: found.details?.object });
@@ -31,7 +32,11 @@
     const { memory } = found;
     const summary = async () => `Corrected.${await affected(memory)}`;
     isSaving = true;
-    if (await change('update', inputs, summary, (failure) => (error = failure.message))) delete drafts[id];
+    const before = { ...memory, content: found.text };
+    if (await change('update', inputs, summary, (failure) => (error = failure.message))) {
+      delete drafts[id];
+      mentionRepeats(before, content);
+    }
     isSaving = false;
   }
 

@@ -12,6 +12,7 @@
 
   const WAIT_SECONDS = 20;
   let dialog: HTMLDialogElement;
+  let cancel: HTMLElement;
   let plan = $state.raw<Erasure>();
   let step: 'asking' | 'erasing' | 'purging' | 'pending' | 'purged' = $state('asking');
   let problem = $state('');
@@ -25,6 +26,7 @@
     if (!selected) return;
     [plan, step, problem, givenUp] = [undefined, 'asking', '', ''];
     if (!dialog.open) dialog.showModal();
+    cancel.focus();
     const show = (found: Erasure) => erasing.selected === selected && (plan = found);
     call('erase', { ...selected, dry_run: true }).then(show, fail);
   });
@@ -52,8 +54,6 @@
     const ids = [...(erasing.selected?.ids ?? []), ...(plan?.related ?? []).map(({ id }) => id)];
     erasing.selected = { ids };
   }
-
-  const focus = (button: HTMLElement) => button.focus();
 </script>
 
 {#snippet list(memories: Affected[] = [])}
@@ -98,9 +98,10 @@
   {#if problem}<p class="error" role="alert">{problem}</p>{/if}
   <footer>
     {#if step === 'asking' && (plan?.total || plan?.others)}
-      <button class="main" {@attach focus} onclick={() => erase().catch(fail)}>Erase, with no undo</button>
+      <button class="final" onclick={() => erase().catch(fail)}>Erase, with no undo</button>
     {/if}
-    <button onclick={() => dialog.close()}>{step === 'asking' ? 'Cancel' : 'Close'}</button>
+    <!-- This one has the focus, so that a habit of pressing Enter erases nothing. -->
+    <button bind:this={cancel} onclick={() => dialog.close()}>{step === 'asking' ? 'Cancel' : 'Close'}</button>
   </footer>
 </dialog>
 
@@ -114,6 +115,12 @@
     display: grid;
     padding: 8px 0;
     border-bottom: 1px solid var(--line);
+  }
+  .final {
+    background: var(--bad-back);
+    color: var(--bad);
+    border-color: var(--bad);
+    font-weight: 550;
   }
   footer {
     display: flex;

@@ -21,7 +21,9 @@
     <div>
       <p>
         <bdi>{who(client)}</bdi>
-        {#if question}asked <q dir="auto">{question}</q>{:else}listed memories{/if}
+        {#if operation === 'briefing'}was briefed with it
+        {:else if question}{operation === 'remind' ? 'was reminded at' : 'asked'} <q dir="auto">{question}</q>
+        {:else}listed memories{/if}
       </p>
       <small>
         Answer {place} of {total}{#if then?.now}, which then read <q dir="auto">{then.content}</q>{:else}.{/if}

@@ -17,6 +17,7 @@
   import Cues from './Cues.svelte';
   import { drafts } from './drafts.svelte';
   import Editor from './Editor.svelte';
+  import { erasing } from './erasing.svelte';
 
   import Given from './Given.svelte';
   import History from './History.svelte';
@@ -77,7 +78,7 @@
 
   const edit = () => (wantsEdit = true);
   const isRemoved = $derived(!!memory && !isCurrent(memory) && memory.status !== 'pending');
-  const askWhy = () => memory && askToRemove([memory]);
+  const askWhy = () => memory && askToRemove([memory], () => erasing.selected && close());
   /** The key of a reason removes at once, and revives what was removed for that reason. */
   const toggle = (mode: 'retract' | 'archive', status: string) =>
     memory && (memory.status === status ? revive([memory]) : remove([memory], mode));

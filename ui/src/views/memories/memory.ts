@@ -3,6 +3,7 @@
 import { call, type Answer, type Item, type Operation } from '../../lib/api';
 import { change, say } from '../../lib/changes.svelte';
 import { count } from '../../lib/words';
+import { mentionRepeats } from './repeats.svelte';
 
 export type Listed = Item<Answer<'browse'>['memories']>;
 
@@ -33,7 +34,7 @@ const SOURCES: Record<string, [short: string, long: string]> = {
 };
 export const STATES: Record<string, string> = {
   current: 'In use',
-  proposed: 'Waiting for you',
+  proposed: 'Proposed',
   pending: 'Held back',
   conflict: 'Contradicted',
   pinned: 'Pinned',
@@ -55,10 +56,15 @@ export function sourceWords(source = '', speaker?: string): [short: string, long
   return SOURCES[source] ?? [source, `Its origin is “${source}”.`];
 }
 export const stateWords = ({ hidden, status }: Listed) => (hidden ? STATES.hidden : (STATES[status] ?? status));
-export const who = (client?: string) =>
-  client === 'window' ? 'You' : client === TERMINAL ? 'The terminal' : client || 'A program';
+const OWN_CLIENTS = new Map([
+  ['window', 'You'],
+  [TERMINAL, 'The terminal'],
+  [`${TERMINAL} hook`, 'Capture'],
+]);
+export const who = (client = '') => OWN_CLIENTS.get(client) ?? (client || 'A program');
 /** The assistant or program that stored a memory, unless that was the user's own tool. */
-export const storedBy = ({ client }: Known) => (client === 'window' || client === TERMINAL ? undefined : client);
+export const storedBy = ({ client }: Known) =>
+  client === 'window' || client === TERMINAL ? undefined : client && who(client);
 /** A session's id without the parts that only tell programs its kind. */
 export const sessionWords = (id = '') =>
   id
@@ -107,9 +113,11 @@ const REMOVED = {
 } as const;
 export type Mode = keyof typeof REMOVED;
 /** Views call `askToRemove`, which asks for the mode. */
-export function remove(memories: Known[], mode: Mode) {
+export async function remove(memories: Known[], mode: Mode) {
   const [done, effect] = REMOVED[mode];
-  return unlessLocked('forget', memories, { mode }, done, effect);
+  const answer = await unlessLocked('forget', memories, { mode }, done, effect);
+  if (answer && memories.length === 1) mentionRepeats(memories[0]);
+  return answer;
 }
 export const revive = (memories: Known[]) => unlessLocked('revive', memories, {}, 'Revived');
 /** The first one remains. */
