@@ -149,7 +149,7 @@ class Finder:
                 taken.update(turn.number for turn in turns)
                 thread = Thread(turns, self._matcher, weights, self._projects, number if for_error else -1)
                 is_open_order = len(turns) == 1 and turns[0].reply is None and not turns[0].objects
-                if thread.messages and not is_open_order:
+                if thread.messages and (not is_open_order or self.turns.was_answered(turns[0].number)):
                     yield thread
 
     def _clear(self, match: Match, is_clear: BoolArray, scores: FloatArray) -> list[Thread]:

@@ -64,6 +64,11 @@ class Turns:
         found = ((self.prompts == slot) | (self.replies == slot)).nonzero()[0]
         return int(found[0]) if len(found) else None
 
+    def was_answered(self, turn: int) -> bool:
+        """Return whether a turn's prompt had a reply, even if that has been removed since."""
+        prompt = self.prompts[turn : turn + 1]
+        return bool(prompt[0] >= 0 and len(self.space.view.expand(prompt, ("ANSWERS",), Direction.IN).node))
+
     def session_of(self, turn: int) -> range:
         """Return the turns of a turn's session."""
         session = self.sessions[turn]
