@@ -50,7 +50,7 @@ def test_the_site_is_searched_without_a_network(tmp_path, context):
     assert {words: pages for words, pages in best.items() if SEARCHES[words] not in pages} == {}
     for words in ("Raft", "pageRank", "apoc"):
         assert not any(map(is_for_contributors_or_a_list_of_names, found(page, words)))
-    found(page, "rekey")
+    found(page, "change the encryption key")
     page.keyboard.press("Enter")
     expect(page.get_by_role("heading", level=1)).to_contain_text("Encryption at rest")
     assert [url for url in asked if not url.startswith(("file:", "blob:", "data:", "about:"))] == []

@@ -52,26 +52,41 @@ const FURTHER_MAX = 2;
 export const stemsOf = (text: string) =>
   (text.toLowerCase().match(WORD) ?? []).filter((word) => !FILLER.has(word)).map((word) => stemmer(word));
 
+/** The stems, and each pair of neighbours as a term of its own, so that a phrase counts more than its scattered words. */
+function termsOf(text: string): string[] {
+  const stems = stemsOf(text);
+  return [...stems, ...stems.slice(1).map((stem, place) => `${stems[place]} ${stem}`)];
+}
+
 /** Index the sections. The returned function gives the best section of each page that matches, best page first. */
 export function searcher(sections: Section[]): (question: string) => Result[] {
-  const index = new MiniSearch<Section & { id: number }>({ fields: ['page', 'title', 'text'], tokenize: stemsOf });
+  const index = new MiniSearch<Section & { id: number }>({ fields: ['page', 'title', 'text'], tokenize: termsOf });
   index.addAll(sections.map((section, id) => ({ ...section, id })));
-  const isKnown = (stem: string) => index.search(stem, { tokenize: (text) => [text] }).length > 0;
+  const holders = (stem: string) => index.search(stem, { tokenize: (text) => [text] }).length;
+  /** A word that the manual lacks may be half typed, or misspelt. */
+  const isUnknown = (term: string) => !term.includes(' ') && !holders(term);
 
   return (question) => {
-    const asked = stemsOf(question);
-    const synonyms = SYNONYMS.filter((group) => group.some((stem) => asked.includes(stem))).flat();
+    const asked = termsOf(question);
+    const words = stemsOf(question).map((stem) => ({
+      spellings: [stem, ...SYNONYMS.filter((group) => group.includes(stem)).flat()],
+      rarity: Math.log(1 + sections.length / (1 + holders(stem))),
+    }));
     const hits = index.search(question, {
-      tokenize: () => [...new Set([...asked, ...synonyms])],
+      tokenize: () => [...new Set([...asked, ...words.flatMap((word) => word.spellings)])],
       boost: { page: 2, title: 2.5 },
-      boostTerm: (stem) => (asked.includes(stem) ? 1 : SYNONYM_WEIGHT),
+      boostTerm: (term) => (asked.includes(term) ? 1 : SYNONYM_WEIGHT),
       boostDocument: (id) => (sections[id].isReference ? REFERENCE_WEIGHT : 1),
-      // A word that the manual lacks may be half typed, or misspelt.
-      prefix: (stem) => !isKnown(stem),
-      fuzzy: (stem) => stem.length > 4 && !isKnown(stem) && 0.25,
+      prefix: isUnknown,
+      fuzzy: (term) => term.length > 4 && isUnknown(term) && 0.25,
     });
+    // MiniSearch multiplies a score by the number of matching terms, synonyms too. Rare words should count instead.
+    for (const hit of hits) {
+      const found = words.filter(({ spellings }) => spellings.some((stem) => hit.queryTerms.includes(stem)));
+      hit.score *= found.reduce((sum, word) => sum + word.rarity, 0) ** 2 / hit.queryTerms.length;
+    }
     const pages = new Map<string, Result & { score: number; further: number }>();
-    for (const { id, terms, score } of hits) {
+    for (const { id, terms, score } of hits.sort((a, b) => b.score - a.score)) {
       const section = sections[id];
       const file = section.address.split('#')[0];
       const best = pages.get(file);
