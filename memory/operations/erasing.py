@@ -29,8 +29,8 @@ UNREACHED: Final = (
     "assistants' own transcripts, statement logs, or what was sent to a model."
 )
 _LOSES_RECORD: Final = (
-    "Activity loses the texts of all earlier prompts and questions, since any may quote this. That holds for each "
-    "space that this touches, whose graph projections are dropped too."
+    "Activity loses the texts of all earlier prompts and questions in the same space, since any may quote this. "
+    "Copies of that space's graph that were made for algorithms are dropped."
 )
 _COMPARED_MAX: Final = 10
 """The most memories of an erasure for each of which similar ones are listed."""

@@ -102,7 +102,6 @@ def test_a_correction_offers_the_messages_that_still_say_the_old_thing(db, windo
     page.get_by_role("button", name="Correct").click()
     page.locator("textarea").fill("The staging database uses port 6543.")
     page.keyboard.press("Control+Enter")
-    page.get_by_role("button", name="Show", exact=True).click()
     expect(page.get_by_role("dialog").locator("label")).to_contain_text([said[0]])
     axe(page)
     page.get_by_role("button", name="Remove…").click()
@@ -110,6 +109,11 @@ def test_a_correction_offers_the_messages_that_still_say_the_old_thing(db, windo
     expect(page.get_by_text("Removed as wrong")).to_be_visible()
     assert current(db) == [said[1], "The staging database uses port 6543."]
 
+    db.memory.store("Bo says that the staging database uses port 6543.")
+    page.keyboard.type("ro")
+    page.get_by_role("button", name="Show", exact=True).click()
+    expect(page.get_by_role("dialog")).to_contain_text("Bo says")
+    page.keyboard.press("Escape")
     page.keyboard.type("re")
     expect(page.get_by_role("button", name="Cancel")).to_be_focused()
     page.get_by_role("button", name="Erase, with no undo").click()

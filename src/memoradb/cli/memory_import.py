@@ -84,7 +84,7 @@ def command(
     """
     paths = (*paths, *(history.found() if assistants else ()))
     if options["again"] and len(paths) > 1:
-        raise click.UsageError("--again takes at most one PATH.")
+        raise click.UsageError("--again takes a source, and at most one PATH: `memoradb memory import --again SOURCE`.")
     if not (paths or options["again"]):
         missing = "No assistant has sessions or memory files in your home folder."
         raise click.UsageError(missing if assistants else "Give a PATH, or --assistants.")

@@ -22,11 +22,12 @@
       <p>
         <bdi>{who(client)}</bdi>
         {#if operation === 'briefing'}was briefed with it
-        {:else if question}{operation === 'remind' ? 'was reminded at' : 'asked'} <q dir="auto">{question}</q>
+        {:else if question}{operation === 'remind' ? 'was given it when you wrote or ran' : 'asked'}
+          <q dir="auto">{question}</q>
         {:else}listed memories{/if}
       </p>
       <small>
-        Answer {place} of {total}{#if then?.now}, which then read <q dir="auto">{then.content}</q>{:else}.{/if}
+        Number {place} of {total}{#if then?.now}, which then read <q dir="auto">{then.content}</q>{:else}.{/if}
         {#if operation !== 'query' && operation !== 'resource'}
           <button
             class="link"

@@ -17,7 +17,7 @@
   }
 </script>
 
-<Dialog title="These may say the same" onclose={close}>
+<Dialog title="These may still say it" onclose={close}>
   <p class="lead">Assistants are still given them. Untick those that should stay.</p>
   {#each others as { id, content } (id)}
     <label>

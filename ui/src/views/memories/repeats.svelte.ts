@@ -11,7 +11,10 @@ const WORD = /[\p{L}\p{N}]+/gu;
 /** Setting `shown` opens their dialog. */
 export const repeats = $state({ shown: undefined as Answer<'similar'>['memories'] | undefined });
 
-/** Add them to the message about the change. After a correction to `now`, only those count that have a word it took out. */
+/**
+ * Add them to the message about a removal. After a correction to `now`, only those count that have a word which it took
+ * out. They would overrule it, so their dialog opens at once.
+ */
 export async function mentionRepeats(memory: { id: string; content: string; space?: string }, now = ''): Promise<void> {
   const { transaction } = toast;
   const wordsOf = (text: string) => new Set(text.toLowerCase().match(WORD));
@@ -24,6 +27,9 @@ export async function mentionRepeats(memory: { id: string; content: string; spac
     return id !== memory.id && score >= SCORE_MIN && gone.some((word) => words.has(word));
   });
   if (!others.length || toast.transaction !== transaction) return;
-  const text = `${toast.text} But ${count(others.length, 'other memory', 'other memories')} may say the ${now ? 'old thing' : 'same'}.`;
-  say(text, transaction, ['Show', () => (repeats.shown = others)]);
+  if (now) repeats.shown = others;
+  else {
+    const text = `${toast.text} But ${count(others.length, 'other memory', 'other memories')} may say the same.`;
+    say(text, transaction, ['Show', () => (repeats.shown = others)]);
+  }
 }
