@@ -173,7 +173,9 @@ def check_any_order(rng, db, pair, root):
     settle(*pair)
     for machine in pair:
         assert in_use(machine) == in_use(db)
-        assert len(machine.memory.sources()) == len(db.memory.sources())
+        # One that was removed before it was recognised as a copy stays listed, for a text that no import has again.
+        sources = [source for source in machine.memory.sources() if source.memories or not source.removed]
+        assert len(sources) == len(db.memory.sources())
 
 
 def test_a_note_of_two_machines_ends_on_both_and_keeps_its_correction(pair, files, copies):
