@@ -27,6 +27,7 @@ const FILLER = new Set(
   `a an and are as at be by can do does for from how i if in into is it its me my of on or that the this to want was what
   when which with you your`.split(/\s+/),
 );
+const stemOf = (word: string) => (word === 'https' ? word : stemmer(word)); // it is no plural
 /** Words that readers use for the same thing. */
 const SYNONYMS = [
   'delete remove forget erase wipe',
@@ -42,7 +43,8 @@ const SYNONYMS = [
   'slow speed performance',
   'error problem fail troubleshoot',
   'authentication login password',
-].map((group) => group.split(' ').map(stemmer));
+  'tls ssl https',
+].map((group) => group.split(' ').map(stemOf));
 const SYNONYM_WEIGHT = 0.5;
 const REFERENCE_WEIGHT = 0.2;
 /** What the further sections of a page add to its best one. */
@@ -50,7 +52,7 @@ const FURTHER_WEIGHT = 0.15;
 const FURTHER_MAX = 2;
 
 export const stemsOf = (text: string) =>
-  (text.toLowerCase().match(WORD) ?? []).filter((word) => !FILLER.has(word)).map((word) => stemmer(word));
+  (text.toLowerCase().match(WORD) ?? []).filter((word) => !FILLER.has(word)).map(stemOf);
 
 /** The stems, and each pair of neighbours as a term of its own, so that a phrase counts more than its scattered words. */
 function termsOf(text: string): string[] {
