@@ -266,7 +266,9 @@ class Repairs:
 
 def _are_one_item(a: Mapping[str, Any], b: Mapping[str, Any]) -> bool:
     """Return whether two machines have imported one item, and at most one of them has corrected it."""
-    if a.get("key") != b.get("key") or not str(a.get("key")).startswith(KEY_PREFIX) or "copy_of" in {*a, *b}:
+    # A captured message has a key of another form. Only a source's memories are ever removed in this way.
+    is_imported = str(a.get("key")).startswith(KEY_PREFIX) or is_removed(a) or is_removed(b)
+    if a.get("key") != b.get("key") or not is_imported or "copy_of" in {*a, *b}:
         return False
     for memory in (a, b):
         if memory.get("ended_by") or not (memory.get("status") in (*CURRENT, "ended") or is_removed(memory)):

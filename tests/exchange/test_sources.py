@@ -149,6 +149,20 @@ def test_two_machines_that_both_import_every_format_have_each_memory_once(pair, 
     assert in_use(pair[0]) == in_use(pair[1]) == once
 
 
+@pytest.mark.parametrize("removing", [(0,), (1,), (0, 1)])
+def test_a_session_that_two_machines_import_and_remove_returns_once(pair, files, removing):
+    for machine in pair:
+        read(machine, files / "session.jsonl")
+    once = in_use(pair[0])
+    for place in removing:
+        pair[place].memory.remove_source("session.jsonl")
+    settle(*pair)
+    for machine in pair:
+        read(machine, files / "session.jsonl")
+    settle(*pair)
+    assert in_use(pair[0]) == in_use(pair[1]) == once
+
+
 def check_any_order(rng, db, pair, root):
     files = write_all(root / "files")
     machines = list(zip(pair, (files, write_all(root / "copies", modified=1_710_000_000)), strict=True))
