@@ -75,7 +75,7 @@ def read_source(call: Call, id: SourceId, *, limit: Limit = PAGE_ITEMS, skip: Sk
 def remove_source(
     call: Call, id: SourceId, *, reason: Reason = None, dry_run: Annotated[bool, "Only count what would go."] = False
 ) -> RemovedSource:
-    """Take an import back. Its memories keep their history, and return if the source is imported again."""
+    """Remove the memories of a source. They keep their history, and return if it is imported again."""
     from ..transfer.sources import remove
 
     return remove(call, id, dry_run)

@@ -32,7 +32,7 @@ def test_every_form_gives_the_same_messages(text, tmp_path):
 
 def test_a_plain_text_is_the_users():
     memoradb("memory", "add", "[1] I like tea", "--space", "ada")
-    assert "user_input" in memoradb("memory", "recall", "tea", "--space", "ada").stdout
+    assert "said by a person" in memoradb("memory", "recall", "tea", "--space", "ada").stdout
 
 
 @pytest.mark.parametrize(

@@ -48,7 +48,7 @@ def texts(db):
 def test_an_edit_is_one_transaction_that_can_be_undone(db, edit):
     before = list(entries(db))
     shown = edit({"Paris": "Rome\n\nCy sings", "Bo rows": "", '01-01T00:00Z", "about": ["X"]': '01-02"'}, "yy").stdout
-    assert "- Ada lives in Paris\n" in shown and "+ Cy sings\n" in shown and "undo 2`" in shown
+    assert "- Ada lives in Paris\n" in shown and "+ Cy sings\n" in shown and "undo 2 --" in shown
     assert texts(db) == ["Ada lives in Rome", "Cy sings"]
     assert next(entries(db)).fields == {"at": "2020-01-02T00:00Z"}
     db.memory.undo(2)
