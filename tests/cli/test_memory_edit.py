@@ -130,7 +130,7 @@ def test_the_commands_work_on_a_server(db, edit):
     with running(db, ServerConfig(http_port=ports["http"], wire_port=ports["memoradb"], mcp_port=0)):
         for number, (scheme, port) in enumerate(ports.items(), 2):
             url = ("--url", f"{scheme}://127.0.0.1:{port}")
-            assert f"undo {number}`" in edit({"rows": f"rows {number}"}, "y", *url).stdout
+            assert f"undo {number} --" in edit({"rows": f"rows {number}"}, "y", *url).stdout
             assert f"2020-02-01  observation\n  Bo rows {number}" in memoradb("memory", "recall", "Bo", *url).stdout
 
 
