@@ -187,6 +187,11 @@ def check_any_order(rng, db, pair, root):
     settle(*pair)
     for machine in pair:
         assert in_use(machine) == in_use(db)
+    # Imports on both machines at once can leave a source under two ids. The next import joins them.
+    read(pair[0], files / "vault")
+    settle(*pair)
+    for machine in pair:
+        assert in_use(machine) == in_use(db)
         # One that was removed before it was recognised as a copy stays listed, for a text that no import has again.
         sources = [source for source in machine.memory.sources() if source.memories or not source.removed]
         assert len(sources) == len(db.memory.sources())
