@@ -98,6 +98,7 @@ def test_a_hidden_memory_is_erased_or_restored_with_a_key(db, window, axe):
     expect(dialog).to_contain_text("Erase 1 memory for good?")
     expect(dialog).to_contain_text("transcripts")
     axe(page)
+    page.keyboard.press("Shift+Tab")  # from Cancel
     page.keyboard.press("Enter")
     expect(dialog).to_contain_text("The files are purged.")
     page.keyboard.press("Escape")
