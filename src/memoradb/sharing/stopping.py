@@ -56,7 +56,8 @@ def stop(store: str | None) -> tuple[list[Running], list[Running]]:
         for held in {entry.store for entry in hooks if entry.store}:
             dismiss(held)
         time.sleep(PAUSE_SECONDS)
-    _terminate(hooks)
+    # One that is exiting has lost its command line, and is not listed any more. It is waited for all the same.
+    _terminate([*hooks, *(entry for entry in found if entry.command == _HOOK and entry not in hooks)])
     ended = [entry for entry in found if entry.command in (*_ENDED, _HOOK) and not _is_alive(entry.process)]
     return ended, _running(store)
 
