@@ -4,12 +4,10 @@ from __future__ import annotations
 
 import os
 import re
-import shlex
 import shutil
 import sys
 from collections.abc import Callable, Sequence
 from contextlib import suppress
-from subprocess import list2cmdline
 from typing import TYPE_CHECKING, Any, Final
 
 import click
@@ -85,8 +83,10 @@ def same_store() -> str:
     given = click.get_current_context().params
     for name in ("data", "url"):
         if value := given.get(name):
+            from memoradb.assistants.install.launch import shell_line  # most commands name no store
+
             value = re.sub(r"(?<=://)[^/]*@", "", value) if name == "url" else value
-            return f" --{name} {list2cmdline([value]) if sys.platform == 'win32' else shlex.quote(value)}"
+            return " " + shell_line([f"--{name}", value], "powershell")
     return ""
 
 
