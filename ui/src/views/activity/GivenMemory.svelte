@@ -2,7 +2,7 @@
 <script lang="ts">
   import { call } from '../../lib/api';
   import { load } from '../../lib/load.svelte';
-  import { drafts } from '../memories/drafts.svelte';
+  import { beginDraft, drafts } from '../memories/drafts.svelte';
   import Editor from '../memories/Editor.svelte';
   import { isCurrent } from '../memories/memory';
   import { askToRemove } from '../memories/removing.svelte';
@@ -20,8 +20,7 @@
   $effect(() => {
     const found = inspected.value;
     if (editing === 'asked' && found && !inspected.loading) {
-      const base = { text: found.text, object: found.details?.object };
-      drafts[id] ??= { base, ...base, reason: '' };
+      beginDraft(found);
       editing = 'open';
     } else if (editing === 'open' && !drafts[id]) {
       editing = 'no';

@@ -15,7 +15,7 @@
   import Provenance from '../provenance/Provenance.svelte';
   import Conversation from './Conversation.svelte';
   import Cues from './Cues.svelte';
-  import { drafts } from './drafts.svelte';
+  import { beginDraft, drafts } from './drafts.svelte';
   import Editor from './Editor.svelte';
   import { erasing } from './erasing.svelte';
 
@@ -71,8 +71,7 @@
   });
   $effect(() => {
     if (!wantsEdit || !found || inspected.loading) return;
-    const base = { text, object: details.object };
-    drafts[id] ??= { base, ...base, reason: '' };
+    beginDraft(found);
     wantsEdit = false;
   });
 

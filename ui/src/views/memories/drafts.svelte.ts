@@ -1,5 +1,7 @@
 // Unsaved edits by memory id. They survive opening another page, and a reload.
 
+import type { Inspected } from './memory';
+
 export interface Draft {
   /** The stored text and fact value from which the edit started. */
   base: { text: string; object?: string };
@@ -25,6 +27,12 @@ function valueIn(edited: string, { text, object }: Draft['base']): string | unde
 
 const KEY = `${location.pathname}drafts`;
 export const drafts: Record<string, Draft> = $state(JSON.parse(sessionStorage.getItem(KEY) ?? '{}'));
+
+/** Begin to edit a memory, unless it has a draft already. */
+export function beginDraft({ memory, text, details }: Inspected): void {
+  const base = { text, object: details?.object };
+  drafts[memory.id] ??= { base, ...base, reason: '' };
+}
 
 addEventListener('beforeunload', (event) => {
   try {
