@@ -391,9 +391,8 @@ def _line(asked: Asked, number: int) -> bytes:
 
 
 def _blanked(asked: Asked) -> Asked:
-    kept = (
-        ("session", "agent", "compacted") if asked.operation in ("briefing", "remind") else ()
-    )  # what a session has seen
+    # These tell what a session has seen.
+    kept = ("session", "agent", "compacted") if asked.operation in ("briefing", "remind") else ()
     inputs = {name: asked.inputs[name] for name in kept if name in asked.inputs}
     given = [(id, None) for id, _ in asked.given]
     return msgspec.structs.replace(asked, inputs=inputs, given=given, reply=None, why={}, spaces=ALL, is_blank=True)
