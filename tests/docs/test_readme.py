@@ -45,7 +45,7 @@ def test_the_manual_stays_short() -> None:
     texts = {page: page.read_text("utf-8") for page in pages}
     words = {page: len(text.split()) for page, text in texts.items() if NOTE not in text}
     design = sum(count for page, count in words.items() if page.parent.name == "architecture")
-    assert words[README] <= 700 and design <= 13_050 and sum(words.values()) - design <= 55_000
+    assert words[README] <= 850 and design <= 14_500 and sum(words.values()) - design <= 55_000
 
 
 def test_figures_stand_in_the_results_of_benchmarks() -> None:

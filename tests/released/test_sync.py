@@ -1,48 +1,22 @@
-"""A store of today in a group with one of the last release, whose code comes from git's history."""
+"""A store of today in a group with one of an earlier release, whose code comes from git's history."""
 
-import io
-import json
 import os
-import subprocess
-import sys
-import tarfile
 
 import pytest
 
 import memoradb
 from tests.cli.command import memoradb as command
-from tests.docs.doc_runner import ROOT
 from tests.exchange.source_files import ADA, CHAT
+from tests.released.running import LAST_RELEASE, release_process
 
-RELEASE = "4312983"
-SERVE = """
-import json, sys, memoradb
-with memoradb.open("old") as db:
-    for line in sys.stdin:
-        print(json.dumps(eval(line), default=str), flush=True)
-"""
 MEMORIES = "MATCH (m:Memory) RETURN m {.id, .content, .status, .cues, .sources, .position} AS m ORDER BY m.id"
 
 
-@pytest.fixture
-def old(tmp_path, monkeypatch):
-    """Evaluates an expression in a process of the release, which has its store as ``db``."""
+@pytest.fixture(params=["4312983", LAST_RELEASE])
+def old(request, tmp_path, monkeypatch):
     monkeypatch.setenv("MEMORADB_SYNC", "manual")
     monkeypatch.chdir(tmp_path)
-    done = subprocess.run(["git", "archive", RELEASE], cwd=ROOT, capture_output=True, check=False)
-    if done.returncode or sys.platform == "win32":
-        pytest.skip(f"needs a clone with the commit {RELEASE}, and symbolic links")
-    with tarfile.open(fileobj=io.BytesIO(done.stdout)) as archive:
-        archive.extractall("release", filter="data")
-    environment = os.environ | {"PYTHONPATH": str(tmp_path / "release" / "src")}
-    pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE, "text": True}
-    with subprocess.Popen([sys.executable, "-c", SERVE], env=environment, **pipes) as process:
-
-        def evaluate(expression):
-            print(expression, file=process.stdin, flush=True)
-            return json.loads(process.stdout.readline())
-
-        assert evaluate("memoradb.__file__").startswith(environment["PYTHONPATH"])
+    with release_process(request.param, tmp_path) as evaluate:
         yield evaluate
 
 

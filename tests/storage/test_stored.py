@@ -23,7 +23,7 @@ from tests.storage.stored.sample_memories import KEY, answers
 from tests.traces import traces
 
 STORED = Path(__file__).parent / "stored"
-WITH_MEMORIES = pytest.mark.parametrize("release", ["14e83bd", "4312983"])
+WITH_MEMORIES = pytest.mark.parametrize("release", ["14e83bd", "4312983", "0b76467"])
 
 
 def unpack(name, folder):
@@ -68,7 +68,7 @@ def test_a_database_with_redacted_records_and_a_pending_erasure_is_purged(tmp_pa
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("name", ["67932ab-killed", "14e83bd-closed", "4312983-closed"])
+@pytest.mark.parametrize("name", ["67932ab-killed", "14e83bd-closed", "4312983-closed", "0b76467-closed"])
 def test_a_database_of_an_earlier_version_can_be_erased_from(name, tmp_path):
     unpack(name, tmp_path)
     (directory,) = {path.parent for path in tmp_path.rglob("log") if path.is_dir()}

@@ -1,0 +1,46 @@
+"""Run the code of a release, which comes from git's history, in a process of its own."""
+
+import io
+import json
+import os
+import subprocess
+import sys
+import tarfile
+from contextlib import contextmanager
+
+import pytest
+
+from tests.docs.doc_runner import ROOT
+
+LAST_RELEASE = "0b76467"
+_SERVE = """
+import json, sys, memoradb
+with memoradb.open("old") as db:
+    for line in sys.stdin:
+        print(json.dumps(eval(line), default=str), flush=True)
+"""
+
+
+def release_environment(release, folder):
+    """Unpack a release into a folder. Return the environment in which Python imports it."""
+    done = subprocess.run(["git", "archive", release], cwd=ROOT, capture_output=True, check=False)
+    if done.returncode or sys.platform == "win32":
+        pytest.skip(f"needs a clone with the commit {release}, and symbolic links")
+    with tarfile.open(fileobj=io.BytesIO(done.stdout)) as archive:
+        archive.extractall(folder / "release", filter="data")
+    return os.environ | {"PYTHONPATH": str(folder / "release" / "src")}
+
+
+@contextmanager
+def release_process(release, folder):
+    """Yield a function that evaluates an expression in a release, which has the store ``folder/old`` as ``db``."""
+    environment = release_environment(release, folder)
+    pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE, "text": True}
+    with subprocess.Popen([sys.executable, "-c", _SERVE], env=environment, cwd=folder, **pipes) as process:
+
+        def evaluate(expression):
+            print(expression, file=process.stdin, flush=True)
+            return json.loads(process.stdout.readline())
+
+        assert evaluate("memoradb.__file__").startswith(environment["PYTHONPATH"])
+        yield evaluate
