@@ -124,8 +124,7 @@ def _in_words(text: str, now: DateTime, zone: str | None) -> DateTime | None:
             return None
         hour = hour % 12 + 12 * (match[4] == "pm") if match[4] else hour
         ns = (hour * 60 + int(match[3] or 0)) * 60 * SECOND_NS
-    each = (one for is_past in (True, False) for one in mentions(text, now.days, is_past=is_past))
-    days = {one.days[0] for one in each if one.text == text}
+    days = {one.days[0] for one in mentions(text, now.days, is_input=True) if one.text == text}
     if len(days) > 1:
         raise ArgumentError(f"{text!r} may be past or to come.", hint="Add `last`, `next` or the year.")
     return _unnamed(at_zone(LocalDateTime(days.pop(), ns), zone or 0)) if days and ns < DAY_NS else None

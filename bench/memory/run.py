@@ -8,6 +8,7 @@ what is returned; plain BM25 over whole messages is the reference. ``fit`` is as
 questions from those of the next one, which get the names of its speakers. Of questions that need several
 paragraphs: the share of these among the first five. With distilled facts, LoCoMo's own are a scripted model's answers;
 they take places among the ten, and count either for nothing or for the messages that they cite.
+Of the days that users name: those that are put nine to twelve months back.
 Data that are not there are left out.
 """
 
@@ -34,6 +35,7 @@ from memoradb.storage.text.analyzer import analyzer
 
 from .clients import start_costs, takeovers
 from .data import Conversation, Message, beam, hotpotqa, locomo, musique
+from .days import far_back
 from .model import distil
 from .vectors import CachedModel, await_vectors
 
@@ -218,6 +220,7 @@ def main() -> None:
         for what, ours, reference in zip(("first ten", "first 500 words"), measured, plain, strict=True):
             rows.append(Row(f"{name}: evidence in the {what}", ours, reference, "BM25 over messages", "%"))
         rows.append(Row(f"{name}: area under the curve of fit", area_under_curve(conversations), 0.5, "chance", ""))
+        rows.append(far_back(name, conversations))
         if name == "LoCoMo":
             rows += with_facts(conversations, measured[0])
     for name, read in (("HotpotQA", hotpotqa), ("MuSiQue", musique)):

@@ -7,8 +7,10 @@ Weeks begin on Monday. Dates that do not exist are ignored.
 A library would be slower, and would take "may" or the name June for a date. Reconsider when whole dates are needed in
 other languages than English.
 
-"Next Tuesday" is the first one after today, and "last Tuesday" the last one before. "On Tuesday", and a date without a
-year, follow the tense of their sentence. A weekday that ends a name, as in "Sheffield Wednesday", is no date.
+"Next Tuesday" is the first one after today, and "last Tuesday" the last one before. A date without a year is the
+nearest such day, and the tense decides only if both are far. "On Tuesday" and "this weekend" follow the tense. Where
+that leaves two readings, a question searches for both, and a memory keeps neither: a model would believe a wrong one.
+A weekday that ends a name, as in "Sheffield Wednesday", is no date.
 """
 
 from __future__ import annotations
@@ -16,10 +18,13 @@ from __future__ import annotations
 import datetime as dt
 import re
 import string
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
+from contextlib import suppress
 from functools import cache
+from itertools import pairwise
 from typing import Final, NamedTuple, TypeAlias
 
+from .date_tense import Tense, sentence_around, tense_at
 from .date_words import WEEKDAYS, translated
 
 Days: TypeAlias = tuple[int, int]
@@ -31,6 +36,10 @@ REFERRED_MAX: Final = 4
 READ_MAX: Final = 2_000
 """Characters of a memory that are searched for dates."""
 
+_NEAR_DAYS: Final = 100
+"""Up to this distance the nearest day wins. In BEAM's chats, the past tense put 176 such days into the year before."""
+_CLOSE_DAYS: Final = 30
+"""Up to this distance no tense casts doubt on it, as in "I will send the notes of 3 June"."""
 _MONTH_NUMBERS: Final = {name[:size]: number for number, name in enumerate(MONTHS, 1) for size in (3, 9)} | {"sept": 9}
 _UNIT_DAYS: Final = {"day": 1, "week": 7, "fortnight": 14, "month": 30, "year": 365}
 _NUMBERS: Final = "one two three four five six seven eight nine ten eleven twelve".split()
@@ -50,6 +59,9 @@ _REPEATS_BEFORE: Final = re.compile(r"\b(?:(?:every|each) \w+|(?:never|not|alway
 _REPEATS_AFTER: Final = re.compile(
     r"(?:(?:,|,? and| &) \w+day)* (?:(?:morning|afternoon|evening|night)s|of (?:each|every) month)\b"
 )
+_BACK_BEFORE: Final = re.compile(r"\b(?:since|past) (?:the )?$")
+_RANGE_BETWEEN: Final = re.compile(r" ?[-\u2013\u2014] ?| (?:(?:to|until|through) (?:the )?)?")
+_YEAR_BETWEEN: Final = re.compile(r",? (?:(?:of|on|in) )?(?:the )?")
 _SPACES: Final = bytes.maketrans(string.punctuation.encode(), b" " * len(string.punctuation))
 _EPOCH: Final = dt.date(1970, 1, 1).toordinal()
 _FIRST, _LAST = 1 - _EPOCH, dt.date.max.toordinal() - _EPOCH
@@ -66,15 +78,16 @@ class Mention(NamedTuple):
 
 
 @cache
-def _patterns() -> tuple[re.Pattern[str], re.Pattern[str], re.Pattern[str]]:
-    """Compile the patterns of a date, of the past tense and of the future tense."""
+def _patterns() -> tuple[re.Pattern[str], re.Pattern[str]]:
+    """Compile the patterns of a date, and of a year that stands apart from it."""
     month, weekday, unit = ("|".join(names) for names in (_MONTH_NUMBERS, WEEKDAYS, _UNIT_DAYS))
     count, nth = rf"\d{{1,3}}|{'|'.join(_COUNTS)}", "(?:st|nd|rd|th)?"
     forms = (
         r"(?<![-/.])(?P<iso>\d{4})-(?P<iso_month>\d\d?)(?:-(?P<iso_day>\d\d?)(?:t\d\d)?)?(?![-/]|\.\w)",
         rf"(?:(?:{weekday}),? (?:the )?)?(?:(?P<lead>in|during|since|until|last|this|next|early|late|mid)[ -])?"
         rf"(?:(?<![.:])(?P<before>\d\d?){nth}\.? (?:of )?)?(?P<month>{month})\b"
-        rf"(?(before)|(?:\.? (?:the )?(?P<after>\d\d?){nth}\b(?![.:]\d))?)(?:,? (?:of )?(?P<year>[12]\d{{3}}))?",
+        rf"(?(before)|(?:\.? (?:the )?(?P<after>\d\d?){nth}\b(?![.:]\d))?)"
+        rf"(?:(?: ?[-\u2013] ?\d\d?{nth})?,? (?:of )?(?P<year>[12]\d{{3}}))?",
         rf"(?P<near>{'|'.join(_NEAR)})",
         rf"(?P<ago>{count}) (?P<ago_unit>{unit})s? ago",
         rf"in (?P<ahead>{count}) (?P<ahead_unit>{unit})s?",
@@ -85,37 +98,28 @@ def _patterns() -> tuple[re.Pattern[str], re.Pattern[str], re.Pattern[str]]:
         rf"(?P<the>the )?(?P<side>last|past|this|next|coming) (?:(?P<span>{count}|few) )?"
         rf"(?P<unit>weekend|{unit})s?(?! of\b)",
     )
-    past = r"was|were|did|had|went|met|saw|got|came|took|made|said|told|ate|ran|bought|left|began|won|lost|paid|gave"
-    past += "|built|wrote|spent|sold|sent|found|felt|fell|flew|drove|broke|brought|heard|spoke|slept|been"
-    planned = r"(?!(?:schedul|plann|book|mov|postpon|reschedul|expect|clos|invit)ed\b)"
-    return (
-        re.compile(rf"\b(?:{'|'.join(forms)})\b"),
-        re.compile(rf"\b(?:{past}|since|born|{planned}\w{{2,}}[^e\W]ed)\b"),
-        re.compile(r"\b(?:will|shall|going to|due|until)\b|['\u2019]ll\b"),
-    )
+    year = rf"(?<!the )(?P<side>last|this|next) year(?!')|(?P<ago>{count}) years? ago|in (?P<year>[12]\d{{3}})"
+    return re.compile(rf"\b(?:{'|'.join(forms)})\b"), re.compile(rf"\b(?:{year})\b")
 
 
 def mentions(
-    text: str, today: int, years: Callable[[], range] | None = None, *, is_past: bool | None = None
+    text: str, today: int, years: Callable[[], range] | None = None, *, is_input: bool = False
 ) -> Iterator[Mention]:
     """Yield the expressions of a text that name days.
 
     Args:
         text: English, or any language for ISO dates and the words in ``date_words``.
         today: the day on which it was said, in days since 1970-01-01.
-        years: returns the years that a month without one may be in. By default, the tense chooses one.
-        is_past: whether "on Friday" looks back. By default, the tense of its sentence decides.
+        years: for a question, returns the years that a month without one may be in. Each reading is then yielded.
+        is_input: whether the text is a date without a sentence, such as ``since``. Each reading is then yielded.
     """
-    lowered = text.lower().replace("\u2019", "'")
-    words = set(lowered.encode(errors="replace").translate(_SPACES).decode().replace("¿", " ").split())
-    if not _SIGNS.isdisjoint(words) or _ISO_SIGN.search(lowered):
-        for match in _patterns()[0].finditer(lowered):
-            if (match["month"] and not _is_month(match, text)) or _ends_name(match, text):
-                continue
-            try:
-                found = list(_days(match, today, years, _looks_back(match) if is_past is None else is_past))
-            except (ValueError, OverflowError):
-                continue
+    lowered, words = _lowered(text)
+    matches = _matches(text, lowered, words)
+    readings = [_days(match, today, years, is_input) for match in matches]
+    if years is None:
+        _align_ranges(matches, readings)
+    for match, found in zip(matches, readings, strict=True):
+        if len(found) == 1 or years or is_input:
             is_relative = not (match["iso"] or match["month"] or match["weekday"])
             yield from (Mention(match[0], days, is_relative) for days in found if _FIRST <= days[0] <= days[1] <= _LAST)
     for phrase, english in translated(lowered, words):
@@ -129,7 +133,23 @@ def referred(text: str, today: int) -> list[str] | None:
     ['2026-12-29', '2027-01-01/2027-01-31']
     """
     found = list(dict.fromkeys(one.days for one in mentions(text[:READ_MAX], today)))[:REFERRED_MAX]
-    return ["/".join(str(date_of(day)) for day in dict.fromkeys(days)) for days in found] or None
+    return [_written(days) for days in found] or None
+
+
+def conceivable(text: str, today: int) -> set[str]:
+    """Return all that ``referred`` could make of a memory's words, whatever their tense and surroundings."""
+    text = text[:READ_MAX]
+    found = {mention.days for mention in mentions(text, today, is_input=True)}
+    for match in _patterns()[0].finditer(_lowered(text)[0]):
+        if match["month"]:
+            found.update(_in_years(match, _around(today)))
+        elif match["weekday"]:
+            found.update(_weekday(match, today))
+    return {_written(days) for days in found if _FIRST <= days[0] <= days[1] <= _LAST}
+
+
+def _written(days: Days) -> str:
+    return "/".join(str(date_of(day)) for day in dict.fromkeys(days))
 
 
 def day_of(iso: str) -> int:
@@ -140,6 +160,19 @@ def day_of(iso: str) -> int:
 def date_of(day: int) -> dt.date:
     """Convert days since 1970-01-01 to a date."""
     return dt.date.fromordinal(day + _EPOCH)
+
+
+def _lowered(text: str) -> tuple[str, set[str]]:
+    """Return a text in lower case, and its words."""
+    lowered = text.lower().replace("\u2019", "'")
+    return lowered, set(lowered.encode(errors="replace").translate(_SPACES).decode().replace("¿", " ").split())
+
+
+def _matches(text: str, lowered: str, words: set[str]) -> list[re.Match[str]]:
+    if _SIGNS.isdisjoint(words) and not _ISO_SIGN.search(lowered):
+        return []
+    found = _patterns()[0].finditer(lowered)
+    return [match for match in found if (_is_month(match, text) if match["month"] else not _ends_name(match, text))]
 
 
 def _is_month(match: re.Match[str], text: str) -> bool:
@@ -167,41 +200,72 @@ def _repeats(match: re.Match[str]) -> bool:
     return bool(_REPEATS_BEFORE.search(text, max(0, start - 20), start) or _REPEATS_AFTER.match(text, end))
 
 
-def _looks_back(match: re.Match[str]) -> bool:
-    """Return whether the sentence of a match is in the past tense."""
-    if not (match["month"] or match["weekday"] or match["ahead"] or match["near"]):
-        return False
-    _, past, future = _patterns()
-    before, after = match.string[max(0, match.start() - 200) : match.end()], match.string[match.end() :][:200]
-    sentence = re.split(r"[.!?;]\s|\n", before)[-1] + re.split(r"[.!?;,\n]", after)[0]
-    return past.search(sentence) is not None and future.search(sentence) is None
+def _days(match: re.Match[str], today: int, years: Callable[[], range] | None, is_input: bool) -> list[Days]:
+    """Return the readings of a match, in ascending order. There are none if it names no day that exists."""
+    try:
+        if match["iso"]:
+            is_date = match["iso_day"] or years  # in a statement, 2010-11 may be a season
+            return [_period(int(match["iso"]), int(match["iso_month"]), match["iso_day"])] if is_date else []
+        if match["month"]:
+            return _named(match, today, years, is_input)
+        if match["weekday"]:
+            if match["which"] in ("every", "each") or (not years and _repeats(match)):
+                return []
+            return _weekday(match, today) if is_input else _by_tense(match, _weekday(match, today), today)
+        if match["unit"]:
+            return _span(match, today) if is_input else _by_tense(match, _with_last_weekend(match, today), today)
+        if match["near"]:
+            day = today + _NEAR[match["near"]]
+            is_over = day == today and not (years or is_input) and _may_look_back(match)  # "I ran today"
+            return [] if is_over else [(day, day)]
+        if match["ahead"] and not is_input and _may_look_back(match):  # "built it in two weeks" is a duration
+            return []
+        return [_counted(match, today, is_rough=years is not None)]
+    except (ValueError, OverflowError):
+        return []
 
 
-def _days(match: re.Match[str], today: int, years: Callable[[], range] | None, is_past: bool) -> Iterator[Days]:
-    if match["iso"]:
-        if match["iso_day"] or years:  # in a statement, 2010-11 may be a season
-            yield _period(int(match["iso"]), int(match["iso_month"]), match["iso_day"])
-    elif match["month"]:
-        yield from _named(match, today, years, is_past)
-    elif match["near"]:
-        day = today + _NEAR[match["near"]]
-        if day != today or years or not is_past or match[0] == match.string:  # "I ran today" is not coming up
-            yield day, day
-    elif match["weekday"]:
-        if match["which"] not in ("every", "each") and (years or not _repeats(match)):
-            day = _weekday(match, today, is_past)
-            yield day, day
-    elif match["unit"]:
-        yield from _span(match, today)
-    elif not (match["ahead"] and is_past):  # "built it in two weeks" is a duration
-        name = next(name for name in ("ago", "ahead", "later") if match[name])
-        count, unit = _count(match[name]) * (-1 if name == "ago" else 1), match[f"{name}_unit"]
-        day = today + count * _UNIT_DAYS[unit]
-        if unit in ("month", "year"):
-            first, last = _month(today, count * (12 if unit == "year" else 1))
-            day = min(last, first + date_of(today).day - 1)
-        margin = _UNIT_DAYS[unit] // 2 if years else 0  # a question remembers only roughly
-        yield day - margin, day + margin
+def _tense(match: re.Match[str]) -> Tense:
+    return tense_at(match.string, *match.span())
+
+
+def _may_look_back(match: re.Match[str]) -> bool:
+    return _tense(match) in (Tense.PAST, Tense.UNCLEAR)
+
+
+def _says_back(match: re.Match[str]) -> bool:
+    """Return whether the words of a date put it into the past, as "since Friday" and "this past May" do."""
+    start = match.start()
+    return match["lead"] == "since" or _BACK_BEFORE.search(match.string, max(0, start - 12), start) is not None
+
+
+def _distance(days: Days, today: int) -> int:
+    return max(days[0] - today, today - days[1], 0)
+
+
+def _by_tense(match: re.Match[str], readings: list[Days], today: int) -> list[Days]:
+    """Choose between the last and the coming weekday or weekend. Both are near, so the distance says little."""
+    if len(readings) < 2:
+        return readings
+    last, coming = readings
+    tense = _tense(match)
+    if tense is Tense.PAST or _says_back(match):
+        return [last]
+    if tense is Tense.UNCLEAR and _distance(last, today) <= _distance(coming, today):
+        return readings
+    return [coming]
+
+
+def _counted(match: re.Match[str], today: int, is_rough: bool) -> Days:
+    """Return the day of "two weeks ago" or "in a month". A question remembers it only roughly."""
+    name = next(name for name in ("ago", "ahead", "later") if match[name])
+    count, unit = _count(match[name]) * (-1 if name == "ago" else 1), match[f"{name}_unit"]
+    day = today + count * _UNIT_DAYS[unit]
+    if unit in ("month", "year"):
+        first, last = _month(today, count * (12 if unit == "year" else 1))
+        day = min(last, first + date_of(today).day - 1)
+    margin = _UNIT_DAYS[unit] // 2 if is_rough else 0
+    return day - margin, day + margin
 
 
 def _count(word: str) -> int:
@@ -219,49 +283,143 @@ def _month(today: int, shift: int) -> Days:
     return _period(year, month + 1, None)
 
 
-def _named(match: re.Match[str], today: int, years: Callable[[], range] | None, is_past: bool) -> list[Days]:
+def _around(day: int) -> range:
+    """Return the year of a day, with the one before and the one after it."""
+    year = date_of(min(max(day, _FIRST), _LAST)).year
+    return range(year - 1, year + 2)
+
+
+def _in_years(match: re.Match[str], years: Iterable[int]) -> list[Days]:
+    """Return the day or month of a match in each of the years that have it."""
+    found: list[Days] = []
+    for year in years:
+        with suppress(ValueError):  # as for 29 February
+            found.append(_period(year, _MONTH_NUMBERS[match["month"]], match["before"] or match["after"]))
+    return found
+
+
+def _named(match: re.Match[str], today: int, years: Callable[[], range] | None, is_input: bool) -> list[Days]:
     """Return the ranges that a month's name, with any day and year, may mean."""
-    year, lead, found = date_of(today).year, match["lead"], list[Days]()
-    is_open = years is not None and lead not in _SIDES
-    possible = {year - 1, year, year + 1}.union(years() if years and is_open and not match["year"] else ())
-    for one in [int(match["year"])] if match["year"] else [year] if lead == "this" else sorted(possible):
-        try:
-            found.append(_period(one, _MONTH_NUMBERS[match["month"]], match["before"] or match["after"]))
-        except ValueError:
+    if match["year"]:
+        return _in_years(match, [int(match["year"])])
+    lead, this_year = match["lead"], date_of(today).year
+    other_year, is_adjacent = _year_nearby(match, this_year)
+    if other_year and is_adjacent:
+        return _in_years(match, [other_year])
+    if years and lead not in _SIDES:
+        return _in_years(match, sorted({*_around(today), *years()}))
+    found = _in_years(match, _around(today))
+    if lead == "last":
+        return [days for days in found if days[1] < today][-1:]
+    if lead == "next":
+        return [days for days in found if days[0] > today][:1]
+
+    begun = [days for days in found if days[0] <= today][-1:]
+    coming = [days for days in found if days[0] > today][:1]
+    if _says_back(match) or not found:
+        return begun
+    nearest = min(found, key=lambda days: _distance(days, today))
+    if lead == "this":  # it may reach over the turn of the year
+        reaches = _distance(nearest, today) <= _NEAR_DAYS and not is_input
+        is_meant = reaches and (nearest in coming) != (_tense(match) is Tense.PAST)
+        return [nearest] if is_meant else _in_years(match, [this_year])
+    if is_input:
+        return begun if nearest in begun and _distance(nearest, today) <= _CLOSE_DAYS else begun + coming
+    chosen = _likelier(match, nearest, begun, coming, today)
+    if other_year and any(date_of(first).year != other_year for first, _ in chosen):
+        return []  # "last year we met on 3 June" and "last year I lost, and the next race is on 3 June" look alike
+    return chosen
+
+
+def _likelier(match: re.Match[str], nearest: Days, begun: list[Days], coming: list[Days], today: int) -> list[Days]:
+    """Choose between the last and the next occurrence of a date without a year. Return both if it is unsure."""
+    distance, is_ahead = _distance(nearest, today), nearest in coming
+    if distance <= _CLOSE_DAYS:
+        return [nearest]
+    tense = _tense(match)
+    if distance <= _NEAR_DAYS:
+        # People tell of coming days in the past tense, as in "I booked it for 3 June", but hardly of whole months.
+        is_month = nearest[0] < nearest[1]
+        is_doubted = (tense is Tense.PAST and is_month) if is_ahead else tense is Tense.FUTURE
+        return begun + coming if is_doubted else [nearest]
+    if tense is Tense.PAST:
+        return begun
+    if tense is Tense.FUTURE or (tense is Tense.PRESENT and is_ahead):
+        return coming
+    return begun + coming if begun and coming else []
+
+
+def _year_nearby(match: re.Match[str], this_year: int) -> tuple[int | None, bool]:
+    """Return a year that the sentence of a date names apart from it, and whether that stands right beside the date."""
+    text, (start, end) = match.string, match.span()
+    year = None
+    for other in _patterns()[1].finditer(text, *sentence_around(text, start, end)):
+        if other["side"]:
+            year = this_year + _SIDES[other["side"]]
+        else:
+            year = int(other["year"]) if other["year"] else this_year - _count(other["ago"])
+        if _YEAR_BETWEEN.fullmatch(text, end, other.start()) or _YEAR_BETWEEN.fullmatch(text, other.end(), start):
+            return year, True
+    return year, False
+
+
+def _align_ranges(matches: list[re.Match[str]], readings: list[list[Days]]) -> None:
+    """Let the ends of a range such as "28 December to 3 January" agree. A year that is stated decides, or the start."""
+    for place, (start, end) in enumerate(pairwise(matches)):
+        if not (start["month"] and end["month"]) or (start["year"] and end["year"]) or end["lead"] in _SIDES:
             continue
-    if is_open or len(found) < 2:
-        return found
-    if lead == "last" or (is_past and lead != "next"):
-        return [days for days in found if days[lead == "last"] <= today - (lead == "last")][-1:]
-    # Without a tense, a day of the last month is likelier than the same day in eleven months.
-    return [days for days in found if (days[0] > today if lead == "next" else days[1] >= today - 30)][:1]
+        between = _RANGE_BETWEEN.fullmatch(start.string, start.end(), end.start())
+        if not between or (between[0] == " " and end["lead"] != "until"):
+            continue
+        starts, ends = readings[place : place + 2]
+        if len(ends) == 1 and (end["year"] or len(starts) > 1):
+            day = ends[0][0]
+            readings[place] = [days for days in _in_years(start, _around(day)) if days[0] <= day][-1:]
+        elif len(starts) == 1:
+            day = starts[0][0]
+            readings[place + 1] = [days for days in _in_years(end, _around(day)) if days[1] >= day][:1]
 
 
-def _weekday(match: re.Match[str], today: int, is_past: bool) -> int:
+def _weekday(match: re.Match[str], today: int) -> list[Days]:
+    """Return the day of "next Friday", or the last and the coming one for "on Friday"."""
     ahead = WEEKDAYS.index(match["weekday"]) - (today + 3) % 7  # day 0 was a Thursday
+    last = -(-ahead % 7 or 7)
     if week := match["week"] or match["its_week"]:
-        return today + ahead + 7 * _SIDES[week]
-    if match["which"] == "next":
-        return today + (ahead % 7 or 7)
-    return today - (-ahead % 7 or 7) if is_past or match["which"] == "last" else today + ahead % 7
+        shifts = [ahead + 7 * _SIDES[week]]
+    elif match["which"] == "next":
+        shifts = [ahead % 7 or 7]
+    elif match["which"] == "last":
+        shifts = [last]
+    else:
+        shifts = [last, ahead % 7]
+    return [(today + shift, today + shift) for shift in shifts]
 
 
-def _span(match: re.Match[str], today: int) -> Iterator[Days]:
-    """Yield the calendar period of "last week", or the days up to or from today of "the last two weeks"."""
+def _with_last_weekend(match: re.Match[str], today: int) -> list[Days]:
+    """Like ``_span``, but during the week "this weekend" may also be the one that is over."""
+    found = _span(match, today)
+    if (match["side"], match["unit"]) == ("this", "weekend") and found[0][0] > today:
+        return [(found[0][0] - 7, found[0][1] - 7), *found]
+    return found
+
+
+def _span(match: re.Match[str], today: int) -> list[Days]:
+    """Return the calendar period of "last week", or the days up to or from today of "the last two weeks"."""
     side, unit, monday = match["side"], match["unit"], today - (today + 3) % 7
     shift = _SIDES.get(side, -1 if side == "past" else 1)
     if unit == "weekend":
         saturday = monday + 5 + 7 * (0 if side == "coming" else shift)
-        yield saturday, saturday + 1
-    elif match["span"] or side in ("past", "coming") or (match["the"] and side == "last" and unit != "day"):
+        return [(saturday, saturday + 1)]
+    if match["span"] or side in ("past", "coming") or (match["the"] and side == "last" and unit != "day"):
         other = today + shift * _UNIT_DAYS[unit] * _count(match["span"] or "a")
-        yield min(today, other), max(today, other)
-    elif match["the"]:  # "the next week" counts from a day of the story
-        return
-    elif unit == "week":
-        yield monday + 7 * shift, monday + 7 * shift + 6
-    elif unit == "month":
-        yield _month(today, shift)
-    elif unit == "year":
+        return [(min(today, other), max(today, other))]
+    if match["the"]:  # "the next week" counts from a day of the story
+        return []
+    if unit == "week":
+        return [(monday + 7 * shift, monday + 7 * shift + 6)]
+    if unit == "month":
+        return [_month(today, shift)]
+    if unit == "year":
         year = date_of(today).year + shift
-        yield _period(year, 1, None)[0], _period(year, 12, None)[1]
+        return [(_period(year, 1, None)[0], _period(year, 12, None)[1])]
+    return []

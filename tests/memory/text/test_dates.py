@@ -7,7 +7,7 @@ from memoradb.core.clock import ManualClock
 from memoradb.core.errors import ArgumentError
 from memoradb.core.temporal_parse import parse_datetime
 from memoradb.memory.reminding import CAPTURED
-from memoradb.memory.text.dates import day_of, referred
+from memoradb.memory.text.dates import date_of, day_of, referred
 from memoradb.sharing.store import own_store
 
 WEST = "America/Los_Angeles"
@@ -160,3 +160,86 @@ def test_the_hook_gives_the_threads_of_the_day_that_is_asked_about():
         db.execute("MATCH (m:Memory {role: 'assistant'}) SET m.branch = 'main'")
         text = db.execute("CALL memory.remind('What did we do yesterday?') YIELD text RETURN text").value()
         assert "parser" in text and "manual" not in text
+
+
+@pytest.mark.parametrize(
+    ("said", "text", "days"),
+    [
+        ("2024-03-15", "I've got a dentist appointment on March 20.", "2024-03-20"),
+        ("2024-03-15", "The deadline was extended to May 20.", "2024-05-20"),
+        ("2024-03-15", "Our film winning the prize on February 2 is a joy", "2024-02-02"),
+        ("2024-03-15", "I will send the notes of March 10", "2024-03-10"),
+        ("2024-03-15", "We will marry on January 10", ""),
+        ("2024-03-15", "I've been ill since March 20", "2023-03-20"),
+        # Both are far.
+        ("2024-03-15", "We married on August 3", "2023-08-03"),
+        ("2024-03-15", "We will marry on October 3", "2024-10-03"),
+        ("2024-03-15", "The wedding is on August 3", "2024-08-03"),
+        ("2024-03-15", "The wedding is on October 3", ""),
+        ("2024-03-15", "I promised to read it by June 30", ""),
+        ("2024-03-15", "I'm worried about the exam on August 3", ""),
+        # Months
+        ("2024-03-15", "I'm worried about the exam in May", "2024-05-01/2024-05-31"),
+        ("2024-03-15", "We went to Rome in May", ""),
+        ("2024-03-15", "We went to Rome in September", "2023-09-01/2023-09-30"),
+        ("2024-06-01", "Jogging since April", "2024-04-01/2024-04-30"),
+        # The turn of the year
+        ("2023-12-28", "I got tickets for January 3", "2024-01-03"),
+        ("2024-01-03", "Photos of December 28", "2023-12-28"),
+        ("2023-12-28", "I've got an exam this January", "2024-01-01/2024-01-31"),
+        ("2024-01-03", "We skied this December", "2023-12-01/2023-12-31"),
+        ("2024-01-03", "We will vote this November", "2024-11-01/2024-11-30"),
+        # The year stands apart.
+        ("2024-03-15", "We met on March 20 last year", "2023-03-20 2023-01-01/2023-12-31"),
+        ("2024-03-15", "In 2019, on March 20, we met", "2019-03-20"),
+        ("2024-03-15", "Last year we met on March 20", "2023-01-01/2023-12-31"),
+        # Ranges
+        ("2024-03-15", "The fair of March 20-22, 2021", "2021-03-20"),
+        ("2024-03-15", "Dec 16 - Jan 15, 2022: the first sprint", "2021-12-16 2022-01-15"),
+        ("2024-03-15", "I got leave from June 10 to August 30", "2024-06-10 2024-08-30"),
+        ("2024-03-15", "The lease runs from April 1 until January 31", "2024-04-01 2025-01-31"),
+        # 29 February
+        ("2024-02-10", "I got a ticket for 29 February", "2024-02-29"),
+        ("2023-03-10", "The party will be on 29 February", "2024-02-29"),
+        ("2025-02-10", "The party is on 29 February", ""),
+        ("2026-02-10", "We met on 29 February", ""),
+        # Said on a Wednesday
+        ("2024-01-10", "On Friday, I got great news", "2024-01-05"),
+        ("2024-01-10", "I've got a dentist appointment on Friday", "2024-01-12"),
+        ("2024-01-10", "The deadline was extended to Friday", "2024-01-12"),
+        ("2024-01-10", "Bo told me that the exam is on Friday", "2024-01-12"),
+        ("2024-01-10", "I'm glad we met on Friday", "2024-01-05"),
+        ("2024-01-10", "I met Bo on Monday and will call him on Tuesday", "2024-01-08 2024-01-16"),
+        ("2024-01-10", "I'm excited about the match on Monday", ""),
+        ("2024-01-10", "It was due on Monday", ""),
+        ("2024-01-10", "No coffee since Friday", "2024-01-05"),
+        ("2024-01-10", "We tried snowshoeing this weekend", "2024-01-06/2024-01-07"),
+        ("2024-01-14", "We tried snowshoeing this weekend", "2024-01-13/2024-01-14"),
+    ],
+)
+def test_the_nearest_day_wins_and_an_unsure_one_is_left_out(said, text, days):
+    assert (referred(text, day_of(said)) or []) == days.split()
+
+
+@pytest.mark.parametrize("sentence", ["It is on {}", "I've got an exam on {}", "It was extended to {}", "{}: exam"])
+def test_a_day_within_three_months_is_that_day_whatever_the_wording(sentence):
+    for today in range(day_of("2023-11-01"), day_of("2025-03-01"), 37):
+        for day in map(date_of, range(today - 92, today + 93, 3)):
+            assert referred(sentence.format(f"{day:%B} {day.day}"), today) == [str(day)]
+
+
+def test_a_question_finds_both_days_that_it_may_mean():
+    with opened("2024-01-10T12:00Z") as db:
+        db.memory.store("Painted the fence", at="2024-01-06")
+        db.memory.store_all([{"content": "Dentist next Monday"}, {"content": "I've got an exam on January 30"}])
+        assert texts(db.memory.recall("What did we do this weekend?")) == ["Painted the fence"]
+        assert texts(db.memory.recall("What have I got on Monday?")) == ["Dentist next Monday"]
+        assert texts(db.memory.recall("What is coming up?"))[-1] == "I've got an exam on January 30"
+
+
+@pytest.mark.parametrize("given", ["January 20", "March 3"])
+def test_an_input_without_a_year_is_refused_unless_it_has_just_passed(given):
+    with opened() as db:
+        assert db.memory.recent(since="December 20") == db.memory.recent(since="this weekend") == []
+        with pytest.raises(ArgumentError, match="may be past or to come"):
+            db.memory.recent(since=given)
