@@ -21,7 +21,7 @@ from ..inputs import Item
 from ..local_time import has_passed, refers_to
 from ..model import fields
 from ..model.changing import Edit, topic_of
-from ..model.cues import with_stale_vectors
+from ..model.cues import inherited_cues, is_reworded, with_stale_vectors, without_old_cues
 from ..model.fields import Use
 from ..model.headings import kept_heading
 from ..model.visibility import ADMITTED, is_admitted, no_memory
@@ -92,6 +92,8 @@ def correct(call: Call, memory: StoredMemory, given: dict[str, Any], *, override
     type = given.pop("type", None)
     values = _corrected(call, memory, given)
     changed = {name: value for name, value in values.items() if value != memory.values.get(name)}
+    if "content" in changed:  # also cues that stay must be named
+        changed |= {name: values.get(name) for name in ("cues", "cued")}
     with Edit(call) as edit:
         if changed.keys() & {"at", "valid_from"}:
             call.rows(_MOVE_END, id=memory.id, start=values.get("valid_from") or values.get("at"))
@@ -105,7 +107,7 @@ def correct(call: Call, memory: StoredMemory, given: dict[str, Any], *, override
 def _corrected(call: Call, memory: StoredMemory, given: dict[str, Any]) -> dict[str, Any]:
     """Return all properties of a memory after a correction."""
     old = memory.values
-    values = old | to_value(given)
+    values = old | without_old_cues(old, to_value(given))
     has_derived_end = "ended_by" in values and "valid_to" not in given
     check(cast("Item", values | {"valid_to": None} if has_derived_end else values))
     if values.get("status") == "retracted":
@@ -114,8 +116,8 @@ def _corrected(call: Call, memory: StoredMemory, given: dict[str, Any]) -> dict[
     if values["content"] != old["content"]:
         for (session,) in call.rows(_SESSIONS, id=memory.id):
             values |= kept_heading(old, values, session)
-    if values.get("cues") != old.get("cues"):  # they are no longer a distilling model's, and it adds none again
-        values["cued"] = None if values["cues"] else False
+    if "cues" in given and (given["cues"] != old.get("cues") or is_reworded(old, given)):
+        values["cued"] = None if values["cues"] else False  # they are no distilling model's, and it adds none again
     if any(values.get(name) != old.get(name) for name in ("content", "at")):
         values["refers_to"] = refers_to(values["content"], values.get("at") or call.now, call.zone)
     if given.keys() & {"content", "object"} and revision_of(values) != revision_of(old):
@@ -217,7 +219,7 @@ def replace(call: Call, memory: StoredMemory, given: dict[str, Any], withhold: b
         raise ArgumentError("What has changed? Give the new `content`.")
     if memory.topic is not None and "object" not in given:
         raise ArgumentError(f"This is a fact, {old['object']!r} until now: give its new `object`, too.")
-    item = fields.taken(old, Use.REPLACE | Use.STORE) | memory.names
+    item = fields.taken(old, Use.REPLACE | Use.STORE) | memory.names | inherited_cues(old, given["content"])
     item |= {"type": memory.type, "supersedes": [memory.id]} | given
     if memory.named_times() is None:
         item["key"] = old["key"]
@@ -339,6 +341,7 @@ def merge_into(call: Call, kept: StoredMemory, others: list[StoredMemory], conte
     given = _gained(kept, others)
     if content not in (None, kept.values["content"]):
         given |= {"content": content, "trust": min(memory.values.get("trust", MEDIUM) for memory in memories)}
+        given.pop("cues", None)  # they were written for one of the old texts
         space = spaces.stored(call, kept.values.get("space"))
         call.rows(_KEEP_WORDING, id=kept.id, space=space, episode=call.new_id(), merged=content)
     with Edit(call) as edit:

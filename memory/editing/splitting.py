@@ -16,6 +16,7 @@ from ..call import Call
 from ..inputs import Item
 from ..model import fields
 from ..model.changing import Edit
+from ..model.cues import inherited_cues
 from ..model.fields import Use
 from ..provenance.sources import drop_inherited_links
 from ..storing.items import store_items
@@ -77,5 +78,6 @@ def _detach_episodes(call: Call, memory: StoredMemory, parts: list[Wording]) -> 
         if episode.pop("merged_as") == reverted["content"]:
             reverted = {"content": episode["content"], "trust": episode["trust"]}
         else:  # a key of its own, or it would be a repetition again
-            items.append(shared | episode | {"key": f"split:{id}"})
+            cues = inherited_cues(memory.values, episode["content"])
+            items.append(shared | episode | cues | {"key": f"split:{id}"})
     return reverted, items[::-1]

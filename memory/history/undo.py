@@ -49,7 +49,9 @@ _SETTINGS: Final = ("Predicate", POLICY, projects.LABEL)
 """Labels of other nodes that are reverted, unless the transaction also stored memories."""
 _REVIEWED: Final = frozenset(("reviewed", "reviewed_earlier"))
 """Properties that a review sets. They do not keep an earlier change from being undone."""
-_ADDED: Final = frozenset(("cues", "cued", "distilled_up_to", "sources", "position"))
+_CUES: Final = frozenset(("cues", "cued"))
+"""Properties that belong to a text, and are restored with it."""
+_ADDED: Final = _CUES | {"distilled_up_to", "sources", "position"}
 """Properties that distilling and imports add without a new version. They do not keep storing from being undone."""
 _LINKS: Final = ("ABOUT", "FROM", "SUPERSEDES", "DECIDED", *RESTS_ON, *map(str.upper, Relation.NAMES))
 """Relationship types that operations add to or remove from existing memories."""
@@ -220,6 +222,8 @@ class _Undoing:
             is_updated = later.before.get("version") != later.after.get("version") and later.tool != "memory.decide"
             return is_updated or bool(_different(later.before, later.after) - _REVIEWED - _ADDED)
         changed = self._meant(node, later) - _REVIEWED
+        if later.after.get("cued"):  # a distilling model's cues go with the text that is undone
+            changed -= _CUES
         return bool(changed and changed & self._meant(node, mine))
 
     def _versions(self, node: int) -> Iterator[_Version]:
@@ -286,6 +290,8 @@ class _Undoing:
             names |= _different(before, after)  # settling alone would not make a fact a proposal again
         elif names & _VALIDITY == {"ended_by"} and view.item(Element.NODE, slot, "status") == "ended":
             names.remove("ended_by")  # without it, an end that was derived since would count as given
+        if "content" in names:
+            names |= _CUES
         values = {name: before.get(name) for name in sorted(names - {TYPE})}
         if "held" in values and self._call.is_by_model:
             raise ArgumentError("Only a person can place or release a hold.")

@@ -16,10 +16,11 @@ from ..call import Call
 from ..graph.facts import Topic, settle_again
 from ..graph.validity import Affected, settle_successions
 from ..schema import FORGOTTEN
+from .cues import without_old_cues
 
 _STATE: Final = """\
 UNWIND $nodes AS node MATCH (m:Memory) WHERE id(m) = node
-RETURN node, m {.id, .locked, .held, .version, .subject, .predicate, .space, .project}"""
+RETURN node, m {.id, .locked, .held, .version, .content, .cued, .subject, .predicate, .space, .project}"""
 _SET: Final = "UNWIND $rows AS row MATCH (m:Memory) WHERE id(m) = row.node SET m += row.values"
 _OF_SUCCESSION: Final = frozenset(("status", "at", "valid_from", "valid_to", "ended_by", "locked"))
 """The properties that decide when a memory ends those that it supersedes, and when it is ended."""
@@ -80,6 +81,8 @@ class Edit:
     ) -> None:
         """Set properties of memories, or raise ``ArgumentError``. None removes a property.
 
+        A new text removes the cues, unless its changes name them.
+
         Args:
             changes: the new values, by node id. Even with none, the version rises.
             overrides_lock: whether the caller may change a locked memory in this way.
@@ -87,7 +90,7 @@ class Edit:
         """
         rows: list[dict[str, Any]] = []
         for node, memory in checked(list(self._read(changes).items())):
-            values = dict(changes[node])
+            values = without_old_cues(memory, changes[node])
             _check(memory, overrides_lock, _ends(values))
             if not keeps_version:
                 values["version"] = max(version_of(memory) + 1, version_of(values))

@@ -1,4 +1,7 @@
-"""Cues: further words by which a memory is found. They are stored as one short text, with commas between them."""
+"""Cues: further words by which a memory is found. They are stored as one short text, with commas between them.
+
+Cues belong to the text that they were written for. A new text has only those that are given with it.
+"""
 
 from __future__ import annotations
 
@@ -7,6 +10,7 @@ from collections.abc import Mapping
 from typing import TYPE_CHECKING, Any, Final
 
 from ..schema import STALE_VECTORS
+from ..text.normalising import is_same
 from ..text.secrets import MARK
 
 if TYPE_CHECKING:
@@ -56,6 +60,29 @@ def tidied(*given: object) -> tuple[str | None, str | None]:
 def with_cues(text: str, cues: object) -> str:
     """Return what is embedded for a memory. The cues come first, since a model reads only the start of a long text."""
     return f"{cues[:CUES_MAX]}\n{text}" if cues and isinstance(cues, str) else text
+
+
+def is_reworded(memory: Mapping[str, Any], changes: Mapping[str, Any]) -> bool:
+    """Return whether changes give a memory a text that differs in more than case, spacing and punctuation."""
+    return "content" in changes and not is_same(str(memory.get("content")), str(changes["content"]))
+
+
+def without_old_cues(memory: Mapping[str, Any], changes: Mapping[str, Any]) -> dict[str, Any]:
+    """Return changes that also remove the cues of a text that they replace, so that a distilling model writes new ones.
+
+    >>> without_old_cues({"content": "No sesame", "cued": "run"}, {"content": "No cashews"})
+    {'cues': None, 'cued': None, 'content': 'No cashews'}
+    """
+    if not is_reworded(memory, changes):
+        return dict(changes)
+    stays_without = memory.get("cued") is False
+    return {"cues": None, "cued": False if stays_without else None, **changes}
+
+
+def inherited_cues(memory: Mapping[str, Any], content: str) -> dict[str, Any]:
+    """Return the cues for a new memory that is made from another, as an input of ``store``."""
+    is_inherited = memory.get("cues") and not is_reworded(memory, {"content": content})
+    return {"cues": memory["cues"]} if is_inherited else {}
 
 
 def with_stale_vectors(changes: Mapping[str, Any]) -> dict[str, Any]:

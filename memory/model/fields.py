@@ -147,6 +147,7 @@ class Options(TypedDict, total=False):
     cues: Annotated[
         str | list[str] | None,
         "About ten further words to find it by, with commas: synonyms, its category, occasions when it will matter.",
+        BY_DEFAULT & ~(Use.REPLACE | Use.SPLIT),  # only the same text inherits them; see ``cues``
     ]
     pinned: Annotated[bool | None, "Whether to include it in every context.", _KEPT | Use.REPLACE | Use.MERGE]
     personal: Annotated[

@@ -15,16 +15,19 @@ from ..graph.facts import KEY_PREFIX
 from ..graph.membership import entries_of, is_removed
 from ..graph.names import key_of
 from ..graph.said import LIVES
+from ..model.cues import is_reworded
 from ..model.visibility import HIDDEN, WAITING
 from ..schema import CURRENT
 from ..storing.rejection import COMPARED, KEYS, Rejections, retraction
-from .nodes import Node, Nodes, decoded, name_of, parts
-from .records import BORN, CLAIM, Cell, Name, Record, Vector, entries, winners
+from .nodes import Node, Nodes, claim_of, decoded, name_of, parts
+from .records import BORN, CLAIM, Cell, Entry, Name, Record, Vector, entries, winners
 
 DEFAULT_RANK: Final = -16
 """Added to the rank of what a store writes for a copy, so that any person's edit beats it."""
 
 _NOT_COPIED: Final = ("pinned", "locked", "held", "held_expiry", "reviewed", "removed")
+_CUES: Final = ("cues", "cued")
+"""The cells that belong to a text, although they are edited apart from its claim."""
 _PAIRS: Final = """\
 UNWIND $ids AS id MATCH (a:Memory) WHERE id(a) = id MATCH (b:Memory {key: a.key})
 WHERE b <> a AND coalesce(a.space, '') = coalesce(b.space, '') AND coalesce(a.project, '') = coalesce(b.project, '')
@@ -90,7 +93,7 @@ def copies(name: Name, record: Record, machines: Mapping[str, str]) -> Iterator[
         copy_id = id[:10] + blake2b(ascii((id, loser.store, loser.number)).encode(), digest_size=3).hexdigest()
         changes = _behind(kept, claim, claim["life"])
         life = changes.pop("status", claim["life"])
-        cells = _inherited(record)
+        cells = _inherited(record, loser)
         cells[BORN] = None
         cells[CLAIM] = claim | {"id": copy_id, "copy_of": id, "life": life} | changes
         cells["reviewed", b""] = False
@@ -99,14 +102,27 @@ def copies(name: Name, record: Record, machines: Mapping[str, str]) -> Iterator[
         yield name_of("Memory", copy_id, space), cells
 
 
-def _inherited(record: Record) -> dict[Cell, Any]:
-    """Return the cells that a conflict copy takes from its original."""
+def _inherited(record: Record, claim: Entry) -> dict[Cell, Any]:
+    """Return the cells that a conflict copy takes from its original. Of cues, it takes those sent with its claim."""
     cells: dict[Cell, Any] = {}
     for cell, entry in winners(record).items():
-        is_copied = entry.field == "ABOUT" if entry.end else entry.field not in _NOT_COPIED
+        is_copied = entry.field == "ABOUT" if entry.end else entry.field not in (*_NOT_COPIED, *_CUES)
         if is_copied:
             cells[cell] = decoded(entry.value)
+    for entry in record:
+        if entry.field in _CUES and (entry.store, entry.number) == (claim.store, claim.number):
+            cells[entry.cell] = decoded(entry.value)
     return cells
+
+
+def outdated_cues(ours: Record, theirs: Record, joined: Record) -> set[Entry]:
+    """Return the entries of the cues that only one store had, for another text than that which now counts."""
+    outdated: set[Entry] = set()
+    for own, other in ((ours, theirs), (theirs, ours)):
+        cues = {entry for entry in (own - other) & joined if entry.field in _CUES}
+        if cues and CLAIM in winners(own) and is_reworded(claim_of(own), claim_of(joined)):
+            outdated |= cues
+    return outdated
 
 
 def respell(call: Call, ids: list[int]) -> set[int]:

@@ -9,13 +9,13 @@ from collections.abc import Mapping
 from typing import Any, Final
 
 from ..call import Call
-from ..model.cues import with_stale_vectors
+from ..model.cues import with_stale_vectors, without_old_cues
 from ..model.visibility import HIDDEN
 from ..storing.rejection import retraction
 
 _READ: Final = """\
 UNWIND $ids AS id MATCH (m:Memory {id: id}) WHERE m.synced IS NOT NULL
-RETURN m {node: id(m), .id, .content, .subject, .predicate, .object, .revision}"""
+RETURN m {node: id(m), .id, .content, .subject, .predicate, .object, .revision, .cued}"""
 _SET: Final = "UNWIND $rows AS row MATCH (m) WHERE id(m) = row[0] SET m += row[1]"
 
 
@@ -31,7 +31,7 @@ def follow_moves(call: Call, claims: Mapping[str, Mapping[str, Any]]) -> set[int
         if claim["life"] == "retracted":
             changes |= retraction(memory | changes) | (HIDDEN if claim.get("hidden") else {})
         if changes:
-            rows.append([memory["node"], with_stale_vectors(changes)])
+            rows.append([memory["node"], with_stale_vectors(without_old_cues(memory, changes))])
     if rows:
         call.rows(_SET, rows=rows)
     return {node for node, _ in rows}

@@ -20,7 +20,7 @@ from ..call import Call
 from ..graph.erased import Erased, Mark, by_id, ids_in
 from ..provenance.deriving import derive, surroundings
 from . import confirmations, records, state, undecided, versions
-from .conflicts import DEFAULT_RANK, Repairs, copies, rank_of, respell, withhold_copies
+from .conflicts import DEFAULT_RANK, Repairs, copies, outdated_cues, rank_of, respell, withhold_copies
 from .deletions import Deletions
 from .earlier import Earlier
 from .edits import edited
@@ -176,6 +176,8 @@ class _Round:
         """The marks of erasures that are new to this store, in their order."""
         self._arrived: dict[tuple[Name, Cell], Vector] = {}
         """What ``Repairs`` must look at."""
+        self._outdated_cues: dict[Name, set[Entry]] = {}
+        """The cues that were written for a text while another store corrected it."""
         self.edited: set[Name] = set()
         """The nodes whose records this store sends."""
         self.received: set[Name] = set()
@@ -366,6 +368,8 @@ class _Round:
         if joined != ours:
             self._put(name, joined, is_edit=is_edit)
             self.received.add(name)
+            if label == "Memory" and ours and (cues := outdated_cues(ours, theirs, joined)):
+                self._outdated_cues.setdefault(name, set()).update(cues)
             if label == "Memory":
                 self._note_arrivals(name, ours, joined, segment.seen)
 
@@ -420,6 +424,7 @@ class _Round:
         self.has_written |= bool(self._changed or self._marks)
         self._refuse_erased()
         self._copy_losers()
+        self._drop_outdated_cues()
         edited_here = self._edits_to_derive()
         if not (self.received or self._marks or self._orphans or edited_here):
             self._save(self._changed)
@@ -520,6 +525,12 @@ class _Round:
                 self._put(name, frozenset(entries.values()), is_edit=True)
                 self.received.add(name)
                 self.conflicts += 1
+
+    def _drop_outdated_cues(self) -> None:
+        """Take from memories the cues of texts that they no longer have. A conflict copy has taken its own by now."""
+        for name, cues in self._outdated_cues.items():
+            if not cues.isdisjoint(record := self._record(name)):
+                self._put(name, record - cues, is_edit=True)
 
     def _remove(self, asks: bool) -> set[int] | None:
         """Remove what other stores have removed. Return the nodes that this may have changed, or None for all."""

@@ -91,6 +91,8 @@ def _take(call: Call, theirs: _Memory, ours: _Memory) -> None:
     if ours["held"]:
         given.pop("valid_to", None)
     if _text(theirs) != _text(ours):  # these describe the new text
+        if not given.get("cues"):  # their lack is no person's wish, and a distilling model may write some
+            given.pop("cues", None)
         cells = said(["Memory"], theirs)
         given |= {name: cells[name] for name in ("source", "trust") if name in cells}
         given |= {name: theirs[name] for name in KEYS if name in theirs and not _rejection(theirs)}

@@ -67,7 +67,7 @@ def test_store_keeps_every_field(db, original):
 
 
 def test_a_replacement(db, original):
-    own = OF_ITS_TELLING | {"valid_from", "valid_to"}
+    own = OF_ITS_TELLING | {"valid_from", "valid_to", "cues"}
     before = fields(db, original, own)
     new = db.memory.update(original, "It has changed", mode="changed", object=FULL["object"]).id
     assert fields(db, new, own) == before

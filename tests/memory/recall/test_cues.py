@@ -1,14 +1,19 @@
+import io
+
 import numpy as np
 import pytest
 
 import memoradb
 from memoradb.core.caller import Caller
+from memoradb.exchange import json_lines
+from memoradb.exchange.report import Remarks
 from memoradb.memory.embed.embedder import FunctionEmbedder
 from memoradb.memory.embed.questions import Questions
 from memoradb.memory.embed.scale import Scale
 from memoradb.memory.embed.upkeep import VectorUpkeep
 from memoradb.memory.model.cues import CUES_MAX
 from memoradb.memql.options import Options
+from tests.cli.command import memoradb as command
 from tests.memory.sync.test_replica import Store, settle
 
 WALNUTS, CUES = "I cannot eat walnuts.", "tree nuts, allergy, dessert, recipes"
@@ -205,3 +210,93 @@ def test_similar_compares_only_texts():
         db.backend.memory_layer().questions = lambda: questions
         assert db.memory.similar("Which dessert?") == []
         assert [(one.content, one.score) for one in db.memory.similar("No pecans, please")] == [(WALNUTS, 1.0)]
+
+
+SESAME, CASHEWS, OLD_CUES = "Ada is allergic to sesame.", "Ada is allergic to cashews.", "tahini, hummus"
+
+
+def merged(db, id, text):
+    return db.memory.merge([id, db.memory.store("Ada avoids some food.", cues="hummus").id], text)
+
+
+REWORDINGS = {
+    "update": lambda db, id, text: db.memory.update(id, text),
+    "replace": lambda db, id, text: db.memory.update(id, text, mode="changed"),
+    "approve": lambda db, id, text: db.memory.approve(id, text),
+    "merge": merged,
+}
+
+
+@pytest.mark.parametrize("way", REWORDINGS)
+def test_a_new_text_loses_the_old_cues_until_it_is_undone(db, way):
+    id = db.memory.store(SESAME, cues=OLD_CUES).id
+    changed = REWORDINGS[way](db, id, CASHEWS)
+    assert (found(db, "cashews"), found(db, "hummus")) == ([CASHEWS], [])
+    db.memory.undo(changed.transaction)
+    assert found(db, "tahini") == [SESAME]
+
+
+@pytest.mark.parametrize("mode", ["correct", "changed"])
+@pytest.mark.parametrize(
+    ("text", "given", "cues"),
+    [(CASHEWS, "pesto", "pesto"), (CASHEWS, OLD_CUES, OLD_CUES), (SESAME.upper(), None, OLD_CUES), (CASHEWS, "", None)],
+)
+def test_cues_stay_if_they_come_with_the_text_or_it_says_the_same(db, mode, text, given, cues):
+    id = db.memory.store(SESAME, cues=OLD_CUES).id
+    changed = db.memory.update(id, text, cues=given, mode=mode)
+    assert db.memory.get(changed.id).cues == cues
+    db.memory.undo(changed.transaction)
+    assert db.memory.get(id).cues == OLD_CUES
+
+
+def test_a_correction_that_waits_for_approval_has_no_old_cues(db):
+    id = db.memory.store(SESAME, cues=OLD_CUES).id
+    db.memory.set_policy(models=True)
+    ((waiting,),) = by_model(db, "CALL memory.update($id, $text) YIELD id RETURN id", id=id, text=CASHEWS).rows()
+    db.memory.approve(waiting)
+    assert (found(db, "cashews"), found(db, "hummus")) == ([CASHEWS], [])
+
+
+def test_what_is_split_off_has_no_cues_of_another_text(db):
+    id = db.memory.store(SESAME).id
+    db.memory.store(SESAME.lower())
+    db.memory.update(id, CASHEWS, cues="pesto")
+    db.memory.split(id)
+    assert (found(db, "sesame"), found(db, "pesto")) == ([SESAME.lower()], [CASHEWS])
+
+
+@pytest.mark.parametrize("cues", [None, "pesto"])
+def test_an_imported_correction_brings_only_its_own_cues(db, tmp_path, cues):
+    id, path = db.memory.store(SESAME, cues=OLD_CUES).id, tmp_path / "export.jsonl"
+    for _ in range(2):
+        json_lines.write(db, file := io.BytesIO(), Remarks())
+        path.write_bytes(file.getvalue())
+        assert command("memory", "import", str(path), "--data", str(tmp_path / "other")).exit_code == 0
+        db.memory.update(id, CASHEWS, cues=cues)
+    with memoradb.open(tmp_path / "other") as other:
+        rows = other.execute("MATCH (m:Memory {id: $id}) RETURN m.content, m.cues, m.cued", {"id": id}).rows
+    assert list(rows) == [(CASHEWS, cues, None)]
+
+
+@pytest.mark.parametrize("first", [0, 1])
+@pytest.mark.parametrize(
+    ("here", "there", "expected"),
+    [
+        ({}, {"importance": 5}, {CASHEWS: None}),
+        ({}, {"cues": "halva"}, {CASHEWS: None}),
+        ({"cues": "pesto"}, {"cues": "halva"}, {CASHEWS: "pesto"}),
+        ({"cues": "pesto"}, {"content": WALNUTS}, {CASHEWS: "pesto", WALNUTS: None}),
+        ({}, {"content": WALNUTS, "cues": "cake"}, {CASHEWS: None, WALNUTS: "cake"}),
+    ],
+)
+def test_after_a_sync_each_text_has_only_its_own_cues(first, here, there, expected):
+    with memoradb.open() as laptop, memoradb.open() as desktop:
+        files = []
+        stores = [Store(laptop, "laptop", files), Store(desktop, "desktop", files)]
+        id = laptop.memory.store(SESAME, cues=OLD_CUES).id
+        settle(*stores)
+        laptop.memory.update(id, CASHEWS, **here)
+        desktop.memory.update(id, **there)
+        settle(stores[first], stores[1 - first])
+        for store in stores:
+            assert dict(store.values("MATCH (m:Memory) RETURN m.content, m.cues")) == expected
