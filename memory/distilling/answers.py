@@ -12,7 +12,7 @@ from memoradb.core.errors import ArgumentError
 
 from ..model.cues import tidied
 from ..text.secrets import MARK, without_secrets
-from .prompts import PROPOSALS_MAX
+from .prompts import EXAMPLE_CUES, PROPOSALS_MAX
 
 TEXT_MAX: Final = 600
 """Characters of a proposal. A longer one is no single fact."""
@@ -77,10 +77,21 @@ def _backed(given: list[Any], words: Mapping[int, str]) -> Iterator[Proposal]:
 
 
 def cues_in(entry: Mapping[str, Any]) -> str | None:
-    """Return the cues in an entry of an answer, which may be a text or a list."""
+    """Return the cues in an entry of an answer, which may be a text or a list, unless they repeat our example."""
     given = entry.get("cues")
     texts = given[:_CUES_MAX] if isinstance(given, list) else [given]
-    return tidied(*(cleaned(text) for text in texts if isinstance(text, str)))[0]
+    cues, _ = tidied(*(cleaned(text) for text in texts if isinstance(text, str)))
+    return None if cues and _repeats_example(cues) else cues
+
+
+def _repeats_example(cues: str) -> bool:
+    """Return whether cues have all of the prompt's example, or most of it and little else.
+
+    Small models copy it for any text. Good cues for a text about food share some words with it, but add their own.
+    """
+    words, example = set(_words(cues).split()), set(_words(EXAMPLE_CUES).split())
+    shared = words & example
+    return shared == example or 2 * len(shared) > max(len(words), len(example))
 
 
 def cues_by_number(answer: str, asked: Collection[int]) -> dict[int, str]:
@@ -91,7 +102,7 @@ def cues_by_number(answer: str, asked: Collection[int]) -> dict[int, str]:
         if isinstance(entry, dict) and (number := numbers.get(str(entry.get("number")))) and (cues := cues_in(entry)):
             found.setdefault(number, cues)
     if entries and not found:
-        raise ArgumentError("The answer has no cues for the memories that were shown.")
+        raise ArgumentError("The answer has no cues of its own for the memories that were shown.")
     return found
 
 

@@ -20,7 +20,7 @@ from ..schema import CAPTURED
 from ..storing.withholding import policy_of
 from . import prompts
 from .answers import cues_by_number
-from .jobs import Job, Request, asked_ns, key_of
+from .jobs import LABEL, Job, Request, asked_ns, key_of
 from .sessions import ALWAYS, QUIET_NS, Shown, given, given_rows, redacted, unchanged
 from .settings import Settings, Usage
 
@@ -41,11 +41,15 @@ RETURN m.id ORDER BY coalesce(m.importance, 3) DESC, m.id DESC LIMIT {prompts.PR
 _STILL: Final = f"UNWIND $ids AS id MATCH (m:Memory {{id: id}}) WHERE {_LACKS_CUES} RETURN id, id(m)"
 _WRITTEN: Final = """\
 MATCH (m:Memory) WHERE m.cued IN $runs AND m.cues IS NOT NULL AND NOT coalesce(m.locked, false) RETURN id(m)"""
+_HAS_ONLY_INVENTED: Final = f"""\
+MATCH (r:{LABEL} {{task: 'facts'}}) WHERE r.id >= $since AND r.model = $model
+RETURN sum(r.dropped) > 0 AND sum(coalesce(r.backed, r.stored)) = 0"""
+"""Runs of earlier releases did not count the ``backed`` facts, which include those that were known."""
 
 
 def waiting(call: Call, settings: Settings) -> Iterator[Job]:
-    """Yield a job for each space with memories that lack cues. There is none if a model's changes need approval."""
-    if policy_of(call.context.view).has_rules:
+    """Yield a job for each space with memories that lack cues. There is none if the model may write no cues."""
+    if not _may_write(call, settings):
         return
     since = settings.since or ALWAYS
     quiet = first_id_at(max(call.context.now_ns - QUIET_NS, asked_ns(call)) + 1_000_000)
@@ -56,12 +60,24 @@ def waiting(call: Call, settings: Settings) -> Iterator[Job]:
             yield Job(key_of("cues", space), "cues", space or None, partial(_request, settings, space), is_due=is_due)
 
 
+def _may_write(call: Call, settings: Settings) -> bool:
+    """Return False if a model's changes need approval, or if none of its facts has had a true quote.
+
+    Cues cannot be checked as quotes are, so the model's facts since it was chosen vouch for them.
+    """
+    if policy_of(call.context.view).has_rules:
+        return False
+    since = first_id_at(settings.chosen_ns)
+    ((has_only_invented,),) = call.rows(_HAS_ONLY_INVENTED, since=since, model=settings.short_name)
+    return not has_only_invented
+
+
 def _has_budget(call: Call, settings: Settings) -> bool:
     return Usage.read(call).today < BUDGET_SHARE * settings.requests
 
 
 def _request(settings: Settings, space: str, call: Call, size_bytes: int) -> Request | None:
-    if not _has_budget(call, settings) or policy_of(call.context.view).has_rules:
+    if not _has_budget(call, settings) or not _may_write(call, settings):
         return None
     since = settings.since or ALWAYS
     ids = [id for (id,) in given_rows(call, _NEXT, space=space, since=since)]
@@ -98,8 +114,9 @@ def _store(since: str, shown: Mapping[int, Shown], call: Call, answer: str, run:
     return {"messages": len(asked), "stored": stored, "dropped": len(asked) - stored}
 
 
-def take_back(call: Call, runs: list[str] | str) -> None:
-    """Remove the cues that some runs wrote, unless they were changed since."""
+def take_back(call: Call, runs: list[str] | str) -> int:
+    """Remove the cues that some runs wrote, unless they were changed since. Return the number of their memories."""
     rows: list[Any] = call.rows(_WRITTEN, runs=runs)
     with Edit(call) as edit:
         edit.set({node: with_stale_vectors({"cues": None}) for (node,) in rows}, keeps_version=True)
+    return len(rows)

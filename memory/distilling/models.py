@@ -82,8 +82,26 @@ def _estimated(prompt: Prompt, text: str) -> Answer:
     return Answer(text, *(-(-len(one.encode()) // 4) for one in (prompt.instructions + prompt.data, text)))
 
 
+class _Part(msgspec.Struct):
+    type: str = "text"
+    text: Any = None
+    thought: Any = None
+    """Google's mark on a part of the model's reasoning, which others give a type of its own."""
+
+
 class _Message(msgspec.Struct):
-    content: str | None = None
+    content: str | _Part | list[str | _Part] | None = None
+
+    @property
+    def text(self) -> str:
+        """The answer, without the model's reasoning. A part may end anywhere, even within a word."""
+        texts: list[str] = []
+        for part in self.content if isinstance(self.content, list) else [self.content]:
+            if isinstance(part, str):
+                texts.append(part)
+            elif part and part.type in ("text", "output_text") and isinstance(part.text, str) and not part.thought:
+                texts.append(part.text)
+        return "".join(texts)
 
 
 class _Choice(msgspec.Struct):
@@ -122,7 +140,7 @@ class Chat:
             found = msgspec.json.decode(body, type=_Completion)
         except (msgspec.DecodeError, RecursionError) as error:
             raise self._error(NoAnswer, f"did not answer with a chat completion: {error}") from None
-        text = "".join(choice.message.content or "" for choice in found.choices[:1])[:ANSWER_BYTES_MAX]
+        text = "".join(choice.message.text for choice in found.choices[:1])[:ANSWER_BYTES_MAX]
         if (used := found.usage) and 0 < used.prompt_tokens < 1 << 32 and 0 <= used.completion_tokens < 1 << 32:
             return Answer(text, used.prompt_tokens, used.completion_tokens)
         return _estimated(prompt, text)

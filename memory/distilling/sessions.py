@@ -256,7 +256,7 @@ def _store(
             ids += [stored.id] * (stored.status in ("created", "pending"))
     call.rows(_MARK, ids=ids, run=run)
     make_cue_index(call)
-    return {"stored": len(ids), "dropped": dropped + len(backed) - len(ids)}
+    return {"stored": len(ids), "backed": len(backed), "dropped": dropped + len(backed) - len(ids)}
 
 
 def _item(call: Call, proposal: Proposal, messages: Mapping[int, Shown]) -> Any:

@@ -53,6 +53,11 @@ class Settings(msgspec.Struct, frozen=True):
         """The model as people see it."""
         return " ".join(self.command) or f"{self.model} at {self.endpoint}"
 
+    @property
+    def short_name(self) -> str:
+        """The model as its runs name it."""
+        return self.model or self.command[0]
+
 
 class Usage(msgspec.Struct):
     """The requests so far."""

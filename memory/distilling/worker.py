@@ -201,7 +201,7 @@ class Distiller:
             call.context.origin(tool="memory.distil", reason=f"Run {run}")
             values = {"error": error} if error else request.finish(call, answer.text, run)
             tokens = {"tokens_in": answer.tokens_in, "tokens_out": answer.tokens_out}
-            jobs.record(call, run, job, values | tokens | {"model": settings.model or settings.command[0]})
+            jobs.record(call, run, job, values | tokens | {"model": settings.short_name})
             usage.tokens_in, usage.tokens_out = usage.tokens_in + answer.tokens_in, usage.tokens_out + answer.tokens_out
             usage.error, usage.is_asking = None, False
             usage.write(call)

@@ -56,7 +56,7 @@ class Distilling(msgspec.Struct):
     today: Annotated[int, "Requests today."]
     budget: Annotated[int, "The most requests a day."]
     requests: Annotated[int, "All requests so far."]
-    tokens_in: Annotated[int, "Their tokens, estimated if the model does not count them."]
+    tokens_in: Annotated[int, "Their tokens: an estimate for a command, or a model that does not count them."]
     tokens_out: Annotated[int, "The tokens of the answers."]
     error: Annotated[str | None, "Why the last request got no answer."]
     runs: Annotated[list[Run], "The latest runs, newest first."]
@@ -75,6 +75,7 @@ class UndoneRun(Written):
     retracted: Annotated[list[str], "Ids of the memories that were retracted."]
     restored: Annotated[list[str], "Ids of the memories that are current again."]
     kept: Annotated[list[str], "Ids of those that stay, being locked, held or corrected."]
+    cues: Annotated[int, "Number of memories whose cues were removed."] = 0
 
 
 @operation(writes=True, action=Action.CHOOSE_MODEL)
@@ -174,8 +175,8 @@ def undo_run(call: Call, runs: Annotated[list[str] | str, "Ids of the runs."], *
     if missing := {*runs}.difference(id for (id,) in call.rows(f"{_NAMED} RETURN id", runs=runs)):
         raise ArgumentError(f"There is no run `{min(missing)}`.", hint="`memoradb memory model status` lists them.")
     call.rows(f"{_NAMED} WHERE r.undone IS NULL SET r.undone = true", runs=runs)
-    take_back(call, runs)
+    uncued = take_back(call, runs)
     stored = call.rows(_STORED, runs=runs)
     retracted = [id for id, stays in stored if not stays]
     restored = {id for _, ids in forget_all(call, retracted, "retracted").values() for id in ids}
-    return UndoneRun(retracted, sorted(restored - {*retracted}), [id for id, stays in stored if stays])
+    return UndoneRun(retracted, sorted(restored - {*retracted}), [id for id, stays in stored if stays], uncued)

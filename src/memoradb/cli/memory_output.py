@@ -278,7 +278,8 @@ def show_distilling(status: Distilling) -> None:
         used_up = " The rest waits for tomorrow." if status.waiting and status.today >= status.budget else ""
         say(f"Requests today: {status.today:,} of {status.budget:,}.{used_up}")
     if status.requests:
-        say(f"So far: {status.requests:,} requests, {status.tokens_in:,} tokens in, {status.tokens_out:,} out.")
+        tokens = f"an estimated {status.tokens_in:,} tokens in, {status.tokens_out:,} out"
+        say(f"So far: {status.requests:,} requests, {tokens}.")
     if status.set_aside:
         say(f"Set aside after useless answers: {status.set_aside:,}. `memoradb memory distil` tries them again.")
     if status.error:
@@ -299,6 +300,8 @@ def _outcome(run: Run) -> str:
 
 def _show_undone_run(undone: UndoneRun) -> None:
     say(f"Removed: {len(undone.retracted):,}. In use again: {len(undone.restored):,}.")
+    if undone.cues:
+        say(f"Memories whose cues were removed: {undone.cues:,}.")
     if undone.kept:
         say(f"Kept, being locked, held or corrected: {', '.join(undone.kept)}")
 

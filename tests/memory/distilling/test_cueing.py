@@ -1,5 +1,6 @@
 import pytest
 
+from memoradb.memory.distilling.prompts import EXAMPLE_CUES
 from tests.memory.distilling.scripted import fact, lines_of
 from tests.memory.distilling.test_worker import db as on_sessions  # noqa: F401
 from tests.memory.distilling.test_worker import said, work
@@ -47,7 +48,7 @@ def test_older_memories_get_cues_once_and_a_run_can_be_taken_back(db, model):
     db.memory.update(corrected, cues="sweets")
     (run,) = db.memory.distilling().runs
     assert (run.task, run.stored) == ("cues", 2)
-    db.memory.undo_run(run.id)
+    assert db.memory.undo_run(run.id).cues == 1
     work(db)
     assert ([db.memory.get(one).cues for one in (id, corrected)], len(model.requests)) == ([None, "sweets"], 1)
 
@@ -115,3 +116,50 @@ def test_useless_answers_set_the_job_aside(db, model, answer):
     model.otherwise = answer
     work(db), work(db)
     assert (len(model.requests), db.memory.distilling().set_aside) == (3, 1)
+
+
+def test_a_corrected_text_gets_new_cues_and_undo_brings_back_the_old_ones(db, model):
+    id = db.memory.store(WALNUTS).id
+    work(db)
+    corrected = db.memory.update(id, "I cannot ride a bicycle")
+    assert db.memory.get(id).cues is None
+    model.answers = [[{"number": 1, "cues": "cycling"}]]
+    work(db)
+    assert db.memory.get(id).cues == "cycling"
+    db.memory.undo(corrected.transaction)
+    assert (db.memory.get(id).content, db.memory.get(id).cues) == (WALNUTS, "dessert")
+
+
+@pytest.mark.parametrize(
+    "copied",
+    [
+        EXAMPLE_CUES.capitalize(),
+        EXAMPLE_CUES.split(", ")[::-1],
+        EXAMPLE_CUES.replace(",", "") + ".",
+        "Porto, nuts, food, recipe, dessert",
+        f"Porto, Portugal, city, home, address, travel, moving, north, {EXAMPLE_CUES}",
+    ],
+)
+def test_cues_that_repeat_the_example_are_refused(db, model, copied):
+    good = "nuts, food, snack, restaurant, dessert, baking, satay, anaphylaxis, ingredients, menu"
+    said(db, "I moved to Lisbon")
+    db.memory.store("The user lived in Porto"), db.memory.store("The user is allergic to peanuts")
+
+    def cueing(request):
+        return [one | {"cues": good if "peanuts" in one["text"] else copied} for one in lines_of(request)]
+
+    model.answers = [[fact("The user lives in Lisbon", "moved to Lisbon", cues=copied)], cueing]
+    work(db), work(db)
+    assert [one.content for one in db.memory.recall("Suggest a dessert")] == ["The user is allergic to peanuts"]
+
+
+def test_a_model_writes_no_cues_while_all_its_facts_were_invented(db, model):
+    id = db.memory.store(WALNUTS).id
+    said(db, "I moved to Lisbon")
+    model.answers = [[fact("The user lives in Porto", "lives in Porto")]]
+    work(db), work(db)
+    assert (db.memory.get(id).cues, len(model.requests), db.memory.distilling().waiting) == (None, 1, 0)
+    said(db, f"{WALNUTS} at all")
+    model.answers = [[fact(WALNUTS, "cannot eat walnuts")]]  # known, and so dropped, but true
+    work(db), work(db)
+    assert db.memory.get(id).cues == "dessert"

@@ -454,3 +454,24 @@ def test_an_erased_fact_is_not_distilled_again(db, model):
     db.memory.distil()
     work(db)
     assert (distilled(db), len(model.requests)) == ([], 1)
+
+
+ANSWER = json.dumps({"memories": [LISBON]})
+DRAFT = json.dumps({"memories": [LISBON | {"text": "A draft"}]})
+
+
+@pytest.mark.parametrize(
+    "content",
+    [
+        [{"type": "thinking", "thinking": [{"type": "text", "text": DRAFT}]}, {"type": "text", "text": ANSWER}],
+        [{"type": "text", "text": ANSWER[:70]}, {"type": "reference"}, {"type": "output_text", "text": ANSWER[70:]}],
+        [{"text": ANSWER}, {"type": "reasoning", "text": DRAFT}, {"text": DRAFT, "thought": True}],
+        [ANSWER[:70], ANSWER[70:], {"type": "text", "text": None}],
+        {"type": "text", "text": ANSWER},
+    ],
+)
+def test_a_reply_may_come_in_parts(db, model, content):
+    said(db, MOVED)
+    model.answers = [(200, json.dumps({"choices": [{"message": {"content": content}}]}))]
+    work(db)
+    assert distilled(db) == [LISBON["text"]]
