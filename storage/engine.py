@@ -80,7 +80,7 @@ from .transactions.transaction import (
 )
 from .transactions.validation import check_commit
 from .transactions.writer_lock import WriterLock
-from .view import ERASURES, Statistics
+from .view import ERASURES, Element, Statistics
 
 if TYPE_CHECKING:
     from .erasure.purger import Purger
@@ -837,6 +837,8 @@ class Engine:
             with self.writer_lock:
                 self._publish_whole(self.store, self.store.position)
                 catch_up()
+                for element in Element:  # the log lacks the ids of what was never committed
+                    store.table(element).retire(self.store.table(element).next_id - 1)
                 self.replace_store(store)
 
     @contextmanager

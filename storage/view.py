@@ -32,7 +32,7 @@ from memoradb.core.values import Value
 from .distributions import DegreeSummary, ValueSummary
 
 if TYPE_CHECKING:
-    from .erasure.receipts import Erasure
+    from .erasure.receipts import Erased, Erasure
     from .index.condition import Condition
     from .text.reader import TextReader
 
@@ -643,10 +643,10 @@ class GraphWriter(GraphView, Protocol):
 
     def drop_index(self, name: str, if_exists: bool = False) -> bool: ...
 
-    def record_erasure(self, erasure: Erasure) -> Erasure | None:
+    def record_erasure(self, erasure: Erasure, reused: Erased | None = None) -> Erasure | None:
         """Record that deleted elements are erased, and all relationships that the nodes ever had.
 
-        Return the numbered erasure, or None if all of them are erased already.
+        Return the numbered erasure, or None if all of them are erased already. See ``erasure.reused`` for ``reused``.
         """
         ...
 

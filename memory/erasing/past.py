@@ -9,12 +9,15 @@ from typing import Any, Final
 
 import numpy as np
 from msgspec import Struct
+from pyroaring import BitMap
 
+from memoradb.core.arrays import slots_of
 from memoradb.core.columns import Column, IntArray
 from memoradb.core.errors import HistoryUnavailable
 from memoradb.core.pieces import checked
 from memoradb.storage.changeset import Changeset
-from memoradb.storage.erasure.receipts import erasures
+from memoradb.storage.erasure.receipts import erasures, ids_of
+from memoradb.storage.erasure.reused import ErasedIds
 from memoradb.storage.view import Element, GraphView
 
 from ..call import Call
@@ -81,6 +84,13 @@ class Past:
         self._links: list[tuple[str, int, int]] = []
         self.reasons: list[tuple[int, str, set[int]]] = []
         """The number, the reason and the written nodes of each transaction that has a reason."""
+        latest = call.layer.engine.storage.snapshot()
+        erased = ErasedIds(history, latest)
+        # If a receipt has the id of a live node, an earlier release may have purged its creation from the log.
+        named, _ = ids_of(erasures(latest.notes))
+        slots = latest.slots_of_ids(Element.NODE, named)
+        self._read_nodes(latest, BitMap(slots[slots >= 0].tolist()))
+        reused = list(self._nodes)
         present = None
         if horizon := history.horizon:
             try:
@@ -89,12 +99,15 @@ class Past:
                 self._read(present := history.at(call.context.position))
         for commit in history.changes(horizon, call.context.position):
             call.context.check()
+            erased.follow(commit.changeset)
             written = self._apply(commit.changeset)
             if (origin := commit.changeset.origin) and origin.reason:
                 self.reasons.append((commit.transaction, origin.reason, written))
         if present is not None:  # again, so that these values are the last
             self._read(present)
-        gone = {id for one in erasures(call.layer.engine.storage.store.notes) for id in one.nodes.tolist()}
+        for id in reused:
+            self._nodes[id].is_deleted = False
+        gone = erased.nodes
         self.reasons = [one for one in self.reasons if not any(id in gone for id in one[2])]
         self._nodes = {
             id: node
@@ -118,13 +131,17 @@ class Past:
         """Return the nodes of some kinds, or all."""
         return [node for kind in kinds or REQUIRED for node in self._kinds[kind]]
 
-    def _read(self, view: GraphView) -> None:
+    def _read_nodes(self, view: GraphView, only: BitMap | None = None) -> None:
         for label in REQUIRED:
-            slots = np.array(view.nodes_with_label(label).to_array(), np.int64)
+            labelled = view.nodes_with_label(label)
+            slots = slots_of(labelled if only is None else labelled & only)
             ids = view.ids(Element.NODE, slots)
             for slot, id in zip(slots.tolist(), ids.tolist(), strict=True):
                 self._nodes.setdefault(id, Node(id, view.node_labels(slot), label))
             self._put(ids, view.all_properties(Element.NODE, slots))
+
+    def _read(self, view: GraphView) -> None:
+        self._read_nodes(view)
         slots = view.relationships()
         sources, targets = (view.ids(Element.NODE, ends).tolist() for ends in view.endpoints(slots))
         self._link(view.relationship_type(slots), sources, targets)

@@ -14,7 +14,7 @@ from memoradb.core.errors import HistoryUnavailable
 from memoradb.core.pieces import checked
 from memoradb.core.serde import encode
 from memoradb.storage.changeset import Changeset
-from memoradb.storage.erasure.receipts import erasures, ids_of
+from memoradb.storage.erasure.reused import ErasedIds
 from memoradb.storage.view import Element, GraphView
 
 from ..call import Call
@@ -44,12 +44,13 @@ class Earlier:
         self._deleted_links: set[int] = set()
         horizon = history.horizon
         with suppress(HistoryUnavailable):
+            erased = ErasedIds(history, call.layer.engine.storage.snapshot())
             for commit in history.changes(horizon, call.context.position):
                 call.context.check()
+                erased.follow(commit.changeset)
                 self._changed |= _changed_by(commit.changeset)
                 self._deleted_links.update(commit.changeset.delete_relationships.tolist())
-            erased, _ = ids_of(erasures(call.layer.engine.storage.store.notes))
-            self._changed.difference_update(erased.tolist())
+            self._changed -= erased.nodes
             if not (self._changed or self._deleted_links):
                 return
             if horizon:

@@ -12,6 +12,7 @@ from memoradb.core.errors import ArgumentError, ConfigurationError, DeadlineExce
 from memoradb.core.origin import Origin
 from memoradb.core.spaces import ALL, Spaces
 from memoradb.storage.erasure import receipts, register
+from memoradb.storage.erasure.reused import reused_among
 from memoradb.storage.view import Element
 
 from ..changes import element_id
@@ -53,7 +54,8 @@ def erase(context: Context, elements: Any, reason: str | None = None) -> Rows:
     )
     who = Origin(context.writer.principal(), reason=reason)  # which checks the reason's length
     wanted = receipts.Erasure(0, context.now_ns // 1_000, who.principal, who.reason, nodes, relationships)
-    erasure = context.writer.record_erasure(wanted)
+    reused = reused_among(past.history, past.snapshot(), wanted, context.check)
+    erasure = context.writer.record_erasure(wanted, reused)
     if erasure is None:
         yield {"erasure": None, "nodes": 0, "relationships": 0}
     else:

@@ -29,7 +29,7 @@ from ..store.graph_store import GraphStore
 from ..store.requests import RequestTable
 from ..store.search_indexes import is_fulltext, is_vector
 from ..store.snapshot import Snapshot
-from ..view import Element, IndexDefinition, IndexKind, definition_from_value, definition_to_value
+from ..view import ERASURES, Element, IndexDefinition, IndexKind, definition_from_value, definition_to_value
 
 _FOLDERS: Final = {Element.NODE: "nodes", Element.RELATIONSHIP: "edges"}
 _ROWS: Final = "edges/rows"
@@ -161,6 +161,8 @@ def _load(sections: dict[str, Section], postpones: bool = False) -> GraphStore:
         for i, key in enumerate(sections[f"{folder}/keys"].metadata["keys"]):
             name = f"{folder}/property-{i}"
             store.column(element, key).load(name, grouped[name], store.decoded)
+    if ERASURES in store.notes:  # earlier releases did not count these ids as used
+        store.retire_erased_ids(store.notes.items())
     labels = sections["nodes/labels"]
     for i, name in enumerate(labels.metadata["names"]):
         store.labels[name] = _bitmap(labels.arrays[str(i)])

@@ -37,6 +37,9 @@ class Erased(Struct, frozen=True):
     relationships: frozenset[int]
 
 
+NONE_ERASED: Final = Erased(frozenset(), frozenset())
+
+
 class Reopened(Struct, frozen=True):
     """A span of erasures that a machine of a sync group has undone, by keeping their elements."""
 
@@ -47,6 +50,8 @@ class Reopened(Struct, frozen=True):
     """None while later erasures belong to it too."""
     erased_by: int | None = None
     """The erasure by which all that was kept is gone again."""
+    nodes: list[int] = []
+    """The kept memories that have reached this store, until they are gone again."""
 
 
 def latest(notes: Mapping[str, Any]) -> int:
@@ -56,12 +61,17 @@ def latest(notes: Mapping[str, Any]) -> int:
 
 def erasures(notes: Mapping[str, Any], after: int = 0) -> list[Erasure]:
     """Return the erasures after a number, oldest first."""
-    found: list[Erasure] = []
-    for number in range(after + 1, latest(notes) + 1):
-        time_us, principal, reason, nodes, relationships = notes[f"{_PREFIX}{number}"]
-        ids = np.frombuffer(nodes, "<i8"), np.frombuffer(relationships, "<i8")
-        found.append(Erasure(number, time_us, principal, reason, *ids))
-    return found
+    return [_decode(number, notes[f"{_PREFIX}{number}"]) for number in range(after + 1, latest(notes) + 1)]
+
+
+def recorded_in(notes: Iterable[tuple[str, Any]]) -> list[Erasure]:
+    """Return the erasures among some notes, such as those of a changeset."""
+    return [_decode(int(name.removeprefix(_PREFIX)), note) for name, note in notes if name.startswith(_PREFIX)]
+
+
+def _decode(number: int, note: Any) -> Erasure:
+    time_us, principal, reason, nodes, relationships = note
+    return Erasure(number, time_us, principal, reason, np.frombuffer(nodes, "<i8"), np.frombuffer(relationships, "<i8"))
 
 
 def reopened(notes: Mapping[str, Any]) -> list[Reopened]:
@@ -86,10 +96,15 @@ def outstanding(spans: Iterable[Reopened], number: int) -> tuple[int, list[str]]
     return number, sorted(keepers)
 
 
-def receipt(notes: Mapping[str, Value], new: Erasure) -> tuple[Erasure, dict[str, Value]] | None:
-    """Give an erasure its number, without what is erased already. Return it and its notes, or None if it is empty."""
-    earlier, number = ids_of(erasures(notes)), latest(notes) + 1
-    nodes, relationships = np.setdiff1d(new.nodes, earlier[0]), np.setdiff1d(new.relationships, earlier[1])
+def receipt(notes: Mapping[str, Value], new: Erasure, reused: Erased) -> tuple[Erasure, dict[str, Value]] | None:
+    """Give an erasure its number, without what is erased already. Return it and its notes, or None if it is empty.
+
+    The ``reused`` elements are not erased already, although a receipt has their ids.
+    """
+    number = latest(notes) + 1
+    earlier_nodes, earlier_relationships = ids_of(erasures(notes))
+    nodes = np.setdiff1d(new.nodes, np.setdiff1d(earlier_nodes, list(reused.nodes)))
+    relationships = np.setdiff1d(new.relationships, np.setdiff1d(earlier_relationships, list(reused.relationships)))
     if not len(nodes) and not len(relationships):
         return None
     note = [new.time_us, new.principal, new.reason, *(ids.astype("<i8").tobytes() for ids in (nodes, relationships))]

@@ -27,6 +27,7 @@ from ..log.segment import segment_numbers
 from ..properties.column import PropertyColumn
 from ..store.apply import bury_nodes, bury_relationships
 from ..store.graph_store import GraphStore
+from ..view import Element
 from .receipts import Erased, erasures, ids_of
 
 if TYPE_CHECKING:
@@ -38,6 +39,9 @@ ROWS_A_STEP: Final = 4_096
 def erased(store: GraphStore, after: int = 0) -> Erased:
     """Return what the erasures after a number cover. Writer only, or for a private store."""
     nodes, relationships = ids_of(erasures(store.notes, after))
+    head = store.head()  # an element that is alive came after its receipt; see ``reused``
+    nodes = nodes[head.slots_of_ids(Element.NODE, nodes) < 0]
+    relationships = relationships[head.slots_of_ids(Element.RELATIONSHIP, relationships) < 0]
     # A concurrent transaction may have added and deleted a relationship that the erasing one never saw.
     relationships = np.union1d(relationships, store.attached(nodes, store.relationships.count))
     return Erased(frozenset(nodes.tolist()), frozenset(relationships.tolist()))

@@ -106,6 +106,12 @@ class ElementTable(ReadLater):
             self.next_id = first + count
             return first
 
+    def retire(self, identity: int) -> None:
+        """Never reserve an id up to this one."""
+        if identity >= self.next_id:
+            with self._reserving:
+                self.next_id = max(self.next_id, identity + 1)
+
     def append(self, ids: IntArray) -> IntArray:
         """Assign slots to new ids and return them."""
         first, count = self.count, len(ids)
@@ -120,10 +126,7 @@ class ElementTable(ReadLater):
             self.runs = self.runs.extended(breaks + first, ids.take(breaks))
         self._next_in_run = int(ids[-1]) + 1
         self.count = first + count
-        top = int(ids.max()) + 1
-        if top > self.next_id:
-            with self._reserving:
-                self.next_id = max(self.next_id, top)
+        self.retire(int(ids.max()))
         return np.arange(first, first + count)
 
     def append_one(self, identity: int) -> int:
@@ -133,9 +136,8 @@ class ElementTable(ReadLater):
             self.runs = self.runs.extended(np.array([slot], np.int64), np.array([identity], np.int64))
         self._next_in_run = identity + 1
         self.count = slot + 1
-        if identity >= self.next_id:
-            with self._reserving:
-                self.next_id = max(self.next_id, identity + 1)
+        if identity >= self.next_id:  # saves a call for the ids that were reserved here
+            self.retire(identity)
         return slot
 
     def ids_of(self, slots: IntArray) -> IntArray:

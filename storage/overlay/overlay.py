@@ -43,7 +43,7 @@ from .view import OverlayView
 from .write_set import WriteSet
 
 if TYPE_CHECKING:
-    from ..erasure.receipts import Erasure
+    from ..erasure.receipts import Erased, Erasure
 
 
 class Overlay(OverlayView):
@@ -244,13 +244,13 @@ class Overlay(OverlayView):
             self.counters.indexes_removed += 1
         return True
 
-    def record_erasure(self, erasure: Erasure) -> Erasure | None:
+    def record_erasure(self, erasure: Erasure, reused: Erased | None = None) -> Erasure | None:
         """See ``GraphWriter.record_erasure``."""
-        from ..erasure.receipts import receipt
+        from ..erasure.receipts import NONE_ERASED, receipt
 
         attached = self.base.store.attached(erasure.nodes, self.base.relationships_top)
         erasure = replace(erasure, relationships=np.union1d(erasure.relationships, attached))
-        if (found := receipt(self.base.notes | self.changes.notes, erasure)) is None:
+        if (found := receipt(self.base.notes | self.changes.notes, erasure, reused or NONE_ERASED)) is None:
             return None
         for name, note in found[1].items():
             self.put_note(name, note)

@@ -21,7 +21,7 @@ from ..changeset import Changeset, NewNodes, NewRelationships
 from ..graph.bitmaps import bitmap_of
 from ..index import upkeep
 from ..index.index import Index
-from ..view import Direction, Element
+from ..view import ERASURES, Direction, Element
 from .constraints import check as check_constraints
 from .graph_store import GraphStore
 
@@ -79,6 +79,8 @@ def apply(store: GraphStore, changeset: Changeset, position: int, built: Mapping
     building = [upkeep.declare(store, d, position, (built or {}).get(d.name)) for d in created] if created else ()
     if changeset.notes:
         store.notes = {n: v for n, v in (store.notes | dict(changeset.notes)).items() if v is not None}
+        if ERASURES in dict(changeset.notes):
+            store.retire_erased_ids(changeset.notes)
     store.applied(position, changeset.size)
     if created and store.builder is not None:
         for index in filter(None, building):

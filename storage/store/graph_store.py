@@ -12,7 +12,7 @@ from __future__ import annotations
 
 import weakref
 from collections import deque
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from functools import cache
 from typing import TYPE_CHECKING, Any, TypeVar
 
@@ -169,6 +169,14 @@ class GraphStore:
     def reserve(self, element: Element, count: int) -> int:
         """Reserve ``count`` consecutive ids and return the first. Ids are never reused."""
         return self.table(element).reserve(count)
+
+    def retire_erased_ids(self, notes: Iterable[tuple[str, Value]]) -> None:
+        """Never reserve an id that one of these receipts names. The log lacks an element that was erased at once."""
+        from ..erasure.receipts import recorded_in  # most databases have erased nothing
+
+        for erasure in recorded_in(notes):
+            self.nodes.retire(int(erasure.nodes.max(initial=-1)))
+            self.relationships.retire(int(erasure.relationships.max(initial=-1)))
 
     # --- snapshots
 
