@@ -80,7 +80,7 @@ from .transactions.transaction import (
 )
 from .transactions.validation import check_commit
 from .transactions.writer_lock import WriterLock
-from .view import ERASURES, Element, Statistics
+from .view import ERASURES, Statistics
 
 if TYPE_CHECKING:
     from .erasure.purger import Purger
@@ -142,6 +142,8 @@ class Engine:
         self._sequencer = sequencer
         self.is_finalized: Callable[[], bool] = lambda: True
         """Whether migrations may begin. A cluster waits until no member can go back to an earlier release."""
+        self.may_upgrade: Callable[[], bool] = lambda: True
+        """The same for upgrades of stored memories, which wait for a later format of the cluster."""
         self.random: Random = SystemRandom()
         """The source of the salt in log payloads."""
         self.vfs = vfs
@@ -837,8 +839,7 @@ class Engine:
             with self.writer_lock:
                 self._publish_whole(self.store, self.store.position)
                 catch_up()
-                for element in Element:  # the log lacks the ids of what was never committed
-                    store.table(element).retire(self.store.table(element).next_id - 1)
+                store.retire_ids_of(self.store)
                 self.replace_store(store)
 
     @contextmanager

@@ -170,6 +170,11 @@ class GraphStore:
         """Reserve ``count`` consecutive ids and return the first. Ids are never reused."""
         return self.table(element).reserve(count)
 
+    def retire_ids_of(self, old: GraphStore) -> None:
+        """Never reserve an id that another store of this database has. The log lacks those that were not committed."""
+        for element in Element:
+            self.table(element).retire(old.table(element).next_id - 1)
+
     def retire_erased_ids(self, notes: Iterable[tuple[str, Value]]) -> None:
         """Never reserve an id that one of these receipts names. The log lacks an element that was erased at once."""
         from ..erasure.receipts import recorded_in  # most databases have erased nothing

@@ -295,7 +295,7 @@ def test_what_was_erased_does_not_return_through_another_machine(pair, store, fi
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("commit", "is_removed_first"), [("14e83bd", False), ("4312983", False), ("14e83bd", True)])
+@pytest.mark.parametrize(("commit", "is_removed_first"), [*((commit, False) for commit in IMPORTED), ("14e83bd", True)])
 def test_importing_again_what_a_release_imported_doubles_and_revives_nothing(
     db, store, copies, tmp_path, commit, is_removed_first
 ):

@@ -143,6 +143,12 @@ def test_a_purge_goes_on_after_a_fault_at_each_file_operation(fault, history, se
         assert step > 50
 
 
+def test_the_id_of_a_node_that_was_erased_at_once_is_not_given_out_after_a_crash():
+    graph = Graph(MemoryVfs(0))
+    ((erased,),) = graph("CREATE (n) WITH n, id(n) AS id CALL db.erase(n) YIELD erasure RETURN id")
+    assert Graph(graph.vfs.crash())("CREATE (n) RETURN id(n)") == [(erased + 1,)]
+
+
 def test_a_full_disk_and_a_hold_leave_the_erasure_pending_and_say_why():
     graph, secret = filled(1, 4)
     erase(graph, secret)
