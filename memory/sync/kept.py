@@ -3,15 +3,18 @@
 The keeper counts the nodes that it has kept, and those of them that were erased again. The counts travel with its
 confirmations. A store that hears of more kept nodes cannot tell which erasure had taken them, so it reopens the
 receipts of all that the keeper had not confirmed.
+
+A keeper that is given up counts no more. A store that has received its memories, which have the property ``kept``,
+then reports in its place when they are erased again.
 """
 
 from __future__ import annotations
 
 from collections.abc import Mapping
-from typing import Final
+from typing import Any, Final
 
-import msgspec
 import numpy as np
+from msgspec.structs import replace
 
 from memoradb.core.values import Value
 from memoradb.storage.erasure import receipts
@@ -24,6 +27,7 @@ from .state import State
 
 _KEPT: Final = "kept"
 _ERASED_AGAIN: Final = "erased again"
+_KEPT_MEMORIES: Final = "MATCH (m:Memory) WHERE m.kept = true RETURN id(m), coalesce(m.space, '')"
 
 
 def announce(call: Call, state: State) -> bool:
@@ -36,7 +40,34 @@ def announce(call: Call, state: State) -> bool:
             counts = {_KEPT: len(nodes), _ERASED_AGAIN: int(np.isin(nodes, erased).sum())}
             state.confirmed[store] = merged(known, counts)
             is_news |= state.confirmed[store] != known
+    for store in state.machines:
+        is_awaited = _count(state, store, _KEPT) > _count(state, store, _ERASED_AGAIN)
+        if is_awaited and is_given_up(state, store) and _has_erased_kept(call, state):
+            state.confirmed[store][_ERASED_AGAIN] = _count(state, store, _KEPT)
+            is_news = True
     return is_news
+
+
+def _kept_memories(call: Call, state: State) -> set[int]:
+    """Return the nodes of a group's present memories that some machine has kept."""
+    rows: list[Any] = call.rows(_KEPT_MEMORIES)
+    return {node for node, space in rows if state.has(space)}
+
+
+def _has_erased_kept(call: Call, state: State) -> bool:
+    """Return whether this store has received the kept memories, and has erased them all again."""
+    spans = [span for span in receipts.reopened(_notes(call)) if _is_open(span, state)]
+    if not spans or _kept_memories(call, state):
+        return False
+    erased, _ = receipts.ids_of(receipts.erasures(_notes(call)))
+    if nodes := [node for span in spans for node in span.nodes]:
+        return bool(np.isin(nodes, erased).all())
+    # Releases up to 0.3.0 do not mark what they keep, so any later erasure is taken for the one that was asked for.
+    return all(span.last is not None and span.last < receipts.latest(_notes(call)) for span in spans)
+
+
+def _is_open(span: receipts.Reopened, state: State) -> bool:
+    return span.group == state.group and span.erased_by is None
 
 
 def update_receipts(call: Call, before: State, state: State, followed: Mapping[str, int]) -> None:
@@ -49,13 +80,16 @@ def update_receipts(call: Call, before: State, state: State, followed: Mapping[s
             after = followed.get(store, 0) if before.seen else receipts.latest(_notes(call))
             spans.append(receipts.Reopened(state.group, machine, after))
     for place, span in enumerate(spans):
+        if not _is_open(span, state):
+            continue
+        span = replace(span, nodes=sorted(_kept_memories(call, state).union(span.nodes)))
         # While this store is undecided, its own erasure of these nodes may still come.
-        if span.group == state.group and span.erased_by is None and not undecided.holds_erased(call):
-            spans[place] = msgspec.structs.replace(
-                span,
-                last=state.erasure if span.last is None else span.last,
-                erased_by=state.erasure if _is_erased_again(state) else None,
-            )
+        if not undecided.holds_erased(call):
+            if span.last is None:
+                span = replace(span, last=state.erasure)
+            if _is_erased_again(state):
+                span = replace(span, erased_by=state.erasure, nodes=[])
+        spans[place] = span
     if spans != known:
         call.context.writer.put_note(*receipts.reopened_note(spans))
 

@@ -108,6 +108,8 @@ def restore(call: Call, nodes: list[Waiting]) -> None:
         if node.before.is_erased and not node.values["is_named"]:
             new_ids[node.values["id"]] = call.new_id()
             values |= {"id": new_ids[node.values["id"]], "copy_of": None}
+            if node.values["is_memory"]:
+                values["kept"] = True
             if node.values["sources"] is not None:
                 values["readmitted"] = True
         rows.append([node.node, values])

@@ -19,7 +19,7 @@ from msgspec.structs import replace
 from memoradb.core.codec import digest
 from memoradb.core.errors import ArgumentError, StorageError
 
-from ..disk.backup_targets import KnownTarget, forget_target, known_targets
+from ..disk.backup_targets import KnownTarget, forget_target, known_targets, record_target
 from ..disk.vfs import Vfs
 
 PRECISION_US: Final = 60 * 10**6
@@ -105,7 +105,7 @@ def pending(copies: Iterable[Copy], erasure: int) -> list[str]:
 
 
 def keeping(machines: Iterable[str]) -> list[str]:
-    """Describe the machines that have kept what was erased. Giving one up is no help, since all copies got it back."""
+    """Describe the machines that have kept what was erased. All copies got it back, so giving one up is not enough."""
     return [f"{Kind.MACHINE} {name}: it has kept the memories, so they must be erased again" for name in machines]
 
 
@@ -192,6 +192,15 @@ class Register:
                 if any(other.name == copy.name for other in self.sources[Kind.BACKUP]()):
                     raise ArgumentError(f"Another member keeps the {copy.title}.", hint="Give it up there.")
         return chosen
+
+    def hand_down(self, path: str) -> None:
+        """Make a salvaged directory wait for the same copies. Its erasures may get numbers that they have followed."""
+        assert self._path is not None
+        for target in known_targets(self._vfs, self._path):
+            record_target(self._vfs, path, replace(target, purged=dict.fromkeys(target.purged, 0)))
+        heir = Register(self._vfs, path)
+        for copy in self._recorded().values():
+            heir.record(replace(copy, erasure=0))
 
     def _file(self, key: str) -> str:
         return f"{self._path}/metadata/copy-{key}.json"

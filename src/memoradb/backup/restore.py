@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 import shutil
 import uuid
+from collections.abc import Mapping
 from contextlib import closing, nullcontext, suppress
 from datetime import datetime
 from pathlib import Path
@@ -16,10 +17,13 @@ from msgspec.structs import replace
 from memoradb.core.codec import crc32c
 from memoradb.core.errors import ConfigurationError, CorruptionError, ForeignDirectory
 from memoradb.core.mappings import unmap_unused
+from memoradb.core.values import Value
 from memoradb.memql.administration.catalogue import Catalogue
 from memoradb.storage.checkpoint.beginning import PAST
+from memoradb.storage.disk.backup_targets import KnownTarget, record_target
 from memoradb.storage.disk.purged import write_purged
 from memoradb.storage.disk.vfs import RealVfs, Vfs
+from memoradb.storage.erasure import receipts
 from memoradb.storage.log.boundaries import Boundary, boundaries, is_rewritten, uncompressed
 from memoradb.storage.log.place import segments
 from memoradb.storage.log.segment import SegmentHeader, compress, decode_header, encode_header, segment_name
@@ -88,12 +92,23 @@ def restore(
         if moment is not None:
             _drop_questions_after(stage, moment.value if moment.is_time else end.time_us)
         _complete(_vfs, stage, catalog.database, end, f"{timeline_prefix(end)}{uuid.uuid4().hex}")
+        _await_backup(stage, target, catalog, 0)  # in case this process ends before it knows better
+    is_latest = end == catalog.newest.end
     lost = max(0, repository.furthest.position - end.position) if repository.furthest and moment is None else 0
-    access = Catalogue({})
+    notes: Mapping[str, Value] = {}
     with suppress(CorruptionError, ConfigurationError):  # opening the directory reports damage or a missing key
-        access = Catalogue(recover(_vfs, directory, catalog.database, postpones=True)[0].notes)
+        notes = recover(_vfs, directory, catalog.database, postpones=True)[0].notes
+    # An earlier state gives its next erasures numbers that the backup has already followed.
+    followed = catalog.purged if is_latest else min(catalog.purged, receipts.latest(notes))
+    _await_backup(directory, target, catalog, followed)
+    access = Catalogue(notes)
     users, tokens = sorted(access.users), sorted(access.tokens)
     return Restored(directory, end.position, end.transaction, end.time_us, size, lost, users, tokens)
+
+
+def _await_backup(directory: str, target: Target, catalog: Catalog, followed: int) -> None:
+    """Make the erasures of a restored database wait for its backup, apart from those up to ``followed``."""
+    record_target(_vfs, directory, KnownTarget(target.location, {catalog.begun_ns: followed}))
 
 
 def copy_latest(repository: Repository, directory: str, vfs: Vfs) -> dict[str, File]:

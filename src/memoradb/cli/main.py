@@ -267,12 +267,16 @@ def check(data: str, as_json: bool, target: str | None) -> None:
     """
     from memoradb.core.errors import MemoraDBError
     from memoradb.sharing.leaving import dismiss
+    from memoradb.storage.disk.vfs import RealVfs
+    from memoradb.storage.erasure.register import Register
     from memoradb.storage.opening.check import check as check_database
     from memoradb.storage.opening.salvage import salvage
 
     dismiss(data)
     try:
         report = check_database(data) if target is None else salvage(data, target)
+        if target is not None:
+            Register(RealVfs(), data).hand_down(target)
     except MemoraDBError as error:
         click.echo(str(error), err=True)
         sys.exit(2)

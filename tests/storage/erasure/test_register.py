@@ -321,6 +321,74 @@ def test_a_receipt_is_pending_while_a_machine_has_kept_what_it_erased(db, tmp_pa
         assert {*states(db), *states(laptop), *states(third)} == {"purged"} and not holds(tmp_path)
 
 
+@pytest.mark.slow
+@pytest.mark.parametrize("is_given_up_first", [True, False])
+def test_giving_up_a_lost_keeper_ends_the_waiting_once_its_memories_are_erased_again(db, tmp_path, is_given_up_first):
+    db.memory.store_all([{"content": f"Locker {n} opens with {MARKER}"} for n in range(12)])
+    db.sync.init(tmp_path / "shared", name="desk")
+    with memoradb.open(tmp_path / "third") as third:
+
+        def settle(*others, **options):
+            for store in (db, *others, third) * 3:
+                store.backend.local().storage.purger.run()
+                store.sync.run(**options)
+
+        third.sync.join(tmp_path / "shared", name="third")
+        with memoradb.open(tmp_path / "lost") as lost:
+            lost.sync.join(tmp_path / "shared", name="lost")
+            erase(db)
+            settle(lost)
+            lost.memory.decide([lost.memory.review().cases[0].memories[0].id], "keep")
+            lost.memory.store("Cy plays chess")
+            settle(lost)
+        settle(allow_deleting=True)
+        if is_given_up_first:
+            db.execute("CALL db.giveUpCopy('lost')")
+        db.memory.erase(text="Locker 3")
+        db.execute("MATCH (m:Memory) WHERE m.content STARTS WITH 'Locker 4' DETACH DELETE m")
+        settle(allow_deleting=True)
+        assert states(db)[0] == states(third)[0] == "pending"
+        erase(db)
+        settle(allow_deleting=True)
+        if not is_given_up_first:
+            assert states(db)[0] == "pending"
+            db.execute("CALL db.giveUpCopy('lost')")
+            settle()
+        assert {*states(db), *states(third)} == {"purged"} and receipt(db) == ("purged", [], ["machine lost"])
+        assert not any(holds(tmp_path / name) for name in ("db", "third", "shared"))
+        assert db.memory.recall("Who plays chess?")
+
+
+@pytest.mark.parametrize("way", ["restore", "restore with a key", "salvage"])
+def test_a_restored_or_salvaged_store_waits_for_the_backup(db, tmp_path, way):
+    vault = memoradb.Backup(tmp_path / "vault", key="a key" if "key" in way else None)
+    db.memory.erase(text="bees")
+    db.execute("CALL db.awaitErasures(60)")
+    db.backup(vault)
+    db.close()
+    if way == "salvage":
+        assert command("check", "--data", tmp_path / "db", "--salvage", tmp_path / "new").exit_code == 0
+    else:
+        vault.restore(tmp_path / "new")
+    with memoradb.open(tmp_path / "new") as new:
+        erase(new)
+        assert states(new) == ["pending" if way == "salvage" else "purged", "pending"]
+        assert new.execute("CALL db.erasures()").column("waiting_for")[1][0].startswith(f"backup {vault.location}")
+        new.backup(vault)
+        assert states(new) == ["purged", "purged"] and not holds(tmp_path / "vault")
+
+
+def test_an_earlier_state_does_not_take_the_backups_erasures_for_its_own(db, tmp_path):
+    vault, earlier = memoradb.Backup(tmp_path / "vault"), db.storage.position
+    db.memory.erase(text="bees")
+    db.execute("CALL db.awaitErasures(60)")
+    db.backup(vault)
+    vault.restore(tmp_path / "new", to=earlier)
+    with memoradb.open(tmp_path / "new") as new:
+        erase(new)
+        assert holds(tmp_path / "vault") and states(new) == ["pending"]
+
+
 def test_receipts_tell_of_machines_that_only_receive(db, tmp_path):
     shared = tmp_path / "shared"
     db.sync.init(shared, name="desk")
