@@ -34,6 +34,26 @@ def plain(text: str) -> str:
     return " ".join(normalize("NFKC", text).casefold().split())
 
 
+class Quotes:
+    """The texts of some memories that are too long to be repeated by chance."""
+
+    def __init__(self, memories: Iterable[Node]) -> None:
+        # A quote is filed under its longest inner word, so that a large erasure need not try each one on each text.
+        self._by_space: dict[str, dict[str, set[str]]] = {}
+        for node in memories:
+            for text in (plain(text).rstrip(".!") for text in node.texts("content")):
+                if len(text) >= QUOTE_MIN:
+                    word = max(text.split()[1:-1], key=len, default="")
+                    self._by_space.setdefault(node.space, {}).setdefault(word, set()).add(text)
+
+    def are_in(self, texts: Iterable[str], space: str) -> bool:
+        """Return whether some texts repeat a whole memory of a space."""
+        if not (by_word := self._by_space.get(space)):
+            return False
+        said = plain("\n".join(texts))
+        return any(quote in said for word in by_word.keys() & {"", *said.split()} for quote in by_word[word])
+
+
 class Choice:
     """What one erasure removes. ``going`` has the reason for each node."""
 
@@ -46,6 +66,11 @@ class Choice:
         """The nodes that stay, with the properties of theirs that have held the text."""
         self.asked_in: set[str] | None = set()
         """Further spaces whose recorded questions lose their texts; None for all."""
+
+    @property
+    def has_text(self) -> bool:
+        """Whether the selection has a text."""
+        return bool(self._text)
 
     def matches(self, texts: Iterable[str]) -> bool:
         """Return whether one of some texts contains the selected one."""
@@ -71,6 +96,7 @@ class Choice:
         self._add(nodes, SELECTED)
         self._follow(list(self.going))
         self._follow(self._add(self._quoting(), "quotes it"))
+        self._add(self._same_wordings(), "the same wording")
 
     def take_unused(self, needed: Container[int] = ()) -> None:
         """Add the names, sessions and records that only chosen memories use, except the nodes with ``needed`` ids."""
@@ -113,19 +139,21 @@ class Choice:
         others += (node for node in self.past.of("Memory") if "Summary" in node.labels or "branch" in node.values)
         return self._repeating(others)
 
+    def quotes(self) -> Quotes:
+        """Return the texts of the memories that go."""
+        return Quotes(self.memories())
+
     def _repeating(self, nodes: list[Node]) -> Iterator[Node]:
-        # A quote is filed under its longest inner word, so that a large erasure need not try each one on each text.
-        quotes: dict[str, dict[str, set[str]]] = {}
-        for node in self.memories():
-            for text in (plain(text).rstrip(".!") for text in node.texts("content")):
-                if len(text) >= QUOTE_MIN:
-                    word = max(text.split()[1:-1], key=len, default="")
-                    quotes.setdefault(node.space, {}).setdefault(word, set()).add(text)
-        for node in checked(nodes):
-            if node not in self.going and (own := quotes.get(node.space)):
-                said = plain("\n".join(node.texts()))
-                if any(quote in said for word in own.keys() & {"", *said.split()} for quote in own[word]):
-                    yield node
+        quotes = self.quotes()
+        return (node for node in checked(nodes) if node not in self.going and quotes.are_in(node.texts(), node.space))
+
+    def _same_wordings(self) -> Iterator[Node]:
+        """Yield the raw texts that equal a chosen one. Each memory that was taken from a text has its own copy."""
+        raw = [node for node in self.past.of("Episode") if node.last("raw")]
+        chosen = {(plain(text), node.space) for node in raw if node in self.going for text in node.texts("text")}
+        for node in checked(raw) if chosen else ():
+            if any((plain(text), node.space) in chosen for text in node.texts("text")):
+                yield node
 
     def _unused(self) -> Iterator[Node]:
         going, past = self.going, self.past

@@ -6,14 +6,14 @@ erased too, and created again with its present relationships and without those v
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from itertools import product
 from typing import Any, Final
 
 from memoradb.storage.erasure.scope import scope_note
 
 from ..call import Call
-from ..graph.erased import PLACEHOLDER, Erased, Identity, Mark, by_id, ids_in, in_log, source_of
+from ..graph.erased import PLACEHOLDER, Erased, Identity, Mark, by_id, ids_in, in_log, named_source, source_of
 from ..graph.names import key_of
 from ..model.changing import settle
 from ..schema import RESTS_ON
@@ -77,7 +77,7 @@ def remove(call: Call, choice: Choice, reason: str | None, erased: Erased | None
 
 
 def remove_questions(call: Call, choice: Choice, reason: str | None) -> int:
-    """Erase only recorded questions. An empty node stands for them, so that every copy purges and a receipt tells."""
+    """Erase only questions or prompts. An empty node stands for them, so that every copy purges and a receipt tells."""
     rights = call.context.caller.spaces
     rows: list[Any] = call.rows("CREATE (n {space: $space}) RETURN id(n)", space=(rights and rights.home) or None)
     return _erase(call, choice, {rows[0][0]}, set(), reason)
@@ -99,18 +99,21 @@ def _as_stored(node: Node) -> dict[str, Any]:
 
 def _marks(choice: Choice) -> Iterator[Mark]:
     yield by_id(PLACEHOLDER)  # tells that the store has marks
+    sources = {node.last("id"): node.last("name") for node in choice.past.of("MemorySource")}
     for node in (node for node, why in choice.going.items() if why != DELETED):
         if node.kind in ("Memory", "Episode", "Trace", "Step", "ToolCall", "Distillation"):
             for id in (id for id in node.texts("id") if id.split() == [id]):
                 yield from (by_id(id), (ids_in(node.space), id))
         if node.kind == "Memory":
-            yield from _marks_of_item(node)
+            yield from _marks_of_item(node, sources)
 
 
-def _marks_of_item(node: Node) -> Iterator[Mark]:
+def _marks_of_item(node: Node, source_names: Mapping[str, str]) -> Iterator[Mark]:
     """Yield the marks of a memory under each reading of its source, which may have changed its time and space."""
     sessions = [session.first("id") for session in node.ends("IN_SESSION", outgoing=True)]
     places = dict.fromkeys((*sessions, *node.texts("imported_from", "sources")))
+    if not sessions:
+        places |= dict.fromkeys(named_source(source_names[id]) for id in node.texts("sources") if id in source_names)
     forms = [_as_stored(node)]
     times = [node.first("at")]
     if "sources" in node.values:

@@ -43,13 +43,27 @@ def ids_in(space: str) -> str:
     return source_of("ids", space)
 
 
+def named_source(name: object) -> str:
+    """Return the place that stands for all sources of a name, since a source that has grown may get another id."""
+    return f"source {name}"
+
+
 def in_log(log: str, position: str) -> Mark:
     """Return the mark of a message of ``add``, for the machines that have its chat but not its ``MessageLog``."""
     return source_of("messages", log), position
 
 
+class TimeMarks(NamedTuple):
+    """The marks of an item's time. Releases up to 0.3.0 write and read only the first."""
+
+    time: Mark
+    has_details: Mark
+    details: Mark
+    """The time with the speaker and the length."""
+
+
 class Identity(NamedTuple):
-    """Where an item stands in its source. Two items are the same if they agree at their time, or in one place."""
+    """Where an item stands in its source: at a time, and in some places."""
 
     space: str
     speaker: object
@@ -73,15 +87,35 @@ class Identity(NamedTuple):
             return Identity.of(item, documents, at)
         return Identity.of(item, (item.get("session") or file, *documents))
 
+    @property
+    def has_exact_time(self) -> bool:
+        """Whether its time has fractions of a second."""
+        return self.at is not None and self.at.utc_ns() % SECOND_NS != 0
+
     def marks(self) -> Iterator[Mark]:
-        """Spell it as marks. Forks of a session have the same times, so the mark of a time names no place."""
+        """Spell it as marks."""
+        yield from self.marks_of_places()
+        for marks in self.marks_of_time():
+            yield from marks
+
+    def marks_of_places(self) -> Iterator[Mark]:
+        """Yield a mark for each place and length."""
         for length in self.lengths:
             for place in self.places:
                 yield source_of(place, self.space, self.speaker), str(length)
-            if self.at is not None:
-                is_exact = self.at.utc_ns() % SECOND_NS
-                detail = self.speaker == "user" if is_exact else length
-                yield source_of("times", self.space), f"{self.at.utc_ns()}/{detail}"
+
+    def marks_of_time(self) -> Iterator[TimeMarks]:
+        """Yield the marks for each length. Forks of a session have the same times, so these name no place."""
+        if self.at is None:
+            return
+        for length in self.lengths:
+            detail = self.speaker == "user" if self.has_exact_time else length
+            position = f"{self.at.utc_ns()}/{detail}"
+            yield TimeMarks(
+                time=(source_of("times", self.space), position),
+                has_details=(source_of("detailed times", self.space), position),
+                details=(source_of("detailed times", self.space, self.speaker), f"{self.at.utc_ns()}/{length}"),
+            )
 
 
 class Erased:
@@ -104,14 +138,30 @@ class Erased:
         return self._positions[source]
 
     def has(self, identity: Identity) -> bool:
-        """Return whether an item was erased."""
-        return any(mark in self for mark in identity.marks())
+        """Return whether an item agrees with an erased one in a place or at its time."""
+        return self.has_place(identity) or self.has_time(identity)
+
+    def has_place(self, identity: Identity) -> bool:
+        """Return whether an item of the same speaker and length was erased in one of an item's places."""
+        return any(mark in self for mark in identity.marks_of_places())
+
+    def has_time(self, identity: Identity, *, is_unique: bool = True) -> bool:
+        """Return whether an item was erased at the same time, with the same speaker and length where that is known.
+
+        ``is_unique`` is whether an exact time alone tells an item from all others.
+        """
+        for marks in identity.marks_of_time():
+            if marks.time not in self:
+                continue
+            if (is_unique and identity.has_exact_time) or marks.has_details not in self or marks.details in self:
+                return True
+        return False
 
     def characters_beside(self, identities: Iterable[Identity]) -> int:
         """Return the sum of the different lengths that were erased in the places of some items."""
         sources: set[str] = set()
         for identity in identities:
-            sources.update(source for source, _ in identity._replace(at=None).marks())
+            sources.update(source for source, _ in identity.marks_of_places())
         return sum(sum(map(int, self.positions(source))) for source in sources)
 
     def has_said(self, space: str, after_ns: int, before_ns: int) -> bool:

@@ -12,6 +12,7 @@ from memoradb.core.caller import Action
 from memoradb.core.errors import ArgumentError
 
 from ..activity.question_log import excerpt
+from ..activity.waiting_prompts import drop_prompts
 from ..call import Call
 from ..graph.membership import source_in
 from ..inputs import Moment
@@ -97,6 +98,7 @@ def erase(
     from ..erasing.past import Past
     from ..erasing.removing import remove, remove_questions
     from ..erasing.selecting import Conditions, names_of, selected
+    from ..erasing.waiting import chosen_prompts
 
     words = [one for one in (text, about, session, project, source) if one is not None]
     if not (ids or words or until or space) or (ids is not None and not ids) or not all(one.strip() for one in words):
@@ -122,6 +124,8 @@ def erase(
     others["titles, aliases and paths"] = len(choice.stripped)
     if text:
         others.update(_choose_questions(call, choice, space))
+    prompts = chosen_prompts(call, choice, conditions, source)
+    others["prompts that wait to be captured"] = len(prompts)
     notes, gone = [UNREACHED], {node.id for node in (*choice.going, *choice.stripped)}
     for number, why, written in choice.past.reasons if call.context.caller.spaces is None else ():
         if gone.isdisjoint(written) and choice.matches([why]):
@@ -156,6 +160,8 @@ def erase(
     erasure = remove(call, choice, reason) if gone and not dry_run else None
     if others.total() and not (gone or dry_run):
         erasure = remove_questions(call, choice, reason)
+    if not dry_run:
+        drop_prompts(call.layer.engine.storage.vfs, prompts)
     return Erasure(erasure, len(memories), going, +others, related, notes)
 
 

@@ -212,3 +212,18 @@ def test_recall_by_id_stays_in_the_named_spaces_so_that_their_record_quotes_no_o
                 db.memory.recall(id=id, **spaces)
         for spaces in ({}, {"space": "bo"}, {"spaces": ["ada", "bo"]}):
             assert db.memory.recall(id=id, **spaces)[0].content == "Bo rows"
+
+
+@pytest.mark.parametrize("is_one_call", [True, False])
+def test_a_raw_text_goes_from_every_memory_that_was_taken_from_it(db, is_one_call):
+    episode, contents = "I've lupus", ["Ada is ill", "Ada wrote in English"]
+    if is_one_call:
+        ids = [one.id for one in db.memory.store_all([{"content": text} for text in contents], episode=episode)]
+    else:
+        ids = [db.memory.store(text, episode=episode).id for text in contents]
+    db.memory.store("Bo is ill", episode=episode, space="bo")
+    db.memory.store("Cy rows", episode="I row")
+    erased = db.memory.erase(ids[0])
+    assert (erased.total, erased.others) == (1, {"wordings": 2})
+    left = db.execute("MATCH (m:Memory) RETURN m.content, [(m)-[:FROM]->(e) | e.text] ORDER BY m.content").rows
+    assert list(left) == [("Ada wrote in English", []), ("Bo is ill", [episode]), ("Cy rows", ["I row"])]

@@ -1,7 +1,7 @@
 """Keep the current turn of a client without a transcript until it ends, since its end may take it off the record.
 
 It waits in a file that only the user can read, beside the store's directory. The file never has the text of a private
-prompt, and loses the others' when the turn ends.
+prompt, and loses the others' when the turn ends or when they are erased.
 """
 
 from __future__ import annotations
@@ -10,7 +10,6 @@ import os
 import tempfile
 from contextlib import suppress
 from datetime import UTC, datetime
-from hashlib import blake2b
 from pathlib import Path
 from typing import Final
 
@@ -18,9 +17,9 @@ import msgspec
 
 from memoradb.exchange.transcripts import Message, Turn
 from memoradb.exchange.typed_text import own_words, without_additions
+from memoradb.memory.activity.waiting_prompts import file_name, folder_of
 from memoradb.memory.text.off_record import is_off_record
 from memoradb.server.hook.events import Event
-from memoradb.sharing.store import own_store
 
 KEPT_SECONDS: Final = 86_400
 """The age at which the file of a session that has stopped is removed."""
@@ -31,9 +30,7 @@ class Waiting:
 
     def __init__(self, event: Event, store: str) -> None:
         store, space = os.path.realpath(store), event.spaces and event.spaces.home
-        name = blake2b(ascii((store, event.remote, space, event.session)).encode(), digest_size=12).hexdigest()
-        beside = store if os.access(os.path.dirname(store), os.W_OK) else own_store()
-        self._path = Path(f"{beside}-waiting", name)
+        self._path = Path(folder_of(store), file_name(store, event.remote, space, event.session))
 
     def turns(self) -> list[Turn]:
         """Return the turns that have not ended, or else the last one without its messages."""
