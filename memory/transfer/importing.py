@@ -15,16 +15,15 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Iterable, Sequence
-from pathlib import PurePath
 from typing import Any, Final
 from zlib import crc32
 
 from ..call import Call
 from ..editing.changes import link_names
 from ..editing.stored_memory import StoredMemory
-from ..graph.erased import PLACEHOLDER, Erased, Identity, Mark, source_of
+from ..graph.erased import PLACEHOLDER
 from ..graph.facts import hold
-from ..graph.membership import IS_UNTOUCHED, entries_of, entry_of
+from ..graph.membership import IS_UNTOUCHED, entry_of
 from ..graph.projects import placed
 from ..graph.spaces import around, stored, written
 from ..inputs import Item
@@ -34,9 +33,10 @@ from ..schema import CURRENT, FORGOTTEN, TRUST
 from ..storing.items import store_items
 from ..text.normalising import fold
 from .enlisting import add_entries, bring_back, record_source
+from .erased import file_of, leave_out_erased
 from .held import Held, Key, held_under, key_of
 from .ordering import number_items
-from .rereading import earlier_form, move_earlier, refresh, reread
+from .rereading import move_earlier, refresh, reread
 
 DOCUMENT_INDEX: Final = "CREATE INDEX memory_document IF NOT EXISTS FOR (d:ImportedDocument) ON (d.id)"
 _DOCUMENTS: Final = "UNWIND $ids AS id MATCH (d:ImportedDocument {id: id}) RETURN id, properties(d), id(d)"
@@ -71,7 +71,7 @@ def adopt_documents(call: Call, documents: Sequence[Any], source: Origin | None)
     revisions = _Revisions(call, [document for document in documents if document["id"]])
     with_erased = source is not None and source["with_erased"] and not call.is_by_model
     if not with_erased:
-        _leave_out_erased(call, documents, revisions, source)
+        leave_out_erased(call, documents, revisions.keys, source)
     accepted = [document for document in documents if not document["id"] or revisions.accept(document)]
     items = {key_of(item): item for one in accepted for item in one["items"] if item["key"] != PLACEHOLDER}
     held = held_under(call, (*items, *revisions.dropped, *revisions.former))
@@ -120,7 +120,7 @@ def adopt_documents(call: Call, documents: Sequence[Any], source: Origin | None)
     if new:
         results = store_items(call, [placed(call, item) for item in new], with_similar=False)
         rejected = sum(one.status == "rejected" for one in results)
-        files = {key_of(item): file for one in accepted if (file := _file_of(one)) for item in one["items"]}
+        files = {key_of(item): file for one in accepted if (file := file_of(one)) for item in one["items"]}
         origins: dict[tuple[str | None, tuple[str, ...]], int] = {}  # most items share one, so each is sent once
         rows = []
         for item, result in zip(new, results, strict=True):
@@ -173,56 +173,6 @@ def _bring_back(call: Call, items: dict[Key, Any], held: Held, former: Iterable[
     returned = bring_back(call, memories)
     reread(call, [(memory, items[key_of(memory)]) for memory in returned if key_of(memory) in items])
     return set(map(key_of, returned))
-
-
-def _file_of(document: Any) -> str | None:
-    """Return the source of the items that have no time, session or document: a hash of their file's name."""
-    path = not document["id"] and document.get("path")
-    return source_of(PurePath(path).name).rpartition(".")[2] if path else None
-
-
-def _leave_out_erased(call: Call, documents: Sequence[Any], revisions: _Revisions, source: Origin | None) -> None:
-    """Replace the keys of erased items with ``PLACEHOLDER``, and drop their documents' titles, which may quote them."""
-    if not (erased := Erased(call)):
-        return
-    held = held_under(call, (key_of(item) for document in documents for item in document["items"]))
-    carried: list[Mark] = []
-    for document in documents:
-        before = revisions.keys(document["id"])
-        names = _names_of(document, held, source)
-        for place, item in enumerate(document["items"]):
-            if key_of(item) in held:
-                continue
-            is_edited_in_place = len(before) == len(document["items"]) and before[place] == PLACEHOLDER
-            file = _file_of(document)
-            is_marked = erased.has(Identity.of_new(item, file, names))
-            earlier = None if is_marked else earlier_form(call, document, item)
-            if earlier and erased.has(Identity.of_new(earlier, file, names)):
-                is_marked = True
-                places = sorted(filter(None, {item.get("session"), file, *names}))
-                carried += Identity.of(item, places, item.get("at")).marks()
-            lengths = (document.get("former_lengths") or {}).get(item["key"])
-            if isinstance(lengths, list | tuple):
-                is_marked |= erased.has(Identity.of(item, names)._replace(lengths=tuple(lengths)))
-            if is_edited_in_place or is_marked:
-                if document.get("former"):  # these keys are hashes of texts too
-                    document["former"] = {old: new for old, new in document["former"].items() if item["key"] not in new}
-                item["key"], document["title"] = PLACEHOLDER, None
-    erased.add(carried)  # the next import will not know of the earlier reading
-
-
-def _names_of(document: Any, held: Held, source: Origin | None) -> set[str | None]:
-    """Return the names that a document which can change has had. The items that the store still has tell them."""
-    if not document["id"]:
-        return set()
-    names = {document["id"]}
-    if source and document.get("part"):
-        names.add(entry_of(source["id"], document["part"]))
-    for item in document["items"]:
-        for memory in held.get(key_of(item), ()):
-            names.add(item.get("session"))
-            names.update(entry for entry in entries_of(memory) if "/" in entry)
-    return names
 
 
 def _credit_user(call: Call, ids: list[str]) -> None:
