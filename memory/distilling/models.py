@@ -4,33 +4,27 @@ A command runs without a shell in an empty folder. It needs the file ``.model-co
 alone, so that a restored, moved or downloaded store runs nothing until a person chooses the command again.
 
 If the command is an assistant, MemoraDB neither reminds nor captures it, offers it no tools, and does not import its
-session later.
+session later. Claude Code and Codex also lose all their other tools; see ``assistants``.
 """
 
 from __future__ import annotations
 
-import os
 import re
-import shutil
-import signal
-import subprocess
-import sys
 import tempfile
-import threading
 from collections.abc import Callable
-from contextlib import suppress
 from http.client import HTTPException
-from time import monotonic
-from typing import IO, Any, Final, NamedTuple, Protocol
+from typing import Any, Final, NamedTuple, Protocol
 from urllib.error import URLError
 
 import msgspec
 
 from memoradb.core import model_marks
-from memoradb.core.errors import ConfigurationError
 
 from ..model_server import ModelServer
-from ..text.secrets import without_secrets
+from .assistants import ask_without_tools
+from .commands import Runner
+from .failures import NoAnswer, TooLong, Unavailable
+from .launchers import recognised
 from .settings import Settings
 
 TIMEOUT_SECONDS: Final = 600.0
@@ -53,18 +47,6 @@ class Answer(NamedTuple):
     text: str
     tokens_in: int
     tokens_out: int
-
-
-class NoAnswer(ConfigurationError):
-    """The model has failed, perhaps because of the prompt."""
-
-
-class TooLong(NoAnswer):
-    """The prompt does not fit into the model's context."""
-
-
-class Unavailable(NoAnswer):
-    """The model was not reached or takes no requests, so nothing was spent."""
 
 
 class Model(Protocol):
@@ -170,61 +152,16 @@ class Command:
         self._command, self._check = command, check
 
     def __call__(self, prompt: Prompt) -> Answer:
-        folder = tempfile.TemporaryDirectory(prefix=model_marks.FOLDER_PREFIX, ignore_cleanup_errors=True)
-        with folder, tempfile.TemporaryFile() as errors:
-            status, output = self._run(f"{prompt.instructions}\n\n{prompt.data}\n".encode(), folder.name, errors)
-            text = output.decode("utf-8-sig", "replace")
-            if status:
-                errors.seek(max(0, errors.seek(0, os.SEEK_END) - 2_000))
-                said = without_secrets(errors.read().decode(errors="replace").strip() or text[-2_000:])[0]
-                kind = TooLong if _TOO_LONG.search(said) else NoAnswer
-                raise kind(f"`{self._command[0]}` exited with status {status}. {' '.join(said.split())[-300:]}".strip())
-        return _estimated(prompt, text)
-
-    def _run(self, given: bytes, folder: str, errors: IO[bytes]) -> tuple[int, bytes]:
-        name, *arguments = self._command
-        try:
-            process = subprocess.Popen(
-                [shutil.which(name) or name, *arguments],  # Windows finds a .cmd only so
-                stdin=subprocess.PIPE,
-                stdout=subprocess.PIPE,
-                stderr=errors,
-                cwd=folder,
-                env=os.environ | {model_marks.VARIABLE: "1", "PWD": folder},
-                start_new_session=True,
-                creationflags=getattr(subprocess, "CREATE_NO_WINDOW", 0),
-            )
-        except OSError as error:
-            raise Unavailable(f"`{name}` cannot be started: {error.strerror}.") from None
-        output = bytearray()
-        reader = threading.Thread(target=_read, args=(process.stdout, output), daemon=True)
-        reader.start()
-        threading.Thread(target=_write, args=(process.stdin, given), daemon=True).start()
-        try:
-            deadline = monotonic() + TIMEOUT_SECONDS
-            while process.poll() is None:
-                self._check()
-                if monotonic() > deadline or len(output) > ANSWER_BYTES_MAX:
-                    raise NoAnswer(f"`{name}` does not finish its answer.")
-                with suppress(subprocess.TimeoutExpired):
-                    process.wait(0.2)
-            reader.join(2)  # a process that it has started may keep the pipe open
-        except BaseException:
-            if sys.platform != "win32":
-                with suppress(OSError):
-                    os.killpg(process.pid, signal.SIGKILL)
-            process.kill()
-            process.wait()
-            raise
-        return process.returncode, bytes(output)
-
-
-def _write(pipe: IO[bytes], data: bytes) -> None:
-    with suppress(OSError), pipe:  # the program need not read it all
-        pipe.write(data)
-
-
-def _read(pipe: IO[bytes], output: bytearray) -> None:
-    with pipe:
-        while len(output) <= ANSWER_BYTES_MAX and (piece := os.read(pipe.fileno(), 1 << 16)):
-            output += piece
+        given = f"{prompt.instructions}\n\n{prompt.data}\n"
+        with tempfile.TemporaryDirectory(prefix=model_marks.FOLDER_PREFIX, ignore_cleanup_errors=True) as folder:
+            runner = Runner(folder, self._check, TIMEOUT_SECONDS)
+            if assistant := recognised(self._command):
+                ended = ask_without_tools(assistant, runner, given)
+            else:
+                ended = runner.run(self._command, given)
+        if len(ended.output) > ANSWER_BYTES_MAX:
+            raise NoAnswer(f"`{self._command[0]}` does not finish its answer.")
+        if ended.status:
+            kind = TooLong if _TOO_LONG.search(ended.complaint) else NoAnswer
+            raise kind(f"`{self._command[0]}` exited with status {ended.status}. {ended.complaint[-300:]}".strip())
+        return _estimated(prompt, ended.output)

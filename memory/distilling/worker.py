@@ -22,8 +22,9 @@ from memoradb.memql.procedures.registry import make_procedure
 
 from ..call import Call
 from . import jobs
+from .failures import NoAnswer, TooLong, Unavailable
 from .jobs import Job, Request
-from .models import Answer, Model, NoAnswer, TooLong, Unavailable, model_of
+from .models import Answer, Model, model_of
 from .settings import ASKED, CLIENT, MODEL, Settings, Usage, is_allowed, settings_of
 
 if TYPE_CHECKING:

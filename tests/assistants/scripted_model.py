@@ -26,6 +26,8 @@ class Model(ThreadingHTTPServer):
         self.url = f"http://127.0.0.1:{self.server_port}"
         self.steps, self.requests = [], []
         self.otherwise, self.bodies = None, []
+        self.insists = False
+        """Whether it also plays its steps when it is offered no tools."""
 
 
 class Handler(BaseHTTPRequestHandler):
@@ -37,7 +39,7 @@ class Handler(BaseHTTPRequestHandler):
             return self.send_error(404)
         self.server.bodies.append(body)
         step = self.server.otherwise or (SUMMARY if api is generate_content else "So far")
-        if request.get("tools") and self.server.steps:
+        if (request.get("tools") or self.server.insists) and self.server.steps:
             self.server.requests.append(body)
             step = self.server.steps.pop(0)
         self.send_response(200)

@@ -61,12 +61,13 @@ def _words(ctx: click.Context, param: click.Parameter, text: str | None) -> list
 def model(model: str, form: str, data: str | None, url: str | None, token: str | None, **given: Any) -> None:
     """Choose a language model that distils sessions into facts, or show its work.
 
-    MODEL is a name at --endpoint, `none` to stop, or `status`, which is the default without options.
+    MODEL is a name at --endpoint, `none` to stop, or `status`, which is the default without options. As the command,
+    Claude Code and Codex are run without any tools.
 
     \b
     Examples:
       memoradb memory model qwen3:8b --endpoint http://localhost:11434/v1
-      memoradb memory model --command 'claude -p --tools "" --no-session-persistence'
+      memoradb memory model --command 'claude -p --model haiku'
       memoradb memory model status
     """  # noqa: D301 - click wants the backspace character itself
     given = {name: value for name, value in given.items() if value not in (None, "", ())}
