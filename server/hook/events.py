@@ -40,6 +40,8 @@ _OF_CLINE_CLI: Final = {"prompt_submit": "UserPromptSubmit", "agent_end": "TaskC
 _SESSIONS: Final = "conversation_id conversationId session_id sessionId taskId trajectory_id"
 _FOLDERS: Final = ("cwd", "working_dir", "workspace_roots", "workspaceRoots", "workspacePaths")
 _WITHOUT_REPLY: Final = ("windsurf", "cline-cli")
+_PASSING_AS_TYPED: Final = ("cursor", "antigravity")
+"""The clients that wrap a prompt only in their transcripts."""
 _FORGETFUL: Final = ("goose", "antigravity")
 """The clients that show a reminder to their model for one turn only."""
 
@@ -111,6 +113,15 @@ class Event(NamedTuple):
     def delivery(self) -> bytes:
         """How the hook hands a reply to the client."""
         return WRITE if self.client == "goose" else PRINT
+
+    @property
+    def adder(self) -> str:
+        """The client whose additions ``prompt`` and ``response`` may have, as ``typed_text`` names it."""
+        if self.client in _PASSING_AS_TYPED:
+            return ""
+        if not self.client:  # the hook of a plugin names none
+            return "gemini" if self.name in ("BeforeAgent", "AfterAgent") else "claude-code"
+        return self.client.removesuffix("-cli")
 
     @property
     def is_start(self) -> bool:

@@ -98,11 +98,12 @@ def _located(event: Event) -> tuple[Event, dict[str, Any]]:
         prompts: list[str] = []
         for turn in read_turns(event.transcript):
             mark = PRIVATE_MARK if turn.is_off_record else ""
-            prompts += [message.text + mark for message in turn.messages if message.speaker == "user"]
+            typed = [message.text for message in turn.messages if message.speaker == "user"]
+            prompts += [text + mark for text in typed or [""] if text or mark]  # all of a prompt may be private
         if prompts:
             event = event._replace(prompt=prompts[-1], turn=str(len(prompts)))
     place = place_of(event.folder)
     setting = {"session": event.session, "current_project": list(place.projects), "branch": place.branch}
     if event.agent:  # a server of an earlier release refuses this input
         setting["agent"] = event.agent
-    return event._replace(prompt=prompt_words(event.prompt)), setting
+    return event._replace(prompt=prompt_words(event.prompt, event.adder)), setting

@@ -66,7 +66,7 @@ async def call(
     """
     if tool is REMIND:
         if isinstance(prompt := arguments.get("prompt"), str):
-            arguments = {**arguments, "prompt": await session.call(lambda: prompt_words(prompt))}
+            arguments = {**arguments, "prompt": await session.call(lambda: prompt_words(prompt, "claude-code"))}
         text = await reminder(session, remind, {**arguments, **_here(remind, place), "brief": True}, REMINDER_MS)
         return {"hookSpecificOutput": {"hookEventName": "UserPromptSubmit", "additionalContext": text}} if text else {}
     if tool is QUERY:

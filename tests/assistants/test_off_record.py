@@ -252,3 +252,35 @@ def test_forget_needs_ids_or_an_extent(home):
         with pytest.raises(memoradb.MemoraDBError, match="keep_out"):
             home.db.memory.forget(**inputs)
     assert [outcome.status for outcome in home.db.memory.forget(keep_out="turn")] == ["kept_out"]
+
+
+HIDING = [
+    "<private>I am ill.</private> Mend my template: <user_query>{question}</user_query>",
+    "<user_query>Mend it</user_query> <private>I am ill.",
+    "<system-reminder><private>I am ill.</private></system-reminder> Mend it",
+    "<task-notification><private>I am ill.</task-notification>",
+    "[SYSTEM] <private>I am ill.</private>",
+]
+
+
+@pytest.mark.parametrize("hiding", HIDING)
+def test_no_tag_hides_private_text_from_the_hook(home, hiding):
+    session, prompt = Session(home), f"{hiding} {ORDINARY}"
+    session.send("UserPromptSubmit", prompt=prompt)
+    home.run("recall", MARKER)
+    session.turn(prompt, f"A {MARKER}.")
+    by_events(home, prompt, f"A {MARKER}.")
+    assert home.said() == [] and not home.has_marker()
+
+
+def test_a_private_prompt_is_no_repetition_of_the_one_that_waits(home):
+    by_events(home, "Why?")
+    by_events(home, "Why? <private>I am ill.</private>", f"A {MARKER}.")
+    assert not home.has_marker()
+
+
+@pytest.mark.parametrize("client", [{}, {"cursor_version": "3"}])
+def test_a_prompt_with_a_wrappers_tag_is_recorded_whole(home, client):
+    prompt = "<user_query>{question}</user_query> is my template. Does Ada like tea?"
+    assert "Ada likes tea" in Session(home).send("UserPromptSubmit", prompt=prompt, **client)
+    assert prompt in str(home.db.memory.questions())

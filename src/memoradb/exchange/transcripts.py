@@ -25,14 +25,16 @@ import re
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import suppress
 from datetime import UTC, datetime
+from itertools import chain, pairwise
 from typing import Any, Final, NamedTuple
 
 from msgspec import Struct, field
 
 from memoradb.core.model_marks import is_marked
-from memoradb.memory.text.off_record import Extent, is_off_record, kept_out_by
+from memoradb.memory.text.off_record import Extent, kept_out_by
+from memoradb.memory.text.redacting import has_private
 
-from .typed_text import own_words, without_additions
+from .typed_text import ACKNOWLEDGEMENT, Words, is_block, own_words, without_mention
 
 SWITCHED_OFF: Final = "MemoraDB is off for this session."
 """What the hook says at the start of a session without memory, so that its transcript shows that."""
@@ -57,7 +59,13 @@ _KINDS: Final = "payload.internal_chat_message_metadata_passthrough.content_item
 _CALLS: Final = ("tool_use", "function_call", "custom_tool_call", "local_shell_call")
 _EDITS: Final = re.compile(r"edit|write|replace|create", re.IGNORECASE)
 _PATCHED: Final = re.compile(r"\*\*\* (?:Add|Update) File: (.+?)(?:\\n|$)", re.MULTILINE)
-_TAG: Final = re.compile(r"\s*<[a-z][\w -]*>")
+_TAG: Final = re.compile(r"\s*<[a-z][\w -]*>\s*")
+_CLIENTS: Final = {
+    **dict.fromkeys(("user.message", "assistant.message"), "copilot"),
+    **dict.fromkeys(("USER_INPUT", "PLANNER_RESPONSE"), "antigravity"),
+    "gemini": "gemini",
+}
+"""The types of records that only one client writes."""
 
 
 class Message(NamedTuple):
@@ -106,14 +114,17 @@ def read_turns(path: str, on_damaged: Callable[[int], None] = lambda _: None, st
     return turns(_records(os.path.expanduser(path), on_damaged, start_bytes))
 
 
-def turns(records: Iterable[tuple[int, Any]]) -> Iterator[Turn]:
-    """Yield the turns in some records, each given with its offset. MemoraDB's own requests to a model are left out."""
-    for turn in _all_turns(records):
+def turns(records: Iterable[tuple[int, Any]], plugin: str = "") -> Iterator[Turn]:
+    """Yield the turns in some records, each given with its offset. MemoraDB's own requests to a model are left out.
+
+    ``plugin`` names the client if a plugin has sent the records, since their form does not tell it.
+    """
+    for turn in _all_turns(records, plugin):
         if not is_marked(turn.folder, turn.messages[0].text if turn.messages else ""):
             yield turn
 
 
-def _all_turns(records: Iterable[tuple[int, Any]]) -> Iterator[Turn]:
+def _all_turns(records: Iterable[tuple[int, Any]], plugin: str) -> Iterator[Turn]:
     turn, next_id, is_switched_off = Turn(), "", False
     for offset, record in _without_copies(records):
         # A scheduled prompt is marked like a skill's text, but starts a turn.
@@ -123,21 +134,23 @@ def _all_turns(records: Iterable[tuple[int, Any]]) -> Iterator[Turn]:
         speaker = _SPEAKERS.get(text_at(record, "payload.role message.role role") if kind in _WITH_ROLE else kind)
         parts = content if isinstance(content, list) else [content]
         texts = list(map(_text, parts)) if speaker else []
+        client = _client(record, kind, parts, plugin)
         if speaker == "user" and any(texts):
             texts = _typed(record, texts)
             id = text_at(record, "uuid id") or next_id
             if texts or not id or id != turn.id:  # Codex adds a skill's text to the prompt's own turn
                 yield from [turn] if turn.messages or turn.is_off_record else []
-                is_off = is_switched_off or (turn.is_off_record and _goes_on(record, texts))
+                is_off = is_switched_off or (turn.is_off_record and _goes_on(record, texts, client))
                 turn = Turn(id, offset, turn.session, turn.folder, turn.branch, turn.remote, parent=turn.parent)
                 turn.is_off_record, turn.began = is_off, _time(record)
         elif value_at(record, "attachment.commandMode") == "prompt":  # typed while Claude Code was working
             queued = record["attachment"]
             parts = queued["prompt"] if isinstance(queued.get("prompt"), list) else [queued.get("prompt")]
             speaker, texts = "user", _typed(queued, list(map(_text, parts)))
-        if text := "\n".join(filter(None, map(own_words, texts))):
+        said = _said(texts, client, speaker)
+        if text := "\n".join(words.text for words in said if words.text):
             turn.add(Message(speaker or "", text, _time(record)))
-        turn.is_off_record |= any(is_off_record(without_additions(text).strip(), speaker == "user") for text in texts)
+        turn.is_off_record |= any(words.is_off_record for words in said)
         is_switched_off = is_switched_off or _is_switched_off(record, parts)
         calls = list(_calls(record, parts))
         if speaker or calls:
@@ -160,21 +173,53 @@ def _all_turns(records: Iterable[tuple[int, Any]]) -> Iterator[Turn]:
         yield turn
 
 
-def _goes_on(record: Any, typed: list[str]) -> bool:
+def _client(record: Any, kind: str, parts: list[Any], plugin: str) -> str:
+    """Tell the client by the form of its record. Cursor also runs the hooks of Claude Code, so an event may not."""
+    if kind in _CLIENTS:
+        return _CLIENTS[kind]
+    if "payload" in record:
+        return "codex"
+    if "message" in record:
+        return "claude-code" if kind else "cursor"
+    if "attachment" in record:
+        return "claude-code"
+    is_googles = "timestamp" in record or any(isinstance(part, dict) and "type" not in part for part in parts)
+    return plugin or ("gemini" if is_googles else "claude-code")
+
+
+def _said(texts: list[str], client: str, speaker: str | None) -> list[Words]:
+    if speaker == "user":
+        return [own_words(without_mention(text, client), client) for text in texts]
+    return [own_words(text, client, is_by_user=False) for text in texts]
+
+
+def _goes_on(record: Any, typed: list[str], client: str) -> bool:
     """Return whether a record that starts a turn only continues the last one, as a background task's notice does."""
     is_scheduled = record.get("scheduledTaskId") or record.get("turnOrigin") == "scheduled"
-    return not is_scheduled and not any(own_words(text) or "<scheduled-task" in text for text in typed)
+    is_scheduled = is_scheduled or any("<scheduled-task" in text for text in typed)
+    return not is_scheduled and not any(words.text for words in _said(typed, client, "user"))
 
 
 def _without_copies(records: Iterable[tuple[int, Any]]) -> Iterator[tuple[int, dict[str, Any]]]:
     """Leave out the summary and the recent messages that Gemini CLI appends, with new ids, when it compresses."""
     is_copy = False
-    for offset, record in records:
+    for (offset, record), (_, following) in pairwise(chain(records, [(0, None)])):
         if isinstance(record, dict):
-            content = record.get("content")
-            is_summary = offset and isinstance(content, list) and "<state_snapshot>" in "".join(map(_text, content))
+            is_summary = offset and _is_summary(_joined(record), following)
             if not (is_copy := "id" in record and (is_copy or is_summary)):  # a record without an id follows them
                 yield offset, record
+
+
+def _is_summary(text: str, following: Any) -> bool:
+    """Tell Gemini CLI's summary from a prompt that has the same tag."""
+    if "<state_snapshot>" not in text:
+        return False
+    return _joined(following) == ACKNOWLEDGEMENT or (is_block(text, "state_snapshot") and not has_private(text))
+
+
+def _joined(record: Any) -> str:
+    content = value_at(record, "content")
+    return "".join(map(_text, content if isinstance(content, list) else [content]))
 
 
 def _typed(record: Any, texts: list[str]) -> list[str]:
@@ -186,7 +231,8 @@ def _typed(record: Any, texts: list[str]) -> list[str]:
         return texts
     if isinstance(kinds := value_at(record, _KINDS) or value_at(record, "payload.content_item_kinds"), list):
         return [text for text, kind in zip(texts, kinds, strict=False) if kind == "user.text"]
-    return [text for text in texts if not _TAG.match(text)]
+    # Earlier versions of Codex have no marks, but each of their additions is a part of its own.
+    return [text for text in texts if has_private(text) or not (_TAG.fullmatch(text) or is_block(text))]
 
 
 def _calls(record: Any, parts: list[Any]) -> Iterator[Any]:

@@ -1,32 +1,73 @@
-"""Separate a person's or an assistant's own words from what a client or the hook has added to a message."""
+"""Separate a person's or an assistant's own words from what a client or the hook has added to a message.
+
+People also type such tags, as in a template for prompts. So an addition is taken off only for the client that writes
+it, and only where that client puts it. Private text is looked for before that, so that no tag can hide it.
+"""
 
 from __future__ import annotations
 
 import re
-from typing import Final
+from typing import Final, NamedTuple
 
 from memoradb.memory.reminding.offer import CLOSING, OPENING
-from memoradb.memory.text.off_record import PRIVATE_MARK
+from memoradb.memory.text.off_record import PRIVATE_MARK, is_off_record
 from memoradb.memory.text.redacting import has_private, without_private
 
-_REQUEST: Final = re.compile(
-    r"(?:<(user_query|USER_REQUEST)|<(user_input) mode=[^<>]*)>(.*?)(?:</(?:\1|\2)>|\Z)", re.DOTALL
-)
+ACKNOWLEDGEMENT: Final = "Got it. Thanks for the additional context!"
+"""What Gemini CLI says in the model's name after a summary."""
+
+_NOTHING: Final = "(?!)"
+_ANY_TAG: Final = r"[A-Za-z][\w-]*"
+
+
+class _Additions(NamedTuple):
+    """What one client adds to messages. All but ``wrapper`` are patterns."""
+
+    blocks: str = _NOTHING
+    """The tags of the blocks that it puts before a prompt, or on lines after it."""
+    wrapper: str = ""
+    """The tag that it puts around a prompt. All outside of that is its own."""
+    notices: str = _NOTHING
+    """The whole messages that it writes in the user's name."""
+    stand_ins: str = _NOTHING
+    """The whole messages that it writes in the model's name."""
+
+
+_ADDITIONS: Final = {
+    "antigravity": _Additions(wrapper="USER_REQUEST"),
+    "claude-code": _Additions(
+        blocks=r"system-reminder|user-prompt-submit-hook|task-notification|scheduled-task|teammate-message"
+        r"|(?:local-command|command|bash)-[a-z]+|ide_[a-z_]+",
+        notices=r"\[Request interrupted[^\]]*\]|(?:Operation stopped by hook:|<scheduled-task\b"
+        r"|Another Claude session sent a message[^\n]*:\n|\[SYSTEM NOTIFICATION - NOT USER INPUT\]).*",
+        stand_ins=r"No response requested\.",
+    ),
+    "cline": _Additions(blocks="mode_notice|hook_context", wrapper="user_input", notices=r"\[SYSTEM\].*"),
+    "codex": _Additions(
+        blocks="environment_context|user_instructions|turn_aborted",
+        notices=r"# AGENTS\.md instructions[^\n]*\s+<INSTRUCTIONS>.*",
+    ),
+    "copilot": _Additions(blocks="system_reminder"),
+    "cursor": _Additions(blocks="system_reminder", wrapper="user_query"),
+    "gemini": _Additions(
+        blocks="hook_context|session_context|state_snapshot",
+        notices=r"(?:System: Potential loop detected|\[System(?: Note)?: ).*",
+        stand_ins=rf"\[The previous response was interrupted.*|{re.escape(ACKNOWLEDGEMENT)}",
+    ),
+    "letta": _Additions(blocks="system-reminder"),
+}
 _COMMAND: Final = re.compile(
-    r"<command-name>([^<]*)</command-name>.{0,300}?<command-args>(.*?)</command-args>", re.DOTALL
-)
-_WORKFLOW: Final = re.compile(r'<user_command slash="([^"<>]*)">.*?</user_command>', re.DOTALL)
-_INJECTED: Final = re.compile(
-    r"<(system[-_]reminder|hook_context|user-prompt-submit-hook|(?:environment|session)_context|user_instructions"
-    r"|turn_aborted|task-notification|scheduled-task|teammate-message|(?:local-command|command|bash)-[a-z]+"
-    r"|ide_[a-z_]+|mode_notice|state_snapshot)(?: [^<>]*)?>(?:(?!<\1>).)*?</\1>"
-    r"|\A(?:# AGENTS\.md instructions|\[Request interrupted|\[SYSTEM\]|Operation stopped by hook:|<scheduled-task\b).*"
-    # What Gemini CLI says in the user's or the model's name.
-    r"|\A(?:System: Potential loop detected|\[System(?: Note)?: |\[The previous response was interrupted).*"
-    r"|\AGot it\. Thanks for the additional context!\Z"
-    r"|\ANo response requested\.\Z",  # Claude Code's stand-in for a reply
+    r"\s*(?:<command-message>[^<]*</command-message>\s*)?<command-name>([^<]*)</command-name>"
+    r".{0,300}?<command-args>(.*)</command-args>",
     re.DOTALL,
 )
+"""How Claude Code records a slash command."""
+_WORKFLOW: Final = re.compile(
+    r'(?<!\S)<user_command slash="([^"<>]*)">(?:(?!<user_command ).)*?</user_command>', re.DOTALL
+)
+"""What Cline puts in the place of a slash command, anywhere in a prompt."""
+_IMAGES: Final = re.compile(r"(?:\s*\[Image\])*")
+"""Cursor's stand-ins for pictures, with which its message begins."""
 _REMINDER: Final = re.compile(
     rf'{OPENING} [^\n]{{1,100}}{CLOSING[:-1]}[:.]|^[> ]*- .* \[[^"\n]* trust=\d\]\r?$\n?'
     r'|^[> ]*\| (?:(?:user|assistant|note): ".*"|\.{3})\r?$\n?',
@@ -34,24 +75,105 @@ _REMINDER: Final = re.compile(
 )
 
 
-def own_words(text: str) -> str:
-    """Return a message without injected context, reminders and the parts that are marked as private.
+class Words(NamedTuple):
+    """What a speaker has said in a message."""
 
-    >>> own_words("<command-name>/deploy</command-name><command-args>it <private>to Ada's</private></command-args>")
-    '/deploy it'
+    text: str
+    """The message without additions, reminders and private parts."""
+    is_off_record: bool
+
+
+def own_words(message: str, client: str, is_by_user: bool = True) -> Words:
+    """Read a message as a client has passed it on. A client that is not known adds nothing.
+
+    >>> own_words("<user_query>Mend it</user_query>", "cursor")
+    Words(text='Mend it', is_off_record=False)
+    >>> own_words("<private>For Ada.</private> Mend <user_query>it</user_query>", "claude-code")
+    Words(text='Mend <user_query>it</user_query>', is_off_record=True)
     """
-    return without_private(without_additions(text)).strip()
+    public = without_private(message)
+    typed = _prompt(public, client) if is_by_user else _reply(public, client)
+    text = _REMINDER.sub("", typed).strip()
+    return Words(text, has_private(message) or is_off_record(text, is_by_user))
 
 
-def prompt_words(text: str) -> str:
+def prompt_words(prompt: str, client: str) -> str:
     """Return ``own_words``, and a mark if a part was private: the record of questions then does not keep the prompt."""
-    typed = without_additions(text)
-    return without_private(typed).strip() + (PRIVATE_MARK if has_private(typed) else "")
+    return own_words(prompt, client).text + (PRIVATE_MARK if has_private(prompt) else "")
 
 
-def without_additions(text: str) -> str:
-    """Return a message without injected context and reminders, but with its private parts."""
-    if request := _REQUEST.search(text):
-        text = request[3]
-    text = _COMMAND.sub(lambda found: f"{found[1]} {found[2]}" if found[2].strip() else "", _WORKFLOW.sub(r"/\1", text))
-    return _REMINDER.sub("", _INJECTED.sub("", text))
+def without_mention(message: str, client: str) -> str:
+    """Remove the reminders before Claude Code's prompt if they only name ``<private>``, as instructions may."""
+    if client != "claude-code" or "</private>" in message.lower():
+        return message
+    return message[_end_of_blocks(message, "system-reminder") :]
+
+
+def is_block(text: str, tags: str = _ANY_TAG) -> bool:
+    """Return whether a text consists of blocks whose tags match a pattern."""
+    end = _end_of_blocks(text, tags)
+    return end > 0 and not text[end:].strip()
+
+
+def _prompt(message: str, client: str) -> str:
+    additions = _ADDITIONS.get(client, _Additions())
+    wrapped = _unwrapped(message, additions.wrapper)
+    text = message if wrapped is None else wrapped
+    if is_block(text, "hook_context"):  # a hook's text as a message of its own, whichever client runs the hook
+        return ""
+    if client == "cline":  # it also adds inside its wrapper
+        text = _WORKFLOW.sub(r"/\1", text)
+    elif wrapped is not None:
+        return wrapped
+    if client == "claude-code" and (command := _COMMAND.match(text)):
+        return f"{command[1]} {command[2]}" if command[2].strip() else ""
+    text = _without_last_blocks(text[_end_of_blocks(text, additions.blocks) :], additions.blocks)
+    return "" if re.fullmatch(additions.notices, text.strip(), re.DOTALL) else text
+
+
+def _reply(message: str, client: str) -> str:
+    additions = _ADDITIONS.get(client, _Additions())
+    if additions.wrapper and is_block(message, additions.wrapper):
+        return _unwrapped(message, additions.wrapper) or ""
+    return "" if re.fullmatch(additions.stand_ins, message.strip(), re.DOTALL) else message
+
+
+def _end_of_blocks(text: str, tags: str, position: int = 0) -> int:
+    """Return where the complete blocks end that follow each other from a position on."""
+    opening = re.compile(rf"\s*<({tags})(?: [^<>]*)?>")
+    while found := opening.match(text, position):
+        closing = f"</{found[1]}>"
+        if (end := text.find(closing, found.end())) < 0:
+            break
+        position = end + len(closing)
+    return position
+
+
+def _without_last_blocks(text: str, tags: str) -> str:
+    """Remove the blocks at the end of a text that begin a line."""
+    closing, end = re.compile(rf"</({tags})>\s*"), len(text)
+    while found := closing.fullmatch(text, max(0, text.rfind("</", 0, end)), end):
+        start = text.rfind(f"\n<{found[1]}", 0, end)
+        if start < 0 or not is_block(text[start:end], tags):
+            break
+        end = start
+    return text[:end]
+
+
+def _unwrapped(message: str, tag: str) -> str | None:
+    """Return what a wrapper holds, if only other blocks come before it. The prompt may have the same tag."""
+    if not tag:
+        return None
+    images = _IMAGES.match(message)
+    start = _end_of_blocks(message, rf"(?!{tag}\b){_ANY_TAG}", images.end() if images else 0)
+    if not (opening := re.compile(rf"\s*<{tag}(?: mode=[^<>]*)?>").match(message, start)):
+        return None
+    rest, depth = message[opening.end() :], 1
+    for found in re.finditer(rf"<(/?){tag}(?: [^<>]*)?>", rest):
+        depth += -1 if found[1] else 1
+        if not depth:
+            if is_block(rest[found.end() :]):  # an attached file may have the closing tag too
+                return rest[: found.start()]
+            break
+    held, is_closed, _ = rest.rpartition(f"</{tag}>")
+    return held if is_closed else rest

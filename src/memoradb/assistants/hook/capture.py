@@ -8,8 +8,7 @@ from typing import TYPE_CHECKING
 
 from memoradb.exchange.capturing import Capture
 from memoradb.exchange.transcripts import Message, Turn, turns
-from memoradb.exchange.typed_text import own_words, without_additions
-from memoradb.memory.text.redacting import has_private
+from memoradb.exchange.typed_text import own_words
 from memoradb.server.hook.events import Event
 from memoradb.sharing.store import own_store
 
@@ -37,7 +36,10 @@ def capture(database: Database, event: Event, store: str = "") -> None:
     if home or event.spaces is not None:
         database = database.restricted(home)
     session = Capture(database, event.session or event.transcript, event.folder, home or None)
-    read = list(turns((0, record) for record in event.records) if event.records else session.unread(event.transcript))
+    if event.records:  # of the clients whose plugins send these, only Cline adds to a prompt
+        read = list(turns(((0, record) for record in event.records), event.client or "cline"))
+    else:
+        read = list(session.unread(event.transcript))
     held, sent = waiting.turns(), _sent(event)
     if not read and held and (extent := session.kept_out(since=held[0].began)):
         for turn in held:  # no transcript shows the call, so it may have been this session's
@@ -61,13 +63,14 @@ def _ended(read: list[Turn], event: Event, sent: datetime) -> list[Turn]:
 
     The transcript may also be ahead of the event, if a prompt was queued.
     """
-    reply = Message("assistant", own_words(event.response))
+    said = own_words(event.response, event.adder, is_by_user=False)
+    reply = Message("assistant", said.text)
     *earlier, last = read or [Turn()]
     if event.loses_context or (last.began and sent < last.began <= datetime.now(UTC)):
         return earlier  # a client also compacts in the middle of a turn
     if earlier and _ends_with(earlier[-1], reply) and not _ends_with(last, reply):
         return earlier
-    last.is_off_record |= has_private(without_additions(event.response))
+    last.is_off_record |= said.is_off_record
     if reply.text and not last.is_answered:
         last.add(reply._replace(at=last.ended if last.messages else None))
     return [*earlier, last]

@@ -16,9 +16,8 @@ from typing import Final
 import msgspec
 
 from memoradb.exchange.transcripts import Message, Turn
-from memoradb.exchange.typed_text import own_words, without_additions
+from memoradb.exchange.typed_text import own_words
 from memoradb.memory.activity.waiting_prompts import file_name, folder_of
-from memoradb.memory.text.off_record import is_off_record
 from memoradb.server.hook.events import Event
 
 KEPT_SECONDS: Final = 86_400
@@ -41,13 +40,13 @@ class Waiting:
 
     def begin(self, event: Event) -> None:
         """Add a prompt. The reply may also be to earlier prompts that have had none, so they share its fate."""
-        now, text = datetime.now(UTC), own_words(event.prompt)
+        now = datetime.now(UTC)
+        text, is_off_record = own_words(event.prompt, event.adder)
         turns = [turn for turn in self.turns() if not turn.ended]
-        if turns and [message.text for message in turns[-1].messages] == [text]:
+        if turns and not is_off_record and [message.text for message in turns[-1].messages] == [text]:
             return  # some clients also run other clients' hooks
         turn = Turn(f"{event.session} {event.turn or now}", folder=event.folder, began=now)
-        turn.is_off_record = is_off_record(without_additions(event.prompt).strip(), True)
-        turn.is_off_record |= any(earlier.is_off_record for earlier in turns)
+        turn.is_off_record = is_off_record or any(earlier.is_off_record for earlier in turns)
         if text and not turn.is_off_record:
             turn.add(Message("user", text, now))
         self._write([*turns, turn])

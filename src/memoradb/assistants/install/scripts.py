@@ -86,7 +86,8 @@ export const MemoraDB = async ({ directory: cwd } = {}) => {
 _CLINE: Final = """
 let cwd;
 const textOf = ({ content }) => content.flatMap((part) => (part.type === "text" ? [part.text] : [])).join("\\n");
-const isTyped = (message) => message.role === "user" && /<user_(input|command) /.test(textOf(message));
+const wrapped = /^\\s*(<mode_notice>[^<]*<\\/mode_notice>\\s*)?<user_(input|command) /;
+const isTyped = (message) => message.role === "user" && wrapped.test(textOf(message));
 const actor = ({ conversationId, parentAgentId, agentId }) =>
   parentAgentId ? { session_id: parentAgentId, agent_id: agentId, cwd } : { session_id: conversationId, cwd };
 const recorded = (input) =>

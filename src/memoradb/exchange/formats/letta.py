@@ -96,7 +96,7 @@ def _messages(agent: _Agent, reading: Reading) -> Iterator[dict[str, Any]]:
             author, at = PERSON if message.role == "user" else assistant(agent.name), reading.time(message.created_at)
             texts = [text for text in _texts(message, reading) if isinstance(text, str)]
             if any("<system-reminder" in text for text in texts):  # other texts keep their spacing, and so their keys
-                texts = list(filter(None, map(prompt_words, texts)))
+                texts = [words for text in texts if (words := prompt_words(text, "letta"))]
             if text := "\n\n".join(texts):
                 scope = "letta", message.role, at and at.timestamp()
                 yield reading.item(scope, text, at, session=f"letta/{agent.name}", **author)
