@@ -9,7 +9,7 @@ from __future__ import annotations
 import os
 import re
 import sys
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any, Final
 
@@ -136,6 +136,12 @@ def bound(time: DateTime) -> DateTime:
         return at_instant(time.utc_ns(), -18 * 3_600)
     except MemQLError:  # the first hours of the calendar
         return time
+
+
+def is_announced(memory: Mapping[str, Any], now_ns: int) -> bool:
+    """Return whether a memory is to hold only from a later time. Its ``at`` alone may come from a faster clock."""
+    start = memory.get("valid_from")
+    return isinstance(start, DateTime) and start != memory.get("at") and start.utc_ns() > now_ns
 
 
 def has_passed(end: object, now_ns: int) -> bool:

@@ -36,9 +36,9 @@ _UNLINK: Final = "MATCH (:Memory {{id: $id}})-[r:ABOUT]->(n:{}) WHERE NOT n.key 
 _FORGETTABLE: Final = """\
 MATCH (m:Memory {id: $id})
 RETURN m {node: id(m), .status, .ended_by, .content, .subject, .predicate, .object, .space, .project}"""
-_ENDED: Final = """\
-MATCH (m:Memory {id: $id})-[:SUPERSEDES]->(old:Memory {ended_by: $id, status: 'ended'})
-WHERE NOT coalesce(old.locked, false)"""
+_ENDED: Final = f"""\
+MATCH (m:Memory {{id: $id}})-[:SUPERSEDES]->(old:Memory {{ended_by: $id}})
+WHERE old.status IN {[*CURRENT, "ended"]} AND NOT coalesce(old.locked, false)"""
 _IS_DERIVED: Final = "old.own_valid_to IS NULL AND old.valid_to = coalesce(m.valid_from, m.at)"
 """Earlier releases did not set ``own_valid_to``, so the times are compared too."""
 _MOVE_END: Final = f"{_ENDED} AND {_IS_DERIVED} SET old.valid_to = $start"
@@ -50,8 +50,9 @@ SET old.ended_by = $next, old.valid_to =
 CREATE (next)-[:SUPERSEDES]->(old)"""
 _RESTORE: Final = f"""\
 {_ENDED}
-SET old.valid_to = CASE WHEN {_IS_DERIVED} THEN null ELSE old.valid_to END
-SET old.status = 'active', old.ended_by = null, old.own_valid_to = null
+SET old.valid_to = CASE WHEN {_IS_DERIVED} THEN null ELSE coalesce(old.own_valid_to, old.valid_to) END
+SET old.status = CASE old.status WHEN 'ended' THEN 'active' ELSE old.status END
+SET old.ended_by = null, old.own_valid_to = null
 RETURN old {{.id, .subject, .predicate, .space, .project}}"""
 _STILL_ENDED: Final = "UNWIND $ids AS id MATCH (m:Memory {id: id, status: 'ended'}) RETURN id"
 _SAME_SPACE: Final = "coalesce(m.space, '') = coalesce(old.space, '')"
@@ -59,7 +60,7 @@ _SAME_SPACE: Final = "coalesce(m.space, '') = coalesce(old.space, '')"
 _END_AGAIN: Final = f"""\
 MATCH (m:Memory {{id: $id}})-[:SUPERSEDES]->(old:Memory)
 WHERE old.status IN $current AND NOT coalesce(old.locked, false) AND {_SAME_SPACE}
-SET old.own_valid_to = old.valid_to
+SET old.own_valid_to = CASE WHEN old.ended_by IS NULL THEN old.valid_to ELSE old.own_valid_to END
 SET old.status = 'ended', old.ended_by = $id, old.valid_to = coalesce(old.valid_to, m.valid_from, m.at)"""
 _DETACH_SUCCESSORS: Final = "MATCH (:Memory {id: $id})<-[r:SUPERSEDES]-() DELETE r"
 _SUPERSEDE: Final = f"""\
@@ -120,6 +121,7 @@ def _corrected(call: Call, memory: StoredMemory, given: dict[str, Any]) -> dict[
         values["cued"] = None if values["cues"] else False  # they are no distilling model's, and it adds none again
     if any(values.get(name) != old.get(name) for name in ("content", "at")):
         values["refers_to"] = refers_to(values["content"], values.get("at") or call.now, call.zone)
+        values["own_refers_to"] = None
     if given.keys() & {"content", "object"} and revision_of(values) != revision_of(old):
         values["revision"] = revision_of(values)
     if "trust" in given:
@@ -276,7 +278,8 @@ def _forgettable(call: Call, id: str) -> dict[str, Any]:
 
 def _release_superseded(call: Call, id: str, memory: dict[str, Any]) -> list[Any]:
     """Take back the ends that a retracted memory had caused, and return the memories concerned."""
-    if memory["status"] == "ended":  # what it had replaced stays outdated
+    is_replaced = memory["status"] == "ended" or (memory["status"] in CURRENT and memory["ended_by"])
+    if is_replaced:  # what it had replaced stays outdated
         call.rows(_HAND_OVER, id=id, next=memory["ended_by"])
     return [old for (old,) in call.rows(_RESTORE, id=id)]
 
@@ -290,7 +293,8 @@ def revive_one(call: Call, memory: StoredMemory) -> bool:
     """Make a memory current, and end those it had superseded. Return False if there is nothing to take back."""
     old = memory.values
     has_expired = memory.is_current_or_lapsed and has_passed(memory.expiry, call.context.now_ns)
-    if memory.is_current_or_lapsed and not has_expired:
+    was_ended = old.get("status") == "ended" or (memory.status == "ended" and "ended_by" in old)
+    if memory.is_current_or_lapsed and not (has_expired or was_ended):
         return False
     values: dict[str, Value] = {"status": "active", "checked_at": call.now}
     if "removed" in old:
@@ -307,8 +311,7 @@ def revive_one(call: Call, memory: StoredMemory) -> bool:
         call.rows(_DETACH_SUCCESSORS, id=memory.id)
         call.rows(_END_AGAIN, id=memory.id, current=list(CURRENT))
     # A forgotten fact returns to its place in the past, but an ended one cannot get ahead of a later one.
-    was_ended = memory.topic is not None and old["status"] == "ended"
-    if was_ended and (later := StoredMemory(call, memory.id).values.get("ended_by")):
+    if was_ended and memory.topic is not None and (later := StoredMemory(call, memory.id).values.get("ended_by")):
         raise ArgumentError(f"The later fact `{later}` ends memory `{memory.id}`.", hint="Retract that first.")
     return True
 

@@ -12,6 +12,7 @@ from memoradb.core.values import Value
 
 from ..call import Call
 from ..graph.facts import Topic
+from ..graph.said import expiry_of
 from ..inputs import Item
 from ..model.changing import check_lock, topic_of, version_of
 from ..model.status import status_of
@@ -66,9 +67,9 @@ class StoredMemory:
 
     @property
     def expiry(self) -> DateTime | None:
-        """Its ``valid_to``, unless another memory ends it."""
-        end = self.values.get("valid_to")
-        return end if isinstance(end, DateTime) and "ended_by" not in self.values else None
+        """The end that it was given, unless another memory has ended it."""
+        end = expiry_of(self.values) if self.is_current or "ended_by" not in self.values else None
+        return end if isinstance(end, DateTime) else None
 
     @property
     def own_expiry(self) -> DateTime | None:

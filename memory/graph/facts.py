@@ -26,6 +26,7 @@ from memoradb.core.values import Value
 from ..call import Call, time_of_id
 from ..local_time import bound
 from ..model.visibility import IS_ADMITTED
+from ..schema import CURRENT
 from ..text.normalising import fold
 from .names import IS_OF_SUBJECT, SELF, SPEAKER, USER, Names, key_of, names_by_space
 from .predicates import Predicate, spellings
@@ -258,6 +259,8 @@ class Settled(msgspec.Struct):
     changed: list[Fact]
     new: dict[str, list[Fact]]
     """The id of each new fact, with the facts that it contradicts, even if both have ended."""
+    overtaken: list[tuple[str, str]]
+    """The ids of a new fact, and of a superseded one that would otherwise hold beside it until its successor begins."""
 
 
 class Told:
@@ -328,4 +331,9 @@ class Told:
         changed = settle(facts, self._call.context.now_ns, is_part=topic in self._large)
         start = min(fact.span[0] for fact in new)
         disputed = rivals(f for f in facts if not f.is_superseded and f.status != "archived" and f.span[1] > start)
-        return Settled(changed, {fact.id: disputed.get(fact.id, []) for fact in new})
+        overtaken: list[tuple[str, str]] = []
+        for old in facts:
+            if old.is_superseded and old.ended_by and old.status in CURRENT and not old.is_locked:
+                first, last = old.span
+                overtaken += ((fact.id, old.id) for fact in new if first < fact.span[0] < last)
+        return Settled(changed, {fact.id: disputed.get(fact.id, []) for fact in new}, overtaken)

@@ -3,6 +3,7 @@
 What was said is a set of *cells*, each of which can be edited alone. The cell ``claim`` holds what belongs together,
 and every other property is a cell of its own. A memory's claim has its ``life``, which is the status that it was given,
 and its ``expiry``, the end that it was given. While ``ended_by`` is set, ``own_valid_to`` keeps that end.
+Likewise, ``own_refers_to`` keeps the days in a claim that an upgrade has worked out again.
 
 Nothing is derived for a retracted or locked memory. It keeps the validity that it had, which so counts as said.
 """
@@ -12,11 +13,13 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from typing import Any, Final
 
+from memoradb.core.temporal import DateTime
+
 from ..model.fields import Use, named
 from ..schema import BOOKKEEPING
 
 VALIDITY: Final = ("status", "valid_to", "ended_by", "own_valid_to")
-DERIVED: Final = frozenset((*VALIDITY, "trust", "own_trust", "last"))
+DERIVED: Final = frozenset((*VALIDITY, "trust", "own_trust", "own_refers_to", "last"))
 """The properties that derivation writes. ``last`` is that of a session, and the others are those of a memory."""
 
 LIVES: Final = ("proposed", "active", "pending", "ended", "archived", "retracted")
@@ -35,8 +38,11 @@ def life_of(memory: Mapping[str, Any]) -> str:
 
 def expiry_of(memory: Mapping[str, Any]) -> Any:
     """Return the end that a memory was given, if any."""
-    end = memory.get("valid_to")
-    return end if not memory.get("ended_by") or memory.get("own_valid_to") == end else None
+    end, own = memory.get("valid_to"), memory.get("own_valid_to")
+    if not memory.get("ended_by") or own == end:
+        return end
+    is_cut_short = isinstance(end, DateTime) and isinstance(own, DateTime) and end.utc_ns() < own.utc_ns()
+    return own if is_cut_short else None
 
 
 def said(labels: Iterable[str], properties: Mapping[str, Any]) -> dict[str, Any]:
@@ -48,6 +54,10 @@ def said(labels: Iterable[str], properties: Mapping[str, Any]) -> dict[str, Any]
     labels = sorted(labels)
     is_memory, local = "Memory" in labels, _LOCAL_TO_SESSION if "Session" in labels else _LOCAL
     cells = {name: value for name, value in properties.items() if value is not None and name not in local}
+    if is_memory and "own_refers_to" in cells:
+        cells.pop("refers_to", None)
+        if days := cells.pop("own_refers_to"):
+            cells["refers_to"] = days
     claim = {name: cells.pop(name) for name in sorted(cells.keys() & (_CLAIM if is_memory else _NAMING))}
     claim["labels"] = labels
     if is_memory:

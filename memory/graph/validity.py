@@ -1,4 +1,7 @@
-"""Derive the statuses and ends of memories from what was said, their successors and the facts of their topics."""
+"""Derive the statuses and ends of memories from what was said, their successors and the facts of their topics.
+
+A memory whose successor is announced for a later time gets its end, but stays current until it lapses then.
+"""
 
 from __future__ import annotations
 
@@ -10,6 +13,7 @@ from memoradb.core.pieces import checked
 from memoradb.core.temporal import DateTime
 
 from ..call import Call
+from ..local_time import has_passed, is_announced
 from ..schema import CURRENT
 from .facts import Fact, settle, stored_facts
 from .names import names_by_space
@@ -19,10 +23,10 @@ from .said import VALIDITY, expiry_of, life_of
 _SAME_SPACE: Final = "coalesce(m.space, '') = coalesce(n.space, '')"
 _READ: Final = f"""\
 UNWIND $ids AS id MATCH (m:Memory {{id: id}})
-RETURN m {{node: id(m), .id, .status, .valid_to, .ended_by, .own_valid_to, .locked,
+RETURN m {{node: id(m), .id, .status, .valid_to, .ended_by, .own_valid_to, .locked, .valid_from,
   .subject, .predicate, .space, .project,
   successors: [(m)<-[:SUPERSEDES]-(n:Memory) WHERE {_SAME_SPACE} AND n.id IS NOT NULL
-    | n {{.id, .status, .hidden, start: coalesce(n.valid_from, n.at)}}],
+    | n {{.id, .status, .hidden, .at, .valid_from, start: coalesce(n.valid_from, n.at)}}],
   replaced: [(m)-[:SUPERSEDES]->(n:Memory) WHERE {_SAME_SPACE} | n.id]}}"""
 _EXISTING: Final = "UNWIND $ids AS id MATCH (m:Memory {id: id}) RETURN id"
 _SET: Final = "UNWIND $rows AS row MATCH (m) WHERE id(m) = row[0] SET m += row[1]"
@@ -91,7 +95,7 @@ class Affected:
         rows, retold = list[Any](), set[int]()
         for id, values in new.items():
             old = self.memories[id]
-            if not values["ended_by"] or values["own_valid_to"] != values["valid_to"]:
+            if not values["ended_by"] or values["own_valid_to"] != expiry_of(values):
                 values["own_valid_to"] = None
             if any(values[name] != old[name] for name in VALIDITY):
                 rows.append([old["node"], values])
@@ -117,11 +121,16 @@ class Affected:
             ending = ending or successors
         if not ending or life not in (*CURRENT, "archived"):
             return {"status": life, "valid_to": expiry, "ended_by": None, "own_valid_to": None}
-        start = ending[0]["start"] if life != "archived" and isinstance(ending[0]["start"], DateTime) else None
-        if keeps_ends and memory["valid_to"] not in (None, start):
+        ender = ending[0] if life == "archived" else _first_in_force(ending)
+        start = ender["start"] if life != "archived" and isinstance(ender["start"], DateTime) else None
+        derived_ends = [successor["start"] for successor in ending] if start else []
+        if keeps_ends and not expiry and memory["valid_to"] not in derived_ends:
             expiry = memory["valid_to"]
-        status = life if life == "archived" else "ended"
-        return {"status": status, "valid_to": expiry or start, "ended_by": ending[0]["id"], "own_valid_to": expiry}
+        status, end = life if life == "archived" else "ended", expiry or start
+        # An announcement that is replaced from its own start on will never hold.
+        if start and is_announced(ender, self._call.context.now_ns) and not is_announced(memory, start.utc_ns() - 1):
+            status, end = life, expiry if has_passed(expiry, start.utc_ns()) else start
+        return {"status": status, "valid_to": end, "ended_by": ender["id"], "own_valid_to": expiry}
 
     def _successors(self, id: str) -> list[Any]:
         """Return a memory's successors, oldest first. The newest of a ring has none within the ring."""
@@ -142,6 +151,15 @@ class Affected:
                     found.add(other)
                     waiting.append(other)
         return found
+
+
+def _first_in_force(successors: list[Any]) -> Any:
+    """Return the oldest of some successors. If that was announced in advance, another may begin before it."""
+    oldest = successors[0]
+    if isinstance(oldest["at"], DateTime) and is_announced(oldest, oldest["at"].utc_ns()):
+        dated = [successor for successor in successors if isinstance(successor["start"], DateTime)]
+        return min(dated, key=lambda successor: successor["start"].utc_ns())
+    return oldest
 
 
 def _is_kept(memory: dict[str, Any]) -> bool:

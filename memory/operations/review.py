@@ -341,6 +341,7 @@ def decide(
             merge.function(call, list(ids))
         elif verdict == "supersede":
             supersede(call, ids[0], ids[1:])
+            edit.unsettle(successions=ids)  # the successor may begin later
         else:
             for stored in memories[len(kept) :]:
                 forget_one(call, stored.id, "archived" if verdict == "archive" else "retracted")

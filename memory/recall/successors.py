@@ -26,6 +26,7 @@ from ..conflicts.outlines import Glance, Outline, glance_at, outline_of, terms_o
 from ..conflicts.updates import outdates
 from ..graph.facts import KEY_PREFIX
 from ..graph.names import speaker_of
+from ..local_time import is_announced
 from ..model.status import would_lapse
 from ..schema import CURRENT, MEDIUM, level_of
 from .closeness import Closeness
@@ -284,9 +285,8 @@ class Successors:
 
     def _is_in_force(self, said: Said) -> bool:
         """Return False for a memory that is only proposed, or announced for a later day."""
-        start, at = self._item(said.slot, "valid_from"), self._item(said.slot, "at")
-        is_announced = start is not None and start != at and said.time_ns > self._call.now.utc_ns()
-        return not is_announced and self._item(said.slot, "status") != "proposed"
+        times = {key: self._item(said.slot, key) for key in ("valid_from", "at")}
+        return not is_announced(times, self._call.now.utc_ns()) and self._item(said.slot, "status") != "proposed"
 
     def _was_repeated(self, said: Said, since_ns: int) -> bool:
         """Return whether a memory was said again after a time, which leaves its ``at`` as it was."""

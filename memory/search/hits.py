@@ -13,7 +13,7 @@ from memoradb.core.temporal import DateTime
 from ..call import Call
 from ..graph.metadata import fields_of
 from ..graph.spaces import IN_SPACES
-from ..local_time import local, referred
+from ..local_time import is_announced, local, referred
 from ..model.fields import Use, completed, named
 from ..model.headings import heading_of, is_note
 from ..model.status import has_status
@@ -82,9 +82,10 @@ class Found(msgspec.Struct):
     followed_by: Annotated[str | None, "Id of a later memory that may be on the same subject, and is put first."] = None
     heading: Annotated[str | None, "For an item of a note, its title and headings."] = None
     section: Annotated[Section | None, "The list or section around it, unless a better result has that."] = None
+    valid_from: Annotated[DateTime | None, "When it begins to hold, if that is still to come."] = None
 
 
-_SHOWN: Final = (*named(Use.RECALL), "status", "refers_to")
+_SHOWN: Final = (*named(Use.RECALL), "status", "refers_to", "valid_from")
 HIT: Final = "id(m), [(m)-[:IN_SESSION]->(s) | id(s)][-1], m.id, m.content"
 """The columns that ``whole`` expects, for memories bound to ``m``."""
 _PINNED: Final = f"""\
@@ -158,6 +159,8 @@ def shown(call: Call, fit: float, hits: list[Hit]) -> list[Found]:
     found: list[Found] = []
     for hit, values in _with_properties(call, hits):
         types = [label for label in view.node_labels(hit.slot) if label != "Memory"]
+        is_ahead = is_announced(values, call.context.now_ns)
+        values["valid_from"] = local(values["valid_from"], call.zone) if is_ahead else None
         values["at"] = local(values["at"], call.zone)
         values["status"] = "ended" if hit.has_lapsed else values["status"] or "active"
         values["trust"] = values["trust"] or 3

@@ -47,7 +47,7 @@ class Excerpt(NamedTuple):
 
     def lines(self, *, with_project: bool = False) -> list[str]:
         """Format it, with the path and the marks that the items share in the first line."""
-        first = replace(next(iter(self.items.values())), refers_to=[], outdated_by=None)
+        first = replace(next(iter(self.items.values())), refers_to=[], outdated_by=None, valid_from=None)
         shared = _marks(first, with_project)
         extent = f"all {self.total} items"
         if len(self.items) < self.total:
@@ -85,7 +85,8 @@ def _marks(memory: Found, with_project: bool) -> list[str]:
     former = "perhaps outdated" if memory.outdated_by else former
     project = f"project={memory.project}" if with_project and memory.project else None
     days = f"refers_to={','.join(memory.refers_to)}" if memory.refers_to else None
-    return list(filter(None, (days, former, project, memory.source, f"trust={memory.trust}")))
+    start = f"valid_from={str(memory.valid_from)[:10]}" if memory.valid_from else None
+    return list(filter(None, (days, start, former, project, memory.source, f"trust={memory.trust}")))
 
 
 def _bracketed(marks: list[str]) -> str:

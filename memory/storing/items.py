@@ -31,7 +31,7 @@ from ..graph.predicates import predicate_name
 from ..graph.separating import make_schema_of_spaces
 from ..graph.writes import Node, Writes
 from ..inputs import Item
-from ..local_time import has_passed, refers_to
+from ..local_time import has_passed, is_announced, refers_to
 from ..model import fields
 from ..model.changing import Edit, check_lock
 from ..model.cues import tidied
@@ -358,7 +358,7 @@ class _Storing:
             held = self._new.get(id)
             if held is None:
                 held = dict(zip(_HOLDS, self._call.rows(_HELD, id=id)[0], strict=True)) | self._changed.get(id, {})
-            if held.get("ended_by") == by and held["status"] == "ended":
+            if held.get("ended_by") == by and held["status"] in (*CURRENT, "ended"):
                 continue
             check_lock(id, held.get("locked"))
             ended.append(id)
@@ -366,9 +366,10 @@ class _Storing:
             if held["status"] == "conflict":
                 self._unsettled.append(id)
             self._writes.link("SUPERSEDES", ("Memory", by), ("Memory", id))
-            if held["status"] not in CURRENT or held["valid_to"] or by not in self._new:
+            is_deferred = is_announced(item, self._call.context.now_ns) or held.get("ended_by")
+            if held["status"] not in CURRENT or held["valid_to"] or by not in self._new or is_deferred:
                 self._irregular.append(id)
-            if held["status"] in CURRENT:
+            if held["status"] in CURRENT and not is_deferred:
                 since = item.get("valid_from") or item.get("at") or self._call.now
                 self._hold(id, {"status": "ended", "valid_to": held["valid_to"] or since, "ended_by": by})
             elif held["status"] == "pending":  # an ended one could become current again
@@ -441,6 +442,9 @@ class _Storing:
             self._hold(fact.id, fact.holds)
             if fact.ended_by in settled.new:
                 self._told[fact.ended_by].ended.append(fact.id)
+        for id, old in settled.overtaken:
+            if old not in self._told[id].ended:
+                self._told[id].ended += self._supersede(id, [old], cast("Item", self._new[id]))
         for id, others in settled.new.items():
             stored, new = self._told[id], self._new[id]
             for other in others:

@@ -119,6 +119,8 @@ def show_memories(memories: Sequence[Found | Remembered], space: str | None, exe
         other = (name := getattr(memory, "space", None)) and name != space and f"space {name}"
         database = getattr(memory, "database", None)
         days = memory.refers_to and f"refers to {', '.join(memory.refers_to)}"
+        is_dated = memory.valid_from and memory.valid_from != memory.at
+        start = is_dated and f"valid from {str(memory.valid_from).partition('T')[0]}"
         text = memory.content
         if offsets := getattr(memory, "passage", None):
             lengths = execute(f"{'USE $database ' * bool(database)}{_LENGTH}", {"id": memory.id, "database": database})
@@ -137,7 +139,7 @@ def show_memories(memories: Sequence[Found | Remembered], space: str | None, exe
             listed.update(item.id for item in section.items)
             text = section.heading if memory.id in listed else text
         say_memory(
-            (memory.id, day, days, memory.type, status, memory.speaker, *place, origin_word(memory.source)), text
+            (memory.id, day, days, start, memory.type, status, memory.speaker, *place, origin_word(memory.source)), text
         )
         if section:
             _say_section(section)
