@@ -17,7 +17,7 @@ from typing import Any, Final
 
 from msgspec.structs import replace
 
-from memoradb.consensus.raft.messages import FORMAT
+from memoradb.consensus.raft.messages import FORMAT, MIGRATION_FORMAT
 from memoradb.core.clock import Clock
 from memoradb.core.errors import (
     AuthenticationError,
@@ -131,6 +131,7 @@ class RunningMember:
         self._core = core_of(self.database)  # which lives only as long as something refers to it
         self._core.make_route = partial(ClusterRoute, self)
         self.operator = Operator(self, replace(contact, peer=self.address), bolt)
+        self.watch(self.database.backend.local().resume_upgrades)  # once it leads, and after `finalize`
         self._link = Link(self.replica, child, start_voter, self._heard)
         self._link.start()
         stack.callback(self._link.close)
@@ -151,6 +152,7 @@ class RunningMember:
     ) -> Engine:
         limits: dict[str, Any] = {"history": history, "memory_limit": memory_limit, "history_cache": history_cache}
         self.replica = Replica(RealVfs(), path, self.number, self._uuid, clock, background=True, **limits)
+        self.replica.engine.may_upgrade = self._may_upgrade
         return self.replica.engine
 
     def close(self) -> None:
@@ -198,6 +200,9 @@ class RunningMember:
         return self.replica.is_handing_over
 
     def is_finalized(self) -> bool:
+        return self.replica.status.membership.roster.format >= MIGRATION_FORMAT
+
+    def _may_upgrade(self) -> bool:
         return self.replica.status.membership.roster.format >= FORMAT
 
     def delay_handover(self, is_busy: Callable[[], object]) -> None:

@@ -12,6 +12,7 @@ Each line below imports only from those after it; ``pyproject.toml`` has the exa
   ``transfer/`` imports.
 - ``erasing/`` removes memories for good.
 - ``editing/`` corrects, merges and forgets memories; ``history/`` reads their changes from the log, and undoes them.
+- ``upgrades/`` brings what earlier releases stored up to date, when ``upgrading`` finds that it is needed.
 - ``storing/`` stores new ones.
 - ``search/`` finds them, with the ranking of ``recall/`` and the filters of ``selection``.
 - ``provenance/`` knows their sources, ``conflicts/`` compares their wording, and ``embed/`` computes their vectors.

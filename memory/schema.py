@@ -5,6 +5,7 @@ Memories form an ordinary graph that MemQL can query. ``docs/memory/schema.md`` 
 
 ======================================= ================================================================================
 ``own_trust``, ``own_valid_to``         The given values, while sources cap the trust or ``ended_by`` sets the end.
+``own_refers_to``                       The days that an earlier release read from its text, if they were upgraded.
 ``revision``, ``checked``               The latest correction, and the states of its sources that were accepted.
 ``retracted_text``, ``retracted_fact``  Hashes by which a retracted claim is recognised.
 ``withheld``, ``replaces``              Whether models are denied it, and what it will supersede once it is approved.
@@ -13,6 +14,7 @@ Memories form an ordinary graph that MemQL can query. ``docs/memory/schema.md`` 
 ``held_expiry``                         The expiry that a hold suspends.
 ``sources``, ``removed``                Its imports, and its status before they were removed.
 ``readmitted``                          Whether it was imported with ``--erased``.
+``kept``                                Whether a machine kept it when another had erased it.
 ``position``, ``heading``               Its place in a note, and its heading path if a correction left that out.
 ``branch``, ``changed``, ``unprompted`` Of a captured answer: the branch, the changed files, and that nobody asked.
 ``distilled``, ``cued``                 The runs of the language model that wrote it, and that were asked for its cues.
@@ -33,6 +35,7 @@ from collections.abc import Iterable
 from typing import TYPE_CHECKING, Any, Final, Self
 
 from .fields import Choice, Level
+from .upgrading import record_if_new
 
 if TYPE_CHECKING:
     from memoradb.core.values import Value
@@ -231,6 +234,7 @@ def make_schema(call: Call) -> None:
     view, layer = call.context.view, call.layer
     if view.schema_version == layer.schema_seen:
         return
+    record_if_new(call)
     there = {definition.name for definition in view.indexes()}
     if "memory_concept" in there:  # of older stores; memories of the type Concept have this label, and may share a key
         call.rows("DROP CONSTRAINT memory_concept")

@@ -15,7 +15,7 @@ from msgspec import Struct
 from msgspec.structs import replace
 
 from memoradb.consensus.raft.membership import Change, Configuration
-from memoradb.consensus.raft.messages import FORMAT
+from memoradb.consensus.raft.messages import FORMAT, MIGRATION_FORMAT
 from memoradb.core.errors import ConfigurationError, CorruptionError, ForeignDirectory, MembershipRefused
 from memoradb.server.peers.addresses import split_address
 from memoradb.server.peers.authority import Authority, fingerprint
@@ -81,8 +81,8 @@ def init(path: str, listen: str, advertise: str | None = None, format: int = 0, 
     _refuse_member(vfs, path)  # a clearer answer than that a running member has the lock
     with _locked(vfs, path, create=True) as uuid:
         _refuse_member(vfs, path)
-        if (_cipher := unlock(vfs, path, creates=format == FORMAT)) and format < FORMAT:
-            raise ConfigurationError(f"An encrypted database needs the cluster format {FORMAT}.")
+        if (_cipher := unlock(vfs, path, creates=format >= MIGRATION_FORMAT)) and format < MIGRATION_FORMAT:
+            raise ConfigurationError(f"An encrypted database needs the cluster format {MIGRATION_FORMAT}.")
         return _found(vfs, path, uuid, seat, format, token)
 
 

@@ -16,9 +16,10 @@ from .membership import Configuration
 NOBODY: Final = 0
 """The id that stands for "no member"."""
 
-FORMAT: Final = 3
-"""The latest format that this version supports; see ``consensus.codec``. Format 3 has the messages of 2, and lets
-migrations of the graph begin."""
+FORMAT: Final = 4
+"""The latest format that this version supports; see ``consensus.codec``. Upgrades of stored memories wait for it."""
+MIGRATION_FORMAT: Final = 3
+"""The first format with users, erasure, encryption and separate spaces."""
 
 
 class EntryKind(IntEnum):

@@ -17,6 +17,7 @@ from memoradb.storage.view import ERASURES, Element, GraphView
 from ..activity.question_log import ITEMS_MAX, excerpt
 from ..schema import BOOKKEEPING
 from ..storing.rejection import KEYS
+from ..upgrading import is_upgrade
 from .undo import id_of, undone_by
 
 if TYPE_CHECKING:
@@ -111,6 +112,8 @@ def _digest(view: GraphView, commit: Commit, seen: Seen) -> Digest:
     if ERASURES in dict(changes.notes):  # its other writes only repair what stays, and nothing can be undone
         about = Origin(origin.principal, origin.tool)
         return Digest(commit.position, commit.transaction, commit.time_us, about, "changed", [], 0, ["erased"], [])
+    if is_upgrade(changes):
+        return Digest(commit.position, commit.transaction, commit.time_us, Origin(), None, [], 0, [], [])
     texts: dict[Any, Any] = {}
     effects: list[str] = []
     for new in changes.new_nodes:

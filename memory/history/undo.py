@@ -32,6 +32,7 @@ from ..model.visibility import check_visible, is_admitted, text_of
 from ..schema import BOOKKEEPING, CURRENT, FORGOTTEN, RESTS_ON, MemoryType, Relation
 from ..storing.rejection import retraction
 from ..storing.withholding import POLICY
+from ..upgrading import is_upgrade, upgrade
 from .log_tail import LogTail
 
 NOTE: Final = "memory.undoes"
@@ -121,7 +122,7 @@ class _Undoing:
         self._tail = tail
         self._together = together
         self._number, self._position = commit.transaction, commit.position
-        changes = changes_of(commit.changeset, "")
+        changes = [] if is_upgrade(commit.changeset) else changes_of(commit.changeset, "")
         nodes = [change for change in changes if change.kind == "node"]
         self._new = {id_of(change.element) for change in nodes if change.change == "created"}
         labels = {node: self._labels(node) for node in checked([id_of(change.element) for change in nodes])}
@@ -189,6 +190,7 @@ class _Undoing:
         old_values = {node: self._old_values(node, version) for node, version in mine.items()}
         self._put_back_links()
         self._edit.set(old_values, overrides_lock=True)
+        upgrade(call, old_values)  # they may be those of an earlier release
         if self._gained or self._lost:
             self._edit.unsettle(trusts=[id for _, id in memories if isinstance(id, str)])
         for node in self._settings:
@@ -206,7 +208,10 @@ class _Undoing:
         for later in reversed(others):
             if later.transaction in undone or later.transaction in self._together:
                 continue
-            if undoes := undone_by(self._tail.commit(later.transaction)):
+            commit = self._tail.commit(later.transaction)
+            if is_upgrade(commit.changeset):
+                continue
+            if undoes := undone_by(commit):
                 undone |= dict.fromkeys(undoes, later.transaction)
             elif self._stands_on(node, later, mine):
                 raise ArgumentError(
@@ -292,6 +297,8 @@ class _Undoing:
             names.remove("ended_by")  # without it, an end that was derived since would count as given
         if "content" in names:
             names |= _CUES
+        if names & {"content", "at", "refers_to"}:  # an upgrade may have changed these since
+            names |= {"refers_to", "own_refers_to"}
         values = {name: before.get(name) for name in sorted(names - {TYPE})}
         if "held" in values and self._call.is_by_model:
             raise ArgumentError("Only a person can place or release a hold.")

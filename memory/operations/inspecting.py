@@ -18,6 +18,7 @@ from ..schema import BOOKKEEPING, IS_MEMORY
 from ..search.similar import similar_to
 from ..selection import SHOWN, Remembered, shown
 from ..storing.rejection import KEYS
+from ..upgrading import TOOL, is_upgrade
 from .listing import EXCERPT, LISTED, Listed, listed, with_values
 
 _AROUND_MAX: Final = 20
@@ -28,9 +29,11 @@ _HIDDEN: Final = BOOKKEEPING | {
     "key",
     "sources",
     "readmitted",
+    "kept",
     "undecided",
     "distilled_up_to",
     "revision",
+    "own_refers_to",
     "own_trust",
     "own_valid_to",
     *KEYS,
@@ -163,12 +166,21 @@ def history(call: Call, id: _Id, *, limit: Limit = 20) -> History:
         type = next((label.lower() for label in labels if label != "Memory"), None)
         if type != earlier_type:
             before["type"], after["type"], earlier_type = earlier_type, type, type
+        if tool == TOOL and _is_upgrade(call, transaction):
+            continue
         if before or after or "version" in new:  # a change of topics shows only in the version
             revisions.append(Revision(change, transaction, at, client, tool, reason, before, after))
     newest = revisions[::-1][:limit]
     for revision in newest:
         _cut_texts([values for values in (revision.before, revision.after) if isinstance(values.get("content"), str)])
     return History(newest, len(revisions), with_values(_HISTORY, {"id": id}))
+
+
+def _is_upgrade(call: Call, transaction: int) -> bool:
+    """Look at the commit itself, since any caller can name a tool."""
+    log = call.layer.engine.storage.history
+    commit = log.commit_at(log.position_of_transaction(transaction))
+    return commit is not None and is_upgrade(commit.changeset)
 
 
 def _shared_start(one: str, other: str) -> int:

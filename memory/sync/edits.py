@@ -11,6 +11,7 @@ from memoradb.storage.view import Element, GraphView
 
 from ..call import Call
 from ..schema import BOOKKEEPING
+from ..upgrading import is_upgrade
 from .nodes import KINDS, count_records
 from .state import PREFIX, State
 
@@ -37,6 +38,8 @@ def edited(call: Call, state: State) -> dict[int, int] | None:
             changes = commit.changeset
             if changes.size and PREFIX + state.group in dict(changes.notes):  # a round numbers its own writes
                 recorded = commit.position
+                continue
+            if is_upgrade(changes):
                 continue
             times.update(dict.fromkeys(_touched(call.context.view, changes), commit.time_us))
             if len(changes.delete_relationships):

@@ -28,6 +28,7 @@ def follow_moves(call: Call, claims: Mapping[str, Mapping[str, Any]]) -> set[int
         changes: dict[str, Any] = {}
         if claim.get("revision") and not memory["revision"]:
             changes |= {key: claim.get(key) for key in ("content", "object", "refers_to", "revision")}
+            changes["own_refers_to"] = None
         if claim["life"] == "retracted":
             changes |= retraction(memory | changes) | (HIDDEN if claim.get("hidden") else {})
         if changes:

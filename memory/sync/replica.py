@@ -19,6 +19,7 @@ from memoradb.storage.erasure.receipts import latest
 from ..call import Call
 from ..graph.erased import Erased, Mark, by_id, ids_in
 from ..provenance.deriving import derive, surroundings
+from ..upgrading import upgrade
 from . import confirmations, records, state, undecided, versions
 from .conflicts import DEFAULT_RANK, Repairs, copies, outdated_cues, rank_of, respell, withhold_copies
 from .deletions import Deletions
@@ -439,6 +440,7 @@ class _Round:
 
         self._nodes.find(edited_here)
         changed = respell(self._call, written) | follow_moves(self._call, self._orphans)
+        upgrade(self._call, [*written, *changed])
         changed |= withhold_copies(self._call, self._orphans, self._late_copies)
         changed |= derive(self._call, [*around, *(affected or ()), *written, *changed, *self._nodes.ids(edited_here)])
         changed |= self._repair(kept)

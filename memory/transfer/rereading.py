@@ -145,6 +145,7 @@ def _differences(call: Call, old: Any, item: Any, is_original: bool, is_untouche
     if values.keys() & {"at", "content"}:
         new = old | values
         values["refers_to"] = refers_to(new["content"], new["at"], call.zone)
+        values["own_refers_to"] = None
     return with_stale_vectors(values)
 
 

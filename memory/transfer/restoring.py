@@ -22,6 +22,7 @@ from ..model.changing import settle
 from ..operations.transfer import IDENTITY, Imported, Links, Node, Origin, identity
 from ..schema import CURRENT, FORGOTTEN, RESTS_ON, make_schema
 from ..storing.rejection import Rejections
+from ..upgrading import upgrade
 from .enlisting import add_entries, bring_back, record_source
 from .importing import DOCUMENT_INDEX
 from .revising import revise
@@ -32,7 +33,7 @@ RETURN n.{1}, n {{.status, .removed, .sources, .locked, .space, node: id(n), ver
 _BY_KEY: Final = (
     "UNWIND $keys AS key MATCH (m:Memory {key: key}) RETURN key, m {.id, .space, .project, .content, .status}"
 )
-_CREATE: Final = "UNWIND $rows AS row CREATE (n:$($labels)) SET n = row"
+_CREATE: Final = "UNWIND $rows AS row CREATE (n:$($labels)) SET n = row RETURN id(n)"
 _EXTEND: Final = "UNWIND $rows AS row MATCH (s) WHERE id(s) = row.node AND s.last < row.last SET s.last = row.last"
 _LINKED: Final = "UNWIND $nodes AS node MATCH (a)-[r]->(b) WHERE id(a) = node RETURN node, type(r), id(b)"
 _LINK: Final = """\
@@ -102,7 +103,8 @@ def restore_nodes(call: Call, nodes: Sequence[Node], links: Sequence[Links], sou
     for labels, rows in new.items():
         if "ImportedDocument" in labels:
             call.rows(DOCUMENT_INDEX)
-        call.rows(_CREATE, labels=list(labels), rows=rows)
+        created: list[Any] = call.rows(_CREATE, labels=list(labels), rows=rows)
+        upgrade(call, [node for (node,) in created])
     return counts
 
 
@@ -157,7 +159,9 @@ def restore_links(call: Call, all_links: Sequence[Links]) -> None:
         separate(call)
     if new.keys() & RESTS_ON:  # this store may trust a source less than the exported one did
         settle(call, trusts=[str(one["start"][1]) for one in all_links if one["start"][0] == "Memory"])
-    _settle_facts(call, [*(row["source"] for row in new["ABOUT"]), *(row["target"] for row in new["SUPERSEDES"])])
+    superseded = [row["target"] for row in new["SUPERSEDES"]]
+    upgrade(call, superseded)
+    _settle_facts(call, [*(row["source"] for row in new["ABOUT"]), *superseded])
 
 
 def _settle_facts(call: Call, nodes: list[int]) -> None:

@@ -25,6 +25,7 @@ from ..operations.transfer import Node
 from ..provenance.deriving import derive
 from ..schema import CURRENT
 from ..storing.rejection import KEYS
+from ..upgrading import upgrade
 
 _TOLD: Final = {name: type_of(name) for name in (*named(Use.TELL), "at")}
 _OURS: Final = f"""\
@@ -118,6 +119,7 @@ def _copy(call: Call, node: Node) -> bool:
     labels, values = stored(said(node["labels"], unlocked | {"id": id, "copy_of": theirs["id"]}))
     created: list[Any] = call.rows(_COPY, id=theirs["id"], labels=labels, values=values)
     derive(call, [node for (node,) in created])
+    upgrade(call, [node for (node,) in created])
     return bool(created)
 
 

@@ -73,7 +73,7 @@ class Member(Protocol):
         ...
 
     def is_finalized(self) -> bool:
-        """Return whether the cluster uses the newest format, so that migrations may begin."""
+        """Return whether the cluster uses a format in which migrations may begin."""
         ...
 
     def delay_handover(self, is_busy: Callable[[], object]) -> None:

@@ -488,6 +488,9 @@ class Database(Imports, Exports, HasMemory):
     def _check_import(self) -> None:
         self.backend.local().check_import()
 
+    def _upgrade_memories(self) -> None:
+        self.backend.local().repeat_upgrades()
+
     def _loader(self) -> BulkLoader:
         from .bulk.loader import BulkLoader
 

@@ -12,7 +12,14 @@ from typing import TYPE_CHECKING, Any
 
 from memoradb.core import signals
 from memoradb.core.clock import Clock
-from memoradb.core.errors import ConsensusError, DatabaseClosed, MemQLSyntaxError, StorageError, TransactionError
+from memoradb.core.errors import (
+    ConsensusError,
+    DatabaseClosed,
+    MemoraDBError,
+    MemQLSyntaxError,
+    StorageError,
+    TransactionError,
+)
 from memoradb.core.origin import Origin
 from memoradb.core.rng import Random
 from memoradb.core.spaces import Spaces
@@ -85,6 +92,8 @@ class LocalBackend:
         engine.set_up_purger(partial(_set_up_purger, engine, self.question_log))
         self.sync = cache(partial(_background_sync, self.query_engine, self.memory_layer))
         self.query_engine.procedures.further["sync"] = partial(_sync_procedures, self.sync)
+        self._upgrading: threading.Thread | None = None
+        self._begin_upgrades()
         if any(name.startswith("memory.sync.") for name in engine.store.notes):
             self.sync().start()
 
@@ -95,6 +104,38 @@ class LocalBackend:
             self.chosen_models.resume()
         if "memory.model" in self.storage.store.notes:  # importing the name would load the memory layer
             self.memory_layer().distiller.start()
+
+    def _begin_upgrades(self) -> None:
+        """Upgrade the newest memories, which in a small store are all, and leave the others to a thread."""
+        if not _needs_upgrades(self.storage):
+            return
+        from memoradb.memory.upgrades.running import steps
+
+        has_threads = self.storage.store.builder is not None
+        with suppress(MemoraDBError):  # the memories can be read as they are, and the thread tries again
+            for _ in steps(self.memory_layer()):
+                if has_threads:
+                    break
+        if has_threads:
+            self.resume_upgrades()
+
+    def repeat_upgrades(self) -> None:
+        """Upgrade the memories again, after some have come in past the memory layer."""
+        from memoradb.memory.upgrading import clear_record
+
+        clear_record(self.storage)
+        self._begin_upgrades()
+
+    def resume_upgrades(self) -> None:
+        """Upgrade old memories in the background, if that is due and not under way."""
+        if not (self._upgrading and self._upgrading.is_alive()) and _needs_upgrades(self.storage):
+            self._upgrading = threading.Thread(target=self._upgrade, name="memoradb-upgrades", daemon=True)
+            self._upgrading.start()
+
+    def _upgrade(self) -> None:
+        from memoradb.memory.upgrades.running import run
+
+        run(self.memory_layer())
 
     def execute(
         self,
@@ -219,6 +260,14 @@ def _lineage() -> Lineage:
     from memoradb.memory.model import lineage
 
     return lineage
+
+
+def _needs_upgrades(engine: Engine) -> bool:
+    if "Memory" not in engine.store.snapshot().labels():  # a plain graph loads nothing for this
+        return False
+    from memoradb.memory.upgrading import is_due
+
+    return is_due(engine)
 
 
 def _separate_spaces(engine: Engine, layer: Callable[[], MemoryLayer]) -> None:

@@ -94,6 +94,10 @@ class Imports:
         """Return what loads columns, after the same check."""
         raise NotImplementedError
 
+    def _upgrade_memories(self) -> None:
+        """Bring the memories up to date, since an earlier release may have exported those that came in."""
+        raise NotImplementedError
+
     # --- one table
 
     @forwarded
@@ -458,6 +462,7 @@ class Imports:
 
         if bad_rows is not None and self.storage.path is not None:
             refuse_inside(self.storage.path, os.fspath(bad_rows), named=self.path)
+        memories = len(self.storage.snapshot().nodes_with_label("Memory"))
         done = GraphImport(
             self.storage,
             source,
@@ -466,6 +471,8 @@ class Imports:
             match=match,
             report=progress,
         ).run()
+        if len(self.storage.snapshot().nodes_with_label("Memory")) > memories:
+            self._upgrade_memories()
         return replace(done, notes=(*notes, *done.notes))
 
 

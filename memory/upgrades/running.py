@@ -1,0 +1,72 @@
+"""Take all memories of a store through the upgrades that it has not had, in short transactions.
+
+The newest come first, since they are asked for most. Each commit notes how far it has got, so the next process that
+holds the store goes on from there.
+"""
+
+from __future__ import annotations
+
+import logging
+import time
+from collections.abc import Iterator
+from typing import TYPE_CHECKING, Final
+
+import numpy as np
+
+from memoradb.core.arrays import slots_of
+from memoradb.core.errors import ConsensusError, DatabaseClosed, MemoraDBError
+from memoradb.core.origin import Origin
+from memoradb.memql.options import Options
+from memoradb.memql.procedures.registry import make_procedure
+from memoradb.storage.view import Element
+
+from ..call import Call
+from ..upgrading import PROGRESS, RECORD, TOOL, UPGRADES, is_due, missing, upgrade
+
+if TYPE_CHECKING:
+    from ..layer import MemoryLayer
+
+BATCH: Final = 500
+"""Memories per transaction. Other writers wait for one, and so does whoever opens the store."""
+RETRY_SECONDS: Final = 5.0
+
+_OPTIONS: Final = Options(origin=Origin(tool=TOOL))
+_PROCEDURE: Final = make_procedure("memory.upgrade", (), (), list, mode="WRITE")
+
+
+def steps(layer: MemoryLayer) -> Iterator[bool]:
+    """Commit one batch for each item, which says whether more are left."""
+    storage = layer.engine.storage
+    view, names = storage.snapshot(), missing(storage)
+    nodes = np.sort(view.ids(Element.NODE, slots_of(view.nodes_with_label("Memory"))))
+    match view.notes.get(PROGRESS):
+        case [begun, int(lowest)] if begun == names:  # a later release with further upgrades starts again
+            nodes = nodes[nodes < lowest]
+    while True:
+        nodes, batch = nodes[:-BATCH], nodes[-BATCH:].tolist()
+        with storage.begin_maintenance(_OPTIONS.origin) as transaction:
+            with layer.engine.context_of(_PROCEDURE, _OPTIONS, transaction) as context:
+                upgrade(Call(context, layer), batch, names)
+                context.writer.put_note(PROGRESS, [names, batch[0]] if len(nodes) else None)
+                if not len(nodes):
+                    context.writer.put_note(RECORD, list(UPGRADES))
+            transaction.commit()
+        yield len(nodes) > 0
+        if not len(nodes):
+            return
+
+
+def run(layer: MemoryLayer) -> None:
+    """Commit batches until all are done, the database is closed, or another member of the cluster leads."""
+    while is_due(layer.engine.storage):
+        try:
+            started = time.monotonic()
+            for _ in steps(layer):
+                time.sleep(time.monotonic() - started)  # leaves half of the time to hooks and other requests
+                started = time.monotonic()
+        except DatabaseClosed:
+            return
+        except MemoraDBError as error:  # for example a full disk
+            if not isinstance(error, ConsensusError):
+                logging.getLogger(__name__).warning("Upgrading the memories failed and will be retried: %r", error)
+            time.sleep(RETRY_SECONDS)

@@ -1,0 +1,103 @@
+"""Which upgrades there are, which of them a store has had, and how old forms are recognised when they arrive.
+
+The upgrades themselves are in ``upgrades/``, which only a store with old data imports. A new store begins with all of
+them in its record. Opening a store imports this module, so it loads little.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable
+from importlib import import_module
+from typing import TYPE_CHECKING, Any, Final
+
+if TYPE_CHECKING:
+    from memoradb.storage.changeset import Changeset
+    from memoradb.storage.engine import Engine
+
+    from .call import Call
+
+RECORD: Final = "memory.upgrades"
+"""Name of the graph note with the names of the upgrades that the store has had."""
+PROGRESS: Final = "memory.upgrades.progress"
+"""Name of the graph note that each commit of an upgrade writes, and no other. See ``upgrades.running``."""
+TOOL: Final = "upgrade"
+"""The tool in the origin of those commits."""
+
+_EACH: Final = """\
+UNWIND $nodes AS node MATCH (m:Memory) WHERE id(m) = node AND m.key IS NOT NULL AND m.status IS NOT NULL"""
+_DAYS: Final = f"{_EACH} AND NOT m:Summary RETURN node, m.content, m.at, m.refers_to"
+_ENDED_EARLY: Final = f"""\
+{_EACH} AND m.status = 'ended' AND NOT coalesce(m.locked, false)
+MATCH (m)<-[:SUPERSEDES]-(n:Memory) WHERE n.id = m.ended_by AND n.valid_from > $now AND n.valid_from <> n.at
+RETURN DISTINCT node"""
+
+
+def _with_other_days(call: Call, nodes: list[int]) -> list[int]:
+    from .local_time import refers_to
+
+    found: list[int] = []
+    rows: list[Any] = call.rows(_DAYS, nodes=nodes)
+    for node, text, at, days in rows:
+        if isinstance(text, str) and days != refers_to(text, at, call.zone):
+            found.append(node)
+    return found
+
+
+def _ended_early(call: Call, nodes: list[int]) -> list[int]:
+    rows: list[Any] = call.rows(_ENDED_EARLY, nodes=nodes, now=call.now)
+    return [node for (node,) in rows]
+
+
+UPGRADES: Final[dict[str, Callable[[Call, list[int]], list[int]]]] = {
+    "days": _with_other_days,
+    "successions": _ended_early,
+}
+"""In their order, the name of each upgrade, which is its module in ``upgrades/``, and what finds the memories that may
+need it among some nodes."""
+
+
+def missing(storage: Engine) -> list[str]:
+    """Return the upgrades that a store has not had."""
+    done = storage.store.snapshot().notes.get(RECORD)
+    return [name for name in UPGRADES if not (isinstance(done, list) and name in done)]
+
+
+def is_due(storage: Engine) -> bool:
+    """Return whether a store may have old data, and this process can upgrade it now."""
+    if not (missing(storage) and storage.leads and storage.may_upgrade()) or storage.failure:
+        return False
+    view = storage.store.snapshot()
+    # Other programs use the label too, but not this index.
+    return any(index.name == "memory_key" for index in view.indexes()) and bool(view.nodes_with_label("Memory"))
+
+
+def is_upgrade(changes: Changeset) -> bool:
+    """Return whether a commit is an upgrade's, and so nobody's edit."""
+    return any(name == PROGRESS for name, _ in changes.notes)
+
+
+def record_if_new(call: Call) -> None:
+    """Record that a store without memories needs no upgrade, unless an earlier release may still write to it."""
+    storage = call.layer.engine.storage
+    if missing(storage) and storage.may_upgrade():
+        views = storage.store.snapshot(), call.context.view  # the caller may not see all, or may have created some
+        if not any(view.nodes_with_label("Memory") for view in views):
+            call.context.writer.put_note(RECORD, list(UPGRADES))
+
+
+def clear_record(storage: Engine) -> None:
+    """Make all upgrades due again."""
+    with storage.begin_maintenance() as transaction:
+        for name in (RECORD, PROGRESS):
+            transaction.overlay.put_note(name, None)
+        transaction.commit()
+
+
+def upgrade(call: Call, nodes: Iterable[int], names: Iterable[str] = UPGRADES) -> None:
+    """Bring the memories among some nodes up to date, in the caller's transaction. Whatever brings any calls this."""
+    wanted = sorted(set(nodes))
+    if not wanted or not call.layer.engine.storage.may_upgrade():  # the pass after `finalize` finds them
+        return
+    for name in names:
+        if old := UPGRADES[name](call, wanted):
+            import_module(f"{__package__}.upgrades.{name}").upgrade(call, old)
