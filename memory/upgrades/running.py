@@ -26,16 +26,16 @@ from ..upgrading import PROGRESS, RECORD, TOOL, UPGRADES, is_due, missing, upgra
 if TYPE_CHECKING:
     from ..layer import MemoryLayer
 
-BATCH: Final = 500
-"""Memories per transaction. Other writers wait for one, and so does whoever opens the store."""
+BATCH: Final = 250
+"""Memories per transaction. Opening a store waits for the first."""
 RETRY_SECONDS: Final = 5.0
 
 _OPTIONS: Final = Options(origin=Origin(tool=TOOL))
 _PROCEDURE: Final = make_procedure("memory.upgrade", (), (), list, mode="WRITE")
 
 
-def steps(layer: MemoryLayer) -> Iterator[bool]:
-    """Commit one batch for each item, which says whether more are left."""
+def steps(layer: MemoryLayer) -> Iterator[None]:
+    """Commit one batch after the other, and yield after each."""
     storage = layer.engine.storage
     view, names = storage.snapshot(), missing(storage)
     nodes = np.sort(view.ids(Element.NODE, slots_of(view.nodes_with_label("Memory"))))
@@ -44,14 +44,18 @@ def steps(layer: MemoryLayer) -> Iterator[bool]:
             nodes = nodes[nodes < lowest]
     while True:
         nodes, batch = nodes[:-BATCH], nodes[-BATCH:].tolist()
+        old: list[int] = []
+        with layer.engine.context_of(_PROCEDURE, _OPTIONS) as context:  # the slow part needs no writer lock
+            for name in names:
+                old += UPGRADES[name](Call(context, layer), batch)
         with storage.begin_maintenance(_OPTIONS.origin) as transaction:
             with layer.engine.context_of(_PROCEDURE, _OPTIONS, transaction) as context:
-                upgrade(Call(context, layer), batch, names)
+                upgrade(Call(context, layer), old, names)
                 context.writer.put_note(PROGRESS, [names, batch[0]] if len(nodes) else None)
                 if not len(nodes):
                     context.writer.put_note(RECORD, list(UPGRADES))
             transaction.commit()
-        yield len(nodes) > 0
+        yield
         if not len(nodes):
             return
 

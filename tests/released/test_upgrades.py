@@ -144,21 +144,15 @@ def test_a_large_store_is_upgraded_in_the_background(store, ids, monkeypatch):
 
 
 def test_an_interrupted_upgrade_goes_on_where_it_was(store, ids, monkeypatch):
-    batches = []
-
-    def upgrade(call, nodes, names):
-        batches.append(nodes)
-        upgrading.upgrade(call, nodes, names)
-
     monkeypatch.setattr(running, "BATCH", 4)
-    monkeypatch.setattr(running, "upgrade", upgrade)
     monkeypatch.setattr(running, "run", lambda layer: None)  # as if the process ended first
-    for _ in range(3):
+    for _ in range(2):
         with memoradb.open(store) as db:
             await_upgrades()
-    with memoradb.open(store) as db:
+            assert upgrading.missing(db.storage) and db.memory.get(ids["dentist"]).refers_to == ["2023-03-20"]
+    with memoradb.open(store) as db:  # the third batch of the ten memories
         check_upgraded(db, ids)
-    assert [len(batch) for batch in batches] == [4, 4, 2] and len(set().union(*batches)) == 10
+        assert not upgrading.missing(db.storage)
 
 
 def test_a_store_opens_although_its_upgrade_fails_and_tries_again(store, ids, monkeypatch):
