@@ -155,7 +155,8 @@ class Percentile(Gathered):
         out = Percentile(self._continuous)
         share = super().part(groups)
         assert isinstance(share, Gathered)
-        out.groups, out._values, out._extra, out._bytes = share.groups, share._values, share._extra, share._bytes
+        out.groups, out._extra, out._bytes = share.groups, share._extra, share._bytes
+        out._values = list(share._values)  # ``share`` empties its own list when it is freed
         return out
 
 

@@ -74,7 +74,8 @@ def joined_by_value(
     if constants and not _constant_columns(selection.input).issuperset(constants):
         return source
     catalog.use("hash_join")
-    return ValueJoin(left, right, (), made, values=tuple(values), kept=kept, ordered=True, constants=constants)
+    # The left side may write, and its constants would be spilled again with each batch.
+    return ValueJoin(left, right, (), made, values=tuple(values), kept=kept, may_spill=False, constants=constants)
 
 
 def _constant_columns(node: LogicalNode) -> frozenset[str]:

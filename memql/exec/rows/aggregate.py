@@ -3,7 +3,8 @@
 The operator spills when it exceeds its share of the statement's memory. If all aggregate states have a fixed size,
 existing groups keep aggregating in memory and other rows are hash-partitioned to disk for later. If states grow with
 their input (collect, percentiles, DISTINCT aggregates), the states are partitioned too, all remaining rows are spilled,
-and each partition resumes from its state. The state of a single group must fit in memory.
+and each partition resumes from its state. The state of a single group must fit in memory. Groups keep their order
+either way (``runtime.arrival``).
 """
 
 from __future__ import annotations
@@ -15,7 +16,7 @@ from typing import Final
 import numpy as np
 
 from memoradb.core.batch import Batch
-from memoradb.core.columns import Column, IntArray, StringColumn
+from memoradb.core.columns import Column, IntArray, Kind, StringColumn, TypedColumn
 from memoradb.core.garbage import FREED_AT_ONCE
 from memoradb.core.limits import SORT_RUN_ROWS
 
@@ -26,9 +27,10 @@ from ...kernels.group_numbers import GroupNumbers
 from ...plan.expr import Expr
 from ...plan.nodes import Aggregate
 from ...plan.printer import show, show_variable
+from ..runtime.arrival import ARRIVAL, OrderedPartitions, arrivals
 from ..runtime.context import Context, Held
 from ..runtime.operator import Frame, Operator
-from ..runtime.partitions import LEVELS_MAX, PARTITIONS, Partitions, partition_numbers
+from ..runtime.partitions import LEVELS_MAX, PARTITIONS, partition_numbers
 from ..runtime.spill import Spill
 from ..runtime.traversal import unweighted
 from .coded_groups import CodedGroups
@@ -38,7 +40,7 @@ _GATHERING: Final = frozenset(("collect", "percentilecont", "percentiledisc", "s
 
 
 class Aggregation(Operator):
-    """Emit one row per group of ``keys``. Small results are in order of first appearance per argument row."""
+    """Emit one row per group of ``keys``. Those of one argument row are in order of first appearance."""
 
     input: Operator
     keys: tuple[tuple[str, Expr], ...]
@@ -113,7 +115,7 @@ class Aggregation(Operator):
         level: int,
     ) -> Iterator[Batch]:
         """Finish the existing groups in memory; spill other rows and aggregate them partition by partition."""
-        rest = Partitions(spill, level)
+        rest = OrderedPartitions(spill, level)
         for batch in batches:
             unknown = groups.update_known(batch)
             if unknown is not None:
@@ -122,10 +124,13 @@ class Aggregation(Operator):
         yield from groups.result(context)
         groups.clear()
         memory.keep_only(0)
-        for number in range(PARTITIONS):
-            part = Groups(self, frame, context)
+
+        def result_of(number: int) -> Iterator[Batch]:
+            part = Groups(self, frame, context, is_partition=True)
             yield from self._aggregated(rest.of(number), part, frame, context, spill, memory, level + 1)
             memory.keep_only(0)
+
+        yield from rest.results(result_of, context)
 
     def _in_parts(
         self,
@@ -144,14 +149,17 @@ class Aggregation(Operator):
             accounts = [stack.enter_context(context.held()) for _ in parts]
             for part, account in zip(parts, accounts, strict=True):
                 account.add(part.bytes)
-            rest = Partitions(spill, level)
+            rest = OrderedPartitions(spill, level)
             for batch in batches:
                 rest.add(batch, groups.keys_of(batch), groups.row_of(batch))
-            for number, account in enumerate(accounts):
-                part = parts.pop(0)
+
+            def result_of(number: int) -> Iterator[Batch]:
+                part, account = parts[number], accounts[number]
                 yield from self._aggregated(rest.of(number), part, frame, context, spill, account, level + 1)
-                del part
+                part.clear()
                 account.keep_only(0)
+
+            yield from rest.results(result_of, context)
 
     def describe(self) -> str:
         parts = [f"{show(e)} AS {show_variable(n)}" for n, e in self.keys]
@@ -162,9 +170,13 @@ class Aggregation(Operator):
 
 
 class Groups:
-    """The hash table of an aggregation: group keys and aggregate states."""
+    """The hash table of an aggregation: group keys and aggregate states.
 
-    def __init__(self, plan: Aggregation, frame: Frame, context: Context) -> None:
+    The table of a partition also keeps the ``ARRIVAL`` of each group's first row, and has it in its result.
+    """
+
+    def __init__(self, plan: Aggregation, frame: Frame, context: Context, is_partition: bool = False) -> None:
+        self._is_partition = is_partition
         self._plan = plan
         self._frame = frame
         self._context = context
@@ -178,6 +190,7 @@ class Groups:
         """Discard all groups and their states."""
         per_row = self._frame.n if self._per_row else None
         self._coded: CodedGroups | None = None
+        self._arrivals: list[IntArray] = []
         self._numbers = GroupNumbers(per_row, self._context.grouping_rows_min, self._context.check)
         self._states: list[Aggregator] = [aggregator(a.function, a.distinct) for a in self._plan.aggregates]
         for state in self._states:
@@ -195,6 +208,8 @@ class Groups:
     def bytes(self) -> int:
         """The memory used by keys and states, in bytes."""
         total = self._numbers.bytes if self._coded is None else self._coded.count
+        if self._is_partition:
+            total += 8 * self.count
         for state in self._states:
             total += state.bytes
         return total
@@ -213,7 +228,8 @@ class Groups:
             self._add(self.row_of(batch), batch)
             return
         keys = self.keys_of(batch)
-        if not self._numbers.count and self._coded is None and not self._per_row and not self.gathering:
+        is_first = not self._numbers.count and self._coded is None
+        if is_first and not (self._per_row or self.gathering or self._is_partition):
             self._coded = CodedGroups.of(keys)
         if self._coded is not None:
             coded = self._coded.assign(keys)
@@ -221,7 +237,9 @@ class Groups:
                 self._add(coded, batch)
                 return
             self._number()
-        numbers, _ = self._numbers.assign(keys, self.row_of(batch), batch.length)
+        numbers, fresh = self._numbers.assign(keys, self.row_of(batch), batch.length)
+        if self._is_partition and len(fresh):
+            self._arrivals.append(arrivals(batch).take(fresh))
         self._add(numbers, batch)
 
     def _number(self) -> None:
@@ -264,10 +282,13 @@ class Groups:
         columns, rows = self._numbers.key_columns(), self._numbers.rows()
         row = rows if self._per_row else None
         numbers = partition_numbers(columns, row, self.count, level)
+        # At the top, these groups came before all spilled rows, whose numbers start at 0.
+        arrived = np.concatenate(self._arrivals) if self._is_partition else np.arange(-self.count, 0)
         out: list[Groups] = []
         for number in range(PARTITIONS):
             mine = np.flatnonzero(numbers == number)
-            part = Groups(self._plan, self._frame, self._context)
+            part = Groups(self._plan, self._frame, self._context, is_partition=True)
+            part._arrivals.append(arrived.take(mine))
             for start in range(0, len(mine), SORT_RUN_ROWS):
                 self._context.check()
                 some = mine[start : start + SORT_RUN_ROWS]
@@ -282,7 +303,7 @@ class Groups:
         return out
 
     def result(self, context: Context) -> Iterator[Batch]:
-        """Yield one row per group, ordered by argument row."""
+        """Yield one row per group: by argument row, unless this is a partition, and then by first appearance."""
         coded = self._uncoded()
         count = self.count if coded is None else len(coded)
         if not count:
@@ -295,6 +316,8 @@ class Groups:
             column = columns[item.variable] = state.result()
             if item.function == "collect" and state.bytes > 8 * FREED_AT_ONCE:
                 context.free_later([items for items in column.values() if len(items) > FREED_AT_ONCE])
+        if self._is_partition:
+            columns[ARRIVAL] = TypedColumn(Kind.INTEGER, np.concatenate(self._arrivals))
         if not self._per_row:
             out = Batch(columns, count)
             for start in range(0, count, context.rows_max):
@@ -308,7 +331,7 @@ class Groups:
             return
         columns = {**dict(zip(names, self._numbers.key_columns() if names else (), strict=True)), **columns}
         row = self._numbers.rows() if self._keyed else np.arange(count)
-        if bool((row[1:] < row[:-1]).any()):
+        if not self._is_partition and bool((row[1:] < row[:-1]).any()):
             order = np.argsort(row, kind="stable")
             columns = {name: column.take(order) for name, column in columns.items()}
             row = row.take(order)

@@ -1,7 +1,8 @@
 """A fast path for grouping by a single dictionary-encoded string column.
 
 Looking up a row's group costs more than updating its aggregates, so the dictionary code serves as the group number. A
-fixed-size state is allocated for every dictionary entry, and unused states are dropped at the end.
+fixed-size state is allocated for every dictionary entry, and unused states are dropped at the end. The others are then
+put in order of first appearance, as in the general table.
 """
 
 from __future__ import annotations
@@ -11,7 +12,7 @@ from typing import Final
 
 import numpy as np
 
-from memoradb.core.arrays import true_positions
+from memoradb.core.arrays import ascending
 from memoradb.core.columns import Column, IntArray, StringColumn
 
 ROWS_MIN: Final = 1_024
@@ -24,12 +25,14 @@ CODES_SHARE: Final = 4
 class CodedGroups:
     """Maps dictionary codes to groups: null is group 0, and a string's group is its code plus one."""
 
-    __slots__ = ("_dictionary", "_seen")
+    __slots__ = ("_dictionary", "_order", "_seen")
 
     def __init__(self, column: StringColumn) -> None:
         self._dictionary = column.dictionary
         self._seen = np.zeros(len(column.dictionary) + 1, np.bool_)
         """A mask of the groups that have received rows."""
+        self._order: list[IntArray] = []
+        """Those groups, in order of first appearance."""
 
     @staticmethod
     def of(keys: Sequence[Column]) -> CodedGroups | None:
@@ -53,10 +56,21 @@ class CodedGroups:
             return None
         groups = column.codes.astype(np.int64)
         groups += 1
-        self._seen[groups] = True
+        seen = self._seen.take(groups)
+        if not seen.all():
+            self._note(groups.compress(~seen))
         return groups
 
+    def _note(self, groups: IntArray) -> None:
+        """Record new groups, given the group of each of their rows."""
+        first = np.empty(self.count, np.int64)
+        positions = ascending(0, len(groups))
+        first[groups[::-1]] = positions[::-1]  # written in reverse, so the first row wins
+        new = groups.compress(first.take(groups) == positions)
+        self._seen[new] = True
+        self._order.append(new)
+
     def used(self) -> tuple[IntArray, StringColumn]:
-        """Return the numbers and keys of the non-empty groups."""
-        groups = true_positions(self._seen)
+        """Return the numbers and keys of the non-empty groups, in order of first appearance."""
+        groups = np.concatenate(self._order) if self._order else np.zeros(0, np.int64)
         return groups, StringColumn((groups - 1).astype(np.int32), self._dictionary)

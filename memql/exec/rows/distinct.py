@@ -7,13 +7,16 @@ from collections.abc import Iterator
 import numpy as np
 
 from memoradb.core.batch import Batch
+from memoradb.core.columns import Column, IntArray
 
 from ...kernels.group_numbers import GroupNumbers
 from ...kernels.grouping import group_rows
 from ...plan.printer import show_variable
+from ..runtime.arrival import OrderedPartitions
 from ..runtime.context import Context
+from ..runtime.deferred_errors import error_last
 from ..runtime.operator import Frame, Operator
-from ..runtime.partitions import LEVELS_MAX, PARTITIONS, Partitions
+from ..runtime.partitions import LEVELS_MAX
 from ..runtime.spill import Spill
 
 
@@ -22,55 +25,53 @@ def distinct_rows(
 ) -> Iterator[Batch]:
     """Stream the first occurrence of each combination of ``columns``, with only those columns and weight 1.
 
-    Once the hash table exceeds its share of memory, rows with unseen keys are spilled and emitted last, one partition
-    at a time.
+    Once the hash table exceeds its share of memory, rows with unseen keys are spilled. They follow in their order when
+    the input has ended.
     """
     with context.spill() as spill:
-        yield from _distinct(batches, columns, frame, context, spill, 0)
+        yield from _distinct((batch.only(columns) for batch in batches), columns, frame, context, spill, 0)
 
 
 def _distinct(
     batches: Iterator[Batch], columns: tuple[str, ...], frame: Frame, context: Context, spill: Spill, level: int
 ) -> Iterator[Batch]:
-    rest: Partitions | None = None
     with context.held() as memory:
         seen = GroupNumbers(frame.n if frame.n > 1 else None, context.grouping_rows_min, context.check)
         for batch in batches:
-            batch = Batch({c: context.typed(batch.columns[c]) for c in columns}, batch.length, batch.row)
-            keys = list(batch.columns.values())
-            row = batch.rows() if frame.n > 1 else None
-            if rest is not None:
-                _, first = group_rows(keys, row, batch.length)
-                batch = batch.take(first)
-                unknown = np.flatnonzero(_keys_found(seen, batch, columns, frame) < 0)
-                if len(unknown):
-                    batch = _distinct_part(batch, columns, unknown)
-                    rest.add(batch, [batch.columns[c] for c in columns], None if row is None else batch.rows())
-                continue
-            _, fresh = seen.assign(keys, row, batch.length)
+            batch = _typed(batch, context)
+            _, fresh = seen.assign(*_keys(batch, columns, frame), batch.length)
             if not len(fresh):
                 continue
             memory.keep_only(seen.bytes)
-            if memory.crowded and level < LEVELS_MAX and columns:
-                rest = Partitions(spill, level)
-            yield _distinct_part(batch, columns, fresh)
-        if rest is None:
+            is_crowded = memory.crowded
+            yield batch if len(fresh) == batch.length else batch.take(fresh)
+            if is_crowded and level < LEVELS_MAX and columns:
+                break
+        else:
             return
-        del seen
-        memory.keep_only(0)
-        for number in range(PARTITIONS):
-            yield from _distinct(rest.of(number), columns, frame, context, spill, level + 1)
+        rest = OrderedPartitions(spill, level)
+        with error_last(batches) as remaining:
+            for batch in remaining:
+                batch = _typed(batch, context)
+                _, first = group_rows(*_keys(batch, columns, frame), batch.length)
+                batch = batch.take(first)
+                unknown = np.flatnonzero(seen.find(*_keys(batch, columns, frame), batch.length) < 0)
+                if len(unknown):
+                    batch = batch.take(unknown)
+                    rest.add(batch, *_keys(batch, columns, frame))
+            del seen
+            memory.keep_only(0)
+            yield from rest.results(lambda n: _distinct(rest.of(n), columns, frame, context, spill, level + 1), context)
 
 
-def _keys_found(seen: GroupNumbers, batch: Batch, columns: tuple[str, ...], frame: Frame) -> np.ndarray:
-    row = batch.rows() if frame.n > 1 else None
-    return seen.find([batch.columns[c] for c in columns], row, batch.length)
+def _typed(batch: Batch, context: Context) -> Batch:
+    """Give the columns their types and drop the weights."""
+    return Batch({name: context.typed(column) for name, column in batch.columns.items()}, batch.length, batch.row)
 
 
-def _distinct_part(batch: Batch, columns: tuple[str, ...], positions: np.ndarray) -> Batch:
-    """Select the given rows and columns and drop the weights."""
-    out = Batch({c: batch.columns[c] for c in columns}, batch.length, batch.row)
-    return out if len(positions) == batch.length else out.take(positions)
+def _keys(batch: Batch, columns: tuple[str, ...], frame: Frame) -> tuple[list[Column], IntArray | None]:
+    """Return the key columns, and the argument rows if the frame has several."""
+    return [batch.columns[name] for name in columns], batch.rows() if frame.n > 1 else None
 
 
 class Distinct(Operator):

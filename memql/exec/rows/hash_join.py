@@ -2,14 +2,14 @@
 
 The right (build) side is loaded into a ``hash_table``, and the left side probes it batch by batch. If the build side
 exceeds its share of memory, both sides are partitioned to disk and joined partition by partition (the grace hash join;
-Kitsuregawa, Tanaka and Moto-oka 1983).
+Kitsuregawa, Tanaka and Moto-oka 1983). The matches come in the same order either way.
 
 The weights of joined rows multiply. If no right column is read, matches only increase the left row's weight.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from itertools import chain
 from typing import Final
 
@@ -24,9 +24,11 @@ from memoradb.core.values import RelationshipRef
 from ...kernels.compile import Evaluator, compile_expression
 from ...plan.expr import Expr
 from ...plan.printer import show, show_variable
+from ..runtime.arrival import OrderedPartitions
 from ..runtime.context import Context, Held
+from ..runtime.deferred_errors import error_last
 from ..runtime.operator import Frame, Operator
-from ..runtime.partitions import LEVELS_MAX, PARTITIONS, Partitions, key_hashes
+from ..runtime.partitions import LEVELS_MAX, Partitions, key_hashes
 from ..runtime.spill import Spill
 from ..runtime.traversal import degree_slices, element_slots, multiplied, summed
 from .hash_table import Table
@@ -133,17 +135,12 @@ class HashJoin(Operator):
                 held.append(batch)
                 memory.add(batch_bytes(batch))
                 if memory.crowded and level < LEVELS_MAX and (self.keys or self.values or by_row):
-                    parts = Partitions(spill, level), Partitions(spill, level)
-                    while held:
-                        self._deal(parts[0], held.pop(), by_row)
+                    built = Partitions(spill, level)
+                    self._deal(built, held, by_row)
+                    held.clear()
                     memory.keep_only(0)
-                    for more in right:
-                        self._deal(parts[0], more, by_row)
-                    for more in left:
-                        self._deal(parts[1], more, by_row)
-                    for number in range(PARTITIONS):
-                        mine, its = parts[1].of(number), parts[0].of(number)
-                        yield from self._matched(mine, its, by_row, context, spill, level + 1)
+                    self._deal(built, right, by_row)
+                    yield from self._in_parts(left, built, by_row, context, spill)
                     return
             half = self._half(held, by_row, memory, context)
             del held
@@ -151,6 +148,19 @@ class HashJoin(Operator):
                 kept.half = half
                 context.hold(memory.passed_on())  # until the statement ends
             yield from self._met(left, half, by_row, context)
+
+    def _in_parts(
+        self, left: Iterator[Batch], built: Partitions, by_row: bool, context: Context, spill: Spill
+    ) -> Iterator[Batch]:
+        """Partition the left side like the right one, and join each pair of partitions."""
+        probes = OrderedPartitions(spill, built.level)
+
+        def result_of(number: int) -> Iterator[Batch]:
+            return self._matched(probes.of(number), built.of(number), by_row, context, spill, built.level + 1)
+
+        with error_last(left) as batches:
+            self._deal(probes, batches, by_row)
+            yield from probes.results(result_of, context)
 
     def _half(self, held: list[Batch], by_row: bool, memory: Held, context: Context) -> Half:
         if not held:
@@ -171,9 +181,10 @@ class HashJoin(Operator):
                 parts = self._parts(batch, by_row)
                 yield from self._listed(batch, parts, *half.table.find(parts), half.rows, half.table, context)
 
-    def _deal(self, parts: Partitions, batch: Batch, by_row: bool) -> None:
+    def _deal(self, parts: Partitions, batches: Iterable[Batch], by_row: bool) -> None:
         names = (*self.keys, *self._hash_names)
-        parts.add(batch, [batch.columns[name] for name in names], batch.rows() if by_row else None)
+        for batch in batches:
+            parts.add(batch, [batch.columns[name] for name in names], batch.rows() if by_row else None)
 
     def _parts(self, batch: Batch, by_row: bool) -> list[IntArray]:
         parts = [element_slots(batch.columns[name], Kind.NODE)[0] for name in self.keys]

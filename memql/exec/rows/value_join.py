@@ -10,7 +10,8 @@ A scan keeps the pairs that it cannot compare, and the filter above decides whet
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
-from itertools import chain, islice
+from itertools import chain, groupby, islice
+from operator import itemgetter
 from typing import Any, Final
 
 import numpy as np
@@ -56,14 +57,14 @@ class ValueJoin(HashJoin):
     Attributes:
         kept: the statement does not change the right side while the join is in use, so all frames share one table.
         scans_max: the number of scans of the right side that cost as much as building the table.
-        ordered: the rows must come in nested-loop order, which rules out partitioning.
+        may_spill: the join may read all left rows ahead and partition them. Otherwise it scans if the table is too big.
         keys_only: later operators read the right columns only to recheck the keys, so rows with equal keys may merge.
         listed: the condition is a single IN, whose list is on this side (0 for left).
         constants: the left columns that the right side reads; each has the same value in all rows.
     """
 
     scans_max: float = 1.0
-    ordered: bool = False
+    may_spill: bool = True
     keys_only: bool = False
     listed: int | None = None
     constants: tuple[str, ...] = ()
@@ -138,9 +139,7 @@ class ValueJoin(HashJoin):
             if progress.scans + least <= self.scans_max:
                 return True
             self._build(progress, memory, context)
-        # The body of an updating CALL relies on the order of its argument rows.
-        ordered = self.ordered or (frame.n > 1 and not context.unchanging)
-        return progress.failed or (progress.too_large and ordered)
+        return progress.failed or (progress.too_large and not self.may_spill)
 
     def _share(self, rows: int) -> float:
         """Estimate the fraction of a whole scan that reading ``rows`` rows amounts to."""
@@ -273,24 +272,13 @@ class ValueJoin(HashJoin):
             return np.arange(right.length)
 
     def _partitioned(self, left: Iterator[Batch], progress: _Progress, context: Context) -> Iterator[Batch]:
-        """Join on disk. This reads all of ``left`` first, so its error must wait for the rows before it."""
-        errors: list[MemQLError] = []
-        with context.spill() as spill:
-            failing = []
-
-            def hashed_rows() -> Iterator[Batch]:
-                try:
-                    for batch in left:
-                        for piece, hashed in self._probes(batch, context):
-                            if hashed:
-                                yield piece
-                            else:
-                                failing.append(spill.write(piece))
-                except MemQLError as error:
-                    errors.append(error)
-
-            yield from self._matched(hashed_rows(), self._right_hashed(progress, context), False, context, spill, 0)
-            for row in spill.read_all(failing):
-                yield from self._scanned(row, None, progress, context)
-        if errors:
-            raise errors[0]
+        """Join on disk, up to each row whose key fails."""
+        probes = (probe for batch in left for probe in self._probes(batch, context))
+        for hashed, run in groupby(probes, key=itemgetter(1)):
+            pieces = map(itemgetter(0), run)
+            if hashed:
+                with context.spill() as spill:
+                    yield from self._matched(pieces, self._right_hashed(progress, context), False, context, spill, 0)
+            else:
+                for row in pieces:
+                    yield from self._scanned(row, None, progress, context)

@@ -4,7 +4,7 @@
 - ``context``: per-statement state, cancellation and memory accounting.
 - ``calls``: the interfaces through which procedures run nested statements.
 - ``deferred_errors``: row-at-a-time error semantics for batches.
-- ``spill``, ``partitions``: temporary files and hash partitioning.
+- ``spill``, ``partitions``, ``arrival``: temporary files, hash partitioning, and the order of rows after it.
 - ``traversal``: helpers for operators that follow relationships.
 - ``materialise``, ``path_values``: conversion of slots into result values.
 - ``profile``: per-operator measurements.

@@ -5,7 +5,8 @@ A failing batch is bisected to find that row.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Generator, Iterator
+from contextlib import contextmanager
 
 from memoradb.core.batch import Batch
 from memoradb.core.errors import MemQLError
@@ -24,3 +25,22 @@ def prefixed(batch: Batch, work: Callable[[Batch], Batch | None]) -> Iterator[Ba
         return
     if out is not None and out.length:
         yield out
+
+
+@contextmanager
+def error_last(batches: Iterator[Batch]) -> Generator[Iterator[Batch]]:
+    """Give the batches before the first error, and raise that error at the end of the block.
+
+    A streaming operator that spills reads ahead. A LIMIT above it may be satisfied before the failing row is due.
+    """
+    errors: list[MemQLError] = []
+
+    def until_error() -> Iterator[Batch]:
+        try:
+            yield from batches
+        except MemQLError as error:
+            errors.append(error)
+
+    yield until_error()
+    if errors:
+        raise errors[0]

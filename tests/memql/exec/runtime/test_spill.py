@@ -5,6 +5,7 @@ from __future__ import annotations
 import gc
 import math
 import sys
+from operator import itemgetter
 
 import numpy as np
 import pytest
@@ -156,7 +157,7 @@ def test_distinct_keeps_the_first_of_each_class_once(table, per_row, weighted, k
     batches = cut(table, per_row, weighted)
     found = listed(Distinct(Source(batches=batches), ("a",)).run(frame_of(per_row), context), "a", table[4])
     groups = by_key(table, per_row)
-    assert sorted((r, repr(equivalence_key(v))) for r, _, v in found) == sorted((r, repr(k)) for r, k in groups)
+    assert [(r, repr(equivalence_key(v))) for r, _, v in found] == [(r, repr(k)) for r, k in groups]
     assert {w for _, w, _ in found} <= {1}
     assert files.open == 0 and context.held_bytes == 0 and context.disk_bytes == 0
     both = Union((Source(batches=batches), Source(batches=batches)), ("a",), False)
@@ -194,6 +195,8 @@ def test_groups_that_are_dealt_out_are_what_they_were(form, table, per_row, weig
             expected[row, repr(key)] = (1, many, len(set(many)), max(many))
     assert len(found) == len(expected)
     assert {(r, repr(equivalence_key(a))): (w, n, x, y) for r, w, a, n, x, y in found} == expected
+    order = [(r, repr(equivalence_key(a))) for r, _, a, *_ in found]
+    assert sorted(order, key=itemgetter(0)) == sorted(expected, key=itemgetter(0))
     assert files.open == 0 and context.held_bytes == 0 and context.disk_bytes == 0
 
 
@@ -223,9 +226,7 @@ def test_what_does_not_fit_goes_to_disk_and_all_comes_back(name):
     context = a_context(SimpleGraph([]), 16, memory_bytes_max=limit, temporary_files=files)
     found = [v for b in make(Source(batches=big_batches())).run(Frame.top(), context) for v in b.columns["a"].values()]
     assert files.written > 10_000
-    assert sorted(found) == sorted(map(list, BIG))
-    if name == "sort":
-        assert found == sorted(found)
+    assert found == (sorted(BIG) if name == "sort" else BIG)
     assert files.open == 0 and context.held_bytes == 0 and context.disk_bytes == 0
 
 
