@@ -97,6 +97,13 @@ class NotificationKind(Enum):
         "GENERIC",
         "A row with more fields than the header",
     )
+    PRECISION_LOST = _Kind(
+        "Neo.ClientNotification.Statement.PrecisionLost",
+        "01000",
+        "WARNING",
+        "GENERIC",
+        "A vector with fewer digits than its type names",
+    )
     OUTDATED_PROJECTION = _Kind(
         "Neo.ClientNotification.Procedure.OutdatedProjection",
         "01N62",

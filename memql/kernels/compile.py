@@ -209,6 +209,10 @@ def _operand(expr: e.Expr) -> boolean.Operand:
     return boolean.Operand(compile_expression(expr), tuple(e.free_variables(expr)))
 
 
+_PURE: Final = ("index", "vector")
+"""The functions that take the context, but whose value for constant arguments holds for the whole statement."""
+
+
 @remembered
 def _is_constant(expr: e.Expr, bound: tuple[str, ...] = ()) -> bool:
     """Return whether ``expr`` consists only of literals, parameters, ``bound`` variables and pure functions of them."""
@@ -221,7 +225,7 @@ def _is_constant(expr: e.Expr, bound: tuple[str, ...] = ()) -> bool:
             return _is_constant(subject, bound)
         case e.Call(name, arguments):
             function = lookup(name)
-            pure = function is not None and not function.volatile and (not function.needs_context or name == "index")
+            pure = function is not None and not function.volatile and (not function.needs_context or name in _PURE)
             return pure and all(map(_is_constant, arguments, repeat(bound)))
         case e.ListComprehension(variable, source, predicate, projection):
             inner = (part for part in (predicate, projection) if part is not None)

@@ -64,6 +64,9 @@ class Expressions(Struct):
     now_ns: int
     uuid: str
 
+    def notify(self, kind: object, description: str) -> None:
+        """Ignore a function's notification, since a result from another engine has none."""
+
     def term(self, expr: e.Expr, columns: Columns) -> Term:
         """Return the term of an expression over ``columns``."""
         with s.placed(getattr(expr, "span", None)):

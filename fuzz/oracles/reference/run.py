@@ -108,6 +108,9 @@ class Run:
     matcher: Matcher = field(init=False)
     clauses: Clauses = field(init=False)
 
+    def notify(self, kind: object, description: str) -> None:
+        """Ignore a function's notification, since only rows are compared."""
+
     def step(self) -> None:
         """Count one visited element, and raise Exhausted beyond ``steps_max``."""
         self.steps += 1
