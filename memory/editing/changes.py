@@ -21,7 +21,7 @@ from ..inputs import Item
 from ..local_time import has_passed, refers_to
 from ..model import fields
 from ..model.changing import Edit, topic_of
-from ..model.cues import inherited_cues, is_reworded, with_stale_vectors, without_old_cues
+from ..model.cues import OF_CUES, inherited_cues, is_reworded, with_stale_vectors, without_old_cues
 from ..model.fields import Use
 from ..model.headings import kept_heading
 from ..model.visibility import ADMITTED, is_admitted, no_memory
@@ -94,7 +94,7 @@ def correct(call: Call, memory: StoredMemory, given: dict[str, Any], *, override
     values = _corrected(call, memory, given)
     changed = {name: value for name, value in values.items() if value != memory.values.get(name)}
     if "content" in changed:  # also cues that stay must be named
-        changed |= {name: values.get(name) for name in ("cues", "cued")}
+        changed |= {name: values[name] for name in OF_CUES if values.get(name)}
     with Edit(call) as edit:
         if changed.keys() & {"at", "valid_from"}:
             call.rows(_MOVE_END, id=memory.id, start=values.get("valid_from") or values.get("at"))

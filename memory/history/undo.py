@@ -27,7 +27,7 @@ from ..graph.facts import topics_about, topics_of
 from ..graph.membership import removal
 from ..graph.said import VALIDITY
 from ..model.changing import Edit
-from ..model.cues import with_stale_vectors
+from ..model.cues import OF_CUES, with_stale_vectors
 from ..model.visibility import check_visible, is_admitted, text_of
 from ..schema import BOOKKEEPING, CURRENT, FORGOTTEN, RESTS_ON, MemoryType, Relation
 from ..storing.rejection import retraction
@@ -50,9 +50,7 @@ _SETTINGS: Final = ("Predicate", POLICY, projects.LABEL)
 """Labels of other nodes that are reverted, unless the transaction also stored memories."""
 _REVIEWED: Final = frozenset(("reviewed", "reviewed_earlier"))
 """Properties that a review sets. They do not keep an earlier change from being undone."""
-_CUES: Final = frozenset(("cues", "cued"))
-"""Properties that belong to a text, and are restored with it."""
-_ADDED: Final = _CUES | {"distilled_up_to", "sources", "position"}
+_ADDED: Final = OF_CUES | {"distilled_up_to", "sources", "position"}
 """Properties that distilling and imports add without a new version. They do not keep storing from being undone."""
 _LINKS: Final = ("ABOUT", "FROM", "SUPERSEDES", "DECIDED", *RESTS_ON, *map(str.upper, Relation.NAMES))
 """Relationship types that operations add to or remove from existing memories."""
@@ -228,7 +226,7 @@ class _Undoing:
             return is_updated or bool(_different(later.before, later.after) - _REVIEWED - _ADDED)
         changed = self._meant(node, later) - _REVIEWED
         if later.after.get("cued"):  # a distilling model's cues go with the text that is undone
-            changed -= _CUES
+            changed -= OF_CUES
         return bool(changed and changed & self._meant(node, mine))
 
     def _versions(self, node: int) -> Iterator[_Version]:
@@ -295,8 +293,8 @@ class _Undoing:
             names |= _different(before, after)  # settling alone would not make a fact a proposal again
         elif names & _VALIDITY == {"ended_by"} and view.item(Element.NODE, slot, "status") == "ended":
             names.remove("ended_by")  # without it, an end that was derived since would count as given
-        if "content" in names:
-            names |= _CUES
+        if "content" in names:  # cues that are not named would go
+            names |= OF_CUES.intersection(before)
         if names & {"content", "at", "refers_to"}:  # an upgrade may have changed these since
             names |= {"refers_to", "own_refers_to"}
         values = {name: before.get(name) for name in sorted(names - {TYPE})}

@@ -20,7 +20,7 @@ from .cues import without_old_cues
 
 _STATE: Final = """\
 UNWIND $nodes AS node MATCH (m:Memory) WHERE id(m) = node
-RETURN node, m {.id, .locked, .held, .version, .content, .cued, .subject, .predicate, .space, .project}"""
+RETURN node, m {.id, .locked, .held, .version, .content, .cues, .cued, .subject, .predicate, .space, .project}"""
 _SET: Final = "UNWIND $rows AS row MATCH (m:Memory) WHERE id(m) = row.node SET m += row.values"
 _OF_SUCCESSION: Final = frozenset(("status", "at", "valid_from", "valid_to", "ended_by", "locked"))
 """The properties that decide when a memory ends those that it supersedes, and when it is ended."""

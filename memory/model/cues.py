@@ -25,6 +25,8 @@ CUE_OPTIONS: Final = {"analyzer": "conversation", "partition": "space"}
 """The options that recall needs, as ``_CREATE`` sets them."""
 EMBEDDED: Final = ("content", "cues")
 """The properties from which a memory's vector is computed."""
+OF_CUES: Final = frozenset(("cues", "cued"))
+"""The properties that belong to a memory's present text: its cues, and the run that was asked for them."""
 
 _CREATE: Final = f"""\
 CREATE FULLTEXT INDEX {CUE_INDEX} IF NOT EXISTS FOR (m:Memory) ON EACH [m.cues] OPTIONS {{indexConfig: {{
@@ -70,13 +72,13 @@ def is_reworded(memory: Mapping[str, Any], changes: Mapping[str, Any]) -> bool:
 def without_old_cues(memory: Mapping[str, Any], changes: Mapping[str, Any]) -> dict[str, Any]:
     """Return changes that also remove the cues of a text that they replace, so that a distilling model writes new ones.
 
-    >>> without_old_cues({"content": "No sesame", "cued": "run"}, {"content": "No cashews"})
-    {'cues': None, 'cued': None, 'content': 'No cashews'}
+    >>> without_old_cues({"content": "No sesame", "cues": "tahini"}, {"content": "No cashews"})
+    {'cues': None, 'content': 'No cashews'}
     """
     if not is_reworded(memory, changes):
         return dict(changes)
-    stays_without = memory.get("cued") is False
-    return {"cues": None, "cued": False if stays_without else None, **changes}
+    # A ``cued`` that is false stays: that memory is to have no cues.
+    return {name: None for name in OF_CUES if memory.get(name)} | dict(changes)
 
 
 def inherited_cues(memory: Mapping[str, Any], content: str) -> dict[str, Any]:

@@ -15,7 +15,7 @@ from ..graph.facts import KEY_PREFIX
 from ..graph.membership import entries_of, is_removed
 from ..graph.names import key_of
 from ..graph.said import LIVES
-from ..model.cues import is_reworded
+from ..model.cues import OF_CUES, is_reworded
 from ..model.visibility import HIDDEN, WAITING
 from ..schema import CURRENT
 from ..storing.rejection import COMPARED, KEYS, Rejections, retraction
@@ -26,8 +26,6 @@ DEFAULT_RANK: Final = -16
 """Added to the rank of what a store writes for a copy, so that any person's edit beats it."""
 
 _NOT_COPIED: Final = ("pinned", "locked", "held", "held_expiry", "reviewed", "removed")
-_CUES: Final = ("cues", "cued")
-"""The cells that belong to a text, although they are edited apart from its claim."""
 _PAIRS: Final = """\
 UNWIND $ids AS id MATCH (a:Memory) WHERE id(a) = id MATCH (b:Memory {key: a.key})
 WHERE b <> a AND coalesce(a.space, '') = coalesce(b.space, '') AND coalesce(a.project, '') = coalesce(b.project, '')
@@ -106,11 +104,11 @@ def _inherited(record: Record, claim: Entry) -> dict[Cell, Any]:
     """Return the cells that a conflict copy takes from its original. Of cues, it takes those sent with its claim."""
     cells: dict[Cell, Any] = {}
     for cell, entry in winners(record).items():
-        is_copied = entry.field == "ABOUT" if entry.end else entry.field not in (*_NOT_COPIED, *_CUES)
+        is_copied = entry.field == "ABOUT" if entry.end else entry.field not in (*_NOT_COPIED, *OF_CUES)
         if is_copied:
             cells[cell] = decoded(entry.value)
     for entry in record:
-        if entry.field in _CUES and (entry.store, entry.number) == (claim.store, claim.number):
+        if entry.field in OF_CUES and (entry.store, entry.number) == (claim.store, claim.number):
             cells[entry.cell] = decoded(entry.value)
     return cells
 
@@ -119,7 +117,7 @@ def outdated_cues(ours: Record, theirs: Record, joined: Record) -> set[Entry]:
     """Return the entries of the cues that only one store had, for another text than that which now counts."""
     outdated: set[Entry] = set()
     for own, other in ((ours, theirs), (theirs, ours)):
-        cues = {entry for entry in (own - other) & joined if entry.field in _CUES}
+        cues = {entry for entry in (own - other) & joined if entry.field in OF_CUES}
         if cues and CLAIM in winners(own) and is_reworded(claim_of(own), claim_of(joined)):
             outdated |= cues
     return outdated

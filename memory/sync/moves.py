@@ -15,7 +15,7 @@ from ..storing.rejection import retraction
 
 _READ: Final = """\
 UNWIND $ids AS id MATCH (m:Memory {id: id}) WHERE m.synced IS NOT NULL
-RETURN m {node: id(m), .id, .content, .subject, .predicate, .object, .revision, .cued}"""
+RETURN m {node: id(m), .id, .content, .subject, .predicate, .object, .revision, .cues, .cued}"""
 _SET: Final = "UNWIND $rows AS row MATCH (m) WHERE id(m) = row[0] SET m += row[1]"
 
 

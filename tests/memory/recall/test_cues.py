@@ -300,3 +300,9 @@ def test_after_a_sync_each_text_has_only_its_own_cues(first, here, there, expect
         settle(stores[first], stores[1 - first])
         for store in stores:
             assert dict(store.values("MATCH (m:Memory) RETURN m.content, m.cues")) == expected
+
+
+def test_a_correction_gives_a_store_without_cues_no_index_of_them(db):
+    db.memory.undo(db.memory.update(db.memory.store(SESAME).id, CASHEWS).transaction)
+    db.memory.store(WALNUTS)
+    assert not has_index(db)
