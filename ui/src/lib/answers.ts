@@ -540,6 +540,7 @@ export interface Answers {
         }[];
         left_out: number;
       };
+      valid_from?: string;
     }[];
   };
   recent: {
@@ -820,6 +821,7 @@ export interface Answers {
     retracted?: string[];
     restored?: string[];
     kept?: string[];
+    cues: number;
   };
   undoSession: {
     transaction?: number;
