@@ -104,7 +104,7 @@ class Report:
         lines = [f"{self.name}, seed {self.seed}: {tally.queries} queries in {self.seconds:.0f} s"]
         if parts or not tally.on_tables:
             lines[0] += f", {tally.comparisons} comparisons; {100 * self.rows_share:.1f} % return rows, "
-            lines[0] += f"{tally.errors} are errors"
+            lines[0] += f"{tally.errors} are errors, {tally.spilled} spilled"
             lines.append(f"Against the reference: {', '.join(parts) or 'nothing compared'}.")
         lines[0] += "."
         for title, counts in (("On tables", tally.on_tables), ("Of those that ran", tally.of_those_run)):
@@ -157,7 +157,7 @@ def stress(settings: Settings) -> Report:
                         report.add("", Query("RETURN 1"), finding, settings.save_dir)
             draw = RandomDraw(f"query {settings.seed} {i}")
             query = generate_query(draw)
-            modes = _modes(settings.modes, i)
+            modes = _modes(settings.modes, i, query)
             finding = examine(bench, query, modes, report.tally)
             if finding is not None:
                 small, query, finding = _smaller(graph, query, draw.decisions, modes, finding)
@@ -173,12 +173,14 @@ def stress(settings: Settings) -> Report:
     return report
 
 
-def _modes(wanted: Collection[str], i: int) -> list[str]:
-    """Return the oracles for case ``i``: all cheap ones, and the expensive ones in rotation."""
-    turn = ("batch", "rules", "kernels", "index", "past", "with", "rename")
+def _modes(wanted: Collection[str], i: int, query: Query) -> list[str]:
+    """Return the oracles for case ``i``: all cheap ones, the expensive ones in rotation, and ``spill`` if it sorts."""
+    turn = ("batch", "rules", "kernels", "index", "past", "with", "rename", "spill")
     modes = [m for m in wanted if m not in turn and m not in _RARE]
     if turn[i % len(turn)] in wanted:
         modes.append(turn[i % len(turn)])
+    if "spill" in wanted and "spill" not in modes and "ORDER BY" in query.text:
+        modes.append("spill")
     if "reopen" in wanted and i % REOPEN_EVERY == 0:
         modes.append("reopen")
     if "tables" in wanted and (len(wanted) == 1 or i // QUERIES_PER_GRAPH % 5 == 4):  # one export serves a graph
@@ -314,7 +316,7 @@ def quick(settings: Settings) -> Report:
             return
         finding = encoded(value)
         if finding is None:
-            modes = _modes(settings.modes, report.tally.queries)
+            modes = _modes(settings.modes, report.tally.queries, query)
             bench = Bench(graph.statement())
             try:
                 finding = examine(bench, query, set(settings.modes) - _RARE | set(modes), report.tally)

@@ -15,6 +15,7 @@ from .oracles.metamorphic import VARIANTS, partitioning
 from .oracles.on_tables import on_tables
 from .oracles.reference.run import Exhausted
 from .oracles.round_trip import printed
+from .oracles.spilling import spilling
 from .strategies.queries import Query
 
 MODES: Final = (
@@ -29,6 +30,7 @@ MODES: Final = (
     "reopen",
     "with",
     "rename",
+    "spill",
     "tables",
 )
 """The names of the oracles. ``reference`` compares with the reference interpreter, as do the metamorphic variants."""
@@ -42,6 +44,8 @@ class Tally:
     with_rows: int = 0
     errors: int = 0
     comparisons: int = 0
+    spilled: int = 0
+    """How many queries wrote to disk under a memory limit."""
     verdicts: Counter[Verdict] = field(default_factory=Counter)
     coverage: Coverage = field(default_factory=Coverage)
     on_tables: Counter[str] = field(default_factory=Counter)
@@ -93,6 +97,11 @@ def _examine(bench: Bench, query: Query, modes: Collection[str], tally: Tally) -
         return Finding("reference", what, expected, engine.text())
     if "partition" in modes and (finding := partitioning(bench, prepared)) is not None:
         return finding
+    if "spill" in modes:
+        has_spilled, finding = spilling(bench, query, comparison)
+        tally.spilled += has_spilled
+        if finding is not None:
+            return finding
     for mode, variants in VARIANTS.items():
         if mode not in modes:
             continue

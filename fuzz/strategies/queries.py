@@ -18,6 +18,9 @@ from .vocabulary import ID_KEY, LABELS, PARAMETERS, TYPES, VECTOR_KEY, WORDS
 ROWS_MAX = 400.0
 """Approximate limit on the intermediate rows of a query, since the reference interpreter matches by brute force."""
 
+SORTED_ROWS = 30
+"""The rows of a sort that is meant to spill: enough for several in most partitions."""
+
 
 @dataclass(frozen=True)
 class Query:
@@ -54,6 +57,7 @@ def generate_query(draw: Draw, lowerable: bool = False) -> Query:
             (1, generator.searched),
             (others, generator.batched),
             (2 * others, generator.loading),
+            (8 * others, generator.after_sort),
         )
     )
     query = expressions.preferred(form)
@@ -135,6 +139,42 @@ class _Queries:
         keys = draw.some((f"n.{ID_KEY} AS k", "n.s AS l", "n.x AS m", "n"), 3)
         items = ", ".join([*keys, *(draw.some(aggregates, 2) or aggregates[:1])])
         return Query(f"MATCH (n:A)\nMATCH {text}\nRETURN {items}")
+
+    def after_sort(self) -> Query:
+        """Generate a sort of enough rows to spill, then clauses that must keep its order without sorting again."""
+        draw = self.draw
+        key, other, total = map(self.expressions.name, "uug")
+        state = State({key: "int", other: "int"}, SORTED_ROWS)
+        sorting = ", ".join(f"{name}{draw.choice((' DESC', ''))}" for name in draw.some([key, other], 2) or [key])
+        clauses = [
+            f"UNWIND range(1, {SORTED_ROWS}) AS {key}",
+            f"WITH {key} * 7 % {draw.choice((23, 11, 37))} AS {key}, {key} % {draw.integer(2, 5)} AS {other}",
+            f"ORDER BY {sorting}",
+        ]
+        rows = f"{key}, {other}"
+        match draw.integer(0, 4):
+            case 0:
+                clauses.append(f"WITH DISTINCT {rows}")
+            case 1:
+                aggregate = draw.choice(("count(*)", "collect({})", "collect(DISTINCT {})", "count(DISTINCT {})"))
+                clauses.append(f"WITH {key}, {aggregate.format(other)} AS {total}")
+                state.env = {key: "int", total: "list of int" if aggregate.startswith("collect") else "int"}
+            case 2:
+                branch = " ".join(clauses)
+                clauses = [f"CALL () {{ {branch} RETURN {rows} UNION {branch} RETURN {key} + 1 AS {rows} }}"]
+            case 3:
+                node = self.expressions.name("n")
+                clauses.append(f"MATCH ({node}) WHERE {node}.{ID_KEY} % 5 = {key} % 5")
+                clauses.append(f"WITH {key}, {node}.{ID_KEY} AS {other}")
+            case _:
+                pass
+        if draw.chance(25):
+            columns, copies = ", ".join(state.env), self.expressions.name("u")
+            clauses = [f"UNWIND [1, 2] AS {copies}", f"CALL ({copies}) {{", *clauses, f"RETURN {columns} }}"]
+        if draw.chance(60):  # the result counts towards the limit too, so it is mostly kept small
+            return Query("\n".join([*clauses, f"RETURN {', '.join(state.env)}"]))
+        clauses += self._clauses(state, draw.integer(0, 1))
+        return Query("\n".join([*clauses, self.projections.returning(state.env)]))
 
     def writing(self) -> Query:
         """Generate reading clauses, then updating clauses, and usually a RETURN."""

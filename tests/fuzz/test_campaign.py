@@ -19,6 +19,7 @@ def test_a_stress_campaign_finds_nothing(seeds):
     report = stress(Settings(iterations=len(seeds), seed=20_240_517 + seeds.start))
     assert not report.findings, report.text()
     assert report.rows_share > 0.6
+    assert report.tally.spilled >= len(seeds) // 20
 
 
 @pytest.mark.slow
@@ -26,6 +27,7 @@ def test_a_quick_campaign_finds_nothing():
     report = quick(Settings(iterations=30))
     assert not report.findings, report.text()
     assert report.tally.queries >= 30
+    assert report.tally.spilled
 
 
 @pytest.mark.slow
