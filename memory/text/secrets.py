@@ -156,6 +156,19 @@ _ADDRESS_RULES: Final = (
     _Rule(("=",), f"{_PARAMETER}(?:{_AMBIGUOUS_NAME})={_ARGUMENT}", _is_opaque),
 )
 """The parts of an address that grant access by themselves. These go first, since they know where such a part ends."""
+_NO_LOGIN: Final = r"""(?x:(?!
+    (?:localhost (?::\d{2,5})? | [\w-]{1,63}(?:\.[\w-]{1,63}){1,9}) (?:[\]>"|?,;)]|'\W)
+    | [\w-]{1,63}(?:\.[\w-]{1,63}){1,9} :\d{2,5} [>"|]  # a password may also begin with digits, so fewer signs count
+    | [\w.-]{1,200} (?::\d{2,5})? \]\( | [^\s:/]{0,200}://
+    ))"""
+"""After ``://``: a host where the address ends, as in a Markdown link, in JSON or in CSV, or before another address."""
+_FORMER_LOGINS: Final = tuple(rule for rule in (*_LOGIN_RULES, *_RULES) if rule.hints == ("://",))
+"""Earlier releases lacked ``_NO_LOGIN``."""
+_NAME_RULES: Final = tuple(
+    rule._replace(pattern=rule.pattern.replace("://", f"://{_NO_LOGIN}", 1)) if rule in _FORMER_LOGINS else rule
+    for rule in (*_ADDRESS_RULES, *_RULES)
+)
+"""All rules but that for random strings."""
 _RANDOM_RULE: Final = _Rule((), _RANDOM, _is_random)
 
 _SLUG: Final = re.compile(r"(?:sk|xai|pplx)(?:-(?:[a-z]{1,20}|[a-z\d]{1,4}))+")
@@ -190,12 +203,13 @@ def for_key(text: str) -> str:
 
 def stored_forms(masked: str) -> list[str]:
     """Return a masked text, and what earlier releases made of its addresses. An erasure noted the length of either."""
-    return list(dict.fromkeys((masked, for_key(masked))))
+    with_false_logins = _replaced(masked, _FORMER_LOGINS, [], keeps_public=True) if "@" in masked else masked
+    return list(dict.fromkeys((masked, for_key(masked), with_false_logins)))
 
 
 def _masked_text(text: str, found: list[str], is_name: bool = False) -> str:
     """Mask a text, and append its secrets to ``found``."""
-    rules = (*_ADDRESS_RULES, *_RULES) if is_name else (*_ADDRESS_RULES, *_RULES, _RANDOM_RULE)
+    rules = _NAME_RULES if is_name else (*_NAME_RULES, _RANDOM_RULE)
 
     def masked_address(match: re.Match[str]) -> str:
         decoded = unquote(unquote(match[0]))  # a mail filter may have encoded a redirection once more

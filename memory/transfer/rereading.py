@@ -24,6 +24,7 @@ from ..model.cues import with_stale_vectors
 from ..provenance.deriving import chain
 from ..provenance.sources import basis_of
 from ..schema import CURRENT
+from ..text.secrets import stored_forms
 from .enlisting import key_in
 from .held import Held, Key, held_under, key_of
 
@@ -83,17 +84,21 @@ def move_earlier(call: Call, documents: Sequence[Any]) -> set[Key]:
 
 
 def refresh(call: Call, items: dict[Key, Any], held: Held, has_new_options: bool) -> set[Key]:
-    """Apply options that leave keys alone, and add the metadata that earlier releases dropped. Return the changed."""
+    """Apply options that leave keys alone, and add what earlier releases dropped or masked. Return the changed."""
     pairs: list[tuple[Any, Any]] = []
     for key, (memory, *others) in held.items():
         if key not in items or others or not memory["is_untouched"] or memory["status"] not in CURRENT:
             continue
         item = items[key]
-        if has_new_options:
+        if has_new_options or _was_masked_wrongly(memory["content"], item["content"]):
             pairs.append((memory, item))
         elif item.get("metadata") and not memory["metadata"]:
             pairs.append((memory, {name: item[name] for name in ("key", "space", "metadata")}))
     return reread(call, pairs)
+
+
+def _was_masked_wrongly(stored: object, text: str) -> bool:
+    return stored != text and stored in stored_forms(text)
 
 
 def reread(call: Call, pairs: Sequence[tuple[Any, Any]]) -> set[Key]:

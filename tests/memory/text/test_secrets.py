@@ -4,7 +4,7 @@ from random import Random
 import pytest
 
 import memoradb
-from memoradb.memory.text.secrets import MARK, for_key, without_secrets
+from memoradb.memory.text.secrets import MARK, for_key, stored_forms, without_secrets
 
 
 @pytest.mark.parametrize(
@@ -123,6 +123,36 @@ SURROUNDINGS = ["%s", "See %s.", "[the plan](%s), too", "<%s|plan>", '<a href="%
 def test_an_address_or_a_path_is_kept(location):
     for text in (around % location for around in SURROUNDINGS):
         assert without_secrets(text) == (text, 0)
+
+
+LINKS = [
+    "[https://a.example](https://a.example/@robin)",
+    "[https://a.example](mailto:robin@a.example)",
+    "[http://localhost:3000](http://localhost:3000/@vite/client)",
+    "[http://intranet](http://intranet/@robin)",
+    "<https://a.example|mailto:robin@a.example>",
+    '<a href="https://a.example:8443">robin@a.example</a>',
+    '{"site":"https://a.example","mail":"robin@a.example"}',
+    "https://a.example,https://b.example/@robin",
+    "https://a.example?q=from:robin@a.example",
+]
+
+
+@pytest.mark.parametrize("link", LINKS)
+def test_a_link_with_an_at_sign_is_no_login(link):
+    assert without_secrets(f"See {link}.") == (f"See {link}.", 0)
+
+
+@pytest.mark.parametrize("password", ["hunter2", "2024,Abc", "a/b+c", "p@ss", "12?x", "a](b"])
+@pytest.mark.parametrize("user", ["ada", "ada.l", "ada@a.example", "<user>", "o'neil", ""])
+@pytest.mark.parametrize("around", ["%s", "[https://a.example](%s)", "https://a.example,%s"])
+def test_a_password_is_masked_also_directly_after_another_address(around, user, password):
+    address = around % f"https://{user}:%s@b.example/x"
+    assert without_secrets(address % password) == (address % MARK, 1)
+
+
+def test_an_erased_link_is_known_by_the_length_that_an_earlier_release_gave_it():
+    assert "[https://a.example](https:[secret]@robin)" in stored_forms(LINKS[0])
 
 
 def test_an_address_in_words_is_no_password():
