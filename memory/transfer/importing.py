@@ -35,6 +35,7 @@ from ..text.normalising import fold
 from .enlisting import add_entries, bring_back, record_source
 from .erased import file_of, leave_out_erased
 from .held import Held, Key, held_under, key_of
+from .note_sessions import separate_notes
 from .ordering import number_items
 from .rereading import move_earlier, refresh, reread
 
@@ -69,6 +70,8 @@ def adopt_documents(call: Call, documents: Sequence[Any], source: Origin | None)
         item["space"] = written(call, item.get("space"))
     moved = move_earlier(call, documents)
     revisions = _Revisions(call, [document for document in documents if document["id"]])
+    if source:
+        separate_notes(call, documents, source["id"], revisions.keys)
     with_erased = source is not None and source["with_erased"] and not call.is_by_model
     if not with_erased:
         leave_out_erased(call, documents, revisions.keys, source)
