@@ -214,9 +214,13 @@ class Notes:
         else:
             read = pages.word_text(content) if suffix == ".docx" else pages.html_text(content, self._reading.encoding)
             source |= {"url": read.url} if read.url else {}
-            items = self._page_items(file, read.title or name, read.former_text if as_formerly else read.text, source)
-            if read.former_text != read.text and not as_formerly:
-                earlier = self._reading.document(self._page_items(file, read.title or name, read.former_text, source))
+            *former_texts, text = read.former_texts[:1] if as_formerly else (*read.former_texts, read.text)
+            items = self._page_items(file, read.title or name, text, source)
+            for former_text in dict.fromkeys(one for one in former_texts if one != text):
+                former = self._reading.document(self._page_items(file, read.title or name, former_text, source))
+                earlier = replacing(former, earlier) if earlier else former
+            for kind in read.left_out:
+                self._report.skipped.add(kind, str(file.name))
             self._warn_of_chat(file, re.sub(r"[*#]", "", read.text))
         if not items:
             raise pages.Unreadable(f"documents {_SCANNED}")

@@ -108,6 +108,7 @@ class SourceOfImport:
         if not self.is_supported:
             document.pop("moved_from", None)
             document.pop("former_lengths", None)
+            document.pop("earlier", None)
             return
         items: list[Any] = document["items"]
         if document["id"] and document.get("path"):  # its id is that of a path on this machine
@@ -116,7 +117,7 @@ class SourceOfImport:
         elif document["id"]:
             document["part"] = short_id(document["id"])
         if keys := [item["key"] for item in items if item["key"] in self._earlier]:
-            document["earlier"] = {key: self._earlier[key]._asdict() for key in keys}
+            document.setdefault("earlier", {}).update({key: self._earlier[key]._asdict() for key in keys})
 
     def inputs(self, documents: list[Any]) -> dict[str, Any]:
         """Return the input ``source`` of an operation. The first documents decide which source this is."""

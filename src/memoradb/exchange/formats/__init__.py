@@ -6,7 +6,7 @@ chats into sessions, and ``written_times`` reads their dates. ``notes``, ``whats
 The readers of JSON records are listed in ``FORMATS``.
 
 For notes, ``markup`` removes what is not text, ``outlines`` splits the rest into items, and ``days`` dates journal
-pages. ``pages`` extracts the text of PDF, Word and HTML files.
+pages. ``pages`` extracts the text of PDF, Word and HTML files, with ``word_parts``, ``equations`` and ``main_text``.
 """
 
 from __future__ import annotations

@@ -2,16 +2,28 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator
-from typing import Any, Literal
+from typing import Any, Final, Literal
 
 from msgspec import Struct, convert
 
 from memoradb.memory.operations.transfer import Document
 from memoradb.memory.text.off_record import kept_out_by, mark_for
 
-from .conversations import MACHINERY, NOT_TEXT, PERSON, Turn, assistant, sessions
+from .conversations import MACHINERY, MISREAD, NOT_TEXT, PERSON, Turn, assistant, sessions
 from .documents import Reading
+
+_REASONING: Final = re.compile(
+    r"(?P<quoted>^[ \t]*(?P<fence>`{3,}+|~{3,}+)[^`\n]*$.*?(?:^[ \t]*(?P=fence)|\Z)|`[^`\n]+`"
+    r"|<antArtifact\b.*?(?:</antArtifact>|\Z))"
+    r"|^[ \t]*<(?P<tag>(?:ant|antml:)?thinking|search_quality_(?:reflection|score))>"
+    r"(?:(?!<(?P=tag)>).)*?</(?P=tag)>\s*"
+    r"|^[ \t]*<antThinking>.*?(?:</antThinking>\s*|\Z)"  # the reply was stopped
+    r"|<antThinking>(?:(?!<antThinking>).)*?</antThinking>[ \t]*",
+    re.DOTALL | re.MULTILINE | re.IGNORECASE,
+)
+"""Reasoning that older replies have in their text. In code and artifacts, such tags are what the user asked for."""
 
 
 class _Block(Struct):
@@ -105,12 +117,23 @@ def _said(message: _Message, reading: Reading) -> Iterator[dict[str, Any]]:
             skipped.add(NOT_TEXT if block.type in ("image", "document") else MACHINERY)
     # ``text`` repeats the blocks, including reasoning and placeholders for tool calls.
     text = "\n\n".join(block.text for block in blocks if block.text) if blocks else message.text or ""
-    yield {"content": text.strip(), **(PERSON if message.sender in ("human", "user") else assistant("Claude"))}
+    text = text.strip()
+    if message.sender != "assistant":
+        yield {"content": text, **PERSON}
+    elif (reply := _without_reasoning(text)) != text:
+        skipped.add(MACHINERY)
+        yield {"content": reply, MISREAD: text, **assistant("Claude")}
+    else:
+        yield {"content": text, **assistant("Claude")}
     files = [*(message.attachments or ()), *(message.files or ())]
     extracted = [file for file in files if file.extracted_content]
     for file in extracted:
         yield {"content": f"{file.file_name or 'Attachment'}\n{file.extracted_content}", "source": "external_tool"}
     skipped.add(NOT_TEXT, count=len({file.file_name for file in files} - {file.file_name for file in extracted}))
+
+
+def _without_reasoning(text: str) -> str:
+    return _REASONING.sub(lambda found: found["quoted"] or "", text).strip() if "<" in text else text
 
 
 def project(record: Any, reading: Reading) -> Iterator[Document]:

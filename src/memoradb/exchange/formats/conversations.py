@@ -14,6 +14,8 @@ from .documents import Reading
 
 MACHINERY: Final = "system messages, reasoning and tool calls"
 NOT_TEXT: Final = "images, audio and attached files"
+MISREAD: Final = "misread"
+"""The option of a turn with the text that earlier releases stored for it, if that was another."""
 PERSON: Final = {"role": "person", "source": "user_input"}
 
 
@@ -42,6 +44,21 @@ def _answers_off_record(turns: Mapping[str, Turn], id: str, first: Mapping[str, 
     return False
 
 
+def _document(reading: Reading, name: str, session: str, title: str | None, said: list[tuple[str, Any]]) -> Document:
+    items: list[dict[str, Any]] = []
+    earlier: dict[str, Any] = {}
+    for id, options in said:
+        misread = options.pop(MISREAD, None)
+        items.append(reading.item((name, id), session=session, **options))
+        if misread and options["content"]:
+            former = reading.item((name, id), misread, project=options.get("project"))
+            earlier[items[-1]["key"]] = {"key": former["key"], "content": former["content"]}
+    document = reading.document(items, title=title)
+    if earlier:
+        document["earlier"] = earlier
+    return document
+
+
 def sessions(
     reading: Reading, name: str, title: str | None, turns: Mapping[str, Turn], current: str | None
 ) -> Iterator[Document]:
@@ -65,6 +82,6 @@ def sessions(
         if path is not main and reading.branches and said and _answers_off_record(turns, path[0], said[0][1]):
             said.insert(0, (path[0], {"content": PRIVATE_MARK, **assistant(None)}))
         if path is main or reading.branches:
-            yield reading.document((reading.item((name, id), session=session, **one) for id, one in said), title=title)
+            yield _document(reading, name, session, title, said)
         else:
             reading.report.skipped.add("messages on abandoned branches; --branches imports them", count=len(said))

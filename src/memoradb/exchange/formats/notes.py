@@ -35,7 +35,8 @@ from . import basic_memory
 from .days import YEAR_LAST, day_in
 from .documents import Reading, digest
 from .markup import NOTION_ID, REMOVED, without_markup
-from .outlines import PATH_MAX, TEXT_MAX, Piece, parts, pieces
+from .misreadings import replacing
+from .outlines import PATH_MAX, TEXT_MAX, Piece, parts, pieces, without_false_headings
 from .paragraphs import numbered_paragraphs, paragraphs, with_line_feeds
 
 SUFFIXES: Final = (".md", ".markdown", ".mdx")
@@ -85,6 +86,13 @@ class Vault:
 
     def read(self, file: File, text: str, is_template: bool = False) -> Document:
         """Convert a note. A template has no items."""
+        document = self._read(file, text, is_template, is_plain=False)
+        if file.name.suffix.lower() not in SUFFIXES and re.search(r"[\r\n](?:===|---)", text):
+            plain = self._read(file, text, is_template, is_plain=True)
+            return replacing(plain, document)  # earlier releases took any rule below a short line for an underline
+        return document
+
+    def _read(self, file: File, text: str, is_template: bool, is_plain: bool) -> Document:
         fields, head, body = self._front_matter(text, _INTERPRETED, self._reading.report)
         former = _former(file, fields, head + body)
         if is_template:
@@ -96,6 +104,8 @@ class Vault:
         if self._has_short_ids:
             body = re.sub(r"(?<=%20)[0-9a-f]{5}(?=[./])", "0" * 32, body)
         name, body = name_of(file), without_markup(body)
+        if is_plain:
+            body = without_false_headings(body)
         heading = re.match(r"\s*# +(.+)", body.replace(REMOVED, ""))
         if self._has_short_ids or NOTION_ID.search(file.name.stem):  # Notion cuts a long title short in the file's name
             name = heading[1].strip() if heading else name

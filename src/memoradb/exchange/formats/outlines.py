@@ -26,6 +26,8 @@ _BULLET: Final = re.compile(r"[-*+•](?:[ \t\xa0]+|$)|(?=\d{1,3}[.)][ \t\xa0])"
 _WORD: Final = re.compile(r"[^\W_]")
 _PROPERTY: Final = re.compile(r"^([\w.-]+):: ?(.*)")
 _UNDERLINED: Final = re.compile(r"(?:\A|(?<=\n\n))([^\W\d].{0,60}[^\s.!:])\n(?:(={3,})|-{3,})$", re.MULTILINE)
+_RULE_BELOW_TEXT: Final = re.compile(r"^(?=.*[^\W_])(.*+)\n(={3,}+|-{3,}+)$(?=\s*+(.*)\n?(.*))", re.MULTILINE)
+"""A line, the rule directly below it, and the next two lines from where text follows."""
 _TABLE_HEAD: Final = re.compile(r"^\|.{0,400}\n\|[-:| ]{1,400}\n", re.MULTILINE)
 
 
@@ -87,6 +89,29 @@ def pieces(title: str, text: str) -> Iterator[Piece]:
             yield Piece(" > ".join(dict.fromkeys((*labels, own))), "", numbers)
         else:
             yield Piece(" > ".join(labels), own, numbers)
+
+
+def without_false_headings(text: str) -> str:
+    r"""Mark the rules that separate the entries of a plain text, so that they make no heading of the line above.
+
+    A rule underlines if it is always as long as its line. So does one below the first line, unless it once ends what
+    cannot be a heading: a sentence, a paragraph, or a line with no text of its own below it.
+
+    >>> without_false_headings("Tea\n===\nHot\n\nMilk\n-----------\nJam")
+    'Tea\n===\nHot\n\nMilk\n* * *\nJam'
+    """
+    headings = {found.start() for found in _UNDERLINED.finditer(text)}
+    unfitting, after_entries, first = set[str](), set[str](), None
+    for found in _RULE_BELOW_TEXT.finditer(text) if headings else ():
+        line, rule, following, below_following = found.groups()
+        if abs(len(line.strip()) - len(rule)) > 1:
+            unfitting.add(rule)
+        if found.start() not in headings or not following or below_following == rule:
+            after_entries.add(rule)
+        elif found.start() == 0:
+            first = rule
+    separators = unfitting - ({first} - after_entries)
+    return _UNDERLINED.sub(lambda found: f"{found[1]}\n* * *" if found[0].split()[-1] in separators else found[0], text)
 
 
 def parts(text: str) -> Iterator[str]:

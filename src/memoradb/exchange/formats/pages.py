@@ -9,8 +9,12 @@ import warnings
 import zipfile
 from collections import defaultdict
 from collections.abc import Iterator
+from copy import copy
 from typing import Any, Final, NamedTuple
 from unicodedata import normalize
+
+from . import word_parts
+from .main_text import remove_surroundings
 
 PDF_BYTES_MAX: Final = 256 << 20
 MARKUP_BYTES_MAX: Final = 8 << 20
@@ -19,6 +23,9 @@ TAGS_MAX: Final = 400_000
 """Tags of an HTML or Word file. The parsers need about 1 KB for each."""
 
 _NOT_TEXT: Final = "head, script, style, noscript, template, svg, nav, footer, button, select, iframe, img, [hidden]"
+_CONTROLS: Final = "input[role=button], label[aria-hidden=true], .mw-editsection"
+"""The switches of menus, and MediaWiki's link to edit a section, which stands in its heading."""
+_OF_SITE: Final = "nav, [role=navigation], link[rel=canonical], meta[property^='og:']"
 _SHIFTED: Final = "sup, sub, span[style*='vertical-align:super'], span[style*='vertical-align: super']"
 _RAISED: Final = str.maketrans("0123456789+-\u2212", "⁰¹²³⁴⁵⁶⁷⁸⁹⁺⁻⁻")
 _LOWERED: Final = str.maketrans("0123456789", "₀₁₂₃₄₅₆₇₈₉")
@@ -44,9 +51,11 @@ class Page(NamedTuple):
     title: str
     text: str
     """Its main part as Markdown."""
-    former_text: str
-    """The same without powers and ticks, as earlier releases read it."""
+    former_texts: list[str]
+    """The same as earlier releases read it, oldest first: without powers and ticks, and then with them."""
     url: str | None
+    left_out: list[str]
+    """The kinds of content that were not read, for the report."""
 
 
 class Unreadable(Exception):
@@ -141,22 +150,33 @@ def _paragraphs(lines: list[str]) -> Iterator[str]:
 
 def word_text(content: bytes) -> Page:
     """Convert a Word file to Markdown, without its comments and deleted text."""
-    import mammoth
-
     if content.startswith(b"\xd0\xcf\x11\xe0"):
         raise Unreadable("Word files that are locked or in the old format; save a copy as .docx without a password")
-    checked, left, tags = io.BytesIO(), MARKUP_BYTES_MAX, 0
-    with zipfile.ZipFile(io.BytesIO(content)) as archive, zipfile.ZipFile(checked, "w") as copy:
+    parts, left = dict[str, bytes](), MARKUP_BYTES_MAX
+    with zipfile.ZipFile(io.BytesIO(content)) as archive:
         for name in dict.fromkeys(archive.namelist()):
             if name.endswith((".xml", ".rels")):  # the sizes that an archive states may be false
                 part = archive.open(name).read(left + 1)
                 if (left := left - len(part)) < 0:
                     raise Unreadable(f"Word files whose text unpacks to over {MARKUP_BYTES_MAX >> 20} MB; split them")
-                copy.writestr(name, part)
-                tags += part.count(b"<")
-    _check_tags(tags)
-    html = mammoth.convert_to_html(checked, convert_image=lambda _: [], include_embedded_style_map=False).value
-    return html_text(html)
+                parts[name] = part
+    _check_tags(sum(part.count(b"<") for part in parts.values()))
+    page = former = _word_page(parts)
+    simplified = {name: word_parts.simplified(name, part) for name, part in parts.items()}
+    if simplified != parts:
+        page = _word_page(simplified)
+    return page._replace(former_texts=former.former_texts, left_out=word_parts.left_out(parts))
+
+
+def _word_page(parts: dict[str, bytes]) -> Page:
+    import mammoth
+
+    packed = io.BytesIO()
+    with zipfile.ZipFile(packed, "w") as archive:
+        for name, part in parts.items():
+            archive.writestr(name, part)
+    html = mammoth.convert_to_html(packed, convert_image=lambda _: [], include_embedded_style_map=False).value
+    return html_text(html, has_surroundings=False)
 
 
 def _check_tags(count: int) -> None:
@@ -164,22 +184,34 @@ def _check_tags(count: int) -> None:
         raise Unreadable(f"Word and HTML files with over {TAGS_MAX:,} tags; split them")
 
 
-def html_text(content: bytes | str, encoding: str | None = None) -> Page:
+def html_text(content: bytes | str, encoding: str | None = None, has_surroundings: bool = True) -> Page:
     """Convert a web page."""
     _check_tags(content.count(b"<") if isinstance(content, bytes) else 0)
     page = _parsed(content, encoding)
     if page.select_one(".page_body .history .message"):
         raise Unreadable("Telegram chats in HTML; export them as JSON")
     title, link = page.title.get_text(" ", strip=True) if page.title else "", page.select_one("link[rel=canonical]")
+    is_of_site = page.select_one(_OF_SITE) is not None
     for element in page.select(f"{_NOT_TEXT}, [role=navigation], .headerlink, a[href^='#footnote-ref']"):
         element.extract()
     articles = page.select("article")
     main = page.select_one("main, [role=main]") or (articles[0] if len(articles) == 1 else page)
-    text = former_text = _markdown(main, strip=["a"])
-    if main.select_one(f"{_SHIFTED}, {_BOXES}"):
-        _spell_out(main)
-        text = _markdown(main, strip=["a"])
-    return Page(" ".join(title.split()), text, former_text, link.get("href") if link else None)
+    former_texts = _texts(main)
+    controls = [element.extract() for element in main.select(_CONTROLS)]
+    has_menus = has_surroundings and remove_surroundings(page, main, is_of_site)
+    text = _texts(main)[-1] if controls or has_menus else former_texts[-1]
+    left_out = ["menus and lists of links around the main text of web pages"] if has_menus else []
+    return Page(" ".join(title.split()), text, former_texts, link.get("href") if link else None, left_out)
+
+
+def _texts(element: Any) -> list[str]:
+    """Return an element's Markdown as it stands and, if it has powers or ticks, with those spelled out."""
+    texts = [_markdown(element, strip=["a"])]
+    if element.select_one(f"{_SHIFTED}, {_BOXES}"):
+        element = copy(element)
+        _spell_out(element)
+        texts.append(_markdown(element, strip=["a"]))
+    return texts
 
 
 def markdown_of(markup: str) -> str:
