@@ -13,7 +13,7 @@ import pytest
 
 import memoradb
 from memoradb.memory.distilling.settings import allow_command
-from tests.repositories import a_repository
+from tests.repositories import a_repository, git
 
 from .real_clients import FACT, TASK, assistants
 from .scripted_model import Call, Model
@@ -119,6 +119,8 @@ def user(request, tmp_path):
 def test_an_assistant_is_briefed_reminded_and_captured(user):
     memory, assistant = user.database.memory, user.assistant
     memory.pin(memory.store("The user is allergic to shellfish").id)
+    if not assistant.resume:  # its second session is told where the first stopped, but only on a feature branch
+        git(user.folder, "checkout", "-b", "sums")
     memory.store("Ada likes green tea.")
     memory.store("Releases are built with make ship", project=ALPHA)
     memory.pin(memory.store("Bo likes tea in beta-land", project="example.org/beta").id)
