@@ -19,7 +19,7 @@ memoradb.core.lazy_modules.import_lazy_modules()
 print(*memoradb.core.lazy_modules._NAMES)
 """
 UNNEEDED = ("cluster", "consensus", "server", "memory.operations", "memql.explain", "storage.text", "storage.vector")
-MODULES_MAX = 413
+MODULES_MAX = 414
 """The number of MemoraDB's own modules. Each adds about 0.1 % to the time until the first answer."""
 
 
