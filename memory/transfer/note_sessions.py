@@ -26,7 +26,7 @@ def separate_notes(call: Call, documents: Sequence[Any], source: str, last_keys:
     """Rename the sessions of a source's notes where needed. ``last_keys`` gives those of a document's last import."""
     notes: list[tuple[Any, str, str, str]] = []
     for document in documents:
-        session = document["items"][0].get("session") if document["items"] else None
+        session: Any = document["items"][0].get("session") if document["items"] else None
         if document.get("part") and is_note(session):
             entry = entry_of(source, document["part"])
             notes.append((document, entry, session, session.replace("notes/", f"notes/{short_id(entry)}/", 1)))

@@ -53,7 +53,7 @@ class _Sizes:
     """The characters of text in each element, by the element's ``id``."""
 
     def __init__(self, root: Any) -> None:
-        from bs4 import NavigableString
+        from bs4.element import NavigableString
 
         self.own, self.linked, self.total = Counter[int](), Counter[int](), Counter[int]()
         self.phrases: list[Any] = []
