@@ -117,7 +117,7 @@ def mentions(
     matches = _matches(text, lowered, words)
     readings = [_days(match, today, years, is_input) for match in matches]
     if years is None:
-        _align_ranges(matches, readings)
+        _align_ranges(matches, readings, today)
     for match, found in zip(matches, readings, strict=True):
         if len(found) == 1 or years or is_input:
             is_relative = not (match["iso"] or match["month"] or match["weekday"])
@@ -251,7 +251,7 @@ def _by_tense(match: re.Match[str], readings: list[Days], today: int) -> list[Da
     tense = _tense(match)
     if tense is Tense.PAST or _says_back(match):
         return [last]
-    if tense is Tense.UNCLEAR and _distance(last, today) <= _distance(coming, today):
+    if tense is Tense.UNCLEAR and _distance(last, today) < _distance(coming, today):
         return readings
     return [coming]
 
@@ -363,21 +363,36 @@ def _year_nearby(match: re.Match[str], this_year: int) -> tuple[int | None, bool
     return year, False
 
 
-def _align_ranges(matches: list[re.Match[str]], readings: list[list[Days]]) -> None:
-    """Let the ends of a range such as "28 December to 3 January" agree. A year that is stated decides, or the start."""
+def _align_ranges(matches: list[re.Match[str]], readings: list[list[Days]], today: int) -> None:
+    """Let the ends of each range agree, as those of "28 December to 3 January" and of "Monday to Friday"."""
     for place, (start, end) in enumerate(pairwise(matches)):
-        if not (start["month"] and end["month"]) or (start["year"] and end["year"]) or end["lead"] in _SIDES:
-            continue
         between = _RANGE_BETWEEN.fullmatch(start.string, start.end(), end.start())
-        if not between or (between[0] == " " and end["lead"] != "until"):
+        if not between or (between[0] == " " and not end[0].startswith("until")):
             continue
         starts, ends = readings[place : place + 2]
-        if len(ends) == 1 and (end["year"] or len(starts) > 1):
-            day = ends[0][0]
-            readings[place] = [days for days in _in_years(start, _around(day)) if days[0] <= day][-1:]
-        elif len(starts) == 1:
-            day = starts[0][0]
-            readings[place + 1] = [days for days in _in_years(end, _around(day)) if days[1] >= day][:1]
+        if start["month"] and end["month"]:
+            readings[place : place + 2] = _range_of_dates(start, end, starts, ends)
+        elif start["weekday"] and end["weekday"] and len(starts) == 1 and ends and len(_weekday(end, today)) > 1:
+            first = starts[0][0]
+            last = first + ((ends[0][0] - first) % 7 or 7)
+            if first < today < last and len(_weekday(start, today)) > 1 and not _says_back(start):
+                first, last = first - 7, last - 7  # the tense has put it into the past, so it is over
+            readings[place : place + 2] = [(first, first)], [(last, last)]
+
+
+def _range_of_dates(
+    start: re.Match[str], end: re.Match[str], starts: list[Days], ends: list[Days]
+) -> tuple[list[Days], list[Days]]:
+    """Return the readings of both ends. A year that is stated decides, or else the start."""
+    if (start["year"] and end["year"]) or end["lead"] in _SIDES:
+        return starts, ends
+    if len(ends) == 1 and (end["year"] or len(starts) > 1):
+        day = ends[0][0]
+        return [days for days in _in_years(start, _around(day)) if days[0] <= day][-1:], ends
+    if len(starts) == 1:
+        day = starts[0][0]
+        return starts, [days for days in _in_years(end, _around(day)) if days[1] >= day][:1]
+    return starts, ends
 
 
 def _weekday(match: re.Match[str], today: int) -> list[Days]:
