@@ -7,21 +7,39 @@ covers only what existed when it was committed.
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterator, Mapping
 from contextlib import suppress
-from typing import TYPE_CHECKING
+from typing import Protocol
 
 import numpy as np
 
 from memoradb.core.errors import HistoryUnavailable
+from memoradb.core.values import Value
 
 from ..changeset import Changeset
-from ..view import Element
+from ..view import Element, GraphView
 from .receipts import NONE_ERASED, Erased, Erasure, erasures, ids_of, recorded_in
 
-if TYPE_CHECKING:
-    from ..history.history import History
-    from ..store.snapshot import Snapshot
+
+class _Commit(Protocol):
+    @property
+    def changeset(self) -> Changeset: ...
+
+
+class History(Protocol):
+    """What this module reads of a history. The compiler knows the storage only by such views."""
+
+    @property
+    def horizon(self) -> int: ...
+    def at(self, position: int) -> GraphView: ...
+    def changes(self, after: int, upto: int | None = None, *, values: bool = True) -> Iterator[_Commit]: ...
+
+
+class Snapshot(GraphView, Protocol):
+    """A committed state."""
+
+    @property
+    def notes(self) -> Mapping[str, Value]: ...
 
 
 class ErasedIds:
@@ -29,7 +47,7 @@ class ErasedIds:
 
     def __init__(self, history: History, state: Snapshot) -> None:
         named = ids_of(erasures(state.notes))
-        beginning = state
+        beginning: GraphView = state
         if history.horizon and any(map(len, named)):
             with suppress(HistoryUnavailable):  # a database in memory keeps the latest changes, but no state before
                 beginning = history.at(history.horizon)
@@ -56,7 +74,7 @@ def reused_among(history: History, state: Snapshot, wanted: Erasure, check: Call
     if not (named_nodes or named_relationships):
         return NONE_ERASED
     erased = ErasedIds(history, state)
-    for commit in history.changes(history.horizon, state.position, values=False):
+    for commit in history.changes(history.horizon, values=False):
         check()
         erased.follow(commit.changeset)
     return Erased(named_nodes - erased.nodes, named_relationships - erased.relationships)
