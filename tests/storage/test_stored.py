@@ -13,7 +13,7 @@ from memoradb.server.app import running
 from memoradb.server.config import ServerConfig
 from memoradb.storage.opening.check import check
 from memoradb.storage.opening.directory import FORMAT
-from tests.bucket.test_served import serving
+from tests.bucket.served import serving
 from tests.cli.command import memoradb as command
 from tests.end_to_end.processes import Ports, served
 from tests.ports import free_port
@@ -21,25 +21,15 @@ from tests.storage.stored import sample_users
 from tests.storage.stored.sample_database import dump
 from tests.storage.stored.sample_memories import KEY, answers
 from tests.traces import traces
+from tests.storage.archives import unpack, about, ask
 
-STORED = Path(__file__).parent / "stored"
 WITH_MEMORIES = pytest.mark.parametrize("release", ["14e83bd", "4312983", "0b76467"])
 
 
-def unpack(name, folder):
-    """Unpack an archive, and return the answers that were recorded with it."""
-    with tarfile.open(STORED / f"{name}.tar.gz") as packed:
-        packed.extractall(folder)
-    return list(map(json.loads, (STORED / f"{name}.jsonl").read_text("utf-8").splitlines()))
 
 
-def about(folder):
-    return json.loads((folder / "about.json").read_text())
 
 
-def ask(folder):
-    with memoradb.open(folder / "db", create=False) as db:
-        return list(answers(db, about(folder)))
 
 
 @pytest.mark.parametrize("name", ["67932ab-closed", "67932ab-killed"])
@@ -153,7 +143,16 @@ def test_a_member_of_an_earlier_version_becomes_a_cluster_that_serves(release, t
 
 @pytest.mark.slow
 def test_a_member_with_users_keeps_their_passwords_tokens_and_spaces(tmp_path):
-    expected, ports = unpack("bb0beb5-member", tmp_path), Ports()
+    check_member_with_users("bb0beb5-member", tmp_path)
+
+
+@pytest.mark.slow
+def test_a_member_in_cluster_format_4_keeps_them_too(tmp_path):
+    check_member_with_users("format4-member", tmp_path)
+
+
+def check_member_with_users(name, tmp_path):
+    expected, ports = unpack(name, tmp_path), Ports()
     assert command("cluster", "recover", "--data", tmp_path / "db", "--accept-loss").exit_code == 0
     with served(tmp_path / "db", ports, "--listen", f"127.0.0.1:{free_port()}") as server:
         assert command("cluster", "status", "--data", tmp_path / "db", "--wait", "1").exit_code == 0
