@@ -7,6 +7,7 @@ from it generates them. It includes the built window, so that it installs withou
 from __future__ import annotations
 
 import importlib.util
+import os
 import re
 from pathlib import Path
 from types import ModuleType
@@ -15,6 +16,8 @@ from typing import Any
 from hatchling.builders.hooks.plugin.interface import BuildHookInterface
 from hatchling.metadata.plugin.interface import MetadataHookInterface
 
+WITHOUT_WINDOW = "MEMORADB_WITHOUT_WINDOW"
+"""If this variable is set, an editable installation does not build the window, which needs Node and 100 MB from npm."""
 _CODE_OR_RELATIVE_LINK = re.compile(
     r"```.*?```|`[^`]*`|(?P<picture>!?)\[(?P<text>[^][]*)\]\((?!\w+:|#)(?P<path>[^)\s]+)\)", re.DOTALL
 )
@@ -51,11 +54,12 @@ class BuildHook(BuildHookInterface):
     def dependencies(self) -> list[str]:
         """Ask for Node from PyPI if the window must be built and the machine has none."""
         window = _load(Path(self.root, "ui", "build.py"))
-        return [] if window.is_built() or window.has_node() else [window.NODE_PACKAGE]
+        return [] if window.is_built() or os.environ.get(WITHOUT_WINDOW) or window.has_node() else [window.NODE_PACKAGE]
 
     def initialize(self, version: str, build_data: dict[str, Any]) -> None:
         """Called before the files of a target are collected."""
-        _load(Path(self.root, "ui", "build.py")).build()
+        if not (version == "editable" and os.environ.get(WITHOUT_WINDOW)):
+            _load(Path(self.root, "ui", "build.py")).build()
         if self.target_name == "wheel":
             self._write_tables()
         if version != "editable":

@@ -1,6 +1,6 @@
 """Divide a campaign's seeds among the three tiers of tests.
 
-``make test`` and ``make test-long`` take a fixed count of fixed seeds, so their verdict does not depend on the machine.
+``make test`` and ``make test-all`` take a fixed count of fixed seeds, so their verdict does not depend on the machine.
 ``make soak`` takes new ones from ``MEMORADB_CAMPAIGN_SEED`` on; ``MEMORADB_CAMPAIGN_SCALE`` multiplies their count.
 """
 

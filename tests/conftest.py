@@ -9,6 +9,8 @@ from collections import Counter
 import pytest
 from hypothesis import HealthCheck, settings
 
+pytest_plugins = ["tests.harness.plugin"]
+
 settings.register_profile("default", deadline=None, derandomize=True, suppress_health_check=[HealthCheck.too_slow])
 settings.register_profile("thorough", settings.get_profile("default"), derandomize=False, max_examples=1000)
 settings.load_profile(os.environ.get("HYPOTHESIS_PROFILE", "default"))
@@ -53,7 +55,7 @@ LONG_FILES = (
 
 def pytest_addoption(parser: pytest.Parser) -> None:
     parser.addoption("--rewrite-golden", action="store_true", help="regenerate the golden files; review the diff")
-    parser.addoption("--quick", action="store_true", help="fail tests that are too slow for `make test`")
+    parser.addoption("--quick", action="store_true", help="fail tests that are too slow to lack the mark `slow`")
 
 
 def pytest_configure(config: pytest.Config) -> None:
@@ -84,11 +86,11 @@ QUICK_SECONDS_MAX = 30
 
 @pytest.hookimpl(wrapper=True)
 def pytest_runtest_call(item: pytest.Item):
-    """Keep ``make test`` quick. Processes that the test has waited for count too."""
+    """Keep the tests without the mark ``slow`` quick. Processes that the test has waited for count too."""
     before = sum(os.times()[:4])
     result = yield
     used = sum(os.times()[:4]) - before
-    is_quick = item.config.getoption("--quick") and not item.get_closest_marker("walk")
+    is_quick = item.config.getoption("--quick") and not item.get_closest_marker("slow")
     if is_quick and used > QUICK_SECONDS_MAX:
         pytest.fail(f"This test used {used:.0f} s of processor time. Shorten it, or mark it `slow`.", pytrace=False)
     return result

@@ -11,7 +11,7 @@ import pytest
 ROOT = Path(__file__).parents[1]
 EXPECTED = Path(__file__).with_name("golden") / "make.txt"
 VARIABLES = """PYTHON DATA HTTP_PORT WIRE_PORT MCP_PORT WORKERS PERSONS ENGINES ROUNDS COMMIT SCALE MEMORIES SEED
-    ONLY CLONE CLONES KIT LOCOMO BEAM HOPS LDBC LSQB STORES SWEEP KILL""".split()
+    COUNT MAP    ONLY CLONE CLONES KIT LOCOMO BEAM HOPS LDBC LSQB STORES SWEEP KILL""".split()
 
 pytestmark = pytest.mark.skipif(not shutil.which("make"), reason="needs make")
 
@@ -25,7 +25,7 @@ def make(*arguments):
 
 def commands(*arguments):
     """Return the commands that would run once .venv is installed, each on one line."""
-    installed = [f"--old-file=.venv/.{name}" for name in ("made", "run", "test", "docs", "fleet")]
+    installed = [f"--old-file=.venv/.{name}" for name in ("made", "base", "run", "test", "all", "docs", "fleet")]
     printed = make("-n", *installed, "MAKE=true", "SEED=1", *arguments)
     return [" ".join(line.split()) for line in printed.replace("\\\n", " ").splitlines()]
 

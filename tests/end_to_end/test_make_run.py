@@ -63,6 +63,7 @@ def test_make_run_serves_the_sample_and_what_it_prints_can_be_pasted(tmp_path: P
     ports = Ports(mcp=True)
     with running(start(ports), cwd=checkout, env=clean_environment()) as server:
         server.wait_for(READY, 500)
+        assert "Collecting" not in server.output
         for tenth in range(11):
             assert sum(f"Loading the sample: {tenth * 10} %" in line for line in server.lines) <= 1
         assert sum("Loading the sample: " in line for line in server.lines) > 5
@@ -133,4 +134,4 @@ def test_an_old_python_gets_a_clear_message(tmp_path: Path) -> None:
 def test_nothing_is_installed_that_needs_a_compiler(tmp_path: Path) -> None:
     checkout = copy_checkout(tmp_path / "checkout")
     shown = subprocess.check_output(["make", "-n", "run"], cwd=checkout, env=clean_environment(), text=True)
-    assert "-e '.[arrow]'" in shown and "hnsw" not in shown
+    assert "-e .\n" in shown and "hnsw" not in shown
