@@ -69,6 +69,8 @@ BACKLOG: Final = 128
 
 _log = logging.getLogger("memoradb.server")
 
+_MCP_APP: Final = "memoradb.server.mcp.app"
+
 
 class NotFoundHandler(Handler):
     """Answers unknown paths with 404."""
@@ -296,7 +298,7 @@ class Server:
 
     async def _serve_mcp(self, loaded: asyncio.Future[Any]) -> None:
         try:
-            app = (await asyncio.to_thread(import_module, "memoradb.server.mcp.app")).HttpApp(self.endpoint)
+            app = (await asyncio.to_thread(import_module, _MCP_APP)).HttpApp(self.endpoint)
             logging.getLogger("mcp").setLevel(logging.WARNING)  # its startup messages repeat our own
             async with app.open():
                 loaded.set_result(app)
@@ -352,9 +354,15 @@ def running(
 ) -> Iterator[Server]:
     """Run a server on a background thread, for synchronous programs and tests. ``prepare`` gets it before its start.
 
+    What a server otherwise loads in the background is imported first, by the calling thread. The program may go on to
+    import the MCP SDK, and two threads that enter a package with cyclic imports at different modules deadlock.
+
     Raises:
         ConfigurationError: see ``Server.start``.
     """
+    import_lazy_modules()
+    if config.mcp_port:
+        import_module(_MCP_APP)
     server = Server(database, config)
     if prepare:
         prepare(server)
