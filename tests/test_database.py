@@ -28,6 +28,7 @@ from memoradb.core.errors import (
 from memoradb.core.temporal import Date
 from memoradb.core.values import Node, Path, Relationship
 from memoradb.memql.session import Options
+from tests.waiting import eventually
 
 
 @pytest.fixture
@@ -500,8 +501,7 @@ def test_closing_waits_for_nobody_and_other_threads_get_a_clear_error(db):
 
     thread = threading.Thread(target=work)
     thread.start()
-    while db.storage.position < 5:
-        pass
+    eventually(lambda: db.storage.position >= 5)
     db.close()
     thread.join(10)
     assert [type(f) for f in failures] == [DatabaseClosed]

@@ -2,6 +2,7 @@
 
 import ast
 import os
+import re
 import tomllib
 from pathlib import Path
 
@@ -47,3 +48,23 @@ def test_a_dot_stays_inside_and_memoradb_crosses(name: str) -> None:
         for module in _absolute_imports(path):
             assert not f"{module}.".startswith(f"{own}."), f"{where}: use a dot for {module}"
             assert module.split(".")[0] not in FOLDERS, f"{where}: write memoradb.{module}"
+
+
+def _imported_names(path: Path) -> set[str]:
+    """Return every part of the dotted names in a file's imports."""
+    names = set()
+    for node in ast.walk(ast.parse(path.read_text("utf-8"))):
+        if isinstance(node, ast.Import | ast.ImportFrom):
+            names.update(part for alias in node.names for part in alias.name.split("."))
+        if isinstance(node, ast.ImportFrom) and node.module:
+            names.update(node.module.split("."))
+    return names
+
+
+def test_no_file_imports_a_test_file() -> None:
+    """What test files share belongs in a helper module, so that each loads only what it needs."""
+    paths = [*(ROOT / "tests").rglob("*.py"), *(ROOT / "bench").rglob("*.py")]
+    test_files = {path.stem for path in paths if path.name.startswith("test_")}
+    # Parsing every file would take seconds.
+    suspects = [path for path in paths if re.search(r"(?<!def )\btest_", path.read_text("utf-8"))]
+    assert [path for path in suspects if _imported_names(path) & test_files] == []

@@ -11,7 +11,7 @@ import pytest
 from mcp.client.stdio import StdioServerParameters
 
 from tests.server.mcp.programs import needs_programs, run
-from tests.server.mcp.test_app import call, talk
+from tests.server.mcp.talking import call, talk
 
 ROOT = Path(__file__).parents[1]
 DECLARED = runpy.run_path(str(ROOT / "plugins/generate.py"))

@@ -6,9 +6,9 @@ import pytest
 from mcp.client.stdio import StdioServerParameters
 
 from memoradb.exchange.transcripts import SWITCHED_OFF
-from tests.server.mcp.test_app import talk
+from tests.server.mcp.talking import talk
 
-from .test_sessions import Client, home  # noqa: F401 - a fixture
+from .claude_sessions import Client, home  # noqa: F401 - a fixture
 
 FAILED = "--- FAIL: TestRewind (0.1s)"
 

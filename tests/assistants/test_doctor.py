@@ -18,7 +18,7 @@ from memoradb.sharing.knock import knock
 from tests.cli.command import memoradb as cli
 from tests.windows.skips import not_under_wine
 
-from .test_install import LAUNCH, install, install_first_release, put, snapshot
+from .installing import LAUNCH, install, install_first_release, put, snapshot
 
 
 def checked(status):

@@ -5,7 +5,6 @@ import json
 import os
 import subprocess
 import sys
-import time
 from unittest.mock import Mock
 
 import pytest
@@ -20,10 +19,10 @@ from memoradb.sharing.claim import Claim
 from memoradb.sharing.holder import holder_of
 from memoradb.sharing.knock import knock
 from memoradb.sharing.leaving import dismiss
+from tests.assistants.prompts import ASKED, CLAUDE, FACT, captured, transcript
 from tests.cli.command import memoradb as cli
+from tests.waiting import eventually
 
-FACT, ASKED = "Ada likes tea.", "Who likes tea?"
-CLAUDE = {"hook_event_name": "UserPromptSubmit", "session_id": "s", "transcript_path": "t", "prompt": ASKED}
 CONTEXT = "hookSpecificOutput.additionalContext"
 
 
@@ -54,15 +53,6 @@ def hook(store, database, monkeypatch):
         return ran.output
 
     return run
-
-
-def transcript(folder, *records):
-    (folder / "t.jsonl").write_text("".join(json.dumps(record) + "\n" for record in records) + '{"type": "us')
-    return str(folder / "t.jsonl")
-
-
-def captured(database):
-    return sorted(memory.content for memory in database.memory.concepts("captured"))
 
 
 @pytest.mark.parametrize(
@@ -233,8 +223,8 @@ def test_a_background_holder_captures_serves_commands_and_yields_to_a_program(st
     assert not run_process(
         store, {"hook_event_name": "Stop", "session_id": "0", "text": answer, "cwd": store}, "--capture"
     )
-    while not ((holder := holder_of(store)) and holder.is_background):
-        time.sleep(0.02)
+    eventually(lambda: (found := holder_of(store)) and found.is_background)
+    holder = holder_of(store)
     assert FACT.encode() in knock(store, "hook", json.dumps(CLAUDE | {"cwd": store}).encode(), 60)
     assert cli("memory", "store", "Bob plays chess.", "--data", store).exit_code == 0
     assert holder_of(store) == holder

@@ -3,7 +3,6 @@
 import json
 import os
 import re
-import shutil
 import subprocess
 import sys
 import tempfile
@@ -24,14 +23,13 @@ from memoradb.assistants.install.launch import (
     is_hook_line,
     shell_line,
     shell_words,
-    this_program,
 )
 from memoradb.cli import install as command
 from memoradb.cli.install import _is_temporary
+from tests.assistants.installing import LAUNCH, NODE, install, install_first_release, put, snapshot
 from tests.cli.command import memoradb as cli
 from tests.windows.skips import needs_symlinks
 
-LAUNCH, NODE = Launch(["/bin/memoradb"], [], ["--capture"]), shutil.which("node")
 FACT, ASKED = "Ada likes tea.", "Who likes tea?"
 THEIRS = {
     ".json": """// mine
@@ -47,23 +45,6 @@ THEIRS = {
 }
 
 pytestmark = pytest.mark.usefixtures("home")
-
-
-def install(*arguments, status=0):
-    ran = cli("install", *arguments)
-    assert ran.exit_code == status, ran.output
-    return ran.output
-
-
-def put(path, text):
-    path.parent.mkdir(parents=True, exist_ok=True)
-    path.write_bytes(text.encode(errors="surrogateescape"))
-    return path
-
-
-def snapshot():
-    paths = (path for path in Path.home().rglob("*") if path.is_file() and path.parent != files.backups())
-    return {path: (path.read_bytes(), path.stat().st_mode, path.is_symlink()) for path in paths}
 
 
 def only_adds(before, after):
@@ -145,17 +126,6 @@ def test_installing_only_adds_and_removing_undoes_it(suffix, data, word):
     assert file.removed(installed, text) == text
     comment = "//later\n" if hooks else "#later\n"
     assert "".join(file.removed(comment + installed, text).split()) == "".join((comment + text).split())
-
-
-def install_first_release(home):
-    """Write the entries of release 0.1 for Claude Code, with its backups."""
-    tool = {"type": "mcp_tool", "server": "memoradb", "tool": "remind", "input": {"prompt": "${prompt}"}}
-    end = {"type": "command", "command": f"{shell_line(this_program(), 'sh')} memory hook --capture", "timeout": 3}
-    program, *arguments = this_program()
-    server = Entry(("mcpServers", "memoradb"), {"type": "stdio", "command": program, "args": [*arguments, "mcp"]})
-    hooks = [Hook(("hooks", name), {"hooks": [one]}) for name, one in (("UserPromptSubmit", tool), ("SessionEnd", end))]
-    files.apply(files.SharedFile(home / ".claude.json", [server]), False)
-    files.apply(files.SharedFile(home / ".claude/settings.json", hooks), False)
 
 
 @pytest.mark.parametrize("text", [None, "{}", '{"hooks": {"SessionEnd": []}}', THEIRS[".json"]])

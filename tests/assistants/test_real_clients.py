@@ -7,13 +7,13 @@ import socket
 import subprocess
 import sys
 import threading
-import time
 
 import pytest
 
 import memoradb
 from memoradb.memory.distilling.settings import allow_command
 from tests.repositories import a_repository, git
+from tests.waiting import eventually
 
 from .real_clients import FACT, TASK, assistants
 from .scripted_model import Call, Model
@@ -100,11 +100,12 @@ class User:
         """Wait until an answer is stored, and return all that was captured."""
         statement = """MATCH (m:Memory) WHERE m.speaker IS NOT NULL AND m.project = $project
             RETURN m.speaker, m.content ORDER BY m.id"""
-        for _ in range(1_200):
-            if ("assistant", answer) in (rows := self.database.execute(statement, {"project": ALPHA}).rows):
-                break
-            time.sleep(0.1)
-        return list(rows)
+
+        def rows():
+            return list(self.database.execute(statement, {"project": ALPHA}).rows)
+
+        eventually(lambda: ("assistant", answer) in rows())
+        return rows()
 
 
 @pytest.fixture(params=assistants("", ""))

@@ -19,10 +19,11 @@ from memoradb.sharing.store import own_store
 from tests.cli.command import memoradb as cli
 from tests.ports import free_port
 from tests.server.certificates import certify
-from tests.server.served import eventually, serve
-from tests.server.test_databases import several
+from tests.server.served import serve
+from tests.server.several_databases import several
+from tests.waiting import eventually
 
-from .test_hook import ASKED, CLAUDE, FACT, captured, transcript
+from .prompts import ASKED, CLAUDE, FACT, captured, transcript
 
 SECRET = "the-secret"
 PROJECT = "example.org/team/apollo"
@@ -92,9 +93,9 @@ def test_the_hook_reads_the_transcript_and_the_project_on_its_own_machine(served
     line = [sys.executable, "-m", "memoradb", "memory", "hook", "--capture", "--url", served.http_url]
     done = subprocess.run(line, input=json.dumps(event).encode(), env=os.environ | {"MEMORADB_TOKEN": SECRET})
     assert done.returncode == 0
-    eventually(lambda: captured(served.database) == ["We deploy on Fridays."], 60)
+    eventually(lambda: captured(served.database) == ["We deploy on Fridays."])
     assert served.database.memory.concepts("captured")[0].project == PROJECT
-    eventually(lambda: os.path.exists(f"{own_store()}-remote/memoradb.json"), 60)  # so that it can be dismissed
+    eventually(lambda: os.path.exists(f"{own_store()}-remote/memoradb.json"))  # so that it can be dismissed
 
 
 @pytest.mark.slow

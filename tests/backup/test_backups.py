@@ -33,8 +33,7 @@ from memoradb.storage.engine import Engine
 from memoradb.storage.opening.check import check
 from memoradb.storage.opening.directory import Seat, write_identity
 from tests.backup.sites import Site, Store
-from tests.cluster.replicas import GRAPH, PATH, Replicas, values
-from tests.cluster.test_backfill import joined
+from tests.cluster.replicas import GRAPH, PATH, Replicas, joined, values
 
 
 @pytest.fixture(autouse=True)

@@ -15,11 +15,9 @@ from memoradb.memql.session import QueryEngine
 from memoradb.storage.disk.backup_targets import known_targets
 from memoradb.storage.erasure import register
 from memoradb.storage.log import rewrite
+from tests.backup.erased import ERASE, MARKER, holds, waiting
 from tests.backup.sites import Site, Store
-from tests.traces import readings, traces
-
-MARKER = "zanzibarquux"
-ERASE = "MATCH (s:Secret) CALL db.erase([s]) YIELD erasure RETURN erasure"
+from tests.traces import traces
 
 
 @pytest.fixture(autouse=True)
@@ -38,10 +36,6 @@ def with_secret(commits=12, **options):
 def purge(site):
     site.queries.execute(ERASE)
     site.engine.purger.run()
-
-
-def holds(store):
-    return any(MARKER.encode() in reading for data in store.objects.values() for reading in readings(data))
 
 
 def pending(site):
@@ -162,10 +156,6 @@ def test_a_purge_does_not_let_a_diverged_copy_replace_the_backup(tmp_path):
     with pytest.raises(BackupError, match="changes that this database lacks"):
         site.write(3).back_up()
     assert site.store.objects == before
-
-
-def waiting(db):
-    return db.execute("CALL db.erasures() YIELD waiting_for RETURN waiting_for").value()
 
 
 def test_folders_are_awaited_across_restarts_until_they_follow_or_are_forgotten(tmp_path):

@@ -20,7 +20,8 @@ from memoradb.memql.options import Options
 from tests.backup.stores import FaultyStore, running
 from tests.cli.command import memoradb as command
 from tests.end_to_end.processes import Ports, served
-from tests.server.served import eventually, serve
+from tests.server.served import serve
+from tests.waiting import eventually
 from tests.windows.skips import not_on_windows
 
 PAGE = (Path(__file__).parents[2] / "docs/operations/backup.md").read_text()
@@ -143,7 +144,7 @@ def test_a_server_outlasts_a_failing_store_and_says_so(monkeypatch, caplog):
             server.query("CREATE ()")
             eventually(lambda: server.request("GET", "/api/v1/health").json()["backup"]["state"] == "failing")
             store.faults = iter(())
-            eventually(lambda: server.request("GET", "/metrics").json()["backup_position"] == 1, 60)
+            eventually(lambda: server.request("GET", "/metrics").json()["backup_position"] == 1)
             text = server.request("GET", "/metrics", headers={"Accept": "text/plain"}).body.decode()
     for name, kind in re.findall(r"TYPE memoradb_(backup\w+) (\w+)", text):
         assert re.search(rf"`{name}`[^|]*\| {kind} ", PAGE)
@@ -157,7 +158,7 @@ def test_a_server_backs_up_a_database_that_another_process_holds(db):
             return json.load(answer)["backup"]
 
     with served(Path("db"), ports := Ports(), "--backup", "vault") as process:
-        eventually(lambda: health()["position"] == 1, 60)
+        eventually(lambda: health()["position"] == 1)
         db.execute("CREATE ()")
         assert process.terminate() == 0
     assert memoradb.Backup("vault").restore("copy").position == 2

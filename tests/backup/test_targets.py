@@ -24,8 +24,8 @@ from memoradb.core.clock import ManualClock
 from memoradb.core.codec import compress
 from memoradb.core.errors import BackupError, Cancelled, ConfigurationError, DiskFull, MissingExtra, TargetUnavailable
 from memoradb.fuzz.processes.store import environment
+from tests.backup.erased import ERASE, MARKER, holds, waiting
 from tests.backup.stores import FaultyStore, moto, private_tls, running
-from tests.backup.test_erasure import ERASE, MARKER, holds, waiting
 from tests.windows.skips import not_under_wine
 
 

@@ -13,11 +13,11 @@ from memoradb.core import errors
 from memoradb.fuzz.processes.store import environment
 from memoradb.server.stored import StoredDatabases
 from tests.backup import stores
-from tests.backup.test_erasure import ERASE, MARKER, waiting
-from tests.bucket.test_bucket import COUNT, holds
-from tests.bucket.test_served import client
+from tests.backup.erased import ERASE, MARKER, waiting
+from tests.bucket.buckets import COUNT, holds
+from tests.bucket.served import client
 from tests.end_to_end import processes
-from tests.server.served import eventually
+from tests.waiting import eventually
 
 pytestmark = pytest.mark.slow
 WEED = os.environ.get("SEAWEEDFS")

@@ -8,10 +8,10 @@ import pytest
 from memoradb.backup.verify import verify
 from memoradb.bucket.places import below
 from memoradb.core import errors
+from tests.backup.erased import ERASE, MARKER
 from tests.backup.sites import Store
-from tests.backup.test_erasure import ERASE, MARKER
-from tests.bucket.test_bucket import Servers, holds
-from tests.bucket.test_served import client, post, serving
+from tests.bucket.buckets import Servers, holds
+from tests.bucket.served import client, post, serving
 
 REWRITE = "MATCH (n:N) SET n.text = $texts[n.i]"
 TEXTS = "MATCH (n:N) RETURN n.text AS text ORDER BY n.i"

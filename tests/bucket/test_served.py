@@ -1,46 +1,23 @@
 """Servers whose databases live in a store."""
 
 import shutil
-from contextlib import contextmanager, suppress
+from contextlib import suppress
 
 import pytest
 
 import memoradb
 from memoradb.bucket import bucket
 from memoradb.core import errors
-from memoradb.server.app import running
-from memoradb.server.config import ServerConfig
 from memoradb.server.stored import StoredDatabases
+from tests.backup.erased import MARKER, waiting
 from tests.backup.sites import Store
-from tests.backup.test_erasure import MARKER, waiting
-from tests.bucket.test_bucket import holds
+from tests.bucket.buckets import holds
+from tests.bucket.served import client, post, serving
 from tests.cli.command import memoradb as cli
-from tests.ports import free_port
-from tests.server.served import Served, eventually
 from tests.traces import traces
+from tests.waiting import eventually
 
 COUNT = "MATCH (n:N) RETURN count(n)"
-
-
-@contextmanager
-def serving(store, cache, key=None, token=None, open_max=10, **settings):
-    config = ServerConfig(http_port=free_port(), wire_port=free_port(), mcp_port=0, token=token)
-    with (
-        StoredDatabases(store, str(cache), key, **settings) as stored,
-        running(stored.front, config, lambda server: server.add_databases(stored, open_max)) as server,
-    ):
-        yield Served(stored.front, server)
-
-
-@contextmanager
-def client(store, cache, **options):
-    """Start a server, and yield a client of its database `ada`."""
-    with (
-        serving(store, cache, **options) as served,
-        memoradb.connect(served.wire_url, database="ada", token=options.get("token")) as ada,
-    ):
-        ada.execute("CREATE DATABASE ada IF NOT EXISTS")
-        yield ada
 
 
 def test_databases_and_users_outlive_the_cache(tmp_path):
@@ -59,11 +36,6 @@ def test_databases_and_users_outlive_the_cache(tmp_path):
             assert bo.execute(COUNT).value() == 1 and bo.memory.recall("tea")
             assert bo.execute("SHOW DATABASES").column("name") == ["ada", "other", "system"]
             assert len(bo.execute("SHOW USERS").to_dicts()) == 1
-
-
-def post(served, query, **headers):
-    response = served.request("POST", "/db/ada/query", {"query": query}, headers)
-    return response.body.decode()
 
 
 @pytest.mark.parametrize(

@@ -1,7 +1,7 @@
 """A server upgrades the old memories of a database that it takes from an object store."""
 
 from tests.backup.sites import Store
-from tests.bucket.test_served import client
+from tests.bucket.served import client
 
 
 def test_the_next_owner_upgrades_a_database(tmp_path, monkeypatch):

@@ -4,9 +4,8 @@ import json
 
 import pytest
 
-from tests.cli.test_import_apps import archive, samples
-from tests.cli.test_memory_import import bring, write
-from tests.cli.test_memory_import_histories import db, said
+from tests.cli.histories import db, said
+from tests.cli.importing import archive, bring, samples, write
 from tests.exchange.app_exports import activity_page
 
 __all__ = ["db"]

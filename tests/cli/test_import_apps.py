@@ -1,31 +1,17 @@
 """Exports of chat, note and calendar apps are read rightly or refused, and can be tried first."""
 
-import json
 import sys
-import zipfile
 from pathlib import Path
 
 import pytest
 
 from memoradb.exchange.formats import pages
 from memoradb.exchange.layouts import Layout
-from tests.cli.test_memory_import import bring, current, write
-from tests.cli.test_memory_import_histories import db, said
+from tests.cli.histories import db, said
+from tests.cli.importing import archive, bring, current, samples, write
 from tests.exchange.app_exports import APP_EXPORTS, activity_page, calendar, enex
 
 __all__ = ["db"]
-
-
-def archive(files):
-    with zipfile.ZipFile("export.zip", "w") as packed:
-        for name, text in files.items():
-            packed.writestr(zipfile.ZipInfo(name), text)  # dated 1980, as in Takeout
-    return "export.zip"
-
-
-def samples(path, field="content", status=0):
-    report = json.loads(bring(path, "--dry-run", "--format", "json", status=status))
-    return [sample[field] for sample in report["preview"]["samples"]]
 
 
 @pytest.mark.parametrize("name", APP_EXPORTS)

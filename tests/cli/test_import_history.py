@@ -13,7 +13,7 @@ from memoradb.exchange import history
 from memoradb.exchange.formats.documents import Reading
 from memoradb.exchange.importing import Import
 from memoradb.server.hook.events import parse
-from tests.cli.test_memory_import import bring
+from tests.cli.importing import bring
 from tests.repositories import a_repository
 
 SESSION = "0a1b2c3d-0000-4000-8000-00000000000a"

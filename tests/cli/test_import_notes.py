@@ -13,7 +13,7 @@ from memoradb.exchange.formats.documents import digest
 from memoradb.memory.local_time import set_zone
 from memoradb.server.app import running
 from memoradb.server.config import ServerConfig
-from tests.cli.test_memory_import import bring, current
+from tests.cli.importing import bring, current
 from tests.exchange.documents import pdf, word
 from tests.ports import free_port
 

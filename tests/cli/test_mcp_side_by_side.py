@@ -14,7 +14,7 @@ from random import Random
 
 import memoradb
 from tests import campaigns
-from tests.cli.test_mcp import GREETING, Assistant
+from tests.cli.assistant import GREETING, Assistant
 
 AT_ONCE = 4
 CALLS = 4

@@ -6,7 +6,7 @@ import pytest
 
 from memoradb import open as open_database
 from tests.cli.command import memoradb
-from tests.cli.test_memory_import import bring, current
+from tests.cli.importing import bring, current
 
 
 @pytest.fixture(autouse=True)

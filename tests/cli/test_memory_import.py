@@ -13,33 +13,17 @@ from memoradb.exchange import importing
 from memoradb.server.app import running
 from memoradb.server.config import ServerConfig
 from tests.cli.command import memoradb
+from tests.cli.importing import (
+    bring,
+    current,
+    db,
+    write,
+)
 from tests.exchange.exports import AGENTS, CHATGPT, EXPORTS, MEM0, NOTE, SERVER_MEMORY, chat
-from tests.memory.text.test_secrets import LINK
+from tests.memory.text.links import LINK
 from tests.ports import free_port
 
-
-@pytest.fixture(autouse=True)
-def db(tmp_path, monkeypatch):
-    monkeypatch.chdir(tmp_path)
-    with open_database(tmp_path / "data", durability="relaxed") as db:
-        yield db
-
-
-def write(name, content):
-    Path(name).parent.mkdir(exist_ok=True)
-    content = content if isinstance(content, str | bytes) else json.dumps(content)
-    Path(name).write_bytes(content.encode() if isinstance(content, str) else content)
-    return name
-
-
-def bring(*arguments, status=0, to=("--data", "data")):
-    result = memoradb("memory", "import", *arguments, *to)
-    assert result.exit_code == status, (result.output, result.exception)
-    return result.stdout
-
-
-def current(db):
-    return dict(db.execute("MATCH (m:Memory {status: 'active'}) RETURN m.content, m.id ORDER BY m.id").rows)
+__all__ = ["db"]  # fixtures
 
 
 def graph(db, of_source=None):

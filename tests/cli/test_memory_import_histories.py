@@ -6,23 +6,16 @@ from itertools import chain, repeat
 
 import pytest
 
-from memoradb import open as open_database
 from memoradb.exchange.formats import chats, mail
 from memoradb.exchange.formats.documents import Reading
-from tests.cli.test_memory_import import bring, current, write
+from tests.cli.histories import (
+    db,
+    said,
+)
+from tests.cli.importing import bring, current, write
 from tests.exchange.exports import MAILBOX, chat, zipped
 
-
-@pytest.fixture(autouse=True)
-def db(tmp_path, monkeypatch):
-    monkeypatch.chdir(tmp_path)
-    with open_database(tmp_path / "data", durability="relaxed", timezone="Europe/Rome") as db:
-        yield db
-
-
-def said(db, fields="m.speaker, m.content, m.trust"):
-    query = f"MATCH (m:Memory {{status: 'active'}}) OPTIONAL MATCH (m)-[:IN_SESSION]->(s) RETURN {fields} ORDER BY m.id"
-    return [row[0] if len(row) == 1 else tuple(row) for row in db.execute(query).rows]
+__all__ = ["db"]  # fixtures
 
 
 def lines(*records):

@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.cli.test_memory_import import bring, current, db, write
+from tests.cli.importing import bring, current, db, write
 
 __all__ = ["db"]
 

@@ -11,9 +11,10 @@ from memoradb import open as open_database
 from memoradb.memory.operations.remind import remind
 from memoradb.server.app import running
 from memoradb.server.config import ServerConfig
-from tests.cli.test_memory_import import bring, current, memoradb
+from tests.cli.command import memoradb
+from tests.cli.importing import bring, current
 from tests.ports import free_port
-from tests.server.mcp.test_app import call, talk
+from tests.server.mcp.talking import call, talk
 
 DOUGH = ["rye flour", "cold butter", "sea salt", "ice water", "one yolk", "caraway"]
 TOPPING = ["six quinces", "dark honey", "two cloves", "lemon peel", "almonds", "cream"]

@@ -9,7 +9,7 @@ from rich.cells import cell_len
 import memoradb as package
 from memoradb.memory.memory import OPERATIONS
 from tests.cli.command import memoradb
-from tests.cli.test_memory_inputs import LINES, Store
+from tests.cli.memory_commands import LINES, Store
 
 WRITING = {one.command for one in OPERATIONS.values() if one.writes}
 

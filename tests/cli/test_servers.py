@@ -8,10 +8,10 @@ from contextlib import ExitStack
 import pytest
 
 from memoradb import connect
-from memoradb.cluster.local import wait_for
 from memoradb.core.errors import ConfigurationError
 from tests.cli.command import memoradb
 from tests.ports import free_port
+from tests.waiting import eventually
 
 
 @pytest.mark.parametrize(
@@ -52,7 +52,7 @@ def test_servers_are_listed_drained_resumed_and_leave(tmp_path):
 
     with ExitStack() as stack:
         _, second = start(0), start(1)
-        wait_for(lambda: len(servers()) == 2)
+        eventually(lambda: len(servers()) == 2)
         client = stack.enter_context(connect(url))
         for number in range(3):
             client.execute(f"CREATE DATABASE d{number}")
@@ -71,5 +71,5 @@ def test_servers_are_listed_drained_resumed_and_leave(tmp_path):
 
         second.terminate()
         assert second.wait() == 0
-        wait_for(lambda: servers() == [(names[0], "ok", 1, 4)])
+        eventually(lambda: servers() == [(names[0], "ok", 1, 4)])
         assert [client.execute(f"USE d{number} MATCH (n) RETURN count(n)").value() for number in range(3)] == [1] * 3

@@ -13,14 +13,17 @@ from memoradb.cluster.roster import Membership
 from memoradb.cluster.voter import Voter
 from memoradb.consensus.codec import PeerMessage, decode, encode
 from memoradb.consensus.raft.config import Config
-from memoradb.consensus.raft.membership import Configuration
+from memoradb.consensus.raft.membership import Change, Configuration
+from memoradb.consensus.transfer import PastEntries
 from memoradb.core.arrays import slots_of
 from memoradb.core.clock import ManualClock
 from memoradb.core.columns import lift
 from memoradb.core.origin import Origin
 from memoradb.storage.disk.vfs_memory import MemoryVfs
+from memoradb.storage.engine import Engine
 from memoradb.storage.store.snapshot import Snapshot
 from memoradb.storage.view import Element, GraphWriter
+from tests.consensus.cores import learner
 
 PATH: Final = "/db"
 GRAPH: Final = "6d656d6f-7261-4000-8000-000000000001"
@@ -191,3 +194,65 @@ def values(found: Pair | Snapshot) -> list[int]:
     view = found.engine.snapshot() if isinstance(found, Pair) else found
     slots = slots_of(view.nodes_with_label("Value"))
     return view.property(Element.NODE, slots, "value").values() if len(slots) else []
+
+
+def without_history(mail):
+    return [message for message in mail if not isinstance(message, PastEntries)]
+
+
+def joined(before: int = 20) -> Replicas:
+    """Found a group on a single database, and let member 2 join without history."""
+    disk = MemoryVfs()
+    engine = Engine.open(PATH, vfs=disk, new_uuid=lambda: GRAPH, background=False)
+    for value in range(before):
+        with engine.begin(exclusive=True) as transaction:
+            adding(value)(transaction.view)
+            engine.commit(transaction)
+    engine.close()
+    group = Replicas(1, disk)
+    group.network = without_history
+    group.elect(1).voter.change(Change((learner(2),)))
+    group.start(2)
+    group.wait(20)
+    group.write(1, 100)
+    assert group[2].engine.history.horizon
+    group.network = list
+    return group
+
+
+def grown(**settings: int) -> Replicas:
+    """A group with checkpoints, and some log after them."""
+    group = Replicas(**settings)
+    group.elect(1)
+    for first in (0, 10, 20):
+        group.write(1, *range(first, first + 10))
+        for replica in group.up.values():
+            replica.engine.checkpoint()
+    group.write(1, 30, 31)
+    group.wait(5)
+    return group
+
+
+def damage(group: Replicas, id: int, *kinds: str, part: float = 0.5) -> None:
+    """Stop a member and corrupt a bit in each file whose path starts with one of ``kinds``."""
+    group.stop(id)
+    disk = group.disks[id]
+    found = [path for path in disk.files() if path.removeprefix(f"{PATH}/").startswith(kinds)]
+    assert len(found) >= len(kinds)
+    for path in found:
+        data = bytearray(disk.files()[path])
+        data[int(part * len(data.rstrip(b"\0")))] ^= 0x10
+        disk.overwrite(path, bytes(data))
+
+
+def left_behind(**settings: int) -> Replicas:
+    """Build a group whose member 3 needs a checkpoint, because the others have compacted their logs."""
+    group = grown(**settings)
+    group.cut = {3}
+    for value in (40, 50):
+        group.write(1, value)
+        group.wait(5)
+        group[1].engine.checkpoint()
+        group[2].engine.checkpoint()
+    group.write(1, 60)
+    return group

@@ -7,11 +7,12 @@ from click.testing import CliRunner
 
 import memoradb
 from memoradb.cli.main import commands
-from memoradb.cluster.local import LocalCluster, wait_for
+from memoradb.cluster.local import LocalCluster
 from memoradb.cluster.peers.joining import join
 from memoradb.core.errors import AuthenticationError, MemoraDBError, MemQLError
 from memoradb.server.peers.authority import Authority
 from tests.ports import free_port
+from tests.waiting import eventually
 
 
 @pytest.mark.slow
@@ -26,7 +27,7 @@ def change_the_join_token(cluster: LocalCluster) -> None:
     new = CliRunner().invoke(commands, ["cluster", "token", "--new", "--data", str(follower.data)]).stdout.strip()
     assert new.startswith("memoradb-") and new != old
     for member in cluster.members:
-        wait_for(lambda member=member: Authority.load(str(member.data)).token == new)
+        eventually(lambda member=member: Authority.load(str(member.data)).token == new)
         with pytest.raises(AuthenticationError, match="refuses the join token"):
             join(member.peer, old, b"\x81\xa6action\xa4join")
     next(follower.data.glob("tls/*.salt")).unlink()  # like a member that has not heard of the change

@@ -6,12 +6,20 @@ from msgspec.structs import replace
 from memoradb.cluster.voting import backfill
 from memoradb.consensus.raft.membership import Change
 from memoradb.consensus.transfer import PastEntries
-from memoradb.storage.disk.vfs_memory import Crashed, MemoryVfs
-from memoradb.storage.engine import Engine
+from memoradb.storage.disk.vfs_memory import Crashed
 from memoradb.storage.opening.check import check
 from memoradb.storage.opening.directory import write_identity
-from tests.cluster.replicas import GRAPH, PATH, Pair, Replicas, adding, values
-from tests.cluster.test_replica import damage, left_behind
+from tests.cluster.replicas import (
+    GRAPH,
+    PATH,
+    Pair,
+    Replicas,
+    damage,
+    joined,
+    left_behind,
+    values,
+    without_history,
+)
 from tests.consensus.cores import learner
 
 
@@ -31,30 +39,6 @@ def check_whole(member: Pair) -> None:
         assert values(history.at(commit.position)) == written[: commit.transaction]
         then = sum(other.time_us <= commit.time_us for other in commits)
         assert values(history.at(history.position_at(commit.time_us))) == written[:then]
-
-
-def without_history(mail):
-    return [message for message in mail if not isinstance(message, PastEntries)]
-
-
-def joined(before: int = 20) -> Replicas:
-    """Found a group on a single database, and let member 2 join without history."""
-    disk = MemoryVfs()
-    engine = Engine.open(PATH, vfs=disk, new_uuid=lambda: GRAPH, background=False)
-    for value in range(before):
-        with engine.begin(exclusive=True) as transaction:
-            adding(value)(transaction.view)
-            engine.commit(transaction)
-    engine.close()
-    group = Replicas(1, disk)
-    group.network = without_history
-    group.elect(1).voter.change(Change((learner(2),)))
-    group.start(2)
-    group.wait(20)
-    group.write(1, 100)
-    assert group[2].engine.history.horizon
-    group.network = list
-    return group
 
 
 @pytest.mark.parametrize("before", [0, 20])

@@ -14,9 +14,10 @@ from typing import Any
 import pytest
 
 import memoradb
-from memoradb.cluster.local import LocalCluster, LocalMember, wait_for
+from memoradb.cluster.local import LocalCluster, LocalMember
 from memoradb.core import errors
 from memoradb.sharing import bulk
+from tests.waiting import eventually
 
 pytestmark = pytest.mark.slow
 
@@ -127,8 +128,8 @@ def test_hanging_up_on_a_follower_stops_the_statement_on_the_leader(cluster: Loc
 
     with closing(HTTPConnection(cluster.followers()[0].http.removeprefix("http://"))) as connection:
         connection.request("POST", "/query", json.dumps({"query": ENDLESS}), PATIENT)
-        wait_for(is_running)
-    wait_for(lambda: not is_running(), seconds=20)
+        eventually(is_running)
+    eventually(lambda: not is_running(), seconds=20)
 
 
 def test_a_key_counts_once_at_whichever_member(cluster: LocalCluster) -> None:
@@ -156,7 +157,7 @@ def test_a_key_with_other_parameters_is_refused(cluster: LocalCluster, path: str
 def test_every_member_has_the_feed_from_the_start(cluster: LocalCluster) -> None:
     post(cluster.leader(), "/query", {"query": "CREATE (:Fed)"})
     for member in cluster.members:
-        commits = wait_for(lambda m=member: m.request("GET", "changes?after=0&limit=1")[1].get("commits"))
+        commits = eventually(lambda m=member: m.request("GET", "changes?after=0&limit=1")[1].get("commits"))
         assert commits[0]["transaction"] == 1
 
 
@@ -196,7 +197,7 @@ def test_no_plain_request_fails_in_a_transfer(cluster: LocalCluster) -> None:
 def test_clients_leave_a_frozen_leader_and_their_writes_count_once(cluster: LocalCluster) -> None:
     clients = [connect(*cluster.members, protocol=protocol) for protocol in ("wire", "http")]
     for client in clients:
-        wait_for(lambda c=client: (c.execute("RETURN 1"), c.backend._standing.member)[1] == cluster.leader().number)
+        eventually(lambda c=client: (c.execute("RETURN 1"), c.backend._standing.member)[1] == cluster.leader().number)
     clients.append(connect(cluster.followers()[0]))
     with frozen(leader := cluster.leader()), ThreadPoolExecutor() as pool:
         list(pool.map(lambda client: (client.execute("CREATE (:Thawed)"), client.close()), clients))

@@ -6,7 +6,7 @@ import pytest
 
 import memoradb
 from memoradb.backup.sender import back_up
-from memoradb.cluster.local import LocalCluster, wait_for
+from memoradb.cluster.local import LocalCluster
 from memoradb.consensus.raft.membership import Change
 from memoradb.core.arrays import slots_of
 from memoradb.core.columns import lift
@@ -15,14 +15,14 @@ from memoradb.memql.session import QueryEngine
 from memoradb.storage.erasure.receipts import Erasure
 from memoradb.storage.opening.check import check
 from memoradb.storage.opening.directory import Seat, write_identity
+from tests.backup.erased import ERASE, MARKER, holds
 from tests.backup.sites import Store
-from tests.backup.test_erasure import ERASE, MARKER, holds
 from tests.cli.command import memoradb as command
-from tests.cluster.replicas import GRAPH, PATH, Pair, Replicas, values
-from tests.cluster.test_replica import damage
+from tests.cluster.replicas import GRAPH, PATH, Pair, Replicas, damage, values
 from tests.consensus.cores import learner
 from tests.ports import free_port
 from tests.traces import traces
+from tests.waiting import eventually
 
 
 @pytest.fixture(autouse=True)
@@ -237,12 +237,12 @@ def test_real_members_wait_for_one_that_is_down_and_for_each_others_backups(tmp_
         leader, (asked, down) = cluster.leader(), cluster.followers()
         with memoradb.open(asked.data) as db:
             db.execute("CREATE (:Secret {text: $text}), (:Other)", {"text": MARKER})
-            wait_for(lambda: traces(down.data, [MARKER]))
+            eventually(lambda: traces(down.data, [MARKER]))
             memoradb.Backup(tmp_path / "vault").update(leader.data)
             down.kill()
             db.execute(ERASE)
         backup = f"backup {tmp_path / 'vault'}: no backup has run since the purge"
-        wait_for(lambda: waiting(asked.data) == [f"member {down.number}: unreachable", backup], seconds=30)
+        eventually(lambda: waiting(asked.data) == [f"member {down.number}: unreachable", backup], seconds=30)
         memoradb.Backup(tmp_path / "vault").update(leader.data)
         down.start()
         with memoradb.open(asked.data) as db:
@@ -272,7 +272,7 @@ def test_recorded_questions_go_on_every_member(tmp_path: Path) -> None:
             cluster.settle()
             for member in followers:
                 assert command("memory", "recall", f"Does {MARKER} keep bees?", "--data", member.data).exit_code == 0
-            wait_for(lambda: all(traces(member.data / "questions", [MARKER]) for member in followers), seconds=20)
+            eventually(lambda: all(traces(member.data / "questions", [MARKER]) for member in followers), seconds=20)
             assert not traces(leader.data, [MARKER])
             followers[0].kill()
             db.memory.erase(text=MARKER)

@@ -7,12 +7,11 @@ import socket
 import subprocess
 import sys
 import threading
-import time
-from collections.abc import Callable, Iterator
-from contextlib import ExitStack, contextmanager, suppress
+from collections.abc import Iterator
+from contextlib import ExitStack, contextmanager
+from functools import partial
 from pathlib import Path
 from queue import SimpleQueue
-from typing import Any
 from uuid import uuid4
 
 import pytest
@@ -32,18 +31,13 @@ from memoradb.sharing.holder import holder_of
 from memoradb.storage.disk.vfs import RealVfs
 from memoradb.storage.opening.directory import Seat, write_identity
 from tests.ports import free_port
+from tests.waiting import eventually
 
 Members = dict[int, RunningMember]
 
 
-def eventually(attempt: Callable[[], Any]) -> Any:
-    deadline = time.monotonic() + 60
-    while time.monotonic() < deadline:
-        with suppress(ConsensusError, TransactionError):
-            if result := attempt():
-                return result
-        time.sleep(0.02)
-    raise TimeoutError
+once_settled = partial(eventually, ignoring=(ConsensusError, TransactionError))
+"""Statements fail while the members elect a leader."""
 
 
 @pytest.fixture(scope="module")
@@ -62,11 +56,13 @@ def members(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Members]:
 
 
 def leader_of(members: Members) -> RunningMember:
-    return eventually(lambda: next((member for member in members.values() if member.leading), None))
+    return once_settled(lambda: next((member for member in members.values() if member.leading), None))
 
 
 def check_replicates(members: Members, text: str) -> None:
-    eventually(lambda: leader_of(members).database.execute("MERGE (n:N) SET n.text = $t RETURN 1", {"t": text}).value())
+    once_settled(
+        lambda: leader_of(members).database.execute("MERGE (n:N) SET n.text = $t RETURN 1", {"t": text}).value()
+    )
     for member in members.values():
         member.replica.read_index().result(60)
         assert member.database.execute("MATCH (n:N) RETURN n.text = $t", {"t": text}).value()
@@ -78,7 +74,7 @@ def test_every_member_reads_what_the_leader_committed(members: Members, size: in
 
 
 def test_a_write_that_does_not_fit_on_the_leader_goes_to_the_next(members: Members, monkeypatch) -> None:
-    eventually(lambda: leader_of(members).operator.has_successor)
+    once_settled(lambda: leader_of(members).operator.has_successor)
     with ExitStack() as stack:
         urls = {number: stack.enter_context(served(member)) for number, member in members.items()}
         space = (leader := leader_of(members)).database.storage.space
@@ -106,8 +102,8 @@ def served(member: RunningMember) -> Iterator[str]:
 
 def test_a_voter_that_dies_is_restarted(members: Members, caplog: pytest.LogCaptureFixture) -> None:
     leader = leader_of(members)
-    os.kill(pid := eventually(lambda: leader.vitals.pid), signal.SIGKILL)
-    eventually(lambda: leader.vitals.pid not in (0, pid))
+    os.kill(pid := once_settled(lambda: leader.vitals.pid), signal.SIGKILL)
+    once_settled(lambda: leader.vitals.pid not in (0, pid))
     assert "The voter exited with status -9" in caplog.text
     check_replicates(members, "restarted")
 
@@ -128,7 +124,7 @@ def test_a_closed_member_leaves_nothing_behind_and_returns_at_another_address(me
 
 def test_a_forwarding_connection_reaches_the_engine(members: Members) -> None:
     members[2].on_forwarding = (accepted := SimpleQueue()).put
-    eventually(lambda: members[1].vitals.peers[2].address == members[2].address)
+    once_settled(lambda: members[1].vitals.peers[2].address == members[2].address)
     with members[1].dial(2) as near, accepted.get(timeout=60) as far:
         near.sendall(b"!")
         far.settimeout(60)
@@ -146,7 +142,7 @@ def test_a_member_is_private_and_can_be_joined_after_its_lock_file_is_removed(me
     (path / "lock").unlink()
     with pytest.raises(DatabaseLocked):
         RealVfs().lock(str(path / "lock"))
-    eventually(lambda: holder_of(str(path)).port)
+    once_settled(lambda: holder_of(str(path)).port)
     with memoradb.open(path) as joined:
-        assert eventually(lambda: joined.execute("RETURN 1").value()) == 1
+        assert once_settled(lambda: joined.execute("RETURN 1").value()) == 1
     assert (path / "log").stat().st_mode & 0o777 == 0o700

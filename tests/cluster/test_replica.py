@@ -10,7 +10,7 @@ from memoradb.core.origin import Origin
 from memoradb.storage.disk.vfs_memory import Crashed
 from memoradb.storage.engine import Engine
 from memoradb.storage.opening.salvage import salvage
-from tests.cluster.replicas import PATH, Replicas, adding, values
+from tests.cluster.replicas import PATH, Replicas, adding, damage, grown, left_behind, values
 
 
 def test_what_the_leader_writes_all_have() -> None:
@@ -145,31 +145,6 @@ def test_a_follower_that_catches_up_does_so_in_pieces(monkeypatch: pytest.Monkey
 # --- repairing corruption from other members
 
 
-def grown(**settings: int) -> Replicas:
-    """A group with checkpoints, and some log after them."""
-    group = Replicas(**settings)
-    group.elect(1)
-    for first in (0, 10, 20):
-        group.write(1, *range(first, first + 10))
-        for replica in group.up.values():
-            replica.engine.checkpoint()
-    group.write(1, 30, 31)
-    group.wait(5)
-    return group
-
-
-def damage(group: Replicas, id: int, *kinds: str, part: float = 0.5) -> None:
-    """Stop a member and corrupt a bit in each file whose path starts with one of ``kinds``."""
-    group.stop(id)
-    disk = group.disks[id]
-    found = [path for path in disk.files() if path.removeprefix(f"{PATH}/").startswith(kinds)]
-    assert len(found) >= len(kinds)
-    for path in found:
-        data = bytearray(disk.files()[path])
-        data[int(part * len(data.rstrip(b"\0")))] ^= 0x10
-        disk.overwrite(path, bytes(data))
-
-
 @pytest.mark.parametrize("part", [0.0, 0.5])
 @pytest.mark.parametrize(
     "kinds",
@@ -230,19 +205,6 @@ def test_without_both_superblocks_nobody_knows_what_a_member_had_promised() -> N
     damage(group, 2, "superblock-0", "superblock-1")
     with pytest.raises(CorruptionError):
         group.start(2)
-
-
-def left_behind(**settings: int) -> Replicas:
-    """Build a group whose member 3 needs a checkpoint, because the others have compacted their logs."""
-    group = grown(**settings)
-    group.cut = {3}
-    for value in (40, 50):
-        group.write(1, value)
-        group.wait(5)
-        group[1].engine.checkpoint()
-        group[2].engine.checkpoint()
-    group.write(1, 60)
-    return group
 
 
 def test_who_is_far_behind_is_given_a_checkpoint() -> None:

@@ -23,8 +23,7 @@ from memoradb.storage.disk.vfs_memory import MemoryVfs
 from memoradb.storage.engine import Engine
 from memoradb.storage.history.log_records import LogRecords
 from memoradb.storage.opening.replicated import newest_intact
-from tests.cluster.replicas import GRAPH, PATH, Replicas, adding, values
-from tests.cluster.test_replica import left_behind
+from tests.cluster.replicas import GRAPH, PATH, Replicas, adding, left_behind, values
 from tests.consensus.cores import learner
 
 

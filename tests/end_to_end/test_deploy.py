@@ -4,9 +4,7 @@ from __future__ import annotations
 
 import json
 import sys
-import time
 import tomllib
-from collections.abc import Callable
 from pathlib import Path
 
 import neo4j
@@ -18,19 +16,13 @@ from memoradb.server.settings import SETTINGS
 from tests.end_to_end.checkout import ROOT, run
 from tests.end_to_end.containers import Containers, compose_config, instruction, program
 from tests.end_to_end.processes import READY
+from tests.waiting import eventually
 
 pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="needs several loopback addresses")
 
 TOKEN = "dummy-token-of-the-administrator"
 SECRETS = {"MEMORADB_TOKEN": TOKEN, "STORE_SECRET": "dummy-secret"}
 SERVERS = ("server-1", "server-2", "server-3")
-
-
-def wait_until(condition: Callable[[], bool]) -> None:
-    deadline = time.monotonic() + 60
-    while not condition():
-        assert time.monotonic() < deadline
-        time.sleep(0.1)
 
 
 def test_the_image_gets_every_package_and_known_extras_and_is_not_run_by_root() -> None:
@@ -94,7 +86,7 @@ def test_the_three_servers_of_the_compose_file_are_one_service(tmp_path: Path) -
             host, port = containers.published(host_port)
             client = memoradb.connect(f"http://{host}:{port}", token=TOKEN, database="ada")
             clients.append(containers.enter_context(client))
-        wait_until(lambda: all(len(client.execute("SHOW SERVERS").rows) == 3 for client in clients))
+        eventually(lambda: all(len(client.execute("SHOW SERVERS").rows) == 3 for client in clients))
         clients[0].execute("CREATE DATABASE ada")
         clients[1].memory.store("The router is in the cellar.")
 
@@ -121,7 +113,7 @@ def check_that_a_drop_is_undone_through_another_server(clients: list[memoradb.Da
 
 def check_that_a_quota_holds_through_every_server(clients: list[memoradb.Database]) -> None:
     clients[0].execute("ALTER DATABASE ada SET QUOTA SIZE '100KB'")
-    wait_until(lambda: all(client.execute("SHOW QUOTAS").rows for client in clients))
+    eventually(lambda: all(client.execute("SHOW QUOTAS").rows for client in clients))
     write, parameters = "CREATE (:Note {text: $text})", {"text": "x" * 30_000}
     for client in clients:
         client.execute(write, parameters)

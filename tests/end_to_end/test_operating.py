@@ -9,7 +9,6 @@ from pathlib import Path
 import pytest
 
 import memoradb
-from memoradb.cluster.local import wait_for
 from memoradb.cluster.management.bootstrap import init
 from memoradb.core.errors import AuthenticationError, ProtocolError, StorageError
 from memoradb.server.tokens import add_token, revoke_token
@@ -17,6 +16,7 @@ from tests.end_to_end.processes import Ports, served
 from tests.ports import free_port
 from tests.server.certificates import certify
 from tests.storage.killed import copy_as_if_killed
+from tests.waiting import eventually
 
 
 def status(ports: Ports, path: str) -> int:
@@ -79,6 +79,6 @@ def test_a_proxy_and_a_member_speak_tls(tmp_path: Path, role: str) -> None:
             memoradb.connect(ports.wire_url)
         if role == "member":
             with memoradb.connect(urls[0], ca_file=chain) as client:
-                wait_for(lambda: client.execute("CALL cluster.status()").single()["members"][0]["http"] == urls[0])
+                eventually(lambda: client.execute("CALL cluster.status()").single()["members"][0]["http"] == urls[0])
         assert server.terminate() == 0
     assert "Traceback" not in server.output

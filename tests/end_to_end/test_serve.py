@@ -17,6 +17,7 @@ import memoradb
 from memoradb.storage.opening.check import check
 from tests.end_to_end.processes import READY, Ports, environment, memoradb_command, running, served
 from tests.server.ways_in import connect
+from tests.waiting import eventually
 
 LONG = "UNWIND range(1, 100000) AS a UNWIND range(1, 100000) AS b RETURN count(*) AS n"
 
@@ -180,8 +181,7 @@ def test_a_second_signal_ends_it_at_once_though_a_statement_runs(tmp_path: Path)
 
         thread = threading.Thread(target=ask)
         thread.start()
-        while get(ports, "/api/v1/metrics")["statements_running"] == 0:
-            pass
+        eventually(lambda: get(ports, "/api/v1/metrics")["statements_running"])
         os.kill(server.pid, signal.SIGTERM)
         server.wait_for("Stopping.")
         os.kill(server.pid, signal.SIGTERM)

@@ -16,7 +16,7 @@ import pytest
 import memoradb
 from memoradb.core.errors import ConstraintError, MemoraDBError, WriteConflict
 from memoradb.database import Transaction
-from tests.isolation.test_read_validation import GRAPH, QUERIES, SCHEMA, WRITES
+from tests.isolation.statements import GRAPH, QUERIES, SCHEMA, WRITES
 
 DATA_WRITES = [write for write in WRITES if "INDEX" not in write]
 GRAPH_QUERIES = [

@@ -1,19 +1,20 @@
 """Listing and terminating transactions, and long writers beside other writers."""
 
 import threading
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
 import pytest
 
-from memoradb.core.cancellation import CURRENT, Cancellation, check_cancelled
+from memoradb.core.cancellation import CURRENT, check_cancelled
 from memoradb.core.clock import ManualClock
 from memoradb.core.errors import Cancelled, DeadlineExceeded, TypeMismatch, WriteConflict
 from memoradb.core.origin import Origin
 from memoradb.database import Database, open_here
 from memoradb.memql.activity import FAVOURED_EVERY, RUNS_MAX
 from memoradb.memql.options import Options
+from tests.memql.meanwhile import Hook, elsewhere
 
 INCREMENT = "MATCH (c:Counter) SET c.n = c.n + 1"
 
@@ -26,27 +27,8 @@ def db(monkeypatch: pytest.MonkeyPatch) -> Iterator[Database]:
         yield database
 
 
-def elsewhere(work: Callable[..., Any], *arguments: Any, **named: Any) -> Any:
-    pool = ThreadPoolExecutor(1)
-    try:
-        return pool.submit(work, *arguments, **named).result(30)
-    finally:
-        pool.shutdown(wait=False)
-
-
 def counter(db: Database) -> int:
     return db.execute("MATCH (c:Counter) RETURN c.n").value()
-
-
-class Hook(Cancellation):
-    """Calls a function at every check."""
-
-    def __init__(self, function: Callable[[], object]) -> None:
-        super().__init__(ManualClock())
-        self._function = function
-
-    def check(self) -> None:
-        self._function()
 
 
 def test_an_open_transaction_is_listed_and_terminated(db: Database) -> None:

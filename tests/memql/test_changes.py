@@ -13,6 +13,7 @@ from memoradb import Database
 from memoradb.core import errors
 from memoradb.core.clock import ManualClock
 from memoradb.memql.changes import Change, CommittedChanges
+from tests.waiting import eventually
 
 
 @pytest.fixture
@@ -110,8 +111,7 @@ def test_a_follower_gets_every_commit_of_many_writers_and_ends_with_the_database
         for writer in writers:
             writer.join()
         assert db.storage.history.wait_beyond(74, 10) is not None
-        while len(found) < 75 and follower.is_alive():
-            follower.join(0.005)
+        eventually(lambda: len(found) >= 75 or not follower.is_alive())
     follower.join(10)
     assert not follower.is_alive()
     assert [c.transaction for c in found] == list(range(1, 76))

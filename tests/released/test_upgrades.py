@@ -10,7 +10,7 @@ import threading
 import pytest
 
 import memoradb
-from memoradb.cluster.local import LocalCluster, wait_for
+from memoradb.cluster.local import LocalCluster
 from memoradb.core.errors import ArgumentError, DiskFull
 from memoradb.database import open_here
 from memoradb.memory import upgrading
@@ -19,6 +19,7 @@ from memoradb.storage.engine import Engine
 from tests.cli.command import memoradb as command
 from tests.ports import free_port
 from tests.released.running import LAST_RELEASE, release_environment, release_process
+from tests.waiting import eventually
 
 pytestmark = pytest.mark.slow
 
@@ -232,5 +233,5 @@ def test_a_cluster_upgrades_only_after_finalize(store, ids, tmp_path):
         with memoradb.connect(cluster[2].wire, read="linearizable", retry_seconds=60) as db:
             assert db.memory.get(ids["dentist"]).refers_to == ["2023-03-20"]
             assert command("cluster", "finalize", "--data", str(cluster[1].data)).exit_code == 0
-            wait_for(lambda: db.memory.get(ids["dentist"]).refers_to == ["2024-03-20"])
+            eventually(lambda: db.memory.get(ids["dentist"]).refers_to == ["2024-03-20"])
             check_upgraded(db, ids)

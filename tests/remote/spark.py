@@ -4,9 +4,9 @@ import os
 import socket
 from contextlib import ExitStack, contextmanager
 
-from memoradb.cluster.local import wait_for
 from tests.end_to_end import processes
 from tests.ports import free_port
+from tests.waiting import eventually
 
 HOST = "127.0.0.1"
 JAVA = "-XX:TieredStopAtLevel=1 -XX:+UseSerialGC"
@@ -37,7 +37,7 @@ def cluster(home, folder):
         def start(port, name, *arguments):
             command = [f"{home}/bin/spark-class", f"org.apache.spark.deploy.{name}", *map(str, arguments)]
             stack.enter_context(processes.running(command, cwd=folder, env=environment))
-            wait_for(lambda: socket.create_connection((HOST, port)).close() or True, name, 300)
+            eventually(lambda: socket.create_connection((HOST, port)).close() or True, 300)
 
         def listening(port):
             return "--host", HOST, "--port", port, "--webui-port", free_port()

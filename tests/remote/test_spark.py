@@ -17,8 +17,8 @@ from tests.external import OPENCYPHER_KIT
 from tests.kit.kit_queries import kit_scenarios
 from tests.memql.lower import judge, times, traps
 from tests.ports import free_port
+from tests.remote.exported import Common, database, directory, tables  # noqa: F401
 from tests.remote.spark import cluster
-from tests.remote.test_tables import Common, database, directory, tables  # noqa: F401
 
 HOME = os.environ.get("TEST_SPARK_HOME")
 if not HOME:

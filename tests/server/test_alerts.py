@@ -11,8 +11,9 @@ from memoradb.server.metrics_help import HELP
 from memoradb.storage.erasure.register import Copy, Kind
 from tests.server.alerts import MANUAL, ROOT, RULES, case, check, promtool
 from tests.server.certificates import certify
-from tests.server.served import eventually, serve
-from tests.server.test_databases import several
+from tests.server.served import serve
+from tests.server.several_databases import several
+from tests.waiting import eventually
 
 DAY = 86_400
 ZERO, ONE, RISING = "0+0x70", "1+0x70", "0+1x70"

@@ -12,7 +12,8 @@ from memoradb.core.errors import ConfigurationError, ProtocolError
 from memoradb.server.app import listening_socket, running
 from memoradb.server.config import ServerConfig
 from tests.ports import free_port
-from tests.server.served import LONG, eventually, serve
+from tests.server.served import LONG, serve
+from tests.waiting import eventually
 
 
 @pytest.fixture

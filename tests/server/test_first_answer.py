@@ -7,7 +7,7 @@ import pytest
 import memoradb
 from memoradb.core.errors import ProtocolError
 from tests.ports import free_port
-from tests.server.test_databases import several
+from tests.server.several_databases import several
 
 
 @pytest.mark.parametrize("addresses", [1, 2])

@@ -7,13 +7,13 @@ import pytest
 import memoradb
 from memoradb.core import errors
 from memoradb.core.clock import ManualClock
+from tests.backup.erased import MARKER
 from tests.backup.sites import Store
-from tests.backup.test_erasure import MARKER
-from tests.bucket.test_bucket import Servers, holds
-from tests.bucket.test_served import serving
+from tests.bucket.buckets import Servers, holds
+from tests.bucket.served import serving
 from tests.server.fleet.servers import Servers as Fleet
-from tests.server.served import eventually
-from tests.server.test_databases import several
+from tests.server.several_databases import several
+from tests.waiting import eventually
 
 DAY_NS = 86_400 * 10**9
 TEXT = "MATCH (n:N) RETURN n.text"

@@ -19,9 +19,10 @@ from memoradb.server.models import Models
 from memoradb.server.settings import Settings
 from memoradb.server.stored import StoredDatabases
 from tests.memory.distilling import scripted
-from tests.memory.embed.test_chosen import SAME, downloads, known
+from tests.memory.embed.models import SAME, downloads, known
 from tests.ports import free_port
-from tests.server.served import Served, eventually
+from tests.server.served import Served
+from tests.waiting import eventually
 
 DOG = "a dog barks"
 

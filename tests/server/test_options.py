@@ -23,6 +23,7 @@ from memoradb.server.formats.messages import Run
 from memoradb.server.options import RequestOptions, to_headers
 from tests.ports import free_port
 from tests.server.served import Served, serve
+from tests.waiting import eventually_async
 
 
 @dataclass
@@ -275,9 +276,7 @@ def test_a_group_waits_for_as_many_writes_as_the_last_one_had() -> None:
                 group.join(0)
             await asyncio.sleep(0)
             assert member.is_gathering == waits
-        async with asyncio.timeout(60):
-            while member.is_gathering:
-                await asyncio.sleep(0)
+        await eventually_async(lambda: not member.is_gathering)
 
     asyncio.run(scenario())
 

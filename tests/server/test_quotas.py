@@ -14,8 +14,9 @@ from memoradb.core.calendar import SECOND_NS
 from memoradb.core.clock import ManualClock
 from tests.cli.command import memoradb as cli
 from tests.server import ways_in
-from tests.server.served import LONG, eventually
-from tests.server.test_databases import every, owner, several
+from tests.server.served import LONG
+from tests.server.several_databases import every, owner, several
+from tests.waiting import eventually
 
 NOTE = "CREATE (:Note {text: $text})"
 

@@ -11,7 +11,8 @@ import memoradb
 from memoradb.core.errors import Cancelled, ConfigurationError, DeadlineExceeded, MemoraDBError
 from memoradb.server.readers import pool, reader
 from memoradb.server.readers.process import Follower
-from tests.server.served import LONG, eventually, serve
+from tests.server.served import LONG, serve
+from tests.waiting import eventually
 
 
 @pytest.fixture(scope="module")
@@ -28,7 +29,7 @@ def served(tmp_path_factory):
 
 @pytest.fixture
 def readers(served):
-    eventually(lambda: served.server.endpoint.readers.ready, 120)
+    eventually(lambda: served.server.endpoint.readers.ready)
     return served.server.endpoint.readers
 
 
@@ -103,7 +104,7 @@ def test_a_moved_read_times_out_and_can_be_terminated(served, readers, client):
         client.execute(LONG, timeout_ms=50)
     with ThreadPoolExecutor() as threads:
         running = threads.submit(client.execute, LONG)
-        eventually(lambda: readers.ready[0].statements, 60)
+        eventually(lambda: readers.ready[0].statements)
         shown = served.database.execute("SHOW TRANSACTIONS").to_dicts()
         (name,) = (row["transactionId"] for row in shown if row["currentQuery"] == LONG)
         served.database.execute(f"TERMINATE TRANSACTION '{name}'")
@@ -117,11 +118,11 @@ def test_a_dead_or_stuck_reader_is_replaced_and_costs_no_answer(readers, client,
     old.process.send_signal(signal.SIGSTOP)
     with ThreadPoolExecutor() as threads:
         running = threads.submit(client.execute, "MATCH (a:A) RETURN max(a.n + size($s))", {"s": "x" * 200_000})
-        eventually(lambda: old.statements, 60)
+        eventually(lambda: old.statements)
         old.process.kill() if dies else monkeypatch.setattr(reader, "LAG_SECONDS_MAX", 0)
         assert running.result().single()[0] == 203_000
     monkeypatch.undo()
-    eventually(lambda: readers.ready and old not in readers.ready, 120)
+    eventually(lambda: readers.ready and old not in readers.ready)
 
 
 def test_a_checkpoint_frees_what_a_reader_has_applied_even_if_the_log_is_gone(tmp_path):

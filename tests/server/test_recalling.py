@@ -8,7 +8,7 @@ from memoradb.server.recalling import FIT_POWER
 from memoradb.server.tokens import add_token
 from tests.cli.command import memoradb as cli
 
-from .test_databases import both, several
+from .several_databases import both, several
 
 TEXTS = {
     "ada": ["Ada drinks green tea in the morning.", "Ada has a violin.", "Ada grows roses. " * 200 + "And green peas."],

@@ -25,6 +25,7 @@ from memoradb.server.request import Request
 from memoradb.server.scheduler import Task
 from memoradb.server.session import Session
 from tests.server.served import LONG
+from tests.waiting import eventually_async
 
 Work = Callable[[Session, SessionCore], Any]
 
@@ -100,8 +101,7 @@ def test_the_loop_goes_on_while_a_statement_runs() -> None:
     async def work(session: Session, core: SessionCore) -> None:
         switch = session.task()
         slow = asyncio.create_task(ask(session, LONG, switch))
-        while core.running == 0:
-            await asyncio.sleep(0)
+        await eventually_async(lambda: core.running)
         assert await ask(session, "RETURN 2") == [[2]]
         assert core.running == 1
         switch.cancel()
@@ -116,8 +116,7 @@ def test_cancelling_the_task_cancels_the_statement() -> None:
     async def work(session: Session, core: SessionCore) -> None:
         switch = session.task()
         slow = asyncio.create_task(ask(session, LONG, switch))
-        while core.running == 0:
-            await asyncio.sleep(0)
+        await eventually_async(lambda: core.running)
         slow.cancel()
         with pytest.raises(asyncio.CancelledError):
             await slow

@@ -18,7 +18,8 @@ from memoradb.server.formats.http_values import MSGPACK
 from memoradb.server.formats.messages import Hello, Run, from_frame, to_frame
 from memoradb.server.transport.traffic import bytes_in_flight
 from tests.server.fleet.servers import Servers
-from tests.server.served import eventually, serve
+from tests.server.served import serve
+from tests.waiting import eventually
 
 ENDLESS = f"UNWIND range(1, 100000) AS a UNWIND range(1, 100000) AS b RETURN b, '{'x' * 500}' AS text"
 NUMBERS = "UNWIND range(0, 1999) AS i RETURN i"

@@ -10,8 +10,8 @@ from memoradb.core.errors import DatabaseLocked, MemoraDBError, StorageError, Ta
 from memoradb.server import databases, sync_directory
 from memoradb.sync.server_target import ServerTarget
 from tests.server.fleet.servers import Servers
-from tests.server.served import eventually
-from tests.server.test_databases import several
+from tests.server.several_databases import several
+from tests.waiting import eventually
 
 TEXT = b"The ferry leaves at nine"
 

@@ -17,7 +17,7 @@ from memoradb.memory.schema import Status
 from memoradb.memql.options import Options
 from memoradb.server.mcp.catalogue import RESOURCES, TEMPLATES, tools_of
 from memoradb.server.mcp.relay import Client
-from tests.server.test_two_stores import Pair
+from tests.server.two_stores import Pair
 
 pytestmark = [pytest.mark.slow, pytest.mark.walk]
 

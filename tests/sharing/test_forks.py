@@ -2,51 +2,18 @@
 
 from __future__ import annotations
 
-import os
 import sys
-import traceback
-from collections.abc import Callable, Iterator
-from contextlib import contextmanager
 from pathlib import Path
 
 import pytest
 
 import memoradb
-from memoradb.core.errors import DatabaseClosed, DatabaseLocked, TransactionClosed
+from memoradb.core.errors import DatabaseClosed, DatabaseLocked
 from memoradb.database import open_here
 from tests.end_to_end.checkout import run
 from tests.end_to_end.processes import environment
-
-pytestmark = [
-    pytest.mark.skipif(not hasattr(os, "fork"), reason="Windows has no fork"),
-    pytest.mark.filterwarnings("ignore:This process .* is multi-threaded"),
-]
-
-
-@contextmanager
-def forked(work: Callable[[], object]) -> Iterator[None]:
-    """Fork now, and run ``work`` in the child at the end of the block."""
-    waits, starts = os.pipe()
-    if not (child := os.fork()):
-        try:
-            os.read(waits, 1)
-            work()
-            os._exit(0)
-        except BaseException:
-            traceback.print_exc()
-        finally:
-            os._exit(1)
-    try:
-        yield
-    finally:
-        os.write(starts, b"!")
-        os.close(waits)
-        os.close(starts)
-        assert os.waitpid(child, 0)[1] == 0
-
-
-def count(database: memoradb.Database) -> int:
-    return database.execute("MATCH (n:N) RETURN count(n)").value()
+from tests.sharing.forking import count, forked, leaves_the_transaction_to_its_parent
+from tests.sharing.forking import pytestmark as pytestmark
 
 
 @pytest.mark.parametrize("role", ["holder", "joiner", "successor"])
@@ -100,23 +67,6 @@ def test_a_database_that_cannot_be_joined_does_not_answer_from_the_past(tmp_path
         assert count(database) == count(database) == 1
         with forked(work):
             database.execute("CREATE (:N)")
-
-
-def leaves_the_transaction_to_its_parent(database: memoradb.Database) -> None:
-    def work() -> None:
-        for use in (lambda: transaction.execute("CREATE (:N)"), transaction.commit):
-            with pytest.raises(TransactionClosed, match="forked"):
-                use()
-        transaction.rollback()
-        database.execute("CREATE (:Child)")
-        database.close()
-
-    with database.begin() as transaction:
-        transaction.execute("CREATE (:N)")
-        with forked(work):
-            pass
-        transaction.execute("CREATE (:N)")
-    assert count(database) == 2 and database.execute("MATCH (c:Child) RETURN count(c)").value() == 1
 
 
 @pytest.mark.parametrize("is_joined", [False, True])

@@ -3,7 +3,6 @@
 import os
 import subprocess
 import sys
-import time
 from contextlib import closing
 
 import pytest
@@ -11,8 +10,9 @@ import pytest
 import memoradb
 from memoradb.sharing.holder import holder_of
 from memoradb.sharing.stopping import arguments_of
+from tests.cli.assistant import Assistant
 from tests.cli.command import memoradb as cli
-from tests.cli.test_mcp import Assistant
+from tests.waiting import eventually
 
 
 @pytest.fixture(autouse=True)
@@ -59,8 +59,7 @@ def test_servers_and_hooks_end_and_nothing_is_lost(tmp_path):
             first.greet()
             second.greet()
             second.call("store_memory", content="Ada likes tea.")
-            while not holder_of(of_hook):
-                time.sleep(0.05)
+            eventually(lambda: holder_of(of_hook))
             ran = cli("stop", "--data", store)
             assert ran.exit_code == 0 and ran.output.count("(memoradb mcp)") == 2, ran.output
             assert hook.poll() is None

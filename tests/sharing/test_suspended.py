@@ -19,7 +19,7 @@ from memoradb.sharing import bulk, call
 from memoradb.sharing.attach import attach
 from memoradb.sharing.door import BACKLOG, LOOPBACK
 from memoradb.sharing.holder import holder_of
-from tests.cli.test_mcp import Assistant
+from tests.cli.assistant import Assistant
 from tests.end_to_end.processes import Ports, running, served
 
 pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="Windows and macOS hide that a process is stopped")

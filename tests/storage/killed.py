@@ -3,7 +3,7 @@
 import shutil
 from pathlib import Path
 
-from memoradb.cluster.local import wait_for
+from tests.waiting import eventually
 
 
 def copy_as_if_killed(source: Path, target: Path) -> Path:
@@ -18,7 +18,7 @@ def copy_as_if_killed(source: Path, target: Path) -> Path:
         shutil.copytree(source, target, ignore=shutil.ignore_patterns("*.sock"))
         return _versions(source) == before
 
-    wait_for(copied, f"{source} to stand still")  # it also tries again when a file has vanished
+    eventually(copied)  # it also tries again when a file has vanished
     return target
 
 

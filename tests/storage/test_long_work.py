@@ -18,10 +18,10 @@ from memoradb.storage.engine import Engine
 from memoradb.storage.index.populating import PopulatingIndex
 from memoradb.storage.vector.vector_index import VectorIndex
 from memoradb.storage.view import Element, IndexDefinition, IndexKind
-from tests.memql.test_activity import Hook, elsewhere
+from tests.memql.meanwhile import Hook, elsewhere
+from tests.storage.commits import write
 from tests.storage.killed import copy_as_if_killed
-from tests.storage.store.test_index_builder import Gate
-from tests.storage.test_lost_files import write
+from tests.storage.store.builds import Gate
 
 ADD = "UNWIND range($a, $a + 99) AS i CREATE (:P {a: i, t: 'word ' + i, p: point({x: i, y: 1}), e: [1.0, i / 7.0]})"
 CHANGES = [

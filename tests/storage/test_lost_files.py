@@ -10,14 +10,9 @@ import pytest
 from memoradb.core.clock import ManualClock
 from memoradb.core.errors import ReadOnlyDatabase
 from memoradb.storage.engine import Engine
+from tests.storage.commits import write
 
 pytestmark = pytest.mark.skipif(os.name == "nt", reason="Windows protects open files")
-
-
-def write(engine: Engine) -> None:
-    with engine.begin() as transaction:
-        transaction.view.create_node(["A"], {})
-        transaction.commit()
 
 
 def replace(path: Path) -> None:

@@ -10,14 +10,14 @@ import pytest
 
 import memoradb
 from memoradb.assistants.hook import command as hook
-from memoradb.cluster.local import wait_for
 from memoradb.fuzz.processes.store import environment
 from memoradb.sync import arrivals
 from memoradb.sync.syncer import Syncer
 from tests.backup.stores import moto
 from tests.cli.command import memoradb as command
-from tests.server.mcp.test_app import call, talk
+from tests.server.mcp.talking import call, talk
 from tests.server.served import serve
+from tests.waiting import eventually
 
 
 @pytest.fixture
@@ -106,7 +106,7 @@ def test_a_folder_that_hangs_is_told_and_followed_when_it_answers(first, tmp_pat
         with patch.object(arrivals, "LISTING_SECONDS", 0):
             assert "may still wait" in notes(second) and "may still wait" in second.memory.briefing().text
         released.set()
-        wait_for(lambda: not notes(second))
+        eventually(lambda: not notes(second))
         assert not second.memory.recall("old script")
 
 
@@ -138,7 +138,6 @@ def test_a_read_only_folder_is_followed_and_gets_the_rest_later(first, tmp_path)
 def test_a_model_hears_that_changes_may_wait_in_a_remote_target(tools):
     pytest.importorskip("moto")
     pytest.importorskip("obstore")
-    pytest.importorskip("mcp")  # before the server's thread imports it too
 
     async def work(client):
         for question in ("bees", "zebras"):

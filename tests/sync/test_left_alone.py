@@ -8,11 +8,9 @@ from memoradb.core.clock import ManualClock
 from memoradb.core.errors import ConfigurationError, TargetUnavailable
 from memoradb.memory.sync.nodes import Nodes
 from tests.cli.command import memoradb as command
-from tests.sync import test_rounds
-from tests.sync.test_rounds import SECRET, holds, listing, send, settle, texts
+from tests.sync.folders import SECRET, folder, holds, key, listing, manual, pair, send, settle, store, texts
 
-manual, store, folder = test_rounds.manual, test_rounds.store, test_rounds.folder
-key, pair = test_rounds.key, test_rounds.pair
+__all__ = ["folder", "key", "manual", "pair", "store"]  # fixtures
 
 DELETE = "MATCH (m:Memory) WHERE m.content CONTAINS $text DETACH DELETE m"
 

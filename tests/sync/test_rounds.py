@@ -4,8 +4,6 @@ import errno
 import json
 import shutil
 import tarfile
-import time
-from contextlib import ExitStack
 from pathlib import Path
 from unittest.mock import Mock, patch
 
@@ -23,72 +21,14 @@ from memoradb.sync.api import Round
 from memoradb.sync.files import Files
 from tests.backup.stores import moto
 from tests.cli.command import memoradb as command
+from tests.sync.folders import SECRET, folder, holds, key, listing, manual, pair, send, settle, store, texts
+from tests.waiting import eventually
 
-SECRET = "The safe opens with quokka 4711"
+__all__ = ["folder", "key", "manual", "pair", "store"]  # fixtures
 
 
 class Killed(BaseException):
     pass
-
-
-@pytest.fixture(autouse=True)
-def manual(monkeypatch):
-    monkeypatch.setenv("MEMORADB_SYNC", "manual")
-
-
-@pytest.fixture
-def store(tmp_path):
-    with ExitStack() as stack:
-        yield lambda name=None, **options: stack.enter_context(memoradb.open(name and tmp_path / name, **options))
-
-
-@pytest.fixture
-def folder(tmp_path):
-    return tmp_path / "shared"
-
-
-@pytest.fixture
-def key(tmp_path):
-    (tmp_path / "key").write_text("the right key")
-    return tmp_path / "key"
-
-
-@pytest.fixture
-def pair(store, folder):
-    a, b = store("a"), store()
-    a.memory.store("Ada lives in Lisbon")
-    a.sync.init(folder, name="laptop")
-    b.sync.join(folder, name="desktop")
-    return a, b
-
-
-def texts(db):
-    return sorted(db.execute("MATCH (m:Memory) RETURN m.content AS text").column("text"))
-
-
-def listing(folder):
-    return {path: (path.stat().st_mtime_ns, path.stat().st_size) for path in folder.rglob("*") if path.is_file()}
-
-
-def send(db, folder, text):
-    """Store a text, and return the file that carries it."""
-    before = set(listing(folder))
-    db.memory.store(text)
-    db.sync.run()
-    (new,) = set(listing(folder)) - before
-    return new
-
-
-def settle(*stores):
-    for db in stores * 3:
-        db.sync.run()
-    assert all(texts(db) == texts(stores[0]) for db in stores)
-    return texts(stores[0])
-
-
-def holds(folder, word):
-    files = (folder / "segments").iterdir()
-    return any(word in repr(segments.decode(path.read_bytes())) for path in files)
 
 
 def test_memories_travel_both_ways_and_an_idle_round_only_lists(pair, store, folder, tmp_path):
@@ -407,11 +347,12 @@ def test_the_holder_runs_rounds_by_itself(pair, store, monkeypatch):
     b.memory.store("Bob plays the oboe")
     a = store("a")
     a.memory.store("Cy keeps bees")
-    for _ in range(3000):
+
+    def have_met():
         b.sync.run()
-        if len(texts(a)) == len(texts(b)) == 3:
-            break
-        time.sleep(0.02)
+        return len(texts(a)) == len(texts(b)) == 3
+
+    eventually(have_met)
     assert len(texts(a)) == len(texts(b)) == 3
     a.memory.erase(text="bees")
     a.execute("CALL db.awaitErasures(60)")

@@ -12,9 +12,9 @@ from memoradb.memory.operations.remind import remind
 from memoradb.server.app import running
 from memoradb.server.config import ServerConfig
 from memoradb.server.window_key import ensure_key
-from tests.memory.operations.test_activity import client, current
+from tests.memory.operations.clients import client, current
 from tests.ports import free_port
-from tests.server.mcp.test_app import talk
+from tests.server.mcp.talking import talk
 
 pytestmark = pytest.mark.slow
 

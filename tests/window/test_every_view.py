@@ -5,7 +5,7 @@ from playwright.sync_api import expect
 
 from tests.window.browser import upload
 from tests.window.every_view import walk
-from tests.window.test_markdown import HOSTILE, NOTE
+from tests.window.notes import HOSTILE, NOTE
 
 pytestmark = pytest.mark.slow
 

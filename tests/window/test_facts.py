@@ -3,7 +3,7 @@
 import pytest
 from playwright.sync_api import expect
 
-from tests.memory.operations.test_facts import lives
+from tests.memory.operations.moves import lives
 
 pytestmark = pytest.mark.slow
 

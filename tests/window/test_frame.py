@@ -8,7 +8,7 @@ from memoradb.server.app import running
 from memoradb.server.config import ServerConfig
 from memoradb.server.window_key import ensure_key
 from tests.ports import free_port
-from tests.server.served import eventually
+from tests.waiting import eventually
 
 pytestmark = pytest.mark.slow
 

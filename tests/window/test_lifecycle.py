@@ -3,7 +3,7 @@
 import pytest
 from playwright.sync_api import expect
 
-from tests.memory.operations.test_lifecycle import trip
+from tests.memory.operations.ageing import trip
 from tests.window.browser import more
 
 pytestmark = pytest.mark.slow

@@ -3,27 +3,10 @@
 import pytest
 from playwright.sync_api import Locator, Page, expect
 
+from tests.window.notes import HOSTILE, NOTE
+
 pytestmark = pytest.mark.slow
 
-NOTE = """\
----
-tags: [kiln, glaze]
----
-# Firing
-
-**Slowly**, as in [[Kiln log|the log]] and `kiln.toml`.
-
-- [x] dry
-- [ ] fire
-
-| | Cone |
-|---|---|
-| bisque | 06 |
-
-```sh
-fire --cone 6
-```
-"""
 PLAIN = (
     "2 * 3 * 4",
     "2*3*4 and a**2 + b**2",
@@ -37,11 +20,6 @@ PLAIN = (
     "|a|\n|-|\n|b|a cell too many|",
     "#",
     "> " * 200 + "very deep",
-)
-HOSTILE = (
-    "![a cat](https://example.org/cat.png) [run](javascript:alert(1)) [data](data:text/html,x) [here](#/console) "
-    '[bank.example](https://bank.example@example.org/in "a title") <https://example.org/a> '
-    "<script>alert(1)</script> <img src=x onerror=alert(1)>"
 )
 
 

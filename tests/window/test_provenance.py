@@ -9,7 +9,7 @@ from memoradb.server.app import running
 from memoradb.server.config import ServerConfig
 from memoradb.server.window_key import ensure_key
 from tests.ports import free_port
-from tests.server.mcp.test_app import call, talk
+from tests.server.mcp.talking import call, talk
 
 pytestmark = pytest.mark.slow
 
@@ -36,8 +36,6 @@ async def sees_the_correction(client):
 
 
 def test_a_wrong_decision_is_traced_to_its_source_and_becomes_stale(db, context, axe):
-    import mcp.client  # noqa: F401 - before the server's thread imports it
-
     config = ServerConfig(http_port=free_port(), wire_port=0, mcp_port=free_port(), grace_seconds=0)
     address = f"http://127.0.0.1:{config.mcp_port}/mcp"
     with running(db, config), ThreadPoolExecutor(1) as assistant, context.new_page() as page:

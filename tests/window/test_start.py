@@ -11,7 +11,7 @@ from memoradb.server.app import running
 from memoradb.server.config import ServerConfig
 from memoradb.server.tokens import add_token
 from tests.ports import free_port
-from tests.window.test_access import Visitor
+from tests.window.visitor import Visitor
 
 pytestmark = pytest.mark.slow
 

@@ -5,7 +5,6 @@ import shutil
 import subprocess
 import sys
 import sysconfig
-import time
 from contextlib import closing
 from pathlib import Path
 
@@ -14,8 +13,9 @@ import pytest
 import memoradb
 from memoradb.sharing.leaving import dismiss
 from memoradb.sharing.store import own_store
-from tests.cli.test_mcp import Assistant
+from tests.cli.assistant import Assistant
 from tests.traces import traces
+from tests.waiting import eventually
 
 pytestmark = [
     pytest.mark.skipif(sys.platform == "linux", reason="`make test-windows` runs it under Wine"),
@@ -113,8 +113,7 @@ def remind_and_capture(store):
     turn = {"type": "user", "uuid": "1", "sessionId": "second", "message": {"role": "user", "content": said}}
     (transcript := Path("séance.jsonl").absolute()).write_text(json.dumps(turn, ensure_ascii=False) + "\n", "utf-8")
     hook({"hook_event_name": "SessionEnd", "session_id": "second", "transcript_path": str(transcript)}, "--capture")
-    while said not in texts(store):
-        time.sleep(0.5)
+    eventually(lambda: said in texts(store))
     dismiss(str(store))
 
 

@@ -30,7 +30,7 @@ from memoradb.bulk.open_tables import export, iceberg
 from memoradb.bulk.open_tables.manifest import newest, read_manifest
 from memoradb.bulk.open_tables.places import place_at
 from memoradb.memql.lower.schema import Column, File, Id, VectorIndex
-from tests.bulk.open_tables.test_layout import field_ids
+from tests.bulk.open_tables.lakes import field_ids
 from tests.memql.lower.judge import duck
 
 STORED = Path(__file__).parents[2] / "storage" / "stored"

@@ -10,20 +10,9 @@ from typing import Any
 import pytest
 
 pytest.importorskip("pyiceberg")
-from pyarrow import parquet
 
+from tests.bulk.open_tables.lakes import field_ids
 from tests.memql.lower.judge import exported
-
-
-def field_ids(lake: Path, folder: str) -> dict[str, int]:
-    """Return the ids in a table's file, by the names of its columns."""
-    (file,) = (lake / folder).glob("data/*.parquet")
-    ids = {}
-    for field in parquet.read_schema(file):
-        ids[field.name] = int(field.metadata[b"PARQUET:field_id"])
-        if field.type.num_fields:
-            ids[f"{field.name}.element"] = int(field.type.value_field.metadata[b"PARQUET:field_id"])
-    return ids
 
 
 def metadata_of(lake: Path) -> dict[str, Any]:

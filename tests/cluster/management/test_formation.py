@@ -13,7 +13,6 @@ import msgspec
 import pytest
 
 import memoradb
-from memoradb.cluster.local import wait_for
 from memoradb.cluster.management.admission import Application
 from memoradb.cluster.management.formation import Candidate, Formation, Found, Join, Wait
 from memoradb.cluster.management.forming import _answering, _ask_all, form
@@ -23,6 +22,7 @@ from memoradb.server.peers.authority import Authority, founding_token, is_founde
 from tests.campaigns import seeds
 from tests.cli.command import memoradb as cli
 from tests.ports import free_port
+from tests.waiting import eventually
 
 
 @dataclass
@@ -186,7 +186,7 @@ def test_three_processes_form_one_cluster_and_a_wiped_founder_joins_it(tmp_path)
         return (tmp_path / f"{number}.log").read_text()
 
     def serves(*numbers):
-        wait_for(lambda: all("Ctrl-C stops" in said(number) for number in numbers))
+        eventually(lambda: all("Ctrl-C stops" in said(number) for number in numbers))
         found = cli("cluster", "status", "--json", "--url", f"memoradb://127.0.0.1:{ports[numbers[0]]}")
         return json.loads(found.output)
 

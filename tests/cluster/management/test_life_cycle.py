@@ -11,7 +11,7 @@ from click.testing import CliRunner
 import memoradb
 from memoradb.cli.main import commands
 from memoradb.cluster.demo import demonstrate
-from memoradb.cluster.local import LocalCluster, LocalMember, wait_for
+from memoradb.cluster.local import LocalCluster, LocalMember
 from memoradb.cluster.management import admission
 from memoradb.cluster.management.admission import Application, take_seat
 from memoradb.cluster.roster import Contact
@@ -20,6 +20,7 @@ from memoradb.storage.opening.check import check
 from memoradb.storage.opening.salvage import salvage
 from tests.ports import free_port
 from tests.storage.killed import copy_as_if_killed
+from tests.waiting import eventually
 
 STORED = Path(__file__).parents[2] / "storage" / "stored"
 
@@ -36,7 +37,7 @@ def nodes(member: LocalMember) -> int:
 
 
 def last_words(member: LocalMember) -> str:
-    wait_for(lambda: not member.is_running)
+    eventually(lambda: not member.is_running)
     assert member.process.returncode == 1 and "Traceback" not in member.output()
     return member.output()[-400:]
 
@@ -111,7 +112,7 @@ def recover(cluster: LocalCluster) -> None:
     count, old = nodes(survivor), survivor.status()["cluster"]
     cluster[1].kill()
     cluster[2].kill()
-    wait_for(lambda: survivor.request("GET", "health")[0] == 503)
+    eventually(lambda: survivor.request("GET", "health")[0] == 503)
     assert "No answer from members 1 and 2" in run(survivor, "status", status=1)
     metrics = survivor.request("GET", "metrics")[1]
     assert (metrics["healthy"], metrics["cluster_leader"], metrics["cluster_reachable"]) == (0, 0, 1)

@@ -6,7 +6,6 @@ from pathlib import Path
 import pytest
 
 import memoradb
-from memoradb.cluster.local import wait_for
 from memoradb.cluster.management.bootstrap import init
 from memoradb.cluster.member import open_member
 from memoradb.core.errors import MemQLError
@@ -15,6 +14,7 @@ from memoradb.server.config import ServerConfig
 from memoradb.server.tokens import add_token
 from tests.ports import free_port
 from tests.server.served import Served, serve
+from tests.waiting import eventually
 
 COMMANDS = {"transfer": "", "drain": 1, "resume": 1, "remove": 1, "replace": 1, "finalize": "", "verify": ""}
 FULL = {"Authorization": "Bearer full"}
@@ -27,7 +27,7 @@ def member(tmp_path_factory):
     config = ServerConfig(http_port=free_port(), wire_port=free_port(), mcp_port=free_port(), token="full")
     with open_member(path).database as database, running(database, config) as server:
         served = Served(database, server)
-        wait_for(lambda: served.request("GET", "/api/v1/health").status == 200)
+        eventually(lambda: served.request("GET", "/api/v1/health").status == 200)
         yield served
 
 

@@ -8,7 +8,7 @@ from memoradb.memory.activity.question_log import Asked
 from memoradb.memory.activity.sessions import PAUSE_US, sessions_of
 from memoradb.memory.operations.remind import remind
 from tests.cli.command import memoradb as command
-from tests.memory.operations.test_activity import client
+from tests.memory.operations.clients import client
 
 PROMPT = {"prompt": "When does the last ferry leave?", "session": "a"}
 

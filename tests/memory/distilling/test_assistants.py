@@ -12,7 +12,7 @@ from memoradb.memory.distilling.failures import KeepsTools
 from memoradb.memory.distilling.launchers import recognised
 from memoradb.memory.distilling.settings import allow_command
 from tests.cli.command import memoradb as cli
-from tests.memory.distilling.test_worker import MOVED
+from tests.memory.distilling.sessions import MOVED
 from tests.windows.skips import not_on_windows
 
 ON_POSIX = not_on_windows("it starts no script by its first line")

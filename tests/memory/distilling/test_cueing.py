@@ -2,8 +2,8 @@ import pytest
 
 from memoradb.memory.distilling.prompts import EXAMPLE_CUES
 from tests.memory.distilling.scripted import fact, lines_of
-from tests.memory.distilling.test_worker import db as on_sessions  # noqa: F401
-from tests.memory.distilling.test_worker import said, work
+from tests.memory.distilling.sessions import db as on_sessions  # noqa: F401
+from tests.memory.distilling.sessions import said, work
 
 WALNUTS = "I cannot eat walnuts"
 TOKEN = "ghp_" + "a1B2c3D4e5" * 3 + "f6G7h8"

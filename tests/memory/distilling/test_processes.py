@@ -10,11 +10,12 @@ import threading
 import pytest
 
 import memoradb
-from memoradb.cluster.local import LocalCluster, wait_for
+from memoradb.cluster.local import LocalCluster
 from memoradb.core.errors import ConfigurationError
 from memoradb.memory.distilling import models, prompts
 from tests.cli.command import memoradb as cli
 from tests.memory.distilling.scripted import fact, noting_each
+from tests.waiting import eventually
 
 pytestmark = pytest.mark.slow
 
@@ -163,7 +164,7 @@ def test_only_the_leader_distils_and_its_successor_goes_on(model, tmp_path):
             for count, text in enumerate((MOVED, "My sister is called Ines"), 1):
                 db.memory.add(text, session=text)
                 db.memory.distil()
-                wait_for(lambda count=count: len(db.execute(FACTS).rows) == count, "the fact")
+                eventually(lambda count=count: len(db.execute(FACTS).rows) == count)
                 if count == 1:
                     cluster.leader().kill()
             assert (len(model.requests), db.memory.distilling().requests) == (2, 2)

@@ -10,9 +10,9 @@ from urllib.request import ProxyHandler, build_opener
 import pytest
 
 import memoradb
-from memoradb.cluster.local import wait_for
 from memoradb.memory.distilling import models, prompts
 from tests.cli.command import memoradb as cli
+from tests.waiting import eventually
 
 GGUF = os.environ.get("MEMORADB_TEST_GGUF")
 pytestmark = [
@@ -36,7 +36,7 @@ def url():
     )
     with subprocess.Popen(["llama-server", "--model", GGUF, *options], stderr=subprocess.DEVNULL) as server:
         try:
-            wait_for(is_up, "llama-server")
+            eventually(is_up)
             yield f"http://127.0.0.1:{port}/v1"
         finally:
             server.kill()

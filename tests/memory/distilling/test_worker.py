@@ -1,6 +1,5 @@
 import json
 import socket
-from datetime import UTC, datetime
 
 import pytest
 
@@ -14,34 +13,18 @@ from memoradb.memory.distilling.worker import Distiller
 from memoradb.memory.operations.remind import remind
 from memoradb.memql.options import Options
 from tests.memory.distilling.scripted import fact, lines_of, noting_each
+from tests.memory.distilling.sessions import (
+    MINUTE,
+    MOVED,
+    ON_SESSIONS,
+    db,
+    said,
+    work,
+)
 
-MINUTE = 60 * 10**9
-ON_SESSIONS = ["facts", "summaries", "contradictions"]
-MOVED = "I moved to Lisbon last week"
+__all__ = ["db"]  # fixtures
+
 LISBON = fact("The user lives in Lisbon", "moved to Lisbon", about=["Lisbon", "Atlantis"])
-
-
-@pytest.fixture
-def db(model, monkeypatch):
-    monkeypatch.setattr(Distiller, "start", lambda self: None)
-    with memoradb.open(None, clock=ManualClock(int(datetime(2026, 3, 10, 12, tzinfo=UTC).timestamp()) * 10**9)) as db:
-        db.memory.model("small", endpoint=model.url, tasks=ON_SESSIONS)
-        yield db
-
-
-def said(db, *texts, session="s", **options):
-    db.backend.clock.advance(MINUTE)
-    options = {"role": "user", "source": "user_input", "session": session} | options
-    return [db.memory.store(text, **options).id for text in texts]
-
-
-def work(db, minutes=11):
-    """Let time pass, and run the worker until it would pause. Return that pause."""
-    db.backend.clock.advance(minutes * MINUTE)
-    for _ in range(500):
-        if pause := db.backend.memory_layer().distiller.step():
-            return pause
-    raise AssertionError("the worker never rests")
 
 
 def distilled(db, status="active"):

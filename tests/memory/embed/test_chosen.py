@@ -1,11 +1,9 @@
 """A store's own model: behind an endpoint on the loopback interface, or downloaded."""
 
 import json
-import os
 import re
 import shlex
 import threading
-import time
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 from types import SimpleNamespace
@@ -18,14 +16,13 @@ import memoradb
 from memoradb.cli.memory import memory
 from memoradb.core.errors import ConfigurationError
 from memoradb.memory import model_server
-from memoradb.memory.embed import endpoint, hashed, questions, scale, switching
+from memoradb.memory.embed import endpoint, hashed, questions, switching
 from memoradb.memory.embed.choice import SHORT_NAMES, Choice
 from memoradb.memory.embed.models import Model, pinned
 from memoradb.memory.embed.upkeep import VectorUpkeep
+from tests.memory.embed.models import SAME, downloads, known
 from tests.server.served import serve
-
-downloads = pytest.mark.skipif(not os.environ.get("MEMORADB_TEST_MODELS"), reason="`make test-embed` downloads models")
-SAME = scale._ANSWERS | {"Hund?": "a dog barks"}
+from tests.waiting import eventually
 
 
 @pytest.fixture
@@ -70,17 +67,6 @@ def run_page(folder, heading, url=""):
     return [run(folder, *shlex.split(line)[2:]) for line in lines][-1]
 
 
-def until(db, statement):
-    deadline = time.monotonic() + 30
-    while not db.execute(statement).value():
-        assert time.monotonic() < deadline
-        db.storage.history.wait_beyond(db.storage.position, 0.01)
-
-
-def known(db, question="Hund?"):
-    return [found.content for found in db.memory.recall(question, limit=1, min_fit=0.55)]
-
-
 @pytest.mark.parametrize("heading", ["OpenAI", "Ollama"])
 def test_the_commands_of_the_pages(tmp_path, served, heading):
     assert "Recall uses" in (output := run_page(tmp_path, heading, served.url)) and "embed" in output
@@ -103,16 +89,16 @@ def test_recall_works_throughout_an_interrupted_switch(tmp_path, served, ending,
         run(tmp_path, "reembed", "a", "--endpoint", served.url)
         served.refuse = lambda model, input: model == "bb" and "text 32" in input and 429
         assert "429" in run(tmp_path, "reembed", "bb", "--endpoint", served.url)
-        until(db, "MATCH (m:Memory) RETURN count(m.next_embedding) = 32")
+        eventually(lambda: db.execute("MATCH (m:Memory) RETURN count(m.next_embedding) = 32").value())
         db.memory.update(first.id, "a dog barks")
-        until(db, "MATCH (m:Memory) RETURN count(m.embedder) = 33")
+        eventually(lambda: db.execute("MATCH (m:Memory) RETURN count(m.embedder) = 33").value())
         assert known(db) == ["a dog barks"]
     served.refuse, served.requests = served.refuse if ending == "cancelled" else lambda **_: None, []
     if ending == "unmoved":
         with monkeypatch.context() as patch:
             patch.setattr(switching.ChosenUpkeep, "_tidy", lambda self: None)
             with memoradb.open(tmp_path) as db:
-                until(db, "CALL memory.embedder() YIELD active RETURN active = 'bb'")
+                eventually(lambda: db.execute("CALL memory.embedder() YIELD active RETURN active = 'bb'").value())
                 assert known(db) == ["a dog barks"]
     model = "a" if ending == "cancelled" else "bb"
     assert f"uses {model}." in run(tmp_path, "reembed", model, "--endpoint", served.url)
@@ -178,10 +164,10 @@ def test_another_length_under_the_same_name_is_noticed(tmp_path, served):
     run(tmp_path, "reembed", "a", "--endpoint", served.url)
     served.padding = 2
     with memoradb.open(tmp_path) as db:
-        until(db, "MATCH (m:Memory) RETURN size(m.embedding) = 258")
+        eventually(lambda: db.execute("MATCH (m:Memory) RETURN size(m.embedding) = 258").value())
         served.padding = 3
         db.memory.store("tea")
-        until(db, "MATCH (m:Memory) RETURN min(size(m.embedding)) = 259")
+        eventually(lambda: db.execute("MATCH (m:Memory) RETURN min(size(m.embedding)) = 259").value())
         assert known(db) == ["a dog barks"]
 
 

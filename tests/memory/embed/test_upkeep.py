@@ -12,6 +12,7 @@ import memoradb
 from memoradb.core.errors import ConfigurationError
 from memoradb.memory.embed.embedder import FunctionEmbedder
 from memoradb.memory.embed.upkeep import BATCH, PAUSE_SECONDS_MAX, REFUSALS_MAX, VectorUpkeep
+from tests.memory.embed.upkeep import until_idle
 
 
 def lengths(texts: list[str]) -> list[list[float]]:
@@ -23,11 +24,6 @@ def lengths(texts: list[str]) -> list[list[float]]:
 
 def vectors(db: memoradb.Database) -> dict[Any, Any]:
     return dict(db.execute("MATCH (m:Memory) WHERE size(m.embedding) = 2 RETURN m.content, m.embedder"))
-
-
-def until_idle(upkeep: VectorUpkeep) -> None:
-    while upkeep.step() is not None:
-        pass
 
 
 @pytest.fixture

@@ -7,7 +7,6 @@ from zlib import crc32
 
 import numpy as np
 import pytest
-from mcp.client import Client  # noqa: F401 - before a server's thread imports it
 
 import memoradb
 from memoradb.exchange.capturing import Capture
@@ -20,9 +19,9 @@ from memoradb.server.config import ServerConfig
 from tests.cli.command import memoradb as cli
 from tests.exchange.exports import EXPORTS, MAILBOX, NOTE, SERVER_MEMORY
 from tests.memory.distilling.scripted import fact, serving
-from tests.memory.embed.test_upkeep import until_idle
+from tests.memory.embed.upkeep import until_idle
 from tests.ports import free_port
-from tests.server.mcp.test_app import call, talk
+from tests.server.mcp.talking import call, talk
 from tests.traces import traces
 
 pytestmark = pytest.mark.slow

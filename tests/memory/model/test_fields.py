@@ -16,7 +16,7 @@ from memoradb.exchange.report import Remarks
 from memoradb.memory.fields import Choice, Level, plain
 from memoradb.memory.memory import OPERATIONS
 from tests.cli.command import memoradb as command
-from tests.memory.sync.test_replica import Store, settle
+from tests.memory.sync.stores import Store, settle
 
 NO_FIELDS = {
     *("keep_secrets", "everywhere", "supersedes", "based_on", "episode", "task", "steps", "relates", "functional"),

@@ -3,27 +3,16 @@
 import pytest
 
 import memoradb
-from memoradb.core.caller import Caller
 from memoradb.core.errors import ArgumentError
-from memoradb.core.origin import MODEL_TOOL, WINDOW_TOOL, Origin
-from memoradb.memory.memory import Memory
+from memoradb.core.origin import MODEL_TOOL, WINDOW_TOOL
 from memoradb.memory.operations import activity
-from memoradb.memql.options import Options
+from tests.memory.operations.clients import client, current
 
 
 @pytest.fixture
 def db():
     with memoradb.open(None) as db:
         yield db
-
-
-def client(db, *origin):
-    options = Options(origin=Origin(*origin), caller=Caller(is_model=MODEL_TOOL in origin))
-    return Memory(lambda text, parameters: db.execute(text, parameters, options=options))
-
-
-def current(db):
-    return sorted(memory.content for memory in db.memory.recent(limit=99))
 
 
 def all_pages(db, **filters):

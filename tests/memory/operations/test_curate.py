@@ -6,7 +6,7 @@ import pytest
 
 import memoradb
 from memoradb.core.errors import ArgumentError
-from tests.server.mcp.test_app import call, talk
+from tests.server.mcp.talking import call, talk
 from tests.server.served import serve
 
 LIVES = {"subject": "Ada", "predicate": "lives in", "functional": True}

@@ -15,6 +15,7 @@ from memoradb.memory.history import log_tail
 from memoradb.memory.operations import browse
 from memoradb.storage.history import History, last_changes
 from tests.memory.histories import START_NS, corrections, corrections_undone, differences, state, tick
+from tests.memory.operations.moves import lives, move
 
 CLOCK = ManualClock(START_NS)
 
@@ -29,15 +30,6 @@ def opened():
 def db(opened: memoradb.Database):
     opened.execute("MATCH (n) DETACH DELETE n")  # reuse the database to keep its plan cache
     return opened
-
-
-def move(place: str, since: Any = None, **more: Any) -> dict[str, Any]:
-    triple = {"subject": "Ada", "predicate": "lives in", "object": place}
-    return {"content": f"Ada lives in {place}", "valid_from": since, **triple, **more}
-
-
-def lives(db: memoradb.Database, place: str, since: Any = None, **more: Any) -> Any:
-    return db.memory.store(**move(place, since, **more))
 
 
 def values(db: memoradb.Database, **options: Any) -> list[str | None]:

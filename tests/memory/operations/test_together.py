@@ -12,10 +12,9 @@ import memoradb
 from memoradb.core.errors import ArgumentError
 from memoradb.core.temporal import at_instant
 from memoradb.exchange import json_lines
-from tests.memory.operations import test_lifecycle
-from tests.memory.operations.test_lifecycle import DAY
+from tests.memory.operations.ageing import DAY, clock, db, memory, model
 
-clock, db, memory, model = test_lifecycle.clock, test_lifecycle.db, test_lifecycle.memory, test_lifecycle.model
+__all__ = ["clock", "db", "memory", "model"]  # fixtures
 
 
 def moved(memory, place, since=None, **more):

@@ -14,7 +14,7 @@ from memoradb.memory.embed.upkeep import VectorUpkeep
 from memoradb.memory.model.cues import CUES_MAX
 from memoradb.memql.options import Options
 from tests.cli.command import memoradb as command
-from tests.memory.sync.test_replica import Store, settle
+from tests.memory.sync.stores import Store, settle
 
 WALNUTS, CUES = "I cannot eat walnuts.", "tree nuts, allergy, dessert, recipes"
 OTHERS = ["The ferry leaves at nine.", "Ines plays the cello.", "Our router is in the attic.", "Bo keeps bees."]

@@ -9,43 +9,11 @@ from memoradb.core.clock import ManualClock
 from memoradb.core.errors import ArgumentError, ConfigurationError
 from memoradb.core.pieces import slices
 from memoradb.core.rng import SeededRandom
-from memoradb.memory.call import Call, Ids
+from memoradb.memory.call import Ids
 from memoradb.memory.sync import replica, segments
 from memoradb.memory.sync.nodes import Nodes
-from memoradb.memql.options import Options
-from memoradb.memql.procedures.registry import make_procedure
 from tests.campaigns import SOAK, SOAK_SCALE, SOAK_SEED
-
-
-class Store:
-    def __init__(self, db, name, files, spaces=None):
-        self.db, self.memory, self.files = db, db.memory, files
-        self.run(replica.start, "g", name, name, spaces, {})
-
-    def run(self, function, *arguments, **options):
-        engine, procedure = self.db.query_engine, make_procedure("sync.run", (), (), list, mode="WRITE")
-        with engine.storage.begin(exclusive=True) as transaction:
-            with engine.context_of(procedure, Options(), transaction) as context:
-                result = function(Call(context, self.db.backend.memory_layer()), *arguments, **options)
-            transaction.commit()
-        return result
-
-    def sync(self, **options):
-        done = self.run(replica.exchange, "g", list(map(segments.decode, self.files)), **options)
-        if done.segment:
-            self.files[:] = [*(() if done.segment.is_base else self.files), segments.encode(done.segment)]
-        return done
-
-    def values(self, statement):
-        return sorted(map(tuple, self.db.execute(statement)), key=repr)
-
-    def texts(self):
-        return dict(self.values("MATCH (m:Memory) RETURN m.content, m.status"))
-
-    def graph(self):
-        shown = "n {.id, .key, .content, .status, .valid_to, .ended_by, .trust, .last, .title, .project, .metadata}"
-        links = "MATCH (a)-[r]->(b) RETURN coalesce(a.id, a.key), type(r), coalesce(b.id, b.key)"
-        return self.values(f"MATCH (n) RETURN labels(n), {shown}"), self.values(links)
+from tests.memory.sync.stores import Store, settle
 
 
 @pytest.fixture
@@ -58,14 +26,6 @@ def make():
 @pytest.fixture
 def pair(make):
     return make("laptop"), make("desktop")
-
-
-def settle(*stores, are_equal=True):
-    for _ in range(5):
-        if [store.sync().segment for store in stores] == [None] * len(stores):
-            assert not are_equal or all(store.graph() == stores[0].graph() for store in stores)
-            return
-    raise AssertionError("the stores do not come to rest")
 
 
 def in_files(store):

@@ -5,6 +5,7 @@ import pytest
 
 import memoradb
 from memoradb.memory.text.secrets import MARK, for_key, stored_forms, without_secrets
+from tests.memory.text.links import DOCUMENT, LINK
 
 
 @pytest.mark.parametrize(
@@ -73,10 +74,8 @@ def test_a_secret_beside_an_id_or_in_an_address_is_masked(text):
     assert without_secrets(text)[1] == 1
 
 
-DOCUMENT = "1Qx7vT3kLm9ZpR2aWc8HbN5yJd4FsE6uGo0iKt1XeVrM"
 SHORT = DOCUMENT[:22]
 HEX = "9f3a" * 8
-LINK = f"https://docs.google.com/document/d/{DOCUMENT}/edit"
 LOCATIONS = [
     f"https://safe.example/?url=https%3A%2F%2Fdocs.google.com%2Fdocument%2Fd%2F{DOCUMENT}%2Fedit",
     f"https://www.google.com/maps/d/viewer?mid={DOCUMENT}",

@@ -10,7 +10,7 @@ from memoradb.core.semantics import equivalence_key
 from memoradb.core.temporal import Date
 from memoradb.memql.kernels.group_numbers import GroupNumbers
 from memoradb.memql.kernels.integer_table import IntegerTable
-from tests.memql.kernels.test_kernels import columns
+from tests.memql.kernels.strategies import columns
 
 far = st.sampled_from([0, 1, -1, 5_000, -(1 << 40), 1 << 61, -(1 << 63), (1 << 63) - 1])
 dates = st.one_of(st.none(), st.integers(-3, 3).map(Date))

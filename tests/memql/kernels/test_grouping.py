@@ -14,7 +14,7 @@ from memoradb.memql.kernels.grouping import (
     row_keys,
     sort_positions,
 )
-from tests.memql.kernels.test_kernels import columns
+from tests.memql.kernels.strategies import columns
 
 several = st.integers(1, 8).flatmap(
     lambda n: st.tuples(

@@ -33,7 +33,7 @@ from memoradb.memql.plan.expr import (
 from memoradb.memql.syntax.ast_expr import QuantifierKind
 from memoradb.storage.view import Direction
 from tests.memql.exec.simple_graph import SimpleGraph, a_context  # pyright: ignore[reportMissingImports]
-from tests.memql.kernels.test_kernels import coded
+from tests.memql.kernels.strategies import coded
 
 elements = st.one_of(st.none(), st.integers(-2, 3))
 lists = st.lists(st.one_of(st.none(), st.lists(elements, max_size=4)), min_size=1, max_size=8)

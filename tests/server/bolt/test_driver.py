@@ -14,7 +14,8 @@ from memoradb.server.databases import Subfolders
 from memoradb.server.transport import traffic
 from tests.server.bolt.values import EXPRESSIONS, comparison
 from tests.server.certificates import certify
-from tests.server.served import eventually, free_port, serve
+from tests.server.served import free_port, serve
+from tests.waiting import eventually
 
 neo4j = pytest.importorskip("neo4j", reason="needs the dependency group `drivers`")
 errors = neo4j.exceptions

@@ -5,7 +5,7 @@ import shutil
 import pytest
 
 from tests.clients.examples import run_example
-from tests.server.bolt.test_javascript import need, package  # noqa: F401
+from tests.server.bolt.javascript import need, package  # noqa: F401
 from tests.server.served import serve
 
 pytestmark = pytest.mark.slow

@@ -1,22 +1,25 @@
 """Neo4j's JavaScript driver works in Node, and over a WebSocket in a browser."""
 
 import json
-import os
 import shutil
 import subprocess
-import sys
 from pathlib import Path
 
 import pytest
 
+from tests.server.bolt.javascript import (
+    need,
+    package,
+)
 from tests.server.bolt.values import EXPRESSIONS, comparison
 from tests.server.certificates import certify
 from tests.server.served import serve
 from tests.window.browser import CHROMIUM, chromium
 
+__all__ = ["package"]  # fixtures
+
 pytestmark = pytest.mark.slow
 
-DRIVER = "neo4j-driver@6.3.0"
 SCRIPT = Path(__file__).with_name("javascript.js").read_text("utf-8")
 NOT_IN_PYTHON = ["datetime('2020-01-01T00:00[UTC]')", "time('00:00+01:00:30')", "date({year: -99999})"]
 CASES = [(expression, comparison(expression)) for expression in (*EXPRESSIONS, *NOT_IN_PYTHON)]
@@ -29,19 +32,6 @@ EXPECTED = {
     "error": ["Neo.ClientError.Statement.ArithmeticError", "22012"],
     "recalled": "Ada lives in Lisbon.",
 }
-
-
-def need(program):
-    return program or (pytest.fail if os.environ.get("CI") else pytest.skip)("needs Node, npm and Chromium")
-
-
-@pytest.fixture(scope="module")
-def package():
-    home = Path(sys.prefix, DRIVER)
-    if not (home / "package-lock.json").exists():
-        options = ("--silent", "--ignore-scripts", "--no-audit", "--no-fund", "--prefix", home)
-        subprocess.run([need(shutil.which("npm")), "install", *options, DRIVER], check=True)
-    return home / "node_modules" / "neo4j-driver"
 
 
 def test_in_node(package):

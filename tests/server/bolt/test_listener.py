@@ -21,69 +21,30 @@ from memoradb.server.session import Session
 from memoradb.server.transport import traffic
 from memoradb.server.transport.traffic import bytes_in_flight
 from tests.campaigns import seeds
-from tests.server.served import LONG, eventually, serve
+from tests.server.bolt.raw_client import (
+    BEGIN,
+    COMMIT,
+    FAILURE,
+    HANDSHAKE,
+    IGNORED,
+    LOGON,
+    OPENING,
+    PULL,
+    RECORD,
+    RESET,
+    SUCCESS,
+    Client,
+    message,
+    run,
+)
+from tests.server.served import LONG, serve
+from tests.waiting import eventually
 
-HANDSHAKE = MAGIC + bytes([0, 8, 8, 5]) + bytes(12)
-SUCCESS, RECORD, IGNORED, FAILURE = 0x70, 0x71, 0x7E, 0x7F
 INVALID = "Neo.ClientError.Request.InvalidFormat"
-
-
-def message(tag, *fields):
-    return Packer().structure(chr(tag), *fields)
-
-
-def run(text, **parameters):
-    return message(0x10, text, parameters, {})
 
 
 def with_parameter(encoded):
     return run("RETURN 1", x=None).replace(b"\xc0", encoded)
-
-
-HELLO, LOGON = message(0x01, {"user_agent": "test"}), message(0x6A, {"scheme": "none"})
-BEGIN, COMMIT, RESET, PULL = message(0x11, {}), message(0x12), message(0x0F), message(0x3F, {"n": -1})
-OPENING = HANDSHAKE + chunked(HELLO) + chunked(LOGON)
-
-
-class Client:
-    def __init__(self, served, opening=OPENING):
-        self.socket = socket.create_connection(("127.0.0.1", served.config.bolt_port), timeout=30)
-        self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-        self.file = self.socket.makefile("rb")
-        self.socket.sendall(opening)
-        if opening.startswith(HANDSHAKE):
-            assert self.file.read(4) == bytes([0, 0, 8, 5])
-        if opening == OPENING:
-            assert self.tags(2) == [SUCCESS] * 2
-
-    def send(self, *messages):
-        with suppress(ConnectionError):
-            self.socket.sendall(b"".join(map(chunked, messages)))
-
-    def receive(self):
-        """Return the next message, or nothing if the server has hung up."""
-        whole = b""
-        with suppress(ConnectionError):
-            while size := int.from_bytes(self.file.read(2)):
-                whole += self.file.read(size)
-        return whole
-
-    def tags(self, count):
-        return [self.receive()[1] for _ in range(count)]
-
-    def failure(self):
-        tag, (told,) = unpack(self.receive())
-        assert tag == FAILURE
-        return told["neo4j_code"]
-
-    def value(self, text, **parameters):
-        self.send(run(text, **parameters), PULL)
-        _, record, _ = (unpack(self.receive()) for _ in range(3))
-        return record[1][0][0]
-
-    def close(self):
-        self.file.close()
-        self.socket.close()
 
 
 def drivers(served):

@@ -11,7 +11,8 @@ from memoradb.server.bolt.answers import code_of
 from memoradb.server.config import ServerConfig
 from tests.server.certificates import certify
 from tests.server.fleet.servers import Servers
-from tests.server.served import LONG, eventually, serve
+from tests.server.served import LONG, serve
+from tests.waiting import eventually
 
 
 def table(url, database=None, **options):

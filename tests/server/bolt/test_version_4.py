@@ -7,7 +7,7 @@ import pytest
 
 from memoradb.server.bolt import framing
 from memoradb.server.bolt.unpacking import unpack
-from tests.server.bolt.test_listener import PULL, RECORD, SUCCESS, Client, message, run
+from tests.server.bolt.raw_client import PULL, RECORD, SUCCESS, Client, message, run
 from tests.server.served import serve
 
 

@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 from memoradb.server.client import HttpClient, WireClient
-from tests.sharing.test_forks import forked, leaves_the_transaction_to_its_parent
-from tests.sharing.test_forks import pytestmark as pytestmark
+from tests.sharing.forking import forked, leaves_the_transaction_to_its_parent
+from tests.sharing.forking import pytestmark as pytestmark
 
 
 def test_parent_and_child_each_get_their_own_answers(client: HttpClient | WireClient) -> None:

@@ -11,7 +11,8 @@ from memoradb.server.client import WireClient, wire_client
 from memoradb.server.formats import messages
 from memoradb.server.wire import listener
 from tests.interrupts import interrupted
-from tests.server.served import LONG, Served, eventually
+from tests.server.served import LONG, Served
+from tests.waiting import eventually
 
 
 def test_ctrl_c_cancels_the_statement_and_keeps_the_connection(served: Served, monkeypatch: pytest.MonkeyPatch) -> None:

@@ -13,8 +13,9 @@ from memoradb.server.stored import StoredDatabases
 from tests.backup.sites import Store
 from tests.ports import free_port
 from tests.server.fleet.in_memory import MemoryGossip
-from tests.server.served import Served, eventually
+from tests.server.served import Served
 from tests.server.ways_in import connect
+from tests.waiting import eventually
 
 
 class Servers(ExitStack):

@@ -19,6 +19,7 @@ from memoradb.server.fleet.gossip import gossiping
 from memoradb.server.fleet.seeds import FOLDER, STALE_SECONDS, Records
 from tests.campaigns import SOAK_SEED, seeds
 from tests.ports import free_port
+from tests.waiting import eventually_async
 
 posix = pytest.mark.skipif(os.name != "posix", reason="needs signals and the C library")
 
@@ -54,12 +55,6 @@ def names(members):
     return {member.name for member in members.all()}
 
 
-async def until(condition):
-    async with asyncio.timeout(60):
-        while not condition():
-            await asyncio.sleep(0.02)
-
-
 @contextmanager
 def process(store, name, *more):
     with subprocess.Popen([sys.executable, "-c", OTHER, store.location, name, *more], stdin=subprocess.PIPE) as other:
@@ -74,19 +69,19 @@ def test_servers_find_each_other_in_the_store_drain_leave_and_get_their_share_ba
         first, second, third = address(), f"localhost:{free_port()}", address()
         async with gossiping(store, first) as a, gossiping(store, second, weight=2) as b:
             async with gossiping(store, third) as c:
-                await until(lambda: names(a) == names(b) == names(c) == {first, second, third})
+                await eventually_async(lambda: names(a) == names(b) == names(c) == {first, second, third})
                 weights = a.ring.weights
                 assert weights == c.ring.weights == {first: 1, second: 2, third: 1}
                 b.publish("system", 7)
                 await a.drain(third)
-                await until(lambda: third not in b.ring.weights and b.me in c.all())
+                await eventually_async(lambda: third not in b.ring.weights and b.me in c.all())
                 assert c.me.is_draining
                 states = []
                 a.on_change(lambda: states.extend(member.is_suspect for member in a.all()))
-            await until(lambda: names(a) == {first, second})
+            await eventually_async(lambda: names(a) == {first, second})
             assert not any(states) and len(store.list(FOLDER)) == 2
             async with gossiping(store, third):
-                await until(lambda: a.ring.weights == weights)
+                await eventually_async(lambda: a.ring.weights == weights)
         assert not store.list(FOLDER)
 
     asyncio.run(run())
@@ -98,7 +93,7 @@ def test_strangers_among_the_seeds_are_named_and_ignored(store, tmp_path, caplog
             with socket.create_server(("127.0.0.1", 0)) as silent:
                 strangers = [theirs.me.name, f"127.0.0.1:{silent.getsockname()[1]}"]
                 async with gossiping(store, own := address(), seeds=[own, *strangers]) as ours:
-                    await until(lambda: len(caplog.messages) == 2)
+                    await eventually_async(lambda: len(caplog.messages) == 2)
                     assert all(f"No server of this installation answers at {one}." in caplog.text for one in strangers)
                     assert len(ours.all()) == len(theirs.all()) == 1
 
@@ -110,7 +105,7 @@ def test_a_seed_leads_to_a_server_without_a_record(store):
         async with gossiping(store, address()) as a:
             store.delete(store.list(FOLDER))
             async with gossiping(store, address(), seeds=[a.me.name]) as b:
-                await until(lambda: len(a.all()) == len(b.all()) == 2)
+                await eventually_async(lambda: len(a.all()) == len(b.all()) == 2)
 
     asyncio.run(run())
 
@@ -125,9 +120,9 @@ def test_servers_that_have_lost_each_other_meet_again_when_the_store_is_back(sto
                 patch.setattr(store, "list", lambda folder: [])
                 a, b = [await stack.enter_async_context(gossiping(store, address())) for _ in range(2)]
                 patch.setattr(store, "list", away)
-                await until(lambda: "The store is away" in caplog.text)
+                await eventually_async(lambda: "The store is away" in caplog.text)
                 assert len(a.all()) == len(b.all()) == 1
-            await until(lambda: len(a.all()) == len(b.all()) == 2)
+            await eventually_async(lambda: len(a.all()) == len(b.all()) == 2)
 
     monkeypatch.setattr(gossip, "LISTING_SECONDS", 0.1)
     asyncio.run(run())
@@ -170,7 +165,7 @@ def test_addresses_that_cannot_be_used_are_refused(store):
 def test_a_server_does_not_start_among_those_of_an_incompatible_release(store):
     async def run():
         with process(store, name := address(), "later"):
-            await until(lambda: store.list(FOLDER))
+            await eventually_async(lambda: store.list(FOLDER))
             with pytest.raises(ConfigurationError, match=f"{name} runs MemoraDB .* cannot share databases"):
                 async with gossiping(store, address()):
                     pass
@@ -185,16 +180,16 @@ def test_a_held_interpreter_is_not_suspected_but_a_silent_server_is_dropped_unti
     async def run():
         async with gossiping(store, address()) as a:
             with process(store, name := address()) as other:
-                await until(lambda: name in names(a))
+                await eventually_async(lambda: name in names(a))
                 await asyncio.sleep(0.5)
                 ctypes.PyDLL(None).sleep(10 if SOAK_SEED else 3)  # a function of a PyDLL keeps the lock
                 os.write(other.stdin.fileno(), b"\n")
-                await until(lambda: any(one.notes for one in a.all()))
+                await eventually_async(lambda: any(one.notes for one in a.all()))
                 assert [one.notes for one in a.all() if one.name == name] == [{"asked": 1}]
                 other.send_signal(signal.SIGSTOP)
-                await until(lambda: name not in names(a))
+                await eventually_async(lambda: name not in names(a))
                 other.send_signal(signal.SIGCONT)
-                await until(lambda: name in names(a))
+                await eventually_async(lambda: name in names(a))
 
     asyncio.run(run())
 

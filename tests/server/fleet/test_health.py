@@ -10,7 +10,7 @@ from memoradb.core.clock import ManualClock
 from memoradb.server.metrics_help import HELP
 from tests.server.alerts import MANUAL, check, scraped
 from tests.server.fleet.servers import Servers
-from tests.server.served import eventually
+from tests.waiting import eventually
 from tests.windows.skips import not_on_windows
 
 pytestmark = pytest.mark.slow

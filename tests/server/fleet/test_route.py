@@ -23,8 +23,9 @@ from memoradb.server.fleet.keys import Keys
 from memoradb.server.peers.addresses import split_address
 from tests.backup.sites import Store
 from tests.server.fleet.servers import Servers
-from tests.server.served import LONG, eventually
-from tests.server.test_databases import every, several
+from tests.server.served import LONG
+from tests.server.several_databases import every, several
+from tests.waiting import eventually
 
 pytestmark = pytest.mark.slow
 

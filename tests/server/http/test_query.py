@@ -5,7 +5,8 @@ import json
 
 import pytest
 
-from tests.server.served import LONG, Served, eventually
+from tests.server.served import LONG, Served
+from tests.waiting import eventually
 
 
 def test_rows_columns_and_summary_come_as_json(served: Served) -> None:

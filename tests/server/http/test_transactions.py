@@ -4,7 +4,8 @@ from __future__ import annotations
 
 from typing import Any
 
-from tests.server.served import LONG, Served, eventually, serve
+from tests.server.served import LONG, Served, serve
+from tests.waiting import eventually
 
 
 def begin(served: Served, **settings: object) -> str:

@@ -19,7 +19,7 @@ from memoradb.server.mcp.core_tools import INSTRUCTIONS
 from memoradb.server.mcp.relay import Client
 from tests.ports import free_port
 from tests.repositories import a_repository, git
-from tests.server.mcp.test_app import call, refused, talk
+from tests.server.mcp.talking import call, refused, talk
 from tests.server.served import Served, serve
 
 LEDGER, SHOP = "example.org/ledger", "example.org/shop"

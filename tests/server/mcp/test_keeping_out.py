@@ -8,7 +8,7 @@ from mcp.client.stdio import StdioServerParameters
 from memoradb.memory.text.off_record import kept_out_by
 from memoradb.server.mcp.catalogue import tools_of
 from memoradb.server.mcp.relay import Client
-from tests.server.mcp.test_app import call, talk
+from tests.server.mcp.talking import call, talk
 
 
 @pytest.mark.parametrize("tools", ["core", "team", "standard", "all"])

@@ -4,8 +4,8 @@ import pytest
 
 from memoradb.core.origin import PROGRAM
 from memoradb.memory.operations.remind import remind
-from tests.memory.recall.test_turns import CORRECTION, LINT, PLAN, captured, linting, rounding
-from tests.server.mcp.test_app import call, refused, talk
+from tests.memory.recall.captured_sessions import CORRECTION, LINT, PLAN, captured, linting, rounding
+from tests.server.mcp.talking import call, refused, talk
 from tests.server.served import serve
 
 STEPS = "\n".join(f"Step {n}: turn valve{n} to the left, and wait for gauge{n} to settle." for n in range(40))

@@ -11,7 +11,7 @@ from mcp.client.stdio import StdioServerParameters
 
 import memoradb
 from tests.server.mcp.programs import ENVIRONMENT, needs_programs
-from tests.server.mcp.test_app import talk
+from tests.server.mcp.talking import talk
 from tests.server.served import serve
 
 URI = "memory://knowledge-graph"

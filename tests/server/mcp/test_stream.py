@@ -10,20 +10,9 @@ from socket import socketpair
 import memoradb
 from memoradb.server.endpoint import Endpoint
 from memoradb.server.mcp.relay import Client
+from tests.server.mcp.messages import request
 from tests.server.served import LONG
-
-META = {
-    "io.modelcontextprotocol/protocolVersion": "2026-07-28",
-    "io.modelcontextprotocol/clientCapabilities": {},
-    "io.modelcontextprotocol/clientInfo": {"name": "a test", "version": "1"},
-}
-
-
-def request(id: int, method: str, **params: object) -> bytes:
-    """Encode a request in the newest protocol version, which needs no handshake."""
-    return (
-        json.dumps({"jsonrpc": "2.0", "id": id, "method": method, "params": {"_meta": META, **params}}).encode() + b"\n"
-    )
+from tests.waiting import eventually_async
 
 
 def test_a_client_that_vanishes_in_the_middle_of_a_call_stops_its_statement() -> None:
@@ -34,13 +23,11 @@ def test_a_client_that_vanishes_in_the_middle_of_a_call_stops_its_statement() ->
         theirs.setblocking(False)
         serving = asyncio.create_task(serve(endpoint, theirs))
         ours.sendall(Client(session="s").line + request(1, "tools/call", name="query", arguments={"query": LONG}))
-        while not endpoint.core.running:
-            await asyncio.sleep(0.001)
+        await eventually_async(lambda: endpoint.core.running)
         ours.close()
         await asyncio.wait_for(serving, 10)
         theirs.close()
-        while endpoint.core.running:
-            await asyncio.sleep(0.001)
+        await eventually_async(lambda: not endpoint.core.running)
 
     with memoradb.open() as database:
         endpoint = Endpoint(database)

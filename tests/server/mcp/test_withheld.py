@@ -1,11 +1,10 @@
 """No tool, hook, prompt or resource gives a model what the policy withholds, or what is hidden."""
 
 import pytest
-from mcp.client import Client  # noqa: F401 - before a server's thread imports it
 
 from memoradb.memory.schema import Status
 from memoradb.server.mcp import catalogue
-from tests.server.mcp.test_app import call, talk
+from tests.server.mcp.talking import call, talk
 from tests.server.served import serve
 
 

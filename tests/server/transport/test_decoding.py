@@ -16,7 +16,7 @@ from memoradb.server.formats.messages import Run, decode_value, from_frame, from
 from memoradb.server.mcp import large
 from memoradb.server.transport import decoding
 from memoradb.server.transport.traffic import Payload
-from tests.server.served import eventually
+from tests.waiting import eventually
 
 
 def a_text(rng):

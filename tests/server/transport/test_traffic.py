@@ -16,9 +16,10 @@ from memoradb.server.mcp.large import attached
 from memoradb.server.mcp.lines import Lines
 from memoradb.server.transport import traffic
 from memoradb.server.transport.traffic import Payload, bytes_in_flight
-from tests.server.mcp.test_stream import request
-from tests.server.served import eventually, serve
+from tests.server.mcp.messages import request
+from tests.server.served import serve
 from tests.server.ways_in import URLS, connect
+from tests.waiting import eventually
 
 PROTOCOLS = ("http", "wire", "mcp")
 MCP = {"Content-Type": "application/json", "Accept": "application/json, text/event-stream"}

@@ -32,7 +32,8 @@ from memoradb.server.formats.messages import (
 from memoradb.server.transactions import TRANSACTIONS_MAX
 from memoradb.server.transport import traffic
 from memoradb.server.wire import listener
-from tests.server.served import LONG, Served, eventually, serve
+from tests.server.served import LONG, Served, serve
+from tests.waiting import eventually
 
 
 class Talk:

@@ -12,16 +12,17 @@ import pytest
 import memoradb
 from memoradb.bucket.bucket import Bucket
 from memoradb.cli.memory_erase import _HOW_TO_FOLLOW
-from memoradb.cluster.local import LocalCluster, LocalFleet, wait_for
+from memoradb.cluster.local import LocalCluster, LocalFleet
 from memoradb.core.errors import ArgumentError, OutcomeUnknown, TargetUnavailable
 from memoradb.memory.sync.segments import decode
 from memoradb.storage.erasure.register import AWAITED, Kind, given_up, pending
 from tests.backup.sites import Store
-from tests.bucket.test_bucket import Servers
+from tests.bucket.buckets import Servers
 from tests.cli.command import memoradb as command
 from tests.ports import free_port
-from tests.server.test_databases import several
+from tests.server.several_databases import several
 from tests.traces import readings
+from tests.waiting import eventually
 
 MARKER = "quokka4711"
 
@@ -97,8 +98,10 @@ def member(_, place):
         leader, down = cluster.leader(), cluster.followers()[0]
         with memoradb.connect(leader.wire) as db:
             db.memory.store(f"The safe opens with {MARKER}")
-            wait_for(lambda: holds(down.data))
-            wait_for(lambda: f"member {down.number}: last followed" in command("status", "--data", leader.data).output)
+            eventually(lambda: holds(down.data))
+            eventually(
+                lambda: f"member {down.number}: last followed" in command("status", "--data", leader.data).output
+            )
             down.kill()
             yield Case(db, ("--data", leader.data), down.data, down.start)
 
@@ -160,7 +163,7 @@ def test_erase_status_and_the_receipt_name_each_kind_of_copy_until_it_is_clean(d
         assert erased.exit_code == (3 if is_awaited else 0)
         if kind is Kind.MACHINE:
             db.sync.run()
-        wait_for(lambda: len(receipt(db)[1]) == 1)
+        eventually(lambda: len(receipt(db)[1]) == 1)
         state, (waiting,), _ = receipt(db)
         assert holds(place) and state == "pending" and waiting.startswith(kind)
         title = waiting.partition(": ")[0]
@@ -173,7 +176,7 @@ def test_erase_status_and_the_receipt_name_each_kind_of_copy_until_it_is_clean(d
             assert f"{title}: given up; last followed" in gave_up.output
             assert receipt(db) == ("purged", [], [title])
         follow()
-        wait_for(lambda: receipt(db) == ("purged", [], []))
+        eventually(lambda: receipt(db) == ("purged", [], []))
         assert not holds(tmp_path / "copy")  # with all other servers, and a fleet's store
 
 

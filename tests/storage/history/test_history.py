@@ -23,6 +23,7 @@ from memoradb.storage.history.replay_cursor import ReplayCursor
 from memoradb.storage.view import Element, IndexKind
 from tests.storage import workload
 from tests.storage.workload import commit, index, slots
+from tests.waiting import eventually
 
 STEP_NS = 1_000_000
 
@@ -248,8 +249,7 @@ def test_waiting_ends_with_a_commit_a_time_out_or_the_database() -> None:
     for position, act in ((1, lambda: numbers(engine, clock, 1)), (2, engine.close)):
         thread = threading.Thread(target=wait, args=(position,))
         thread.start()
-        while not history._waiting:
-            pass
+        eventually(lambda: history._waiting)
         act()
         thread.join(30)
     assert found[0] == 2

@@ -8,6 +8,7 @@ import pytest
 from memoradb.core.errors import StorageError
 from memoradb.storage.log import group_commit
 from memoradb.storage.log.group_commit import GroupCommit
+from tests.waiting import eventually
 
 
 class Disk:
@@ -36,15 +37,6 @@ def start(work: Callable[[], object]) -> threading.Thread:
     return thread
 
 
-def until(condition: Callable[[], bool]) -> None:
-    waiting = threading.Event()
-    for _ in range(2_000):
-        if condition():
-            return
-        waiting.wait(0.002)
-    raise AssertionError("it never came to pass")
-
-
 def test_what_is_durable_is_not_waited_for() -> None:
     commits = GroupCommit(5, lambda: pytest.fail("no sync was needed"))
     commits.wait(5)
@@ -62,7 +54,7 @@ def test_those_who_come_during_a_sync_share_the_next_one() -> None:
     for sequence in (2, 3, 4, 5):
         disk.appended = sequence
         threads.append(start(lambda sequence=sequence: commits.wait(sequence)))
-        until(lambda sequence=sequence: commits.waiting == sequence - 1)
+        eventually(lambda sequence=sequence: commits.waiting == sequence - 1)
     disk.gate.release()
     threads[0].join(10)
     assert commits.durable == 1 and disk.begun.acquire(timeout=10)
@@ -83,7 +75,7 @@ def test_a_leader_waits_until_as_many_have_come_as_are_on_their_way(monkeypatch:
     for sequence in (1, 2, 3):
         disk.appended, coming = sequence, 8 - sequence
         threads.append(start(lambda sequence=sequence: commits.wait(sequence)))
-        until(lambda sequence=sequence: commits.waiting == sequence - 1)
+        eventually(lambda sequence=sequence: commits.waiting == sequence - 1)
         assert not disk.begun.acquire(blocking=False)
     disk.appended, coming = 4, 4
     threads.append(start(lambda: commits.wait(4)))
@@ -105,7 +97,7 @@ def test_however_many_are_on_their_way_so_many_are_enough(monkeypatch: pytest.Mo
         assert not disk.begun.acquire(blocking=False)
         disk.appended = sequence
         threads.append(start(lambda sequence=sequence: commits.wait(sequence)))
-        until(lambda sequence=sequence: sequence == 3 or commits.waiting == sequence - 1)
+        eventually(lambda sequence=sequence: sequence == 3 or commits.waiting == sequence - 1)
     assert disk.begun.acquire(timeout=5)
     disk.gate.release()
     for thread in threads:
@@ -158,7 +150,7 @@ def test_a_failed_sync_reaches_everyone_who_waits() -> None:
     for sequence in range(1, 6):
         disk.appended = sequence
         threads.append(start(lambda sequence=sequence: wait(sequence)))
-        until(lambda sequence=sequence: commits.waiting == sequence - 1)
+        eventually(lambda sequence=sequence: commits.waiting == sequence - 1)
     disk.gate.release(5)
     for thread in threads:
         thread.join(10)

@@ -17,6 +17,7 @@ from memoradb.storage.log.reader import LogReader
 from memoradb.storage.log.superblock import read_superblock
 from memoradb.storage.log.writer import LogWriter
 from tests.storage.workload import PATH, UUID, commit, open_engine
+from tests.waiting import eventually
 
 
 @pytest.fixture
@@ -64,11 +65,7 @@ def test_a_thread_rests_on_its_own_and_ends_with_the_engine(tmp_path: Path) -> N
     engine = Engine.open(str(tmp_path / "db"))
     (thread,) = (t for t in threading.enumerate() if t.name == "memoradb-idle")
     commit(engine, lambda view: view.create_nodes(1, [], {}))
-    waiting = threading.Event()
-    for _ in range(400):
-        if read_superblock(RealVfs(), str(tmp_path / "db")).durable:
-            break
-        waiting.wait(0.01)
+    eventually(lambda: read_superblock(RealVfs(), str(tmp_path / "db")).durable)
     assert read_superblock(RealVfs(), str(tmp_path / "db")).durable == 1
     engine.close()
     assert not thread.is_alive()
@@ -137,12 +134,7 @@ def test_a_thread_is_woken_when_a_segment_is_half_full(tmp_path: Path) -> None:
     text = "many words of no importance " * 2_000
     while engine.metrics()["log_segments"] < 3:
         commit(engine, lambda view: view.create_nodes(1, [], {"text": lift([text])}))
-    waiting = threading.Event()
-    for _ in range(1_000):
-        if engine.metrics()["log_archived_bytes"]:
-            break
-        waiting.wait(0.01)
-    assert engine.metrics()["log_archived_bytes"] > 0
+    eventually(lambda: engine.metrics()["log_archived_bytes"])
     position = engine.position
     engine.close()
     again = Engine.open(str(tmp_path / "db"))

@@ -14,7 +14,7 @@ import keyring.backends.fail
 import pytest
 
 import memoradb
-from memoradb.cluster.local import LocalCluster, wait_for
+from memoradb.cluster.local import LocalCluster
 from memoradb.core.errors import ConfigurationError, CorruptionError, MemoryLimitExceeded, MissingExtra, StorageError
 from memoradb.core.keys import KeySource
 from memoradb.core.payloads import contents
@@ -35,10 +35,11 @@ from memoradb.storage.opening.encrypting import encrypt, rekey
 from memoradb.storage.opening.salvage import salvage
 from tests.cli.command import memoradb as command
 from tests.ports import free_port
-from tests.server.test_databases import several
+from tests.server.several_databases import several
+from tests.storage.archives import ask, unpack
 from tests.storage.stored.sample_database import dump
-from tests.storage.test_stored import ask, unpack
 from tests.traces import files_of, traces
+from tests.waiting import eventually
 
 KEY, OTHER = "a1" * 32, "b2" * 32
 MARKERS = ["quokka", b"quokka".hex(), "7345678912345", (7345678912345).to_bytes(8, "little")]
@@ -301,11 +302,10 @@ def test_a_hook_finds_the_key_without_options_or_variables(tmp_path):
     )
     hook = [sys.executable, "-m", "memoradb", "memory", "hook", "--data", path]
     try:
-        wait_for(
+        eventually(
             lambda: (
                 b"next door" in subprocess.run(hook, input=event.encode(), stdout=subprocess.PIPE, check=False).stdout
             ),
-            "a reminder",
         )
     finally:
         dismiss(str(path))
@@ -320,7 +320,7 @@ def test_a_joining_member_gets_the_data_key_and_the_history(tmp_path, monkeypatc
             db.execute(WRITE)
         joiner = cluster.add()
         with memoradb.open(joiner.data) as db:
-            wait_for(lambda: len(db.execute(READ).rows) == 1, "the joiner's copy")
+            eventually(lambda: len(db.execute(READ).rows) == 1)
     for member in cluster.members:
         assert check(str(member.data)).ok and not traces(member.data, MARKERS)
 
@@ -344,7 +344,7 @@ def test_a_reader_process_gets_the_data_key_from_its_server(tmp_path, monkeypatc
     config = ServerConfig(http_port=free_port(), wire_port=free_port(), mcp_port=0, grace_seconds=0, workers=1)
     with memoradb.open(tmp_path / "db", key=KEY) as db, running(db, config) as server:
         db.execute(WRITE)
-        wait_for(lambda: server.endpoint.readers.ready, "a reader")
+        eventually(lambda: server.endpoint.readers.ready)
         with memoradb.connect(config.wire_url()) as client:
             assert len(client.execute(READ).rows) == 2 and server.endpoint.readers.answered == 1
 

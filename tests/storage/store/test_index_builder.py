@@ -17,28 +17,13 @@ from memoradb.storage.disk.vfs_memory import MemoryVfs
 from memoradb.storage.engine import Engine
 from memoradb.storage.index.condition import Keys, TextMatch
 from memoradb.storage.index.populating import PopulatingIndex
-from memoradb.storage.store.index_builder import IndexBuilder
 from memoradb.storage.vector.vector_index import VectorIndex
 from memoradb.storage.view import Element, IndexDefinition, IndexKind
 from tests.storage.internals import search_mode
 from tests.storage.killed import copy_as_if_killed
+from tests.storage.store.builds import Gate, finish_builds
 
 COUNT = 10_000
-
-
-class Gate:
-    """Blocks a build until the gate is opened."""
-
-    def __init__(self, engine: Engine) -> None:
-        self.reached = threading.Event()
-        self.opened = threading.Event()
-        builder = IndexBuilder(engine.store, engine.writer_lock, rows_min=100)
-        builder.pace = self._wait
-        engine.store.builder = builder
-
-    def _wait(self, rows: int) -> None:
-        self.reached.set()
-        assert self.opened.wait(30)
 
 
 @pytest.fixture
@@ -114,12 +99,6 @@ def test_a_worn_vector_graph_is_renewed_while_others_write(monkeypatch: pytest.M
         db.execute("MATCH (m:M) SET m.e = [cos(m.i), m.i % 5, sin(m.i)]")
         finish_builds(db)
         assert search_mode(index) == "hnsw" and index._encoded.segments[0].rows[0] == 1_500
-
-
-def finish_builds(db: memoradb.Database) -> None:
-    """Wait for the running builds without starting any."""
-    builder = db.storage.store.builder
-    assert builder is not None and builder.wait(lambda: not builder.is_building(None), 30)
 
 
 VECTOR_INDEX = "CREATE VECTOR INDEX v FOR (n:P) ON (n.e) OPTIONS {indexConfig: {`vector.dimensions`: 3}}"

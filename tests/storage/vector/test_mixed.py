@@ -6,8 +6,8 @@ import pytest
 
 import memoradb
 from memoradb.core.errors import ArgumentError, ConfigurationError
-from tests.storage.test_stored import STORED
-from tests.storage.vector.test_vector_index import random_rows, small_graphs
+from tests.storage.archives import STORED
+from tests.storage.vector.indexes import random_rows, small_graphs
 
 INDEX = "CREATE VECTOR INDEX v FOR (n:A) ON n.e"
 FILL = "UNWIND range(0, size($rows) - 1) AS i CREATE (:A {i: i, e: $rows[i]})"

@@ -16,9 +16,9 @@ from memoradb.core.vectors import Vector
 from memoradb.storage.checkpoint.container import decode_section
 from memoradb.storage.disk.section import Section
 from memoradb.storage.vector.vector_index import Source, VectorIndex
-from memoradb.storage.vector_costs import Ways
-from memoradb.storage.view import Element, IndexDefinition, IndexKind, Scored
+from memoradb.storage.view import IndexDefinition, Scored
 from tests.storage.internals import encode_section, search_mode
+from tests.storage.vector.indexes import definition, random_rows, small_graphs
 
 numbers = st.integers(-4, 4).map(float)
 vectors = st.lists(st.lists(numbers, min_size=3, max_size=3), max_size=25)
@@ -66,11 +66,6 @@ class Stored(VectorIndex):
         loaded.versions, loaded.position = self.versions, self.position
         assert loaded.load({s.name: decode_section(memoryview(encode_section(s)), "f") for s in sections}, "v")
         return loaded
-
-
-def definition(similarity: str, dimensions: int = 3) -> IndexDefinition:
-    options: tuple[tuple[str, Value], ...] = (("dimensions", dimensions), ("similarity", similarity))
-    return IndexDefinition("v", IndexKind.VECTOR, Element.NODE, ("A",), ("e",), options)
 
 
 def an_index(rows: list[list[float]], similarity: str, position: int = 1) -> Stored:
@@ -153,10 +148,6 @@ def test_a_query_that_cannot_be_compared_is_an_argument_error(query: list[float]
         an_index([[1.0, 0.0, 0.0]], "cosine").search(query, 1, 1)
 
 
-def random_rows(count: int, dimensions: int, seed: int) -> np.ndarray:
-    return np.random.default_rng(seed).normal(size=(count, dimensions))
-
-
 def recall(index: Stored, oracle: Stored, queries: np.ndarray, k: int, candidates: BitMap | None = None) -> float:
     hits = 0
     for query in queries:
@@ -164,15 +155,6 @@ def recall(index: Stored, oracle: Stored, queries: np.ndarray, k: int, candidate
         hits += len(found & set(oracle.search(query.tolist(), k, 5, candidates).slots.tolist()))
         assert len(found) == k
     return hits / (k * len(queries))
-
-
-def small_graphs(patch: pytest.MonkeyPatch, graph_ns: int = 0) -> None:
-    """Lower the thresholds, so that HNSW graphs are built and used for few rows."""
-    patch.setattr("memoradb.storage.vector.vector_index.HNSW_ROWS_MIN", 300)
-    patch.setattr("memoradb.storage.vector_costs.EXACT_CANDIDATES_MAX", 50)
-    patch.setattr(
-        "memoradb.storage.vector.segment.ways", lambda *a: Ways(2, 1 if a[3] >= 128 else 3, graph_ns if a[4] else 3)
-    )
 
 
 @with_each_library

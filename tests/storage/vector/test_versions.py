@@ -11,8 +11,8 @@ from memoradb.core.vector_columns import vector_column
 from memoradb.storage.view import Element
 from tests.cluster.replicas import Replicas
 from tests.storage.internals import search_mode
-from tests.storage.store.test_index_builder import finish_builds
-from tests.storage.vector.test_vector_index import definition, random_rows, small_graphs
+from tests.storage.store.builds import finish_builds
+from tests.storage.vector.indexes import definition, random_rows, small_graphs
 
 ROWS = random_rows(400, 32, 1).tolist()
 NEAREST = "MATCH (n:A) SEARCH n IN (VECTOR INDEX v FOR $q LIMIT 1) RETURN n.i"
