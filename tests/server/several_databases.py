@@ -11,11 +11,9 @@ from memoradb.server.app import running
 from memoradb.server.config import ServerConfig
 from memoradb.sharing.open import hold
 from tests.ports import free_port
-from tests.server import ways_in
 from tests.server.served import Served
 
 both = pytest.mark.parametrize("url", ["http_url", "wire_url"])
-every = pytest.mark.parametrize("url", ways_in.URLS)
 
 
 @contextmanager

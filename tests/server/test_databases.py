@@ -17,7 +17,8 @@ from memoradb.server.window_key import ensure_key
 from tests.cli.command import memoradb as cli
 from tests.server import ways_in
 from tests.server.served import LONG, serve
-from tests.server.several_databases import both, every, owner, several
+from tests.server.several_databases import both, owner, several
+from tests.server.ways_in import every
 from tests.waiting import eventually
 
 

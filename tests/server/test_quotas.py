@@ -15,7 +15,8 @@ from memoradb.core.clock import ManualClock
 from tests.cli.command import memoradb as cli
 from tests.server import ways_in
 from tests.server.served import LONG
-from tests.server.several_databases import every, owner, several
+from tests.server.several_databases import owner, several
+from tests.server.ways_in import every
 from tests.waiting import eventually
 
 NOTE = "CREATE (:Note {text: $text})"

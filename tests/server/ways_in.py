@@ -6,6 +6,7 @@ Neo4j's driver does the talking. Its errors become ours again by their codes.
 from contextlib import contextmanager, suppress
 
 import neo4j
+import pytest
 
 import memoradb
 from memoradb.core import errors
@@ -15,6 +16,7 @@ from memoradb.storage.view import Counters
 
 URLS = ["http_url", "wire_url", "bolt_url"]
 """The attributes of ``Served`` that ``connect`` takes."""
+every = pytest.mark.parametrize("url", URLS)
 
 _KINDS = [kind for kind in vars(errors).values() if isinstance(kind, type) and issubclass(kind, errors.MemoraDBError)]
 

@@ -24,7 +24,8 @@ from memoradb.server.peers.addresses import split_address
 from tests.backup.sites import Store
 from tests.server.fleet.servers import Servers
 from tests.server.served import LONG
-from tests.server.several_databases import every, several
+from tests.server.several_databases import several
+from tests.server.ways_in import every
 from tests.waiting import eventually
 
 pytestmark = pytest.mark.slow
