@@ -1,9 +1,7 @@
 """Databases written by earlier versions open with all their data. See ``stored/README.md``."""
 
 import json
-import tarfile
 from http.client import HTTPConnection
-from pathlib import Path
 
 import pytest
 
@@ -17,19 +15,13 @@ from tests.bucket.served import serving
 from tests.cli.command import memoradb as command
 from tests.end_to_end.processes import Ports, served
 from tests.ports import free_port
+from tests.storage.archives import about, ask, unpack
 from tests.storage.stored import sample_users
 from tests.storage.stored.sample_database import dump
-from tests.storage.stored.sample_memories import KEY, answers
+from tests.storage.stored.sample_memories import KEY
 from tests.traces import traces
-from tests.storage.archives import unpack, about, ask
 
 WITH_MEMORIES = pytest.mark.parametrize("release", ["14e83bd", "4312983", "0b76467"])
-
-
-
-
-
-
 
 
 @pytest.mark.parametrize("name", ["67932ab-closed", "67932ab-killed"])
