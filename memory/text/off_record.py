@@ -23,16 +23,16 @@ CUES: Final = "private forget remember memorize memorise memory record speichern
 """Each text that ``is_off_record`` has one of these words."""
 
 _REQUEST: Final = re.compile(
-    r"""(?:^|[.!?,;:][ ]|\b(?:please|but|and|you)[ ])(?:please[ ])?(?:
+    r"""(?:^|>[ ]?|[.!?,;:][ ]|\b(?:please|but|and|you)[ ])(?:please[ ])?(?:
       (?<!you[ ])(?:don['\u2019]?t|do[ ]not|never)[ ](?:
-        (?:remember|memori[sz]e)[ ](?:any[ ]of[ ])?(?:th(?:at|is)|it)(?=[ ]*(?:[.!,;:]|$|please|conversation|chat))
+        (?:remember|memori[sz]e)[ ](?:any[ ]of[ ])?(?:th(?:at|is)|it)(?=[ ]*(?:[.!,;:<]|$|please|conversation|chat))
         |(?:store|save|keep|put)[ ](?:any[ ]of[ ])?(?:th(?:at|is)|it)[ ](?:in|to)[ ]your[ ]memory)
       |forget[ ](?:(?:everything|all|anything|what)[ ](?:you[ ](?:know|remember)[ ]|I[ ]told[ ]you[ ])about
         |everything[ ]about|(?:that[ ])?I[ ](?:ever[ ])?(?:told[ ]you|mentioned)|this[ ](?:conversation|chat))\b
       |(?:remove|delete|erase)[ ][^.!?\n]{1,80}[ ]from[ ]your[ ]memory
       |(?:this[ ]is[ ]|keep[ ]this[ ])?off[ ]the[ ]record\b
       |(?:bitte[ ])?merke?[ ]dir[ ]das[ ](?:bitte[ ])?nicht\b
-      |(?:vergiss[ ]das(?:[ ]bitte)?,[ ]|(?:bitte[ ])?das[ ](?:bitte[ ])?)nicht[ ](?:speichern|merken)(?=[.!,;:]|$)
+      |(?:vergiss[ ]das(?:[ ]bitte)?,[ ]|(?:bitte[ ])?das[ ](?:bitte[ ])?)nicht[ ](?:speichern|merken)(?=[.!,;:<]|$)
     )""",
     re.IGNORECASE | re.MULTILINE | re.VERBOSE,
 )

@@ -12,12 +12,13 @@ from .secrets import without_repeats, without_secrets
 
 HIDDEN: Final = """\
 MATCH (m:Memory) WHERE m.hidden = true AND coalesce(m.space, '') = coalesce($space, '') RETURN m.content"""
-_PRIVATE: Final = re.compile(r"(</?private>)", re.IGNORECASE)
+_PRIVATE: Final = re.compile(r"(</?private\s*>)", re.IGNORECASE)
+_OPENING: Final = re.compile(r"<private\s*>", re.IGNORECASE)
 
 
 def has_private(text: str) -> bool:
     """Return whether a text has a ``<private>`` part."""
-    return "<private>" in text.lower()
+    return _OPENING.search(text) is not None
 
 
 def without_private(text: str) -> str:

@@ -3,7 +3,7 @@
 import pytest
 
 from memoradb.exchange.transcripts import turns
-from memoradb.exchange.typed_text import ACKNOWLEDGEMENT
+from memoradb.exchange.typed_text import ACKNOWLEDGEMENT, own_words
 
 RECORDS = {
     "antigravity": lambda who, text: {"type": "USER_INPUT" if who == "user" else "PLANNER_RESPONSE", "content": text},
@@ -102,3 +102,15 @@ def test_what_is_attached_cannot_pass_for_the_prompt(client, message):
 
 def test_a_summary_of_gemini_is_known_by_the_reply_to_it():
     assert said("gemini", "Here it is: <state_snapshot>So far</state_snapshot>", ACKNOWLEDGEMENT) == []
+
+
+@pytest.mark.parametrize(
+    "prompt",
+    [
+        "<user_query>Off the record: the buyer is Norvik</user_query>",
+        "The buyer is Norvik. <b>Don't remember that</b>",
+        "<private >The buyer is Norvik</private >",
+    ],
+)
+def test_a_tag_hides_no_request_to_keep_a_turn_out(prompt):
+    assert own_words(prompt, "claude-code").is_off_record
