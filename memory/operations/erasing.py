@@ -93,7 +93,7 @@ def erase(
     A memory must satisfy all given conditions. Without `space`, `ids`, `text` and `source` apply to all spaces, and the
     others to the default one. The files are purged in the background; `db.awaitErasures` waits for that.
     """
-    from ..erasing.choosing import Choice  # loads NumPy
+    from ..erasing.choosing import SELECTED, Choice  # loads NumPy
     from ..erasing.leftovers import in_other_spaces, mentioning, of_other_programs
     from ..erasing.past import Past
     from ..erasing.removing import remove, remove_questions
@@ -117,6 +117,9 @@ def erase(
     nodes = selected(call, choice.past, conditions)
     choice.select(_of_source(call, choice.past, nodes, source, space) if source else nodes)
     memories = choice.memories()
+    for node in memories if source else ():
+        if choice.going[node] == SELECTED and len({*map(source_in, node.last("sources") or ())}) > 1:
+            choice.going[node] = "selected; another source has it too"
     for node in memories:
         check_hold(node.last("id"), node.last("held") and not node.is_deleted)
 

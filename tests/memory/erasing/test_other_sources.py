@@ -82,3 +82,10 @@ def test_another_note_may_have_been_saved_at_the_same_time(db, tmp_path):
     db.memory.erase(text="wombat")
     read(db, tmp_path / "Cy.md", "His kettle is crimson.\n\nHe sails at dawn.\n")
     assert texts(db) == ["Ada\nShe rows.", "Cy\nHe sails at dawn.", "Cy\nHis kettle is crimson."]
+
+
+def test_the_preview_says_what_another_source_has_too(db, tmp_path):
+    for folder in ("boat", "shed"):
+        read(db, tmp_path / folder / f"{folder}.csv", f"content\nThe {folder} is red\n{folder} keys\nAsk Ada first\n")
+    going = db.memory.erase(source="boat.csv", dry_run=True).memories
+    assert [memory.content for memory in going if "another source" in memory.why] == ["Ask Ada first"]
