@@ -48,3 +48,36 @@ def test_only_the_sender_that_chose_the_position_may_choose_a_later_one():
     assert send(outdated) == [(1, False), (2, False)]
     with pytest.raises(errors.ProposalDropped):
         send(outdated, options=RequestOptions(after=0))
+
+
+def test_a_client_that_has_named_a_position_or_an_earlier_attempt_is_believed():
+    assert send(REFUSED, options=RequestOptions(after=0)) == [(0, False)] * 2
+    assert send(REFUSED, options=RequestOptions(repeated=True)) == [(1, True)] * 2
+
+
+def test_a_broken_protocol_is_retried_only_if_nothing_was_sent():
+    broken = errors.ProtocolError("Garbled.")
+    assert send(broken, reached=False) == [(1, False)]
+    with pytest.raises(errors.ProtocolError):
+        send(broken)
+
+
+def test_an_attempt_that_reached_no_server_leaves_no_doubt_although_the_one_before_was_sent():
+    attempts = Attempts(RequestOptions(), lambda _: None)
+    with attempts:
+        attempts.sending(1)
+        raise REFUSED
+    with attempts:
+        raise LOST
+    assert not attempts.is_in_doubt
+
+
+@pytest.mark.parametrize("error", [KeyError("A bug."), errors.DeadlineExceeded("Late.")])
+def test_other_errors_are_not_retried(error):
+    with pytest.raises(type(error)):
+        send(error, reached=False)
+
+
+def test_giving_up_may_report_another_error():
+    with pytest.raises(errors.DeadlineExceeded), Attempts(RequestOptions(), lambda _: errors.DeadlineExceeded("Late.")):
+        raise REFUSED

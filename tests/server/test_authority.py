@@ -4,6 +4,7 @@ import asyncio
 import json
 from base64 import b64encode
 from collections.abc import Iterator
+from contextlib import nullcontext
 from datetime import UTC, datetime
 from pathlib import Path
 
@@ -15,16 +16,185 @@ from memoradb.core.errors import (
     ArgumentError,
     AuthenticationError,
     ConfigurationError,
+    DatabaseClosed,
     DeadlineExceeded,
     MemoraDBError,
     MemQLError,
 )
-from memoradb.server.authority import FAILURES_MAX, PAUSE_SECONDS, THROTTLED, Authority, Password
+from memoradb.memql.administration.catalogue import Token, User
+from memoradb.server import authority as module
+from memoradb.server.authority import (
+    FAILURES_MAX,
+    FORGIVEN_NS,
+    PAUSE_SECONDS,
+    THROTTLED,
+    Authority,
+    Identity,
+    Password,
+    credential,
+)
+from memoradb.server.config import ServerConfig
 from memoradb.server.tokens import add_token
 from tests.server.served import LONG, Served, serve
 from tests.server.ways_in import URLS, connect
 
 PASSWORD = "correct: hörse"
+
+
+# --- the authority alone
+
+
+class Logins:
+    """An authority with a manual clock. Comparing texts stands in for the hash, which takes a tenth of a second."""
+
+    def __init__(self, database, monkeypatch):
+        self.clock, self.checks = ManualClock(10**18), 0
+        monkeypatch.setattr(database.query_engine, "clock", self.clock)
+        monkeypatch.setattr(module, "is_password", self._is_password)
+        self.authority = Authority(database, ServerConfig())
+
+    def _is_password(self, _, password):
+        self.checks += 1
+        return password == PASSWORD
+
+    async def attempt(self, password, address="here", user="ada"):
+        try:
+            return (await self.authority.login(Password(user, password), address)).name
+        except AuthenticationError as error:
+            return error.hint if error.code == THROTTLED else "wrong"
+
+    def __call__(self, *arguments, **options):
+        return asyncio.run(self.attempt(*arguments, **options))
+
+
+@pytest.fixture
+def users():
+    with memoradb.open() as database:
+        database.execute("CREATE USER ada SET PASSWORD $p CHANGE NOT REQUIRED", {"p": PASSWORD})
+        yield database
+
+
+@pytest.fixture
+def login(users, monkeypatch):
+    return Logins(users, monkeypatch)
+
+
+def test_the_pause_doubles_with_each_further_wrong_password_up_to_a_limit(login):
+    assert [login("guess") for _ in range(FAILURES_MAX)] == ["wrong"] * FAILURES_MAX
+    for factor in (1, 2, 4, 8, 16, 32, 64, 64):
+        login.clock.advance(factor * PAUSE_SECONDS * 10**9 - 1)
+        assert login(PASSWORD) == f"Wait {factor * PAUSE_SECONDS} seconds."
+        login.clock.advance(1)
+        assert login("guess") == "wrong"
+    assert (login(PASSWORD, "elsewhere"), login("guess", user="bo")) == ("ada", "wrong")
+
+
+@pytest.mark.parametrize(
+    ("pause_ns", "between", "guesses"),
+    [(FORGIVEN_NS - 1, None, 1), (FORGIVEN_NS, None, 5), (FORGIVEN_NS + 1, None, 5), (0, PASSWORD, 5)],
+)
+def test_wrong_passwords_are_forgiven_after_a_while_or_after_the_right_one(login, pause_ns, between, guesses):
+    login.clock.advance(12_345)
+    for _ in range(FAILURES_MAX - 1):
+        login("guess")
+    login.clock.advance(pause_ns)
+    assert between is None or login(between) == "ada"
+    assert [login("guess") for _ in range(FAILURES_MAX + 1)].count("wrong") == guesses
+
+
+def test_a_right_password_is_hashed_once_and_a_wrong_one_each_time(login):
+    assert [login(password) for password in (PASSWORD, PASSWORD, "guess", "guess")] == ["ada", "ada", "wrong", "wrong"]
+    assert login.checks == 3
+
+
+def test_only_so_many_passwords_wait_to_be_checked(login, monkeypatch):
+    async def at_once():
+        return await asyncio.gather(*(login.attempt(f"guess {number}", str(number)) for number in range(4)))
+
+    monkeypatch.setattr(module, "CHECKS_MAX", 2)
+    assert asyncio.run(at_once()) == ["wrong", "wrong", "Try again.", "Try again."]
+    assert login(PASSWORD) == "ada"
+
+
+def test_a_full_table_of_failures_forgets_the_address_that_has_been_quiet_longest(login, monkeypatch):
+    monkeypatch.setattr(module, "REMEMBERED_MAX", 2)
+    monkeypatch.setattr(module, "FAILURES_MAX", 2)
+    for address in ("first", "second", "second", "first"):
+        login("guess", address)
+    assert login(PASSWORD, "first") == login(PASSWORD, "second") == f"Wait {PAUSE_SECONDS} seconds."
+    login("guess", "third")
+    assert (login(PASSWORD, "first"), login(PASSWORD, "second")) == (f"Wait {PAUSE_SECONDS} seconds.", "ada")
+
+
+@pytest.mark.parametrize("late_ns", [-1, 0, 1])
+def test_a_copy_of_the_catalogue_that_is_too_old_admits_nobody(users, login, late_ns):
+    authority, secret = login.authority, users.execute("CREATE TOKEN laptop FOR ada").value()
+    authority.trusted_until_ns = 1_000
+    login.clock.advance(1_000 + late_ns)
+    assert authority.identify(secret, accepts_stale=True).name == "ada"
+    with nullcontext() if late_ns < 0 else pytest.raises(DatabaseClosed):
+        authority.identify(secret)
+
+
+@pytest.mark.parametrize("late_seconds", [-1, 0, 1])
+def test_a_token_ends_at_the_moment_that_it_expires(login, late_seconds):
+    expires = datetime.fromtimestamp(login.clock.now_ns() // 10**9 - late_seconds, UTC)
+    vouched = Identity("ada", ":ada", token=Token("ada", "", expires=expires))
+    with nullcontext() if late_seconds < 0 else pytest.raises(AuthenticationError, match="expired"):
+        assert login.authority.identify(vouched) == vouched
+
+
+def test_a_client_learns_whether_to_sign_in_again_or_to_get_a_token(users, login):
+    signed = asyncio.run(login.authority.login(Password("ada", PASSWORD), "here"))
+    assert login.authority.identify(signed) == signed
+    users.execute("ALTER USER ada SET PASSWORD 'another one'")
+    for secret, message in ((signed, "password has changed"), ("guess", "token is needed"), (None, "token is needed")):
+        with pytest.raises(AuthenticationError, match=message):
+            login.authority.identify(secret)
+
+
+@pytest.mark.parametrize(
+    ("config", "has_user", "is_required", "has_limits"),
+    [
+        (None, True, False, False),
+        (ServerConfig(), False, False, False),
+        (ServerConfig(), True, True, True),
+        (ServerConfig(token="secret"), False, True, False),
+    ],
+)
+def test_credentials_are_required_once_there_are_any_but_never_of_local_processes(
+    config, has_user, is_required, has_limits
+):
+    with memoradb.open() as database:
+        if has_user:
+            database.execute("CREATE USER ada")
+        authority = Authority(database, config)
+        assert (authority.required, authority.has_limits) == (is_required, has_limits)
+        assert (authority.is_slow(Password("ada", "")), authority.is_slow("eyJ.a.b")) == (is_required, False)
+        database.execute("DROP USER ada IF EXISTS")
+        assert authority.required == is_required
+
+
+def test_the_home_database_is_the_tokens_first_or_else_the_users():
+    user, limited, plain = User(home="hers"), Token("t", "", databases=("first", "second")), Token("t", "")
+    homes = [Identity("ada", "", *held).home for held in ((user, limited), (user, plain), (user, None), (None, plain))]
+    assert homes == ["first", "hers", "hers", None]
+
+
+@pytest.mark.parametrize(
+    ("header", "expected"),
+    [
+        ("BASIC YWRhOmE6Yg==", Password("ada", "a:b")),
+        ("Bearer p\xe4", "p\xe4"),
+        ("Bearer p\xc3\xa4", "p\xe4"),
+        *((header, None) for header in ("", "Apikey abcd", "Digest abcd", "Apikey p\xe4", "Basic x", "Basic /w==")),
+    ],
+)
+def test_only_a_bearer_token_and_a_basic_password_are_credentials(header, expected):
+    assert credential(header) == expected
+
+
+# --- through a server
 
 
 @pytest.fixture
