@@ -146,3 +146,12 @@ def test_a_model_that_cannot_read_the_script_does_no_harm(filled, question):
 def test_a_model_that_reads_the_script_is_used(filled):
     db = filled(DIARY, model(pairs=PAIRS | scripts._ANSWERS["CJK"] | {"甜点": DIARY[1]}))
     assert db.memory.recall("甜点", min_fit=0.3)[0].content == DIARY[1]
+
+
+@pytest.mark.parametrize(
+    ("prompt", "is_vague"), [("Fix it", True), ("ok, do that", True), ("Fix it?", False), ("Fix the paella", False)]
+)
+def test_a_prompt_without_a_topic_gains_nothing_by_meaning(filled, prompt, is_vague):
+    db = filled([ALLERGY, *notes(8)], model({prompt: 0.9}, PAIRS | {prompt: ALLERGY}))
+    assert (fit(db, prompt) == 0) if is_vague else (fit(db, prompt) >= 0.55)
+    assert (ALLERGY in told(db, prompt).text) != is_vague

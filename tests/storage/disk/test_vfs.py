@@ -4,14 +4,18 @@ import ast
 import errno
 import mmap
 import os
+import sys
 from collections.abc import Iterator
+from contextlib import nullcontext
 from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
 
 import memoradb
 from memoradb.core.errors import CorruptionError, DatabaseLocked, DiskFull, StorageError
-from memoradb.storage.disk.vfs import RealVfs, _seek_and_write, translate
+from memoradb.storage.disk import vfs as module
+from memoradb.storage.disk.vfs import RealVfs, _seek_and_write, translate, unless_in_use
 
 ROOT = Path(__file__).parents[3] / "storage"
 
@@ -254,3 +258,237 @@ def test_without_positioned_writes_a_file_is_written_the_same(tmp_path: Path, mo
     file.append(b"!")
     file.close()
     assert (tmp_path / "file").read_bytes() == b"hello there!"
+
+
+# --- what reaches the disk, and in which order
+
+
+@pytest.fixture
+def steps(monkeypatch, tmp_path):
+    """Record each sync with its path and a file's size, and each rename. Paths are relative to ``tmp_path``."""
+    recorded, replace = [], os.replace
+
+    def syncing(step):
+        def sync(descriptor, **_):
+            opened = os.fstat(descriptor)
+            (path,) = (path for path in (tmp_path, *tmp_path.rglob("*")) if os.path.samestat(path.stat(), opened))
+            recorded.append((step, path.relative_to(tmp_path).as_posix(), None if path.is_dir() else opened.st_size))
+
+        return sync
+
+    def rename(source, target):
+        replace(source, target)
+        recorded.append("rename")
+
+    monkeypatch.setattr(module, "sync_descriptor", syncing("sync"))
+    monkeypatch.setattr(module, "order_writes", syncing("order"))
+    monkeypatch.setattr(os, "replace", rename)
+    return recorded
+
+
+WRITES = {
+    "write_parts": lambda path, **options: RealVfs().write_parts(path, [b"one ", b"two"], **options),
+    "write_atomically": lambda path, **options: RealVfs().write_atomically(path, b"one two", **options),
+}
+
+
+@pytest.mark.parametrize("write", WRITES.values(), ids=WRITES)
+@pytest.mark.parametrize("path", ["file", "folder/file"])
+def test_a_whole_file_is_synced_then_renamed_and_then_its_directory_is_synced(
+    tmp_path, monkeypatch, steps, write, path
+):
+    (tmp_path / "folder").mkdir()
+    monkeypatch.chdir(tmp_path)
+    for _ in ("created", "replaced"):
+        steps.clear()
+        write(path)
+        assert steps == [("sync", f"{path}.tmp", 7), "rename", ("sync", os.path.dirname(path) or ".", None)]
+
+
+@pytest.mark.parametrize("write", WRITES.values(), ids=WRITES)
+def test_one_of_many_files_reaches_the_disk_before_its_name_and_leaves_the_directory_to_the_caller(
+    tmp_path, steps, write
+):
+    write(str(tmp_path / "file"), sync_directory=False)
+    assert steps == [("order", "file.tmp", 7), "rename"]
+
+
+def test_each_new_directory_is_made_durable_in_its_parent_and_is_private(tmp_path, steps):
+    for _ in ("created", "found"):
+        RealVfs().make_directory(str(tmp_path / "a" / "b"))
+        assert steps == [("sync", ".", None), ("sync", "a", None)]
+    assert os.name == "nt" or {path.stat().st_mode & 0o777 for path in tmp_path.rglob("*")} == {0o700}
+
+
+def test_a_directory_that_another_process_creates_first_is_no_error_but_a_file_there_is(tmp_path, monkeypatch):
+    (tmp_path / "file").touch()
+    with pytest.raises(StorageError):
+        RealVfs().make_directory(str(tmp_path / "file"))
+    make = os.mkdir
+    monkeypatch.setattr(os, "mkdir", lambda path, mode: (make(path), make(path)))
+    RealVfs().make_directory(str(tmp_path / "raced"))
+    assert (tmp_path / "raced").is_dir()
+
+
+@pytest.fixture
+def file(tmp_path):
+    opened = RealVfs().open(str(tmp_path / "file"), create=True)
+    yield opened
+    opened.close()
+
+
+def failing(number):
+    def fail(*_, **__):
+        raise OSError(number, os.strerror(number))
+
+    return fail
+
+
+@pytest.mark.skipif(sys.platform == "darwin", reason="test_full_sync.py has the calls of macOS")
+def test_the_log_syncs_only_its_data_and_all_else_is_synced_whole(tmp_path, monkeypatch, file):
+    calls = []
+    monkeypatch.setattr(os, "fsync", lambda _: calls.append("whole"))
+    monkeypatch.setattr(os, "fdatasync", lambda _: calls.append("data"), raising=False)
+    file.sync()
+    RealVfs().write_atomically(str(tmp_path / "other"), b"", sync_directory=False)
+    RealVfs().sync_directory(str(tmp_path))
+    assert calls == ["data", "whole", "whole"]
+
+
+@pytest.mark.parametrize(
+    ("call", "use"),
+    [
+        ("memoradb.storage.disk.vfs.sync_descriptor", lambda file, path: file.sync()),
+        ("memoradb.storage.disk.vfs.sync_descriptor", lambda file, path: RealVfs().write_atomically(path, b"")),
+        ("os.ftruncate", lambda file, path: file.truncate(0)),
+        ("os.remove", lambda file, path: RealVfs().remove(path)),
+        ("os.listdir", lambda file, path: RealVfs().list(path)),
+        ("os.fstat", lambda file, path: RealVfs().map_over(path, 0, memoryview(bytearray()))),
+        ("memoradb.storage.disk.vfs.LockFile", lambda file, path: RealVfs().lock(path)),
+    ],
+)
+def test_a_failure_of_the_disk_is_never_swallowed(tmp_path, monkeypatch, file, call, use):
+    with monkeypatch.context() as patch:
+        patch.setattr(call, failing(errno.EIO))
+        with pytest.raises(StorageError, match=os.strerror(errno.EIO)):
+            use(file, str(tmp_path / "file"))
+    assert os.listdir(tmp_path) == ["file"]
+
+
+@pytest.mark.parametrize("number", [errno.EACCES, errno.EIO])
+def test_only_windows_may_refuse_to_open_a_directory_for_a_sync(tmp_path, monkeypatch, number):
+    is_excused = os.name == "nt" and number == errno.EACCES
+    with monkeypatch.context() as patch, nullcontext() if is_excused else pytest.raises(StorageError):
+        patch.setattr(os, "open", failing(number))
+        RealVfs().sync_directory(str(tmp_path))
+
+
+@pytest.mark.parametrize("piece", [1, 2, 3, 7])
+@pytest.mark.parametrize("offset", [0, 1, 3, 12, 15])
+def test_a_write_that_the_system_takes_in_pieces_is_whole(tmp_path, monkeypatch, file, piece, offset):
+    expected = bytearray(b"0123456789ab")
+    file.append(bytes(expected))
+    monkeypatch.setattr(module, "_write_at", lambda descriptor, data, at: _seek_and_write(descriptor, data[:piece], at))
+    file.write_at(offset, b"ABCDEFG")
+    expected = expected.ljust(offset, b"\0")
+    expected[offset : offset + 7] = b"ABCDEFG"
+    assert (file.size(), (tmp_path / "file").read_bytes()) == (len(expected), expected)
+
+
+@pytest.mark.parametrize("number", [errno.EOPNOTSUPP, errno.EINVAL, errno.ENOSPC])
+def test_space_is_reserved_by_writing_zeros_if_the_system_has_no_other_way(tmp_path, monkeypatch, file, number):
+    file.append(b"head")
+    monkeypatch.setattr(os, "posix_fallocate", failing(number), raising=False)
+    for size in (3, 4):  # it has these already
+        file.preallocate(size)
+    with pytest.raises(DiskFull) if number == errno.ENOSPC else nullcontext():
+        file.preallocate(9)
+    assert (tmp_path / "file").read_bytes() == (b"head" if number == errno.ENOSPC else b"head" + bytes(5))
+
+
+@pytest.mark.skipif(os.name == "nt", reason="Windows does not let an open file be removed")
+@pytest.mark.parametrize(
+    ("change", "message"),
+    [
+        (lambda path: path.unlink(), "deleted"),
+        (lambda path: path.rename(path.with_name("moved")), "deleted"),
+        (lambda path: (path.unlink(), path.write_bytes(b"log")), "replaced"),
+        (lambda path: path.write_bytes(b"lo"), "replaced"),
+        (lambda path: path.write_bytes(b"longer"), None),
+        (lambda path: None, None),
+    ],
+)
+def test_an_open_file_notices_when_another_program_takes_it_away(tmp_path, file, change, message):
+    file.append(b"log")
+    change(tmp_path / "file")
+    with pytest.raises(StorageError, match=message) if message else nullcontext():
+        file.check_in_place()
+
+
+def test_a_file_that_may_not_be_looked_at_is_not_taken_for_gone(monkeypatch, file):
+    with monkeypatch.context() as patch:
+        patch.setattr(os, "stat", failing(errno.EACCES))
+        assert file.check_in_place() is None
+
+
+@pytest.mark.parametrize("refusals", [0, 1, 5, 6])
+def test_a_replacement_waits_a_while_for_a_reader_of_its_target(tmp_path, monkeypatch, refusals):
+    path, pauses, replace = tmp_path / "file", [], os.replace
+    path.write_bytes(b"old")
+    monkeypatch.setattr(module, "time", SimpleNamespace(sleep=pauses.append))
+    monkeypatch.setattr(
+        os, "replace", lambda *paths: (failing(errno.EACCES) if len(pauses) < refusals else replace)(*paths)
+    )
+    with unless_in_use():
+        RealVfs().write_atomically(str(path), b"new")
+    assert len(pauses) == min(refusals, 5) and os.listdir(tmp_path) == ["file"]
+    assert path.read_bytes() == (b"old" if refusals > 5 else b"new")
+
+
+@pytest.mark.parametrize(
+    ("kind", "number", "is_skipped"),
+    [
+        *((StorageError, number, True) for number in (errno.EACCES, errno.EPERM, errno.EROFS)),
+        (StorageError, errno.EIO, False),
+        (StorageError, None, False),
+        (DatabaseLocked, errno.EACCES, False),
+    ],
+)
+def test_housekeeping_skips_only_a_file_that_is_denied(kind, number, is_skipped):
+    with nullcontext() if is_skipped else pytest.raises(kind), unless_in_use():
+        raise kind("No.") from (number and OSError(number, "refused"))
+
+
+def test_only_an_empty_directory_is_removed(tmp_path):
+    (tmp_path / "full" / "empty").mkdir(parents=True)
+    for name in ("full", "missing", "full/empty"):
+        RealVfs().remove_directory(str(tmp_path / name))
+    assert list(tmp_path.rglob("*")) == [tmp_path / "full"]
+
+
+@pytest.mark.parametrize("measure", [RealVfs().free_bytes, RealVfs().total_bytes])
+def test_the_room_of_a_disk_is_that_of_the_given_directory_or_else_of_the_working_one(tmp_path, measure):
+    assert measure("") > 0 and measure(str(tmp_path / "none")) is None
+
+
+@pytest.mark.skipif(os.name == "nt", reason="Windows has no such descriptors")
+def test_nothing_stays_open(tmp_path):
+    def next_descriptor():
+        os.close(number := os.open(tmp_path, os.O_RDONLY))
+        return number
+
+    before = next_descriptor()
+    RealVfs().write_atomically(str(tmp_path / "file"), b"data")
+    RealVfs().open(str(tmp_path / "file")).close()
+    assert next_descriptor() == before
+
+
+@pytest.mark.skipif(os.name == "nt", reason="Windows does not let an open file be removed")
+@pytest.mark.parametrize("name", ["lock", "voter.lock"])
+def test_removing_the_lock_file_admits_no_second_writer(tmp_path, name):
+    (tmp_path / "log").mkdir()
+    lock = RealVfs().lock(str(tmp_path / name))
+    (tmp_path / name).unlink()
+    with pytest.raises(DatabaseLocked):
+        RealVfs().lock(str(tmp_path / name))
+    lock.release()

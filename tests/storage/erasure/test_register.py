@@ -4,10 +4,12 @@ import shutil
 from collections.abc import Callable
 from contextlib import contextmanager
 from functools import partial
+from itertools import permutations
 from pathlib import Path
 from typing import NamedTuple
 
 import pytest
+from msgspec.structs import replace
 
 import memoradb
 from memoradb.bucket.bucket import Bucket
@@ -15,7 +17,9 @@ from memoradb.cli.memory_erase import _HOW_TO_FOLLOW
 from memoradb.cluster.local import LocalCluster, LocalFleet
 from memoradb.core.errors import ArgumentError, OutcomeUnknown, TargetUnavailable
 from memoradb.memory.sync.segments import decode
-from memoradb.storage.erasure.register import AWAITED, Kind, given_up, pending
+from memoradb.storage.disk.backup_targets import KnownTarget, record_target
+from memoradb.storage.disk.vfs_memory import MemoryVfs
+from memoradb.storage.erasure.register import AWAITED, PRECISION_US, Copy, Kind, Register, backups, given_up, pending
 from tests.backup.sites import Store
 from tests.bucket.buckets import Servers
 from tests.cli.command import memoradb as command
@@ -25,6 +29,156 @@ from tests.traces import readings
 from tests.waiting import eventually
 
 MARKER = "quokka4711"
+
+
+# --- the register alone
+
+
+def followed(*targets):
+    """Return the erasure that the backup at each place has followed, which no order of the records may change."""
+    (found,) = {tuple((copy.name, copy.erasure) for copy in backups(order)) for order in permutations(targets)}
+    return dict(found)
+
+
+def test_a_place_that_several_members_know_is_as_far_as_its_least_advanced_backup():
+    records = [KnownTarget("vault", {begun: erasure}) for begun, erasure in ((10, 3), (20, 1), (30, 2))]
+    assert followed(*records, KnownTarget("attic", {40: 5})) == {"attic": 5, "vault": 1}
+    assert pending(backups(records), 2) == ["backup vault: no backup has run since the purge"]
+
+
+def test_one_backup_is_as_far_as_any_record_of_it_says_even_after_a_move():
+    assert followed(KnownTarget("old", {10: 1}), KnownTarget("new", {10: 3})) == {"new": 3, "old": 3}
+    assert followed(KnownTarget("vault", {10: 0}), KnownTarget("other", {20: 3})) == {"other": 3, "vault": 0}
+
+
+def test_a_backup_that_cannot_be_identified_borrows_no_progress():
+    unknown = KnownTarget("a", {0: 0}), KnownTarget("b", {0: 4}), KnownTarget("c")
+    assert followed(*unknown) == {"a": 0, "b": 4, "c": 0}
+
+
+@pytest.mark.parametrize(
+    ("purged", "problem", "expected"),
+    [
+        ({10: 1, 20: 2}, "", Copy(Kind.BACKUP, "vault", 1, 7, "an earlier backup at this place is away")),
+        ({10: 1, 20: 2}, "It is full.", Copy(Kind.BACKUP, "vault", 1, 7, "It is full.")),
+        ({10: 2, 20: 2}, "", Copy(Kind.BACKUP, "vault", 2, 7)),
+        ({}, "", Copy(Kind.BACKUP, "vault", 0, 7)),
+    ],
+)
+def test_disks_that_take_turns_at_one_place_must_all_follow(purged, problem, expected):
+    assert backups([KnownTarget("vault", purged, problem, followed_us=7)]) == [expected]
+
+
+@pytest.mark.parametrize(
+    ("copy", "state", "waiting", "abandoned"),
+    [
+        (Copy(Kind.MEMBER, "2", 1), "pending", ["member 2"], []),
+        (Copy(Kind.MEMBER, "2", 2), "ok", [], []),
+        (Copy(Kind.MEMBER, "2", 3), "ok", [], []),
+        (Copy(Kind.TARGET, "a", 1, problem="It is away."), "stopped", ["sync target a: It is away."], []),
+        (Copy(Kind.TARGET, "a", 1, is_upstream=True), "ok", [], ["sync target a"]),
+        (Copy(Kind.TARGET, "a", 1, problem="It is away.", is_given_up=True), "given up", [], ["sync target a"]),
+        (Copy(Kind.TARGET, "a", 2, is_given_up=True), "given up", [], []),
+        (Copy(Kind.TARGET, "a", 3, is_given_up=True), "given up", [], []),
+    ],
+)
+def test_a_copy_that_is_behind_is_either_awaited_or_named_as_given_up(copy, state, waiting, abandoned):
+    assert copy.row(2) == {"kind": copy.kind, "name": copy.name, "state": state, "problem": copy.problem or None}
+    assert (pending([copy], 2), given_up([copy], 2)) == (waiting, abandoned)
+
+
+LAPTOP = Copy(Kind.MACHINE, "laptop", 1, followed_us=5 * PRECISION_US)
+
+
+@pytest.fixture
+def disk():
+    vfs = MemoryVfs()
+    vfs.make_directory("/db/metadata")
+    return vfs
+
+
+@pytest.mark.parametrize(
+    ("change", "is_written"),
+    [
+        ({"followed_us": 6 * PRECISION_US - 1}, False),
+        ({"followed_us": 4 * PRECISION_US + 1}, False),
+        ({"followed_us": 6 * PRECISION_US}, True),
+        ({"followed_us": 7 * PRECISION_US}, True),
+        ({"followed_us": 4 * PRECISION_US}, True),
+        ({"erasure": 2}, True),
+    ],
+)
+def test_a_record_survives_a_crash_unless_only_its_time_has_moved_a_little(disk, change, is_written):
+    register, later = Register(disk, "/db"), replace(LAPTOP, **change)
+    register.record(LAPTOP)
+    register.record(later)
+    assert Register(disk.crash(), "/db").copies() == [later if is_written else LAPTOP]
+
+
+def test_a_record_that_a_full_disk_refuses_counts_until_one_is_written(disk):
+    register = Register(disk, "/db")
+    disk.faults.capacity_bytes = 0
+    register.record(LAPTOP)
+    assert register.copies() == [LAPTOP] == [register.get(Copy(Kind.MACHINE, "laptop"))]
+    disk.faults.capacity_bytes = None
+    register.give_up("laptop")
+    assert register.copies() == Register(disk, "/db").copies() == [replace(LAPTOP, is_given_up=True)]
+
+
+def test_copies_of_one_name_are_told_apart_by_their_ids_also_in_memory():
+    register, twins = Register(MemoryVfs(), None), [replace(LAPTOP, id=id) for id in "ab"]
+    for copy in twins:
+        register.record(copy)
+    assert register.copies() == twins and register.copies([Kind.TARGET]) == []
+    assert register.give_up("machine laptop") == register.copies() == [replace(one, is_given_up=True) for one in twins]
+
+
+def test_a_damaged_record_keeps_receipts_waiting_until_it_is_given_up(disk):
+    Register(disk, "/db").record(LAPTOP)
+    (path,) = disk.files()
+    disk.overwrite(path, b"{")
+    register = Register(disk, "/db")
+    (copy,) = register.copies()
+    assert pending([copy], 1) == [f"machine {copy.name}: its record cannot be read"]
+    register.give_up(copy.name)
+    assert pending(register.copies(), 1) == []
+
+
+@pytest.mark.parametrize("kind", Kind)
+def test_a_record_overrides_its_source_except_for_a_backup_and_outlives_it_except_for_a_dropped_database(disk, kind):
+    register, listed = Register(disk, "/db"), Copy(kind, "a")
+    register.record(recorded := replace(listed, is_given_up=True))
+    assert register.copies() == [recorded]
+    register.sources[kind] = lambda: [listed]
+    assert register.copies() == [listed if kind is Kind.BACKUP else recorded]
+    register.sources[kind] = list
+    assert register.copies() == ([] if kind is Kind.DROPPED else [recorded])
+
+
+def test_a_backup_is_given_up_only_by_the_member_that_keeps_it(disk):
+    register = Register(disk, "/db")
+    for place in ("attic", "vault", "well"):
+        record_target(disk, "/db", KnownTarget(place, {10: 0}))
+    register.give_up("vault")
+    assert given_up(register.copies(), 1) == ["backup vault"]
+    register.sources[Kind.BACKUP] = lambda: [Copy(Kind.BACKUP, "theirs")]
+    with pytest.raises(ArgumentError, match="Another member keeps"):
+        register.give_up("theirs")
+    with pytest.raises(ArgumentError) as unknown:
+        register.give_up("typo")
+    assert unknown.value.hint == "It knows: backup theirs, backup vault."
+
+
+def test_a_salvaged_directory_takes_every_copy_for_one_that_has_followed_nothing(disk):
+    register = Register(disk, "/db")
+    register.record(LAPTOP)
+    record_target(disk, "/db", KnownTarget("vault", {10: 3}))
+    disk.make_directory("/new/metadata")
+    register.hand_down("/new")
+    assert Register(disk, "/new").copies() == [Copy(Kind.BACKUP, "vault", 0), replace(LAPTOP, erasure=0)]
+
+
+# --- real copies
 
 
 @pytest.fixture

@@ -49,3 +49,30 @@ def test_only_growth_past_the_limit_is_refused():
         with pytest.raises(LimitError):
             db.execute("MATCH (n) SET n.text = n.text + 'y'")
         assert quota.bytes == 100
+
+
+@pytest.mark.parametrize("scope", ["graph", "space"])
+@pytest.mark.parametrize("before", [0, 64])
+def test_a_write_may_fill_the_quota_to_the_last_byte(scope, before):
+    with memoradb.open() as db:
+        if before:
+            db.execute("CREATE ()")
+        limited(db, SizeLimits(**{scope: before + 63}))
+        with pytest.raises(LimitError):
+            db.execute("CREATE ()")
+        limited(db, SizeLimits(**{scope: before + 64}))
+        db.execute("CREATE ()")
+
+
+@pytest.mark.parametrize("scope", ["graph", "space"])
+def test_an_erasure_is_admitted_even_if_it_grows_a_store_that_is_over_its_quota(scope):
+    """Erasing a memory creates the nodes anew that have told of it, and links its neighbours."""
+    grow = "CREATE (:Repair {text: 'longer than what is erased'})"
+    with memoradb.open() as db:
+        db.execute("CREATE (:Secret), (:Kept)")
+        quota = limited(db, SizeLimits(**{scope: 1}))
+        db.execute(f"MATCH (n:Secret) {grow} WITH n CALL db.erase(n) YIELD erasure RETURN erasure")
+        assert quota.bytes == measure(db.storage.snapshot()).total() > 2 * 64
+        for refused in (grow, f"MATCH (n:Kept) {grow} DELETE n"):
+            with pytest.raises(LimitError):
+                db.execute(refused)
