@@ -43,6 +43,8 @@ def guarded(plain: Snapshot, spaces: Spaces, lineage: Lineage | None) -> Guarded
             if len(known) >= GUARDS_MAX:
                 known.clear()
             known[key] = plain.position, state
+        else:  # the searches of a later state may have passed over elements that still have a key here
+            state["hidden"].users.clear()
     return Guarded(plain, spaces, state)
 
 
