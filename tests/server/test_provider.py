@@ -1,5 +1,6 @@
 """Tokens from an identity provider, which the tests run on the loopback address."""
 
+import asyncio
 import json
 import threading
 from collections.abc import Iterator
@@ -65,6 +66,29 @@ def trusting(issuer: Issuer) -> Iterator[Served]:
 
 def status(served: Served, token: str) -> int:
     return served.request("POST", "/query", {"query": "RETURN 1"}, {"Authorization": f"Bearer {token}"}).status
+
+
+@pytest.mark.parametrize(
+    ("claims", "roles", "limits"),
+    [
+        ({}, ("editor",), (None, (), None)),
+        ({"roles": "reader", "database": "shop"}, ("reader",), (None, (), ("shop",))),
+        ({"roles": None, "spaces": ["ada"]}, (), (("ada",), (), None)),
+        ({"read_spaces": ["news"]}, ("editor",), ((), ("news",), None)),
+        ({"spaces": [], "read_spaces": []}, ("editor",), ((), (), None)),
+    ],
+)
+def test_a_claim_that_names_no_space_to_write_allows_none(issuer: Issuer, trusting: Served, claims, roles, limits):
+    authority = trusting.server.endpoint.authority
+    found = asyncio.run(authority.login(issuer.token(**claims), "here"))
+    token = found.token
+    assert (found.user.roles, (token.spaces, token.read_spaces, token.databases)) == (roles, limits)
+    assert not token.read_only and authority.identify(found) == found
+
+
+def test_only_what_looks_like_a_providers_token_is_sent_to_it(trusting: Served) -> None:
+    secrets = ["eyJ.a.b", "eyJ.a", "eyJ.a.b.c", "abc.a.b", None]
+    assert list(filter(trusting.server.endpoint.authority.is_slow, secrets)) == ["eyJ.a.b"]
 
 
 def test_claims_name_the_principal_the_roles_and_the_spaces(issuer: Issuer, trusting: Served) -> None:

@@ -10,6 +10,7 @@ from memoradb.core.errors import ArgumentError, EntityNotFound, MemQLError
 from memoradb.exchange.capturing import Capture
 from memoradb.exchange.transcripts import Message, Turn
 from memoradb.memql.options import Options
+from tests.memory.erasing.graphs import build, left
 
 NUMBER = "The user's phone number is 555-0199"
 
@@ -26,6 +27,113 @@ def values(db, statement):
 
 def texts(db):
     return values(db, "MATCH (m:Memory) RETURN m.content")
+
+
+QUOTE = "Ada left her job"
+"""Just long enough not to be repeated by chance."""
+MERGED = "status: 'archived', ended_by: 'it'"
+
+
+@pytest.mark.parametrize(
+    ("pattern", "goes", "is_listed"),
+    [
+        ("(x:Memory:Summary)-[:BASED_ON]->(it)", "a summary of it", None),
+        ("(x {distilled: 'run'})-[:DERIVES_FROM]->(it)", "distilled from it", None),
+        ("(x)-[:BASED_ON]->(it)", None, "rests on it"),
+        ("(it)-[:BASED_ON]->(x:Memory:Summary)", None, None),
+        ("(it {distilled: 'run'})-[:BASED_ON]->(x)", None, "its source"),
+        ("(it:Memory:Summary)-[:BASED_ON]->(x)", None, "its source"),
+        ("(x)-[:ANSWERS]->(it)", "the answer to it", None),
+        ("(it)-[:ANSWERS]->(x)", None, None),
+        ("(x)-[:COPIED_FROM]->(it)", "a shared copy", None),
+        ("(it)-[:COPIED_FROM]->(x)", None, "the original of this copy"),
+        (f"(it)-[:SUPERSEDES]->(x {{{MERGED}}})", "merged into it", None),
+        (f"(it)-[:SUPERSEDES]->(x {{{MERGED}, withheld: true}})", None, None),
+        *(
+            (f"(it)-[:SUPERSEDES]->(x {{status: '{one}', ended_by: 'it'}})", None, None)
+            for one in ("active", "retracted")
+        ),
+        *((f"(it)-[:SUPERSEDES]->(x {{status: 'archived', ended_by: '{id}'}})", None, None) for id in "az"),
+        ("(x)-[:SUPERSEDES]->(it {status: 'archived', ended_by: 'x'})", None, "it was merged into this"),
+        ("(x)-[:SUPERSEDES]->(it)", None, None),
+        ("(x {copy_of: 'it'})-[:CONTRADICTS]->(it)", "its version from another machine", None),
+        ("(x)-[:CONTRADICTS]->(it {copy_of: 'x'})", "its version from another machine", None),
+        *((f"(x {{copy_of: '{id}'}})-[:CONTRADICTS]->(it {{copy_of: '{id}'}})", None, None) for id in "az"),
+        ("(it)-[:NEXT]->(x {role: 'assistant'})", None, "the assistant's next message"),
+        ("(it)-[:NEXT]->(x {role: 'person'})", None, None),
+        ("(x {role: 'assistant'})-[:NEXT]->(it)", None, None),
+        (f"(it {{content: '{QUOTE}.'}}), (x {{content: 'So {QUOTE.upper()}!'}})", None, "quotes it"),
+        (f"(it {{content: '{QUOTE}'}}), (x:Memory:Summary {{content: 'So {QUOTE}'}})", "quotes it", None),
+        (f"(it {{content: '{QUOTE}'}}), (x {{content: '\"{QUOTE}\"', branch: 'main'}})", "quotes it", None),
+        (f"(it {{content: '{QUOTE}'}}), (x:Memory:Summary {{content: '{QUOTE}', space: 'bo'}})", None, None),
+        (f"(it {{content: '{QUOTE[:-1]}'}}), (x:Memory:Summary {{content: 'So {QUOTE}'}})", None, None),
+        ("(it {content: 'Unmistakably ill'}), (x:Memory:Summary {content: '<unmistakably ill>'})", "quotes it", None),
+        (
+            "(it {content: 'Ill, I am, gravely'}), (x:Memory:Summary {content: '<ill, I am, gravely>'})",
+            "quotes it",
+            None,
+        ),
+        ("(it {content: 'Mail a@b.example'}), (x {content: 'a@b.example'})", None, "has the same number or address"),
+        ("(it {content: 'Mail a@b.example'}), (x {content: 'a@b.example', space: 'bo'})", None, None),
+    ],
+)
+def test_another_memory_goes_is_listed_or_is_left_alone(db, pattern, goes, is_listed):
+    build(db, pattern)
+    plan = db.memory.erase("it", dry_run=True)
+    assert [(one.id, one.why) for one in plan.memories] == [("it", "selected"), *([("x", goes)] if goes else [])]
+    listed = [one.why for one in plan.related if one.why != "may say the same"]  # which a search finds
+    assert listed == ([is_listed] if is_listed else [])
+
+
+@pytest.mark.parametrize(
+    ("pattern", "staying"),
+    [
+        ("(c)-[:COPIED_FROM]->(b:Memory:Summary)-[:BASED_ON]->(it)-[:NEXT]->(x)", "x"),
+        (f"(it {{content: '{QUOTE}'}}), (c)-[:COPIED_FROM]->(b:Memory:Summary {{content: '{QUOTE}'}})", ""),
+        ("(it)-[:FROM]->(e:Episode), (it)-[:FROM]->(x), (x)-[:FROM]->(f:Episode)", "f x"),
+        ("(t:Trace)-[:DECIDED]->(it), (t)-[:HAS_STEP]->(s:Step), (t)-[:USED]->(x)", "x"),
+        ("(it)-[:FROM]->(e:Episode), (c)-[:ANSWERS]->(b)-[:ANSWERS]->(a)-[:ANSWERS]->(it)", ""),
+        (f"(it {{content: '{QUOTE}'}}), (e:Episode {{text: 'So {QUOTE}'}}), (f:Episode)", "f"),
+        ("(it)-[:ABOUT]->(e:Entity), (it)-[:ABOUT]->(c:Concept), (it)-[:IN_SESSION]->(s:Session)", ""),
+        ("(it)-[:ABOUT]->(e:Entity)<-[:ABOUT]-(x), (it)-[:IN_SESSION]->(s:Session)<-[:IN_SESSION]-(x)", "e s x"),
+        ("(it)-[:ABOUT]->(e:Entity)<-[:OWNS]-(o:Foreign)", "e o"),
+        ("(it)-[:ABOUT]->(e:Entity {aliases: ['A', 'B']}), (a:Entity), (x)-[:ABOUT]->(b:Entity), (c:Entity)", "b c x"),
+        ("(it)-[:ABOUT]->(e:Concept {aliases: ['A']}), (a:Entity)", "a"),
+        ("(it {predicate: 'p', project: 'q'}), (p:Predicate), (q:MemoryProject), (r:Predicate)", "r"),
+        ("(it {predicate: 'p', project: 'q'}), (x {project: 'q'}), (p:Predicate), (q:MemoryProject)", "q x"),
+        ("(it {sources: ['r', 's']}), (x {sources: ['r']}), (r:MemorySource), (s:MemorySource)", "r x"),
+        ("(it), (d:Distillation {judged: ['it']}), (e:Distillation {judged: ['x']})", "e"),
+        ("(it)-[:IN_SESSION]->(s:Session), (d:Distillation {session: 's'}), (e:Distillation {session: 't'})", "e"),
+        ("(it)-[:ABOUT]->(s:Entity {id: 's'}), (d:Distillation {session: 's'})", "d"),
+    ],
+)
+def test_what_came_of_it_and_what_only_it_uses_goes_and_nothing_else(db, pattern, staying):
+    build(db, pattern)
+    db.memory.erase("it")
+    assert left(db) == staying
+
+
+@pytest.mark.parametrize(
+    ("pattern", "text", "staying"),
+    [
+        ("(it {key: '0123456789abcdef0'})", "0123456789", ""),
+        ("(it {key: '0123456789abcdef0'})", "0123456789a", ""),
+        ("(x {key: '0123456789abcdef0'})", "012345678", "x"),
+        ("(x {key: 'import:0123456789'})", "0123456789", "x"),
+        ("(x:Entity {key: '0123456789', name: 'Ada'})", "0123456789", "x"),
+        ("(x {id: 'quokka'}), (e:Episode {id: 'quokka'})", "quokka", "e x"),
+        ("(x)-[:IN_SESSION]->(s:Session {id: 'quokka'})", "quokka", "x"),
+        ("(x)-[:IN_SESSION]->(s:Session {title: 'Quokka'})", "quokka", "s x"),
+        ("(x)-[:ABOUT]->(e:Entity {name: 'Quokka'})", "quokka", "x"),
+        ("(x)-[:ABOUT]->(e:Entity {aliases: ['Quokka']})", "quokka", "e x"),
+        ("(s:Session {id: 'quokka', last: 'a'}), (t:Session {id: 'quokkas'})", "quokka", "t"),
+    ],
+)
+def test_a_text_is_sought_in_words_and_chosen_keys_but_not_in_ids_and_hashes(db, pattern, text, staying):
+    build(db, f"{pattern}, (found {{content: '{text}'}})")
+    db.memory.erase(text=text)
+    assert left(db) == staying
+    assert not db.execute("MATCH (n) WHERE n.title IS NOT NULL OR n.aliases IS NOT NULL RETURN n").rows
 
 
 @pytest.mark.parametrize(
@@ -112,10 +220,10 @@ def test_a_chat_goes_on_without_its_erased_messages(db, given):
     messages = [{"role": "user", "content": text} for text in ("Hello", NUMBER, "Thanks", NUMBER.replace("5", "6"))]
     db.memory.add(messages[:3], space="a")
     db.memory.erase(**given | {"space": "a"})
-    left = texts(db)
+    kept = texts(db)
     for _ in range(2):
         db.memory.add(messages, space="a")
-        assert texts(db) == sorted([*left, messages[3]["content"]])
+        assert texts(db) == sorted([*kept, messages[3]["content"]])
 
 
 def test_a_fork_does_not_bring_back_an_erased_message(db):
@@ -191,7 +299,7 @@ def test_erasing_an_empty_space_is_no_error(db):
 def test_a_reply_and_mentions_in_other_spaces_are_told(db):
     chat = [{"role": "user", "content": "Marta Quill is ill"}, {"role": "assistant", "content": "I hope she recovers"}]
     _, reply = db.memory.add(chat, space="bo").ids
-    assert [left.id for left in db.memory.erase(text="Marta", dry_run=True).related] == [reply]
+    assert [one.id for one in db.memory.erase(text="Marta", dry_run=True).related] == [reply]
     assert "other spaces have the name too, and stay (1)" in db.memory.erase(about="Marta Quill", dry_run=True).notes[1]
     assert len(db.restricted("cy").memory.erase(about="Marta Quill", dry_run=True).notes) == 1
 
@@ -225,5 +333,5 @@ def test_a_raw_text_goes_from_every_memory_that_was_taken_from_it(db, is_one_cal
     db.memory.store("Cy rows", episode="I row")
     erased = db.memory.erase(ids[0])
     assert (erased.total, erased.others) == (1, {"wordings": 2})
-    left = db.execute("MATCH (m:Memory) RETURN m.content, [(m)-[:FROM]->(e) | e.text] ORDER BY m.content").rows
-    assert list(left) == [("Ada wrote in English", []), ("Bo is ill", [episode]), ("Cy rows", ["I row"])]
+    kept = db.execute("MATCH (m:Memory) RETURN m.content, [(m)-[:FROM]->(e) | e.text] ORDER BY m.content").rows
+    assert list(kept) == [("Ada wrote in English", []), ("Bo is ill", [episode]), ("Cy rows", ["I row"])]

@@ -8,12 +8,69 @@ import pytest
 import memoradb
 from memoradb.core.spaces import SpaceSet
 from memoradb.memory.activity.question_log import Asked
+from tests.memory.erasing.graphs import build, left
 
 
 @pytest.fixture
 def store(tmp_path):
     with memoradb.open(tmp_path / "store") as opened:
         yield opened
+
+
+@pytest.mark.parametrize(
+    ("pattern", "selection", "staying"),
+    [
+        (
+            "(it {at: datetime('2020-01-01T00:00Z')}), (x {at: datetime('2021-01-01T00:00Z')}), (e:Episode)",
+            {"until": "2021-01-01T00:00Z"},
+            "e x",
+        ),
+        (
+            "(it {project: 'm'}), (x {project: 'a'}), (y {project: 'z'}), (e:Episode {project: 'm'})",
+            {"project": "m"},
+            "e x y",
+        ),
+        ("(it)-[:ABOUT]->(ada:Entity)-[:ABOUT]->(x), (y {speaker: 'Bo'})", {"about": "Ada"}, "x y"),
+        ("(ada:Entity {aliases: ['Bo']}), (it {speaker: 'BO'}), (x {speaker: 'Cy'})", {"about": "Ada"}, "x"),
+        (
+            "(a:Entity {aliases: ['Cy']}), (z:Entity {aliases: ['Cy']}), (x {speaker: 'Cy'}), (bo:Entity)",
+            {"about": "Bo"},
+            "a x z",
+        ),
+        (
+            "(e:Entity {key: 'bo', aliases: ['Cy'], space: 'z'}), (x {speaker: 'Cy'}), (it {speaker: 'Bo'})",
+            {"about": "Bo"},
+            "e x",
+        ),
+        ("(it)-[:ABOUT]->(ada:Entity)<-[:ABOUT]-(x {space: 'bo'})", {"about": "Ada"}, "ada x"),
+        (
+            "(it)-[:IN_SESSION]->(s:Session), (a {session: 's'}), (x)-[:IN_SESSION]->(t:Session)",
+            {"session": "s"},
+            "t x",
+        ),
+    ],
+)
+def test_each_condition_selects_what_it_names_and_no_more(pattern, selection, staying):
+    with memoradb.open() as db:
+        build(db, pattern)
+        db.memory.erase(**selection)
+        assert left(db) == staying
+
+
+def test_mentions_are_whole_words_in_memories_that_stay_and_other_spaces_are_only_counted():
+    texts = {"a": "Li J Wu came", "b": "Wu came", "c": "J came", "d": "Wuli came"}
+    here = ", ".join(f"({id} {{content: '{text}'}})" for id, text in texts.items())
+    elsewhere = ", ".join(f"({id} {{content: '{texts[id[0]]}', space: '{id}'}})" for id in ("aa", "ab", "bb"))
+    with memoradb.open() as db:
+        build(db, f"(it {{speaker: 'Li J Wu'}}), (e)-[:ABOUT]->(f:Entity {{name: 'Li Roe'}}), {here}, {elsewhere}")
+        plan = db.memory.erase(about="Li J Wu", dry_run=True)
+        assert {one.id: one.why for one in plan.related} == {
+            "a": "mentions the name",
+            "b": "has a part of the name",
+            "e": "has a part of the name",
+        }
+        assert "other spaces have the name too, and stay (2)" in " ".join(plan.notes)
+        assert "and stay (4)" in db.memory.erase(about="Li J Wu", space="bb", dry_run=True).notes[-1]
 
 
 def test_a_person_is_selected_by_whole_name_and_mentions_are_listed(store):

@@ -8,6 +8,7 @@ import memoradb
 from memoradb.assistants.hook.capture import capture
 from memoradb.core.errors import ArgumentError
 from memoradb.server.hook.events import parse
+from tests.memory.erasing.graphs import build
 from tests.traces import traces
 
 SECRET = "My locker opens with quokka4711"
@@ -59,3 +60,21 @@ def test_a_prompt_must_satisfy_all_conditions_and_the_callers_rights(db, tmp_pat
             caller.memory.erase(text="quokka", **selection)
     assert traces(tmp_path, ["quokka"])
     assert db.memory.erase(text="quokka", session="captured:a").others == {WAITING: 1}
+
+
+@pytest.mark.parametrize(
+    "selection", [{"ids": "it"}, {"about": "Ada"}, {"project": "shop"}, {"until": "2999-01-01"}, {"source": "s"}]
+)
+def test_a_condition_that_a_prompt_cannot_satisfy_takes_none(db, selection):
+    memory = "(it {speaker: 'Ada', project: 'shop', at: datetime('2020-01-01T00:00Z'), sources: ['s']})"
+    build(db, f"{memory}, (s:MemorySource {{name: 's'}})")
+    prompt(db, "a", OTHER)
+    plan = db.memory.erase(**selection, dry_run=True)
+    assert plan.total == 1 and WAITING not in plan.others
+
+
+def test_a_prompt_is_taken_only_by_those_who_may_write_its_space(db):
+    prompt(db, "a", OTHER)
+    for caller, count in ((db.restricted(["work", ""]), 1), (db.restricted(""), 1), (db.restricted("work", ""), 0)):
+        for space in ("", None):
+            assert caller.memory.erase(text="rope", space=space, dry_run=True).others.get(WAITING, 0) == count

@@ -4,7 +4,10 @@ from random import Random
 import pytest
 
 import memoradb
-from memoradb.memory.text.secrets import MARK, for_key, stored_forms, without_secrets
+from memoradb.core.cancellation import CURRENT, Cancellation
+from memoradb.core.clock import ManualClock
+from memoradb.core.errors import Cancelled
+from memoradb.memory.text.secrets import MARK, for_key, masked, stored_forms, without_repeats, without_secrets
 from tests.memory.text.links import DOCUMENT, LINK
 
 
@@ -35,6 +38,72 @@ def test_ordinary_text_is_kept():
     src/components/UserProfile2/AccountSettingsPage.tsx token = read_token2(path) API_KEY=$API_KEY
     The secret is patience. Use a password manager. http://localhost:8080/@ada"""
     assert without_secrets(text) == (text, 0)
+
+
+@pytest.mark.parametrize(
+    ("secret", "harmless"),
+    [
+        pytest.param("password: swordfish", "password: sardines", id="a word of nine letters"),
+        pytest.param("xapp-0123456789", "xapp-012345678", id="the shortest token"),
+        pytest.param("aB1" * 5 + "1" * 17, "aB1" * 6 + "1" * 22, id="changes of kind"),
+        pytest.param("aB3" * 11, "aB" * 17, id="all three kinds"),
+        pytest.param("x.org/?key=aaaaaaaa1a1a", "x.org/?key=aaaaaaa1a1a", id="an opaque part of twelve"),
+        pytest.param("x.org/?key=aaaaaa1a1a1a", "x.org/?key=aaaaaaaaaa1a", id="letters after digits"),
+        pytest.param("x.org/?key=aBaBaBaBaBa1", "x.org/?key=aBaBaBaBaB1", id="a random part of twelve"),
+        pytest.param("x.org/?token=yes", "x.org/?token=true", id="a switch"),
+        pytest.param("x.org/?token=yes", "x.org/?token=${TOKEN}", id="a reference"),
+        pytest.param("A_TOKEN=https://x.org/v2", "token: https://x.org/v2", id="an address as the value"),
+        pytest.param("token: https://x.org/a1b2c3d4e5f6", "token: https://x.org/v2", id="an opaque address"),
+        pytest.param("xai-raises-6-billion-in-2024", "/xai-raises-6-billion-in-2024", id="an article"),
+        pytest.param("token 8080?a=b&A_TOKEN=8080?a=b", "token:8080?a=b", id="a port"),
+    ],
+)
+def test_each_rule_ends_where_it_should(secret, harmless):
+    assert (without_secrets(secret)[1], without_secrets(harmless)) == (1, (harmless, 0))
+
+
+@pytest.mark.parametrize(
+    ("secrets", "text", "expected"),
+    [
+        (["abc123"], "xabc123y", f"x{MARK}y"),
+        (["abc1234"], "abc1234", MARK),
+        (["abc12"], "abc12", "abc12"),
+        (["123456"], "123456 1234567", f"{MARK} 1234567"),
+        (["12345"], "12345", "12345"),
+        (["postgres"], "postgres", "postgres"),
+        (["abc123", "abc123def"], "abc123def", MARK),
+    ],
+)
+def test_a_repetition_is_masked_unless_the_secret_is_short_or_a_word(secrets, text, expected):
+    assert without_repeats({"list": [text, 7]}, secrets) == {"list": [expected, 7]}
+
+
+def test_a_key_of_a_map_reveals_its_value_or_says_that_it_is_a_name():
+    long, id = "a1" * 200, "aB3xK9" * 7
+    given = {"password": ["hunter2", long, MARK], "note": "hunter3", "token": "a1b2 and more", "name": id, "other": id}
+    expected = given | {"password": [MARK] * 3, "other": MARK}
+    assert (masked(given, found := []), found) == (expected, ["hunter2", long, id])
+
+
+def test_an_encoded_address_is_kept_letter_for_letter_unless_it_has_a_secret():
+    kept = "https://x.example/go?to=https%3a%2f%2fy.example%2f" + "aB3xK9" * 7
+    assert without_secrets(kept) == (kept, 0)
+
+
+def test_a_text_without_addresses_has_one_stored_form():
+    assert stored_forms("Tea at five") == ["Tea at five"]
+    login = "http://localhost:3000?email=ada@example.org"
+    assert stored_forms(login) == [login, f"http://localhost:{MARK}@example.org"]
+
+
+def test_masking_can_be_cancelled():
+    previous = CURRENT.set(cancellation := Cancellation(ManualClock(), None))
+    cancellation.cancel()
+    try:
+        with pytest.raises(Cancelled):
+            without_secrets("The password is hunter2")
+    finally:
+        CURRENT.reset(previous)
 
 
 UUID = "40a5d5bb-94b1-4bcf-a777-78163cc94fd3"

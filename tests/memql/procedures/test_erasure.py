@@ -1,12 +1,16 @@
 """``db.erase`` and its receipts."""
 
+from datetime import UTC, datetime
+
 import pytest
 
 import memoradb
 from memoradb.core.caller import Caller
-from memoradb.core.errors import ArgumentError, MemoraDBError, TypeMismatch, WriteConflict
+from memoradb.core.clock import ManualClock
+from memoradb.core.errors import ArgumentError, DeadlineExceeded, MemoraDBError, TypeMismatch, WriteConflict
 from memoradb.core.origin import Origin
 from memoradb.memql.options import Options
+from memoradb.storage.erasure.register import Copy, Kind
 from tests.traces import traces
 
 ERASE = "CALL db.erase($ids)"
@@ -20,6 +24,64 @@ def db(request, tmp_path):
 
 def rows(db, text, **parameters):
     return [tuple(row) for row in db.execute(text, parameters).rows]
+
+
+def test_a_receipt_has_the_time_and_counts_live_elements_of_both_kinds(db, monkeypatch):
+    monkeypatch.setattr(db.query_engine, "clock", ManualClock(1_900_000_000 * 10**9))
+    [ids] = rows(db, "CREATE (a), ()-[r:R]->(), ()-[s:R]->() RETURN elementId(a), elementId(r), elementId(s)")
+    assert rows(db, ERASE, ids=[None, *ids]) == [(1, 1, 2)]
+    assert rows(db, "CALL db.erasures() YIELD time") == [(datetime.fromtimestamp(1_900_000_000, UTC),)]
+    assert rows(db, "MATCH (n) RETURN count(n), sum(COUNT { (n)--() })") == [(4, 0)]
+
+
+@pytest.mark.parametrize(
+    ("behind", "seconds", "for_backups", "waited"),
+    [
+        ([Kind.BACKUP], 0, None, 0),
+        ([Kind.BACKUP], 0.22, None, 0.25),
+        ([Kind.BACKUP], 0.22, 0.07, 0.1),
+        ([Kind.BACKUP], 0.07, 0.22, 0.1),
+        ([Kind.BACKUP, Kind.TARGET], 0.22, 0, 0.25),
+    ],
+)
+def test_waiting_ends_at_its_timeout_and_sooner_if_only_backups_are_left(
+    monkeypatch, behind, seconds, for_backups, waited
+):
+    with memoradb.open() as db:
+        db.execute("CREATE (n) WITH n CALL db.erase(n) YIELD nodes RETURN nodes")
+        purger, pauses = db.storage.purger, []
+        purger.run()
+        for kind in behind:
+            purger.register.record(Copy(kind, "away"))
+        monkeypatch.setattr(purger, "pause", pauses.append)
+        with pytest.raises(DeadlineExceeded, match="still held by backup away"):
+            rows(db, "CALL db.awaitErasures($seconds, $backups)", seconds=seconds, backups=for_backups)
+        assert sum(pauses) == pytest.approx(waited)
+
+
+@pytest.mark.parametrize("seconds", [-0.5, float("nan")])
+def test_a_timeout_is_a_number_from_zero(db, seconds):
+    with pytest.raises(ArgumentError, match="0 seconds or more"):
+        rows(db, "CALL db.awaitErasures($seconds)", seconds=seconds)
+
+
+def test_a_remote_administrator_may_give_up_any_copy_but_a_backup(db):
+    remote = Options(caller=Caller(is_local=False))
+    for kind in (Kind.BACKUP, Kind.MACHINE):
+        db.storage.purger.register.record(Copy(kind, kind.name))
+    for name in ("BACKUP", "backup BACKUP"):
+        with pytest.raises(MemoraDBError, match="A client of a server may not"):
+            db.execute("CALL db.giveUpCopy($name)", {"name": name}, options=remote)
+    assert db.execute("CALL db.giveUpCopy('MACHINE')", options=remote).value() == "machine MACHINE"
+    assert rows(db, "CALL db.copies() YIELD state, followed") == [("ok", None), ("given up", None)]
+
+
+def test_a_restricted_caller_sees_only_the_receipts_of_its_principal(db):
+    for principal in ("ada", "bo", "cy"):
+        erase = "CREATE (n) WITH n CALL db.erase(n) YIELD nodes RETURN nodes"
+        db.execute(erase, options=Options(origin=Origin(principal)))
+    listed = db.restricted("bo").execute("CALL db.erasures()", options=Options(origin=Origin("bo")))
+    assert listed.column("principal") == ["bo"]
 
 
 def test_a_deleted_node_goes_from_all_times_with_the_relationships_that_it_ever_had(db, tmp_path):

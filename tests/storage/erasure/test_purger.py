@@ -11,17 +11,21 @@ import pytest
 
 import memoradb
 from memoradb.core.clock import ManualClock
-from memoradb.core.errors import DeadlineExceeded, DuplicateRequest
+from memoradb.core.errors import DeadlineExceeded, DuplicateRequest, StorageError
 from memoradb.core.origin import FINGERPRINT, Origin
 from memoradb.memql.options import Options
 from memoradb.memql.session import QueryEngine
+from memoradb.storage.checkpoint.beginning import PAST, UNPURGED
 from memoradb.storage.disk.disk_image import Filler
 from memoradb.storage.disk.holds import Hold
+from memoradb.storage.disk.purged import read_purged, write_purged
 from memoradb.storage.disk.vfs_memory import Crashed, Fault, MemoryVfs
 from memoradb.storage.engine import Engine
+from memoradb.storage.erasure import purger as module
 from memoradb.storage.opening.check import check
 from tests.campaigns import SOAK_SEED, seeds
 from tests.traces import traces
+from tests.waiting import eventually
 
 NUMBER, VECTOR = 0x5A5B_5C5D_5E5F_1234, [0.123456, -7.654321, 3.141592] * 6
 MARKERS = ["zanzib", "quixot", "heliotrop", str(NUMBER), struct.pack("<q", NUMBER)]
@@ -92,6 +96,135 @@ def less(states, ids):
     return [
         ([n for n in nodes if n[0] not in ids], [r for r in links if not {*r[:2]} & {*ids}]) for nodes, links in states
     ]
+
+
+def pending(erasures=1):
+    """Return a small graph with a checkpoint, whose erasures have not been purged."""
+    graph = Graph(MemoryVfs())
+    ids = graph("UNWIND range(1, $count) AS i CREATE (n {text: 'Zanzibar'}) RETURN id(n)", count=erasures)
+    graph.engine.checkpoint()
+    for id in ids:
+        erase(graph, id)
+    return graph
+
+
+def leave(graph, path, text=b"Zanzibar"):
+    graph.vfs.make_directory(path.rpartition("/")[0])
+    graph.vfs.write_atomically(path, text)
+
+
+def test_what_a_purge_has_removed_does_not_return_after_a_power_failure():
+    graph = pending()
+    for path in ("questions/1", "questions/2", "metadata/snapshot-7.tmp", f"{PAST}/{UNPURGED}"):
+        leave(graph, f"/db/{path}")
+    others = [f"/db/metadata/{name}" for name in ("snapshot-notes", "other.tmp")]
+    for path in others:
+        leave(graph, path, b"kept")
+    graph.engine.purger.run()
+    for disk in (graph.vfs.image(filler=Filler.ZEROS) for _ in range(10)):
+        assert not traces(disk, MARKERS) and read_purged(disk, "/db") == 1 and all(map(disk.exists, others))
+
+
+def test_caches_are_dropped_before_a_purge_is_recorded_and_copies_are_told_afterwards():
+    graph, seen = pending(2), []
+    purger = graph.engine.purger
+
+    def noting(step):
+        return lambda: seen.append((step, read_purged(graph.vfs, "/db"), purger.is_due))
+
+    purger.blank_questions, purger.afterwards = noting("questions"), noting("afterwards")
+    purger.listeners.append(noting("caches"))
+    assert purger.waiting_for(1) == ["this store"]
+    assert purger.attempt() and purger.attempt()
+    assert seen == [("questions", 0, True), ("caches", 0, True), ("afterwards", 2, False)]
+    assert purger.waiting_for(1) == purger.waiting_for(2) == []
+
+
+@pytest.mark.parametrize(("recorded", "believed"), [(0, 0), (1, 1), (2, 2), (3, 0)])
+def test_the_record_of_a_purge_is_believed_unless_it_is_ahead_of_the_log(recorded, believed):
+    disk = pending(2).vfs.copy()
+    write_purged(disk, "/db", recorded)
+    purger = Graph(disk).engine.purger
+    assert (purger.purged, purger.is_due) == (believed, believed < 2)
+
+
+def test_files_that_arrive_during_or_after_a_purge_make_it_begin_again_even_after_a_crash():
+    graph, recorded = pending(), []
+    purger = graph.engine.purger
+    purger.run()
+    purger.again()
+    assert (purger.purged, purger.waiting_for(1)) == (0, ["this store"])
+    purger.blank_questions = lambda: recorded or purger.again()
+    purger.afterwards = lambda: recorded.append(read_purged(graph.vfs.image(), "/db"))
+    purger.run()
+    assert (recorded, purger.purged) == ([0, 1], 1)
+
+
+def test_a_purge_that_fails_is_tried_again_after_longer_and_longer_pauses_and_logged_once(monkeypatch, caplog):
+    graph, pauses = pending(), []
+    purger = graph.engine.purger
+
+    def fail_five_times():
+        if len(pauses) < 5:
+            raise StorageError(f"It is {'full' if len(pauses) < 4 else 'gone'}.")
+
+    purger.blank_questions = fail_five_times
+    monkeypatch.setattr(module, "RETRY_SECONDS", (3, 30))
+    monkeypatch.setattr(purger._stopping, "wait", pauses.append)
+    purger.start()
+    eventually(lambda: not purger.is_due)
+    purger.finish()
+    assert (pauses, purger.failure) == ([3, 6, 12, 24, 30], None)
+    assert [record.args for record in caplog.records] == [("It is full.",), ("It is gone.",)]
+
+
+def test_a_started_purger_takes_up_each_later_erasure_by_itself():
+    graph = pending()
+    purger = graph.engine.purger
+    purger.start()
+    for cause in (lambda: None, lambda: erase(graph, graph("CREATE (n) RETURN id(n)")[0]), purger.again):
+        cause()
+        eventually(lambda: not purger.is_due and purger._thread is None)
+    assert purger.purged == 2
+
+
+def test_finishing_purges_what_is_pending_and_leaves_all_later_work_to_the_next_opening():
+    graph = pending()
+    purger = graph.engine.purger
+    purger.finish()
+    purger.start()
+    erase(graph, graph("CREATE (n) RETURN id(n)")[0])
+    purger.finish()
+    assert (purger.purged, purger._thread) == (1, None)
+
+
+@pytest.mark.parametrize(("is_started", "ends_after", "waits"), [(True, 2, 2), (True, None, 5), (False, None, 0)])
+def test_a_purge_in_the_background_waits_a_while_for_open_transactions(monkeypatch, is_started, ends_after, waits):
+    graph, pauses = pending(), []
+    purger, transaction = graph.engine.purger, graph.queries.begin()
+
+    def wait(seconds):
+        pauses.append(seconds)
+        if len(pauses) == ends_after:
+            transaction.rollback()
+
+    monkeypatch.setattr(module, "PATIENCE_SECONDS", 0.055)
+    monkeypatch.setattr(purger._stopping, "wait", wait)
+    (purger.start if is_started else purger.run)()
+    eventually(lambda: not purger.is_due)
+    assert len(pauses) == waits
+
+
+@pytest.mark.parametrize("obstacle", ["log", "checkpointer", "failure"])
+def test_a_database_that_cannot_write_keeps_its_erasure_pending(monkeypatch, obstacle):
+    engine = pending().engine
+    if obstacle == "failure":
+        monkeypatch.setattr(type(engine), "failure", "The disk has failed.", raising=False)
+    else:
+        monkeypatch.setattr(engine.purger if obstacle == "log" else engine, obstacle, None)
+    assert not engine.purger.attempt()
+    why = "The disk has failed." if obstacle == "failure" else "The database is open for reading only."
+    assert engine.purger.waiting_for(1) == [f"this store: {why}"]
 
 
 @seeds(quick=1, long=4, soak=100)

@@ -203,3 +203,42 @@ def test_one_who_is_interrupted_while_it_waits_leaves_nobody_behind(monkeypatch:
             thread.join(10)
             assert not thread.is_alive()
         assert commits.durable == 2
+
+
+def test_a_failed_first_sync_leaves_nothing_durable_and_nobody_leading() -> None:
+    disk = Disk()
+    commits = GroupCommit(0, disk.sync)
+    disk.fails = True
+    disk.gate.release()
+    with pytest.raises(StorageError):
+        commits.wait(1)
+    assert (commits.durable, commits.is_led) == (0, False)
+
+
+def test_a_late_report_never_lowers_what_is_durable() -> None:
+    def sync() -> int:
+        commits.advance(9)
+        return 3
+
+    commits = GroupCommit(0, sync)
+    commits.wait(2)
+    assert commits.durable == 9
+
+
+def test_a_waiter_returns_only_once_its_own_record_is_synced() -> None:
+    disk, returned = Disk(), []
+    commits = GroupCommit(0, disk.sync)
+    disk.appended = 3
+    threads = [start(lambda: commits.wait(1))]
+    assert disk.begun.acquire(timeout=10)
+    for count, sequence in enumerate((2, 5, 3, 4), 1):
+        threads.append(start(lambda sequence=sequence: (commits.wait(sequence), returned.append(sequence))))
+        eventually(lambda count=count: commits.waiting == count)
+    disk.appended = 5
+    disk.gate.release()
+    eventually(lambda: len(returned) == 2)
+    assert (sorted(returned), commits.waiting, commits.is_led) == ([2, 3], 1, True)
+    disk.gate.release()
+    for thread in threads:
+        thread.join(10)
+    assert (len(returned), disk.syncs, commits.is_led) == (4, [3, 5], False)
