@@ -1,7 +1,7 @@
 """Plant random bugs in the code where they would hurt most, and list those that no test catches.
 
-Each mutant is written into a copy of the checkout. Only the tests that cover its line run, the nearest first, up to
-the first failure. It needs the coverage map, recorded while the mutated files were as they are now.
+Each mutant is written into a copy of the checkout. Only the tests that cover its line run, the quick and near ones
+first, up to the first failure. It needs the coverage map, recorded while the mutated files were as they are now.
 """
 
 from __future__ import annotations
@@ -21,7 +21,7 @@ from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from enum import StrEnum
-from itertools import islice
+from itertools import islice, product
 from pathlib import Path
 from queue import SimpleQueue
 from tempfile import TemporaryDirectory
@@ -107,17 +107,16 @@ def try_mutant(copy: Path, mutant: Mutant, tests: set[str], seconds: float) -> t
 
 
 def _first_failure(copy: Path, source: str, tests: set[str], deadline: float) -> str | None:
-    """Run tests, those nearest to a source file first. Return the test or file that fails."""
+    """Run tests, the slow ones last and those nearest to a source file first. Return the test or file that fails."""
     counts = Counter(test.partition("::")[0] for test in tests)
     files = iter(sorted(counts, key=lambda file: (-nearness(source, file), -counts[file], file)))
+    stages = [stage for size in (*STAGES, None) if (stage := list(islice(files, size)))]
     listing = copy / "listed.txt"
     listing.write_text("\n".join(tests), "utf-8")
     options = ["-qx", "-rfE", "--tb=no", f"--timeout={TEST_SECONDS}", f"--only-listed={listing}"]
-    for size in (*STAGES, None):
-        if not (stage := list(islice(files, size))):
-            break
-        status, output = _pytest(copy, [*options, *stage], deadline - time.monotonic())
-        if status in (0, 5):  # 5: the tests have been renamed since the map
+    for marks, stage in product(("not slow", "slow"), stages):
+        status, output = _pytest(copy, [*options, "-m", marks, *stage], deadline - time.monotonic())
+        if status in (0, 5):  # 5: none has these marks, or they have been renamed since the map
             continue
         if status in (3, 4):
             raise RuntimeError(f"pytest did not start:\n{output}")
