@@ -99,7 +99,7 @@ class NotificationKind(Enum):
     )
     PRECISION_LOST = _Kind(
         "Neo.ClientNotification.Statement.PrecisionLost",
-        "01000",
+        "01M02",
         "WARNING",
         "GENERIC",
         "A vector with fewer digits than its type names",
