@@ -260,7 +260,7 @@ WINDOW := $(shell find ui/src ui/public ui/*.* -type f)
 
 $(VENV)/.base: $(INSTALLED_FROM)
 	@echo "Installing MemoraDB into $(VENV) (half a minute the first time)"
-	@MEMORADB_WITHOUT_WINDOW=1 $(PIP) --no-compile -e .
+	@BUILD_WITHOUT_WINDOW=1 $(PIP) --no-compile -e .
 	@touch $@
 
 $(VENV)/.run: $(INSTALLED_FROM) $(WINDOW)
@@ -270,7 +270,7 @@ $(VENV)/.run: $(INSTALLED_FROM) $(WINDOW)
 
 $(VENV)/.test: $(INSTALLED_FROM)
 	@echo "Installing MemoraDB and the tools of its main tests into $(VENV) (half a minute the first time)"
-	@MEMORADB_WITHOUT_WINDOW=1 $(PIP) --no-compile -e '.[documents]' --group main-tests
+	@BUILD_WITHOUT_WINDOW=1 $(PIP) --no-compile -e '.[documents]' --group main-tests
 	@touch $@ $(VENV)/.base
 
 # hnswlib compiles on one processor while the rest is installed on the other.
@@ -285,7 +285,7 @@ $(VENV)/.all: $(INSTALLED_FROM)
 	@touch $@ $(VENV)/.base $(VENV)/.run $(VENV)/.test $(VENV)/.docs $(VENV)/.fleet
 
 $(VENV)/.fleet: $(VENV)/.base
-	@MEMORADB_WITHOUT_WINDOW=1 $(PIP) --no-compile -e '.[fleet]'
+	@BUILD_WITHOUT_WINDOW=1 $(PIP) --no-compile -e '.[fleet]'
 	@touch $@
 
 $(VENV)/.docs: $(VENV)/.made pyproject.toml

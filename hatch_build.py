@@ -16,7 +16,7 @@ from typing import Any
 from hatchling.builders.hooks.plugin.interface import BuildHookInterface
 from hatchling.metadata.plugin.interface import MetadataHookInterface
 
-WITHOUT_WINDOW = "MEMORADB_WITHOUT_WINDOW"
+WITHOUT_WINDOW = "BUILD_WITHOUT_WINDOW"
 """If this variable is set, an editable installation does not build the window, which needs Node and 100 MB from npm."""
 _CODE_OR_RELATIVE_LINK = re.compile(
     r"```.*?```|`[^`]*`|(?P<picture>!?)\[(?P<text>[^][]*)\]\((?!\w+:|#)(?P<path>[^)\s]+)\)", re.DOTALL

@@ -1,7 +1,7 @@
 """Remember what has passed for exactly this tree, so that an interrupted run goes on where it stopped.
 
 A record is a text file with one name and its seconds on each line. With ``CI`` set, nothing is remembered, unless
-``MEMORADB_TEST_RESULTS`` names a folder: ``.ci/run`` gives a new one, so that its steps run no test twice.
+``TEST_RESULTS_FOLDER`` names a folder: ``.ci/run`` gives a new one, so that its steps run no test twice.
 """
 
 from __future__ import annotations
@@ -15,7 +15,7 @@ from typing import Final
 
 from .tree import STATE, GitError, tree_id
 
-FOLDER_VARIABLE: Final = "MEMORADB_TEST_RESULTS"
+FOLDER_VARIABLE: Final = "TEST_RESULTS_FOLDER"
 SETTINGS: Final = ("MEMORADB_CAMPAIGN_SEED", "MEMORADB_CAMPAIGN_SCALE", "HYPOTHESIS_PROFILE")
 """The environment variables that change which cases a test tries."""
 
