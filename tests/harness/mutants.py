@@ -113,20 +113,24 @@ def _first_failure(copy: Path, source: str, tests: set[str], deadline: float) ->
     stages = [stage for size in (*STAGES, None) if (stage := list(islice(files, size)))]
     listing = copy / "listed.txt"
     listing.write_text("\n".join(tests), "utf-8")
-    options = ["-qx", "-rfE", "--tb=no", f"--timeout={TEST_SECONDS}", f"--only-listed={listing}"]
+    test_seconds = min(TEST_SECONDS, max(1, (deadline - time.monotonic()) / 2))  # so that a hang fails in time
+    options = ["-qx", "-rfE", "--tb=no", f"--timeout={test_seconds}", f"--only-listed={listing}"]
     for marks, stage in product(("not slow", "slow"), stages):
         status, output = _pytest(copy, [*options, "-m", marks, *stage], deadline - time.monotonic())
+        if failure := re.search(r"(?m)^(?:FAILED|ERROR) (.+?)(?: - .*)?$", output):
+            return failure[1]  # even without a status: a thread that the mutant blocks keeps pytest from ending
+        if status is None:
+            raise TimeoutError
         if status in (0, 5):  # 5: none has these marks, or they have been renamed since the map
             continue
-        if status in (3, 4):
+        if status in (3, 4) and "while loading conftest" not in output:
             raise RuntimeError(f"pytest did not start:\n{output}")
-        failure = re.search(r"(?m)^(?:FAILED|ERROR) (.+?)(?: - .*)?$", output)
-        return failure[1] if failure else stage[0]  # the process may have crashed
+        return stage[0]  # the process has crashed, or a conftest.py cannot import the mutant
     return None
 
 
-def _pytest(copy: Path, arguments: list[str], seconds: float) -> tuple[int, str]:
-    """Return the status and the output, or raise TimeoutError. No process that it has started is left."""
+def _pytest(copy: Path, arguments: list[str], seconds: float) -> tuple[int | None, str]:
+    """Return the status, which is None after the time limit, and the output. No process that it has started is left."""
     path = os.pathsep.join(filter(None, [str(copy / "src"), os.environ.get("PYTHONPATH")]))
     environment = os.environ | {"PYTHONPATH": path, "OPENBLAS_NUM_THREADS": "1"}
     with open(copy / "output.txt", "w+", errors="replace") as output:
@@ -136,7 +140,7 @@ def _pytest(copy: Path, arguments: list[str], seconds: float) -> tuple[int, str]
         try:
             status = process.wait(max(seconds, 0))
         except subprocess.TimeoutExpired:
-            raise TimeoutError from None
+            status = None
         finally:
             with suppress(ProcessLookupError):
                 os.killpg(process.pid, signal.SIGKILL)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import ast
 import random
+import warnings
 from collections import defaultdict
 from collections.abc import Iterator
 from typing import Any, NamedTuple
@@ -77,6 +78,8 @@ def mutant_at(site: Site, source: str, rng: random.Random) -> Mutant | None:
     """Apply one of a site's operators, so that a `+` with eleven replacements counts no more than an `and`."""
     mutated = mutate_code(source, *rng.choice(site.choices))
     try:
+        with warnings.catch_warnings(action="error"):  # as for `is "text"`, which any import would catch
+            compile(mutated or source, site.path, "exec")
         is_changed = ast.dump(ast.parse(mutated or source)) != ast.dump(ast.parse(source))
     except SyntaxError:
         return None

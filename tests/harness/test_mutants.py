@@ -4,6 +4,7 @@ import pytest
 
 pytest.importorskip("cosmic_ray", reason="needs Cosmic Ray, which `make mutants` installs")
 
+from tests.harness import mutants
 from tests.harness.coverage_map import CoverageMap, record
 from tests.harness.mutants import Outcome, covering, draw, try_mutant
 from tests.harness.mutating import Mutant
@@ -20,6 +21,12 @@ def test_each_place_in_a_function_gives_one_mutant():
     assert sorted(mutant.line for mutant in draw({PATH: SUMS}, 0)) == [7, 7, 15]
 
 
+def test_no_mutant_is_one_of_which_the_compiler_warns():
+    source = "def is_waiting(mode):\n    return mode == 'wait'\n"
+    drawn = {mutant.source for seed in range(30) for mutant in draw({PATH: source}, seed)}
+    assert source.replace("==", "!=") in drawn and source.replace("==", "is") not in drawn
+
+
 def test_the_outcomes(tmp_path, monkeypatch):
     root = make_project(tmp_path / "project", monkeypatch)
     broken = "from sums.basic import double\n\ndef test_broken():\n    assert double(1) == 0\n"
@@ -33,3 +40,15 @@ def test_the_outcomes(tmp_path, monkeypatch):
     for line, old, new, *outcome in expected:
         mutant = Mutant(PATH, line, SUMS.replace(old, new))
         assert try_mutant(root, mutant, covering(CoverageMap.load(root), mutant, SUMS), 100) == tuple(outcome)
+
+
+def test_a_failure_counts_although_a_blocked_thread_keeps_pytest_from_ending(tmp_path, monkeypatch):
+    def never_ending(copy, arguments, seconds):
+        status, output = run(copy, arguments, seconds)
+        return None if status == 1 else status, output
+
+    root, run = make_project(tmp_path / "project", monkeypatch), mutants._pytest
+    monkeypatch.setattr(mutants, "_pytest", never_ending)
+    mutant, test = Mutant(PATH, 7, SUMS.replace("2 * number", "3 * number")), "tests/far/test_far.py::test_double"
+    assert try_mutant(root, mutant, {test}, 100) == (Outcome.CAUGHT, test)
+    assert try_mutant(root, mutant, {test}, 0) == (Outcome.OUT_OF_TIME, "")
