@@ -7,13 +7,14 @@ from types import SimpleNamespace
 import pytest
 
 from memoradb.core.caller import Caller
-from memoradb.core.errors import ProposalDropped
+from memoradb.core.errors import ProposalDropped, StorageError
 from memoradb.core.origin import FINGERPRINT, Origin
 from memoradb.core.spaces import Spaces
 from memoradb.server.attempts import OUTDATED
 from memoradb.server.options import RequestOptions, restricted, to_headers
 from memoradb.server.request import Request
-from memoradb.server.writes import identified
+from memoradb.server.writes import Write, identified
+from memoradb.storage.engine import Engine
 from tests.server.served import serve
 
 CREATE = "CREATE (n:Note {text: $text}) RETURN n.space AS space, rand() AS chance"
@@ -153,3 +154,55 @@ def test_a_commit_that_was_ruled_out_stays_lost(served):
     for _ in range(2):
         answer = served.request("POST", "/api/v1/transactions/unknown/commit", {}, key).json()
         assert (answer["error"], served.database.storage.position) == ("TransactionLost", before + 1)
+
+
+@pytest.mark.parametrize(
+    ("statement", "is_repeated", "expected"),
+    [
+        ("CREATE ()", False, ["commit", "committed", "committed"]),
+        ("CREATE ({x: 1 / $zero})", False, ["confirm", "confirm"]),
+        ("CREATE ({x: 1 / $zero})", True, ["check_leads", "commit", "committed", "committed"]),
+        (None, False, ["commit", "committed", "committed"]),
+    ],
+)
+def test_no_outcome_is_told_before_it_is_durable_and_a_leader_could_ask_its_majority(
+    served, monkeypatch, statement, is_repeated, expected
+):
+    steps, commit, position = [], Engine.commit, served.database.storage.position + 1
+
+    async def committed(_, at):
+        steps.append("committed" if at == position else at)
+
+    async def confirm(_):
+        steps.append("confirm")
+
+    def committing(engine, transaction, wait=True):
+        steps.append("commit" if wait else "commit without waiting")
+        return commit(engine, transaction, wait)
+
+    monkeypatch.setattr(Write, "_committed", committed)
+    monkeypatch.setattr(Write, "_confirm", confirm)
+    monkeypatch.setattr(Write, "_check_leads", lambda _: steps.append("check_leads"))
+    monkeypatch.setattr(Engine, "commit", committing)
+    options = RequestOptions(key=next(KEYS), repeated=is_repeated)
+    if statement is None:
+        name = served.request("POST", "/api/v1/transactions", {}).json()["id"]
+        served.query("CREATE ()", transaction=name)
+    for _ in range(2):
+        if statement is None:
+            served.request("POST", f"/api/v1/transactions/{name}/commit", {}, to_headers(options))
+        else:
+            send(served, options, statement, {"zero": 0})
+    assert steps == expected
+
+
+@pytest.mark.parametrize("failure", [None, StorageError("The log is gone.")])
+def test_a_repetition_whose_first_outcome_cannot_be_read_is_in_doubt(served, monkeypatch, failure):
+    def outcome(*_):
+        if failure:
+            raise failure
+
+    options = RequestOptions(key=next(KEYS))
+    send(served, options)
+    monkeypatch.setattr(served.database.storage, "outcome", outcome)
+    assert send(served, options).json()["error"] == "OutcomeUnknown"

@@ -58,7 +58,7 @@ def expected_names_and_counts(db):
     return keys, labels, {"R": types["R"], "S": types["S"], None: len(links)}
 
 
-@campaigns.seeds(quick=4, soak=300)
+@campaigns.seeds(quick=2, long=6, soak=300)
 def test_names_and_counts_are_those_of_the_visible_elements_in_each_state_whichever_is_asked_first(seeds):
     for seed in seeds:
         chance, states = Random(seed), []

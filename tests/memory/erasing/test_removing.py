@@ -1,11 +1,14 @@
 """What stays is repaired after an erasure, and nothing of it is lost."""
 
-from itertools import pairwise
+from itertools import pairwise, product
 
 import pytest
 
 import memoradb
+from memoradb.core.temporal import at_instant
+from memoradb.memory.graph.erased import Identity, by_id, ids_in, named_source
 from tests.memory.erasing.graphs import build
+from tests.memory.graph.marks import marks_in
 
 
 @pytest.fixture
@@ -76,3 +79,48 @@ def test_a_long_chat_goes_on_without_a_message_of_its_second_page(db, monkeypatc
     db.memory.erase(text="Message e")
     assert len(db.memory.add(chat).ids) == 1
     assert db.execute("MATCH (m:Memory) RETURN count(m)").value() == 7
+
+
+def marks(db):
+    return marks_in(dict(db.storage.snapshot().notes))
+
+
+def test_the_ids_that_an_export_would_bring_back_are_marked_also_for_their_space(db):
+    build(db, "(it)-[:FROM]->(e:Episode), (it)-[:FROM]->(f:Episode {id: 'two words'}), (it)-[:IN_SESSION]->(s:Session)")
+    db.memory.erase("it")
+    assert sorted(marks(db).positions(ids_in(""))) == ["e", "it"]
+    assert by_id("e") in marks(db) and by_id("s") not in marks(db)
+
+
+@pytest.mark.parametrize("has_session", [False, True])
+def test_a_memory_is_marked_in_its_session_or_else_under_the_name_of_its_source(db, has_session):
+    session = "-[:IN_SESSION]->(chat:Session)" if has_session else ""
+    build(db, f"(s:MemorySource {{name: 'notes'}}), (it {{content: 'Five!', sources: ['s', 'unknown']}}){session}")
+    db.memory.erase("it")
+    places = ["s", "chat", named_source("notes")]
+    marked = [place for place in places if marks(db).has(Identity.of({"content": "Other"}, [place]))]
+    assert marked == ["s", "chat" if has_session else named_source("notes")]
+
+
+@pytest.mark.parametrize(
+    ("kind", "forms"),
+    [
+        ("imported_from: 's'", [("First", "ada", 1)]),
+        ("sources: ['s'], revision: 1", [("First", space, at) for space in ("ada", "bo") for at in (1, 2)]),
+        (
+            "sources: ['s']",
+            [(*form, at) for form in (("First", "ada"), ("First", "bo"), ("Second", "bo")) for at in (1, 2)],
+        ),
+    ],
+)
+def test_an_imported_memory_is_marked_under_each_reading_but_not_as_a_person_has_corrected_it(db, kind, forms):
+    build(db, f"(it {{content: 'First', space: 'ada', {kind}}})")
+    for change in ("m.at = $first", "m.content = 'Second', m.space = 'bo', m.at = $second"):
+        db.execute(f"MATCH (m) SET {change}", {"first": at_instant(10**9, 0), "second": at_instant(2 * 10**9, 0)})
+    db.memory.erase("it")
+    marked = [
+        (content, space, at)
+        for content, space, at in product(("First", "Second"), ("ada", "bo"), (1, 2))
+        if marks(db).has(Identity.of({"content": content, "space": space}, (), at_instant(at * 10**9, 0)))
+    ]
+    assert marked == forms

@@ -5,6 +5,7 @@ import tarfile
 import pytest
 
 import memoradb
+from memoradb.core.errors import ArgumentError
 from memoradb.storage.opening.check import check
 from tests.memory.stored.write import HERE
 from tests.traces import traces
@@ -71,6 +72,13 @@ def test_a_memory_with_a_reused_id_can_be_erased(store, by):
         assert db.execute("CALL db.erase($id) YIELD erasure RETURN erasure", {"id": element}).value() is None
         assert not db.memory.erase(text="lupus", dry_run=True).total
     assert check(str(store)).ok
+
+
+def test_a_hold_protects_a_memory_with_a_reused_id(store):
+    with memoradb.open(store) as db:
+        db.memory.hold(db.execute("MATCH (m:Memory {content: 'Ada has lupus'}) RETURN m.id").value())
+        with pytest.raises(ArgumentError, match="on hold"):
+            db.memory.erase(text="lupus")
 
 
 @pytest.mark.parametrize("store", ["store"], indirect=True)

@@ -1,20 +1,13 @@
 """Which items are taken for erased ones. Other machines and releases read the marks, so their spelling is fixed."""
 
-from types import SimpleNamespace as Having
-
 import pytest
 
 from memoradb.core.temporal import at_instant
-from memoradb.memory.graph.erased import Erased, Identity, by_id, ids_in, source_of
+from memoradb.memory.graph.erased import Identity, by_id, ids_in, source_of
+from tests.memory.graph.marks import marks_in
 
 WHOLE, EXACT = 1_700_000_000 * 10**9, 1_700_000_000 * 10**9 + 1
 MESSAGE = {"content": "Five!", "speaker": "user", "space": "ada"}
-
-
-def marks_in(notes):
-    """Return the marks of a store that has only these notes."""
-    writer, storage = Having(put_note=notes.__setitem__), Having(store=Having(notes=notes))
-    return Erased(Having(context=Having(writer=writer), layer=Having(engine=Having(storage=storage))))
 
 
 def having(marks):

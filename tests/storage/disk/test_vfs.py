@@ -6,16 +6,17 @@ import mmap
 import os
 import sys
 from collections.abc import Iterator
-from contextlib import nullcontext
+from contextlib import closing, nullcontext
 from pathlib import Path
 from types import SimpleNamespace
 
 import pytest
 
 import memoradb
+from memoradb.core import mappings
 from memoradb.core.errors import CorruptionError, DatabaseLocked, DiskFull, StorageError
 from memoradb.storage.disk import vfs as module
-from memoradb.storage.disk.vfs import RealVfs, _seek_and_write, translate, unless_in_use
+from memoradb.storage.disk.vfs import RealVfs, _mapped_over, _seek_and_write, translate, unless_in_use
 
 ROOT = Path(__file__).parents[3] / "storage"
 
@@ -492,3 +493,79 @@ def test_removing_the_lock_file_admits_no_second_writer(tmp_path, name):
     with pytest.raises(DatabaseLocked):
         RealVfs().lock(str(tmp_path / name))
     lock.release()
+
+
+# --- other systems, and hints to this one
+
+
+def imitate(monkeypatch, without=(), **different):
+    """Give the module an ``os`` of its own."""
+    names = {name: value for name, value in vars(os).items() if name not in without}
+    monkeypatch.setattr(module, "os", SimpleNamespace(**names | different))
+
+
+@pytest.mark.parametrize(
+    ("number", "is_excused"), [(errno.EACCES, True), (errno.EINVAL, True), (errno.EIO, False), (errno.ENOENT, False)]
+)
+def test_windows_opens_a_directory_for_writing_and_may_refuse_that(monkeypatch, number, is_excused):
+    flags = []
+    imitate(monkeypatch, name="nt", open=lambda _, given: (flags.append(given), failing(number)()))
+    with nullcontext() if is_excused else pytest.raises(StorageError):
+        RealVfs().sync_directory("folder")
+    assert flags == [os.O_RDWR | 0x2000]
+
+
+@pytest.mark.skipif(os.name == "nt", reason="Windows keeps what is mapped open")
+@pytest.mark.parametrize("is_blocking", [False, True])
+@pytest.mark.parametrize("binary", [0, 1 << 30])
+def test_a_file_is_opened_for_no_more_than_is_needed_with_the_flags_that_the_system_has(
+    tmp_path, monkeypatch, is_blocking, binary
+):
+    def opening(path, flags, *mode):
+        calls.append((flags, *mode))
+        return os.open(path, flags & ~binary, *mode)
+
+    calls, path = [], str(tmp_path / "file")
+    imitate(monkeypatch, ("O_CLOEXEC",), open=opening, **({"O_BINARY": binary} if binary else {}))
+    monkeypatch.setattr(mappings, "BLOCK_FILES", is_blocking)
+    with closing(RealVfs().open(path, create=True)) as file:
+        file.append(b"x")
+    RealVfs().open(path).close()
+    assert RealVfs().map(path) == b"x"
+    assert calls == [(os.O_RDWR | os.O_CREAT | binary, 0o644), (os.O_RDWR | binary, 0o644), (os.O_RDONLY | binary,)]
+
+
+def test_only_the_missing_part_is_reserved_and_a_hint_may_fail(monkeypatch, file):
+    def advise(_, *given):
+        calls.append(given)
+        failing(errno.EINVAL)()
+
+    calls = []
+    reserving = {"posix_fallocate": lambda _, *given: calls.append(given)}
+    imitate(monkeypatch, posix_fadvise=advise, POSIX_FADV_DONTNEED="write back", **reserving)
+    file.append(b"12345")
+    file.preallocate(19)
+    file.start_writing(2, 3)
+    assert calls == [(5, 14), (2, 3, "write back")]
+
+
+@pytest.mark.skipif(os.name == "nt", reason="Windows has no fixed mappings")
+@pytest.mark.parametrize(
+    ("offset", "begin", "size", "mapped"),
+    [(0, 0, 2.5, 2), (1, 0, 3, 3), (2, 1, 1, 1), (0, 0, 0.5, 0), (0.5, 0, 2, 0), (0, 0.5, 2, 0)],
+)
+def test_whole_pages_are_mapped_rather_than_copied(tmp_path, offset, begin, size, mapped):
+    offset, begin, size, mapped = (int(pages * mmap.PAGESIZE) for pages in (offset, begin, size, mapped))
+    target = memoryview(mmap.mmap(-1, PAGES))[begin : begin + size]
+    with open(a_file_of_pages(tmp_path), "rb") as file:
+        assert _mapped_over(file.fileno(), offset, target) == mapped
+        assert target == file.read()[offset : offset + mapped].ljust(size, b"\0")
+
+
+@pytest.mark.parametrize(("offset", "size"), [(0, 6), (3, 3), (5, 1), (6, 0), (2, 1)])
+def test_memory_may_be_filled_up_to_the_last_byte_of_a_file(tmp_path, offset, size):
+    (path := tmp_path / "file").write_bytes(b"abcdef")
+    RealVfs().map_over(str(path), offset, memoryview(target := bytearray(size)))
+    assert target == b"abcdef"[offset : offset + size]
+    with pytest.raises(CorruptionError):
+        RealVfs().map_over(str(path), offset, memoryview(bytearray(7 - offset)))
