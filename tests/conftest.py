@@ -90,7 +90,7 @@ def pytest_runtest_call(item: pytest.Item):
     before = sum(os.times()[:4])
     result = yield
     used = sum(os.times()[:4]) - before
-    is_quick = item.config.getoption("--quick") and not item.get_closest_marker("slow")
+    is_quick = item.config.getoption("--quick") and not any(map(item.get_closest_marker, ("slow", "walk")))
     if is_quick and used > QUICK_SECONDS_MAX:
         pytest.fail(f"This test used {used:.0f} s of processor time. Shorten it, or mark it `slow`.", pytrace=False)
     return result

@@ -19,7 +19,7 @@ import memoradb
 from tests.end_to_end.checkout import ROOT, clean_environment, copy_checkout, run
 
 # All are in one tier, since each tier would install again. The timeout allows for a busy machine and an empty cache.
-pytestmark = [pytest.mark.slow, pytest.mark.walk, pytest.mark.timeout(600)]
+pytestmark = [pytest.mark.slow, pytest.mark.timeout(600)]
 
 FOLDERS = sorted(p.parent.name for p in ROOT.glob("*/__init__.py") if p.parent.name not in ("tests", "bench"))
 

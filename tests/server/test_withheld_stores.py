@@ -19,7 +19,7 @@ from memoradb.server.mcp.catalogue import RESOURCES, TEMPLATES, tools_of
 from memoradb.server.mcp.relay import Client
 from tests.server.two_stores import Pair
 
-pytestmark = [pytest.mark.slow, pytest.mark.walk]
+pytestmark = pytest.mark.slow
 
 AS_MODEL = Options(origin=Origin("assistant"), caller=Caller(is_model=True))
 QUESTION = "Ada likes tea in the garden with a violin"

@@ -12,7 +12,6 @@ pytestmark = pytest.mark.slow
 FERRY = "The last ferry leaves at 21:40."
 
 
-@pytest.mark.walk
 def test_a_wrong_answer_is_traced_mended_and_undone(db, window, axe):
     db.memory.store("Is there a boat after dinner?", session="Island", speaker="Ada")
     id = db.memory.store(FERRY, session="Island", source="external_tool", about="ferry").id

@@ -19,7 +19,6 @@ from tests.waiting import eventually
 
 pytestmark = [
     pytest.mark.skipif(sys.platform == "linux", reason="`make test-windows` runs it under Wine"),
-    pytest.mark.walk,
     pytest.mark.timeout(900),
 ]
 
