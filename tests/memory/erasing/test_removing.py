@@ -17,6 +17,10 @@ def db():
         yield database
 
 
+def marks(db):
+    return marks_in(dict(db.storage.snapshot().notes))
+
+
 def links(db):
     statement = "MATCH (a)-[r]->(b) RETURN a.variable, type(r), b.variable, properties(r)"
     return sorted(map(tuple, db.execute(statement).rows))
@@ -67,6 +71,7 @@ def test_a_document_keeps_the_place_of_an_erased_item_and_goes_with_its_last(db)
     kept = "MATCH (d:ImportedDocument) RETURN d.keys, d.left_out"
     db.memory.erase("a")
     assert list(db.execute(kept).rows) == [(["erased", "import:b"], ["other pair"])]
+    assert marks(db).has(Identity.of({"content": "Text of a"}, ["d"]))
     db.memory.erase("b")
     assert not db.execute(kept).rows
 
@@ -79,10 +84,6 @@ def test_a_long_chat_goes_on_without_a_message_of_its_second_page(db, monkeypatc
     db.memory.erase(text="Message e")
     assert len(db.memory.add(chat).ids) == 1
     assert db.execute("MATCH (m:Memory) RETURN count(m)").value() == 7
-
-
-def marks(db):
-    return marks_in(dict(db.storage.snapshot().notes))
 
 
 def test_the_ids_that_an_export_would_bring_back_are_marked_also_for_their_space(db):

@@ -65,3 +65,15 @@ def test_a_refused_write_names_the_spaces_that_may_be_written(db, rights, named,
     with pytest.raises(MemQLError, match=f"may not write in {where}") as raised:
         memory_of(db, rights).store("Cake", space=named)
     assert raised.value.hint == hint
+
+
+@pytest.mark.parametrize(
+    ("rights", "changed"),
+    [(None, ["ada", "team"]), (Spaces(home="ada"), ["ada", "team"]), (Spaces.of(["ada", "team"]), ["ada"])],
+)
+def test_a_limited_caller_that_names_no_space_joins_names_only_at_home(db, rights, changed):
+    for space in ("ada", "team"):
+        db.memory.store("Robert sails", about="Robert", space=space)
+    memory_of(db, rights).join_names("Robert", "Bob")
+    joined = "MATCH (e:Entity {name: 'Robert'}) WHERE e.aliases IS NOT NULL RETURN e.space AS space ORDER BY space"
+    assert db.execute(joined).column("space") == changed

@@ -3,6 +3,7 @@
 import pytest
 
 import memoradb
+from memoradb.core.clock import ManualClock
 from memoradb.core.origin import MODEL_TOOL
 from memoradb.memory.operations.remind import remind
 from tests.memory.operations.clients import client
@@ -12,8 +13,9 @@ SESSIONS = {"first", "second", "third"}
 
 
 @pytest.fixture
-def db():
+def db(monkeypatch):
     with memoradb.open() as database:
+        monkeypatch.setattr(database.query_engine, "clock", ManualClock(1_800_000_000 * 10**9))
         for session in sorted(SESSIONS):
             answer(database, session)
         yield database
@@ -49,6 +51,7 @@ def test_a_session_is_left_out_only_if_no_other_is_working(db, working, expected
 
 def test_a_session_that_has_its_answer_is_no_longer_working(db):
     prompt(db, "first", "second")
+    db.query_engine.clock.advance(10**9)
     captured(db, "first", ("user", "Go on"), ("assistant", "Done."))
     assert left_out(db) == {"second"}
 

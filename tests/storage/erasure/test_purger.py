@@ -8,6 +8,7 @@ from itertools import count
 
 import numpy as np
 import pytest
+from msgspec.structs import replace
 
 import memoradb
 from memoradb.core.clock import ManualClock
@@ -22,6 +23,8 @@ from memoradb.storage.disk.purged import read_purged, write_purged
 from memoradb.storage.disk.vfs_memory import Crashed, Fault, MemoryVfs
 from memoradb.storage.engine import Engine
 from memoradb.storage.erasure import purger as module
+from memoradb.storage.log import cut
+from memoradb.storage.log.groups import GroupState
 from memoradb.storage.opening.check import check
 from tests.campaigns import SOAK_SEED, seeds
 from tests.traces import traces
@@ -213,6 +216,19 @@ def test_a_purge_in_the_background_waits_a_while_for_open_transactions(monkeypat
     (purger.start if is_started else purger.run)()
     eventually(lambda: not purger.is_due)
     assert len(pauses) == waits
+
+
+@pytest.mark.parametrize(
+    ("state", "is_searched"), [({}, False), ({"term": 2}, True), ({"hard_state": b"vote"}, True)], ids=str
+)
+def test_any_sign_of_a_members_log_makes_a_purge_look_for_entries_that_were_cut(monkeypatch, state, is_searched):
+    """``tests/cluster/test_erasure.py`` has such entries."""
+    purger, searches, search = pending().engine.purger, [], cut.blanking_cut
+    begin = purger.log.begin_segment
+    monkeypatch.setattr(purger.log, "begin_segment", lambda: replace(begin(), groups=(GroupState(0, **state),)))
+    monkeypatch.setattr(cut, "blanking_cut", lambda *given: searches.append(given) or search(*given))
+    purger.run()
+    assert bool(searches) == is_searched
 
 
 @pytest.mark.parametrize("obstacle", ["log", "checkpointer", "failure"])
