@@ -250,8 +250,9 @@ def test_a_store_of_an_earlier_release_can_be_encrypted(name, tmp_path):
     (path,) = {found.parent for found in folder.rglob("log") if found.is_dir()}
     audit = check(str(path)).audit
     assert traces(path, ["MEMORSEC"])
-    run("encrypt", "--data", path, "--key-file", tmp_path / "key")
+    assert encrypt(RealVfs(), str(path), KeySource(None, str(tmp_path / "key")))
     assert check(str(path)).audit == audit
+    run("encrypt", "--data", path, "--key-file", tmp_path / "key")  # it opens the store, which upgrades its memories
     assert (list(map(json.loads, dump(str(path)))) if "67932ab" in name else ask(folder)) == expected
     assert check(str(path)).ok and not traces(path, ["MEMORSEC"])
 
