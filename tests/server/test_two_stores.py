@@ -42,6 +42,7 @@ def test_every_memory_operation(pair):
     assert pair.problems, "the stores differ"
 
 
+@pytest.mark.timeout(600)  # half a minute of processor time, so a busy machine passes the usual limit
 def test_every_procedure(pair):
     kinds = {"INTEGER": "integer", "FLOAT": "number", "NUMBER": "number", "BOOLEAN": "boolean", "MAP": "object"}
     engine = pair.served[0].database.query_engine

@@ -1,6 +1,7 @@
 """Management commands on simulated voters and engines, while clients read and write."""
 
 from memoradb.cluster.management.messages import Command
+from memoradb.consensus.raft.messages import FORMAT
 from memoradb.fuzz.simulator.cluster import Cluster
 from memoradb.fuzz.simulator.pair.operator import submit
 from memoradb.fuzz.simulator.scenario import Scenario
@@ -24,4 +25,4 @@ def test_a_rolling_upgrade_ends_in_the_new_format() -> None:
     upgrades = [fault("upgrade", 500 * id, 100, id) for id in (1, 2, 3)]
     too_early, in_time = (fault("command", at, 0, 1, level=0.8) for at in (800, 2_200))  # this level finalises
     cluster = simulate(1, *upgrades, too_early, in_time, length=3_000, storage=True, managed=True, older=3, clients=1)
-    assert [cluster.nodes[id].agreed_format for id in (1, 2, 3)] == [3, 3, 3]
+    assert [cluster.nodes[id].agreed_format for id in (1, 2, 3)] == [FORMAT] * 3
