@@ -110,16 +110,8 @@ def run(root: Path, commit: str, arguments: list[str]) -> int:
     listing = root / STATE / "changed.txt"
     listing.parent.mkdir(parents=True, exist_ok=True)
     listing.write_text("\n".join(sorted(selection.tests)), "utf-8")
-    command = [
-        sys.executable,
-        "-m",
-        "pytest",
-        "-p",
-        "tests.harness.plugin",
-        f"--only-listed={listing}",
-        *arguments,
-        *files,
-    ]
+    options = ["-p", "tests.harness.plugin", f"--only-listed={listing}", f"--maxprocesses={len(files)}"]
+    command = [sys.executable, "-m", "pytest", *options, *arguments, *files]
     status = subprocess.call(command, cwd=root)
     return pytest.ExitCode.OK if status == pytest.ExitCode.NO_TESTS_COLLECTED else status
 

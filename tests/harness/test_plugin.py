@@ -52,7 +52,7 @@ def run(tmp_path, monkeypatch):
 @pytest.mark.parametrize("trouble", ["kill", "interrupt"])
 def test_a_run_goes_on_after_an_interruption(run, trouble):
     assert run("--resume", TROUBLE=trouble) == ALL[:3]
-    assert run("--resume", "-n", "2", "--dist", "loadfile") == ALL[1:]
+    assert run("--resume", "-n", "1", "--dist", "loadfile") == ALL[1:]
     assert run("--resume", "-k", "not skipped") == []
 
 
