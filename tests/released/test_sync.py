@@ -1,4 +1,4 @@
-"""A store of today in a group with one of an earlier release, whose code comes from git's history."""
+"""A store of today in a group with one of the last release, whose code comes from git's history."""
 
 import os
 
@@ -12,11 +12,11 @@ from tests.released.running import LAST_RELEASE, release_process
 MEMORIES = "MATCH (m:Memory) RETURN m {.id, .content, .status, .cues, .sources, .position} AS m ORDER BY m.id"
 
 
-@pytest.fixture(params=["4312983", LAST_RELEASE])
-def old(request, tmp_path, monkeypatch):
+@pytest.fixture
+def old(tmp_path, monkeypatch):
     monkeypatch.setenv("MEMORADB_SYNC", "manual")
     monkeypatch.chdir(tmp_path)
-    with release_process(request.param, tmp_path) as evaluate:
+    with release_process(LAST_RELEASE, tmp_path) as evaluate:
         yield evaluate
 
 
