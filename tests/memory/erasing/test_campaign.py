@@ -46,6 +46,7 @@ class History:
             self.live[id].append(marker)
 
     def ask_and_erase_the_question(self):
+        self.purge()  # one that is under way would blank the new question
         marker = next(self.markers)
         self.db.question_log.add(Asked(1, "hook", "remind", {"prompt": f"What does Ada own, {marker}?"}))
         self.db.question_log.flush()
