@@ -26,7 +26,6 @@ from .model.masking import mask_inputs
 from .operation import OPTIONS, Operation, Parameter
 
 if TYPE_CHECKING:
-    from memoradb.core.columns import IntArray
     from memoradb.memql.exec.runtime.context import Context
     from memoradb.memql.session import QueryEngine
 
@@ -38,6 +37,7 @@ if TYPE_CHECKING:
     from .provenance.staleness import Traced
     from .recall.kept import Kept
     from .recall.mentions import Entities
+    from .recall.messages import Inferred
     from .recall.stand_in import StandIn
     from .search.similar_pairs import Searches
 
@@ -106,8 +106,8 @@ class MemoryLayer:
         """What ``recall.chance`` has measured, each with the state of the store that it holds for."""
         self.entities: dict[tuple[str, ...] | None, Entities] = {}
         """The names of entities, by the spaces that were searched."""
-        self.off_record: dict[object, tuple[int, IntArray]] = {}
-        """The last result of ``off_record`` for what was searched, with its log position."""
+        self.inferred: tuple[object, dict[int, Inferred]] = None, {}
+        """How old messages are read before their upgrade, by slot, with the state of the store that this holds for."""
         self.searches: Searches | None = None
         self.traced: Traced | None = None
         """The last large result of ``staleness``, with all that it depends on."""
@@ -166,6 +166,7 @@ class MemoryLayer:
     def procedures(self) -> Iterator[Procedure]:
         """Return a procedure for every operation."""
         from .memory import OPERATIONS
+        from .operations.capture import capture
         from .operations.embedding import embedder, reembed
         from .operations.entities import changeEntities, readEntities
         from .operations.off_record import kept_out, leave_out
@@ -191,6 +192,7 @@ class MemoryLayer:
                 reembed,
                 adopt,
                 adopted,
+                capture,
                 end_documents,
                 enlist,
                 erased_among,

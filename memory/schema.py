@@ -1,7 +1,8 @@
 """The data model of memories: types, levels, sources, statuses, relations and indexes.
 
 Memories form an ordinary graph that MemQL can query. ``docs/memory/schema.md`` has what a query needs.
-``model.fields`` declares the properties that callers give. The layer keeps these for itself:
+``model.fields`` declares the properties that callers give, and ``model.conversation`` those of messages.
+The layer keeps these for itself:
 
 ======================================= ================================================================================
 ``own_trust``, ``own_valid_to``         The given values, while sources cap the trust or ``ended_by`` sets the end.
@@ -16,7 +17,8 @@ Memories form an ordinary graph that MemQL can query. ``docs/memory/schema.md`` 
 ``readmitted``                          Whether it was imported with ``--erased``.
 ``kept``                                Whether a machine kept it when another had erased it.
 ``position``, ``heading``               Its place in a note, and its heading path if a correction left that out.
-``branch``, ``changed``, ``unprompted`` Of a captured answer: the branch, the changed files, and that nobody asked.
+``unprompted``                          Of a captured reply, for 0.3.0: that nobody typed a prompt.
+``inferred``                            The values that an upgrade has added, and that sync leaves out.
 ``distilled``, ``cued``                 The runs of the language model that wrote it, and that were asked for its cues.
 ``distilled_up_to``                     That a model has read its session this far.
 ``received_from``, ``synced``           The machine that it came from, and its record for sync.

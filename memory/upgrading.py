@@ -11,6 +11,8 @@ from importlib import import_module
 from typing import TYPE_CHECKING, Any, Final
 
 if TYPE_CHECKING:
+    from types import ModuleType
+
     from memoradb.storage.changeset import Changeset
     from memoradb.storage.engine import Engine
 
@@ -30,6 +32,9 @@ _ENDED_EARLY: Final = f"""\
 {_EACH} AND m.status = 'ended' AND NOT coalesce(m.locked, false)
 MATCH (m)<-[:SUPERSEDES]-(n:Memory) WHERE n.id = m.ended_by AND n.valid_from > $now AND n.valid_from <> n.at
 RETURN DISTINCT node"""
+_OLD_MESSAGES: Final = f"""\
+{_EACH} AND m:Observation AND m.message IS NULL AND coalesce(m.speaker, m.role) IS NOT NULL
+MATCH (m)-[:IN_SESSION]->() RETURN DISTINCT node"""
 
 
 def _with_other_days(call: Call, nodes: list[int]) -> list[int]:
@@ -48,9 +53,15 @@ def _ended_early(call: Call, nodes: list[int]) -> list[int]:
     return [node for (node,) in rows]
 
 
+def _old_messages(call: Call, nodes: list[int]) -> list[int]:
+    rows: list[Any] = call.rows(_OLD_MESSAGES, nodes=nodes)
+    return [node for (node,) in rows]
+
+
 UPGRADES: Final[dict[str, Callable[[Call, list[int]], list[int]]]] = {
     "days": _with_other_days,
     "successions": _ended_early,
+    "conversations": _old_messages,
 }
 """In their order, the name of each upgrade, which is its module in ``upgrades/``, and what finds the memories that may
 need it among some nodes."""
@@ -100,4 +111,9 @@ def upgrade(call: Call, nodes: Iterable[int], names: Iterable[str] = UPGRADES) -
         return
     for name in names:
         if old := UPGRADES[name](call, wanted):
-            import_module(f"{__package__}.upgrades.{name}").upgrade(call, old)
+            module_of(name).upgrade(call, old)
+
+
+def module_of(name: str) -> ModuleType:
+    """Load an upgrade. Call this only for old data."""
+    return import_module(f"{__package__}.upgrades.{name}")

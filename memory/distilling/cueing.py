@@ -15,8 +15,8 @@ from typing import Any, Final
 
 from ..call import Call, first_id_at
 from ..model.changing import Edit
+from ..model.conversation import IS_SPOKEN
 from ..model.cues import make_cue_index, with_stale_vectors
-from ..schema import CAPTURED
 from ..storing.withholding import policy_of
 from . import prompts
 from .answers import cues_by_number
@@ -32,8 +32,7 @@ TEXT_BYTES_MAX: Final = 600
 _LACKS_CUES: Final = f"""\
 m.cues IS NULL AND m.cued IS NULL AND m.received_from IS NULL AND m.at >= datetime($since)
   AND NOT coalesce(m.locked, false) AND NOT coalesce(m.personal, false)
-  AND NOT (m:Observation AND coalesce(m.role, m.speaker) IS NOT NULL) AND $given
-  AND NOT EXISTS {{ (m)-[:IN_SESSION]->(s:Session) WHERE s.id STARTS WITH '{CAPTURED}:' }}"""
+  AND m.message IS NULL AND NOT {IS_SPOKEN} AND $given"""
 _SPACES: Final = f"MATCH (m:Memory) WHERE {_LACKS_CUES} RETURN coalesce(m.space, '') AS space, min(m.id) ORDER BY space"
 _NEXT: Final = f"""\
 MATCH (m:Memory) WHERE coalesce(m.space, '') = $space AND {_LACKS_CUES}

@@ -15,6 +15,7 @@ from memoradb.core.temporal import DateTime
 
 from ..call import Call, first_id_at
 from ..local_time import local, moment_of
+from ..model.conversation import IS_SPOKEN
 from ..model.cues import make_cue_index
 from ..model.status import has_status
 from ..schema import CURRENT, IS_MEMORY, TRUST, level_of
@@ -37,7 +38,7 @@ KNOWN_SHARE: Final = 0.25
 _SEARCHES_MAX: Final = 24
 _KNOWN_CHARACTERS_MAX: Final = 400
 
-_IS_MESSAGE: Final = "m:Observation AND coalesce(m.role, m.speaker) IS NOT NULL AND m.at >= datetime($since)"
+_IS_MESSAGE: Final = f"{IS_SPOKEN} AND m.at >= datetime($since)"
 _FIELDS: Final = """\
 m {.id, .content, .speaker, .role, .at, .project, .source, .trust, .metadata, .pinned, .locked, .held, .reviewed,
   .received_from}"""
@@ -141,15 +142,15 @@ def given(call: Call, ids: Iterable[str]) -> dict[str, Any]:
 def redacted(call: Call, space: str | None, memories: Iterable[Any]) -> list[Shown]:
     """Leave out private parts, secrets and the details of hidden memories, which a program may have stored.
 
-    A message of a turn that is off the record gets an empty text.
+    A message that is excluded gets an empty text.
     """
-    from memoradb.storage.view import Element  # loads NumPy
+    from ..provenance.derivation import read, slots_of  # these load NumPy
+    from ..recall.messages import Messages
 
-    from ..recall.off_record import off_record
-    from ..recall.space import Space
-
-    within = Space(call, space, CURRENT, noted=False)
-    left_out = set(within.view.property(Element.NODE, off_record(call, within), "id").values())
+    memories = list(memories)
+    slots = slots_of(call, (memory["id"] for memory in memories))
+    excluded = slots.compress(Messages(call, call.context.view, slots).are_excluded())
+    left_out = {id for _, id in read(call, excluded, "id")}
     redaction = Redaction(call.rows(HIDDEN, space=space))
     masked = [(one, redaction.masked(without_private(str(one["content"])))[0]) for one in memories]
     return [Shown(one, "" if one["id"] in left_out else redaction.storable(text).strip()) for one, text in masked]

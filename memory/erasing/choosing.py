@@ -11,6 +11,7 @@ from memoradb.core.pieces import checked
 from ..graph.facts import KEY_PREFIX
 from ..graph.membership import source_in
 from ..graph.names import key_of
+from ..model.conversation import REPLIES
 from ..model.visibility import is_admitted
 from ..schema import RESTS_ON
 from ..text.contact_details import details_in
@@ -136,7 +137,7 @@ class Choice:
     def _quoting(self) -> Iterator[Node]:
         """Yield the summaries, findings, episodes and steps that repeat a whole text without a link to it."""
         others = self.past.of("Episode", *_TRACE)
-        others += (node for node in self.past.of("Memory") if "Summary" in node.labels or "branch" in node.values)
+        others += (node for node in self.past.of("Memory") if "Summary" in node.labels or _is_reply(node))
         return self._repeating(others)
 
     def quotes(self) -> Quotes:
@@ -202,6 +203,11 @@ class Choice:
             merged = (kept for kept in node.ends("SUPERSEDES", outgoing=False) if _is_merged(node, kept))
             found |= dict.fromkeys(merged, "it was merged into this")
         return {node: found[node] for node in left if node in found}
+
+
+def _is_reply(node: Node) -> bool:
+    """Return whether an assistant answered with it. Before the upgrade, only a ``branch`` shows that."""
+    return node.last("message") in REPLIES or "branch" in node.values
 
 
 def _hashed_keys(node: Node) -> Iterator[str]:

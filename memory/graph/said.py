@@ -4,6 +4,7 @@ What was said is a set of *cells*, each of which can be edited alone. The cell `
 and every other property is a cell of its own. A memory's claim has its ``life``, which is the status that it was given,
 and its ``expiry``, the end that it was given. While ``ended_by`` is set, ``own_valid_to`` keeps that end.
 Likewise, ``own_refers_to`` keeps the days in a claim that an upgrade has worked out again.
+A value that is listed in ``inferred`` was added by an upgrade, which each machine runs for itself.
 
 Nothing is derived for a retracted or locked memory. It keeps the validity that it had, which so counts as said.
 """
@@ -25,8 +26,9 @@ DERIVED: Final = frozenset((*VALIDITY, "trust", "own_trust", "own_refers_to", "l
 LIVES: Final = ("proposed", "active", "pending", "ended", "archived", "retracted")
 """Of two concurrent claims, the one whose life comes later here keeps the id. A hidden one beats them all."""
 _NAMING: Final = frozenset(("id", "key", "name", "origin", "text", "space", "claim"))
+_INFERABLE: Final = ("message", "excluded", "kind")
 _CLAIM: Final = frozenset((*named(Use.CLAIM), "claim"))
-_LOCAL: Final = BOOKKEEPING | {"reviewed_earlier"}
+_LOCAL: Final = BOOKKEEPING | {"reviewed_earlier", "inferred"}
 _LOCAL_TO_SESSION: Final = _LOCAL | {"last", "turn", "turn_offset"}
 
 
@@ -45,6 +47,28 @@ def expiry_of(memory: Mapping[str, Any]) -> Any:
     return own if is_cut_short else None
 
 
+def inferred_in(properties: Mapping[str, Any]) -> list[str]:
+    """Return the names of the properties that still have the value that an upgrade gave them.
+
+    >>> inferred_in({"message": "reply", "excluded": "rewound", "inferred": ["excluded=private", "message=reply"]})
+    ['message']
+    """
+    entries = properties.get("inferred")
+    if not isinstance(entries, list):
+        return []
+    pairs = (str(entry).partition("=") for entry in entries)
+    return [name for name, _, value in pairs if name in _INFERABLE and properties.get(name) == value]
+
+
+def with_inferred(properties: Mapping[str, Any], values: Mapping[str, str]) -> dict[str, Any]:
+    """Return the properties to set, so that a node has these inferred values where nothing else was said."""
+    earlier = {name: properties[name] for name in inferred_in(properties)}
+    new = {name: value for name, value in values.items() if properties.get(name) is None or name in earlier}
+    if new.items() <= earlier.items():
+        return {}
+    return new | {"inferred": sorted(f"{name}={value}" for name, value in (earlier | new).items())}
+
+
 def said(labels: Iterable[str], properties: Mapping[str, Any]) -> dict[str, Any]:
     """Return the cells of a node.
 
@@ -54,6 +78,8 @@ def said(labels: Iterable[str], properties: Mapping[str, Any]) -> dict[str, Any]
     labels = sorted(labels)
     is_memory, local = "Memory" in labels, _LOCAL_TO_SESSION if "Session" in labels else _LOCAL
     cells = {name: value for name, value in properties.items() if value is not None and name not in local}
+    for name in inferred_in(properties):
+        cells.pop(name, None)
     if is_memory and "own_refers_to" in cells:
         cells.pop("refers_to", None)
         if days := cells.pop("own_refers_to"):

@@ -89,6 +89,10 @@ class Writes:
                 self.details[node] = found[0][1]
         return self._ids[node] is not None
 
+    def id_of(self, node: Node) -> int | None:
+        """Return the id of a node, or None unless it is stored."""
+        return self._ids[node] if self.find(node) and self._ids[node] != _PLANNED else None
+
     def node(self, label: str, key: str, space: str | None) -> Node:
         """Identify a node of a memory in ``space``."""
         return (label, key, around(self._call, space)) if label in _NAMED else (label, key)

@@ -71,7 +71,9 @@ def _given(
     call: Call, found: list[Found], question: str | None, selection: Mapping[str, Any], *, has_sections: bool = True
 ) -> list[Found]:
     """Add the sections of notes to the results, and record all that they quote as given."""
-    quotes: list[Found | Quote] = [quote for memory in found for quote in (memory.in_reply_to, memory.reply) if quote]
+    quotes: list[Found | Quote] = []
+    for memory in found:
+        quotes += filter(None, (memory.in_reply_to, memory.reply, memory.follow_up))
     if has_sections and any(memory.heading for memory in found):
         from ..search.sections import with_sections  # loads NumPy
 

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 from itertools import pairwise
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 
 from ..call import Call
 from ..graph.predicates import spellings
@@ -23,11 +23,19 @@ _WITH_PREDICATE: Final = "MATCH (m:Memory) WHERE m.predicate IN $names RETURN m.
 _RESTING: Final = f"{_EACH} MATCH (n)<-[:{'|'.join(RESTS_ON)}]-(m:Memory) RETURN DISTINCT id(m)"
 _MEMBERS: Final = f"""\
 {_EACH} OPTIONAL MATCH (n)<-[:IN_SESSION]-(m:Memory)
-RETURN node, n.last, m.id, id(m), [(m)-[r:NEXT]-(:Memory) | [id(r), id(startNode(r)), id(endNode(r))]]"""
+RETURN node, n.last, m.id, m.follows, id(m), [(m)-[r:NEXT]-(:Memory) | [id(r), id(startNode(r)), id(endNode(r))]]"""
 _UNCHAIN: Final = "UNWIND $links AS link MATCH ()-[r]->() WHERE id(r) = link DELETE r"
 _CHAIN: Final = """\
 UNWIND $rows AS row MATCH (a) WHERE id(a) = row[0] MATCH (b) WHERE id(b) = row[1] CREATE (a)-[:NEXT]->(b)"""
 _LAST: Final = "UNWIND $rows AS row MATCH (s) WHERE id(s) = row[0] SET s.last = row[1]"
+
+
+class _Member(NamedTuple):
+    """A memory of a session. These sort in the order of the conversation."""
+
+    anchor: str
+    id: str
+    node: int
 
 
 def surroundings(call: Call, node_ids: Iterable[int]) -> set[int]:
@@ -64,22 +72,25 @@ def _sorted_out(call: Call, nodes: list[int]) -> tuple[set[str], set[str], set[i
 
 
 def chain(call: Call, sessions: Iterable[int]) -> None:
-    """Link the memories of each session by ``NEXT`` in the order of their ids, and set its ``last``."""
-    members: dict[tuple[int, str | None], set[tuple[str, int]]] = {}
+    """Link the memories of each session by ``NEXT`` in the order of their ids, and set its ``last``.
+
+    A message that was stored late stands after the one that it ``follows``.
+    """
+    members: dict[tuple[int, str | None], set[_Member]] = {}
     there: dict[int, tuple[int, int]] = {}
     rows: list[Any] = call.rows(_MEMBERS, nodes=sorted(sessions))
-    for session, last, id, node, links in rows:
+    for session, last, id, follows, node, links in rows:
         own = members.setdefault((session, last if last is None else str(last)), set())
         if isinstance(id, str):
-            own.add((id, node))
+            own.add(_Member(follows if isinstance(follows, str) else id, id, node))
             there.update((link, (start, end)) for link, start, end in links)
-    missing = {(a[1], b[1]) for own in members.values() for a, b in pairwise(sorted(own))}
+    missing = {(a.node, b.node) for own in members.values() for a, b in pairwise(sorted(own))}
     wrong: list[int] = []
     for link, ends in there.items():
         if ends not in missing:
             wrong.append(link)
         missing.discard(ends)
-    lasts = [[node, new] for (node, last), own in members.items() if (new := max(own)[0] if own else None) != last]
+    lasts = [[node, new] for (node, last), own in members.items() if (new := max(own).id if own else None) != last]
     if wrong:
         call.rows(_UNCHAIN, links=wrong)
     for statement, changes in ((_CHAIN, [list(ends) for ends in sorted(missing)]), (_LAST, lasts)):

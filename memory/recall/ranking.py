@@ -18,7 +18,7 @@ standing   A person states a lasting habit, preference or instruction.
 exact      The passage has an identifier of the question as a whole, in any spelling. Its value is the
            IDF-weighted share of the question's terms that are in identifiers, so a passing mention counts little.
 assistant  The assistant said it and the question is not about its replies. Most questions concern what people said.
-captured   Instead of that in a captured session: least for a final answer, most for narration. See ``turns``.
+captured   Instead of that in a coding session: least for a final answer, most for narration. See ``turns``.
 project    If the caller works in one: 1 in that project, 0.5 for what holds everywhere, and 0 in another.
 subject    The question names an entity that the memory is about. It counts fully if the name is 0.4 of the question.
 link       One of the best hits leads here, and this has words of the question that it lacks. See ``links``.
@@ -54,6 +54,7 @@ from memoradb.storage.text.scoring import Scorer
 from memoradb.storage.text.tokens import tokens
 
 from ..graph.projects import present_names
+from ..model.conversation import role_of
 from ..model.visibility import are_admitted
 from ..schema import CLEAR_FIT, CURRENT
 from ..selection import selected_project, spaces_of
@@ -69,16 +70,14 @@ from .later import BEYOND, later_first
 from .links import CHOICE, Links
 from .listing import in_listed_order
 from .meaning import Meaning, say_only_words
-from .off_record import off_record
 from .outline import title_of
 from .own_session import outside_own_session
 from .patterns import STANDING_TERMS, is_standing, names_time
 from .question import QUESTION_MAX, Question, understand, written
 from .sessions import about_sessions, sessions_of
 from .space import Passage, Space, among
-from .speakers import role_of
 from .times import WITHIN, Calendar, fit_of_date
-from .turns import Turns, turns_of
+from .turns import CodingTurns, coding_turns, with_quotes
 from .why import LISTED, NEAR_IN_MEANING, why
 
 if TYPE_CHECKING:
@@ -144,7 +143,8 @@ class Hit(Struct, frozen=True):
     """The id of a later memory on its subject, which is put before it; see ``later``."""
     in_reply_to: Passage | None = None
     reply: Passage | None = None
-    """What the other side of a captured session said before and after it; see ``turns``."""
+    follow_up: Passage | None = None
+    """The rest of its turn in a dialogue; see ``turns``."""
 
 
 class Recalled(Struct, frozen=True):
@@ -168,8 +168,8 @@ def recall(
 
     Apart from ``space``, ``statuses`` and ``current_project``, the selection does not affect scores, except that no
     link passes through a memory of another ``project`` or with other ``metadata``, which may be somebody else's.
-    Without a question, the order is that of ``listing``. With ``as_turns``, captured messages follow ``turns``,
-    and a model gets none that is ``off_record``.
+    Without a question, the order is that of ``listing``. With ``as_turns``, messages come with their ``turns``.
+    A model gets none that is excluded.
     """
     statuses = {*(selection.get("statuses") or CURRENT)}
     searched = {*statuses, *CURRENT} if "ended" in statuses else statuses
@@ -186,9 +186,9 @@ def recall(
         filters.append(lambda rows: are_admitted(space.view, space.version.slots.take(rows)))
     if searched != statuses:
         filters.append(lambda rows: space.have_status(rows, statuses) | have_lapsed(space, call, rows))
-    if as_turns and call.is_by_model and len(unsaid := off_record(call, space)):
-        filters.append(lambda rows: ~among(space.version.slots.take(rows), unsaid))
-    turns = turns_of(space) if as_turns else None
+    if call.is_by_model and "Session" in space.view.labels():
+        filters.append(lambda rows: ~space.messages(rows).are_excluded())
+    turns = coding_turns(space) if as_turns else None
     if turns and selection.get("session") is None:
         here = selection.get("current_project") or ()
         filters += outside_own_session(call, space, selection.get("current_session"), here)
@@ -198,7 +198,8 @@ def recall(
         wanted = [*narrowing, *([lambda rows: ~turns.are_narration(rows)] if turns else [])]
         rows = in_listed_order(space, [*wanted, *quotable], projects)
         hits = _listed(call, space, rows[: 2 * k])  # a turn has two messages
-        return Recalled(1.0, turns.gathered(hits, k, (), quotable, narrowing) if turns else hits[:k])
+        hits = turns.gathered(hits, k, (), quotable, narrowing) if turns else hits[:k]
+        return Recalled(1.0, with_quotes(space, hits, (), quotable) if as_turns else hits)
     cites = "distilled" in space.view.property_keys()
     ranking = Ranking(call, space, question, lap, projects=projects, cites=cites, turns=turns)
     if ranking.meaning is None and not ranking.asked.is_about_date and question.strip():
@@ -210,7 +211,8 @@ def recall(
         wider = search()  # it may lack the passage that fits the question itself best
         found = replace(wider, fit=max(found.fit, wider.fit))
     hits = turns.gathered(found.hits, count, ranking.terms, quotable, narrowing) if turns else found.hits
-    return replace(found, hits=later_first(call, space, hits, k, question, [*narrowing, *quotable]))
+    hits = later_first(call, space, hits, k, question, [*narrowing, *quotable])
+    return replace(found, hits=with_quotes(space, hits, ranking.terms, quotable) if as_turns else hits)
 
 
 def _listed(call: Call, space: Space, rows: IntArray) -> list[Hit]:
@@ -240,7 +242,7 @@ class Ranking:
         projects: Sequence[str] = (),
         *,
         cites: bool = False,
-        turns: Turns | None = None,
+        turns: CodingTurns | None = None,
         searched: Searched | None = None,
     ) -> None:
         self._call, self._cites, self._turns, self._among = call, cites, turns, searched

@@ -22,6 +22,7 @@ from ..graph.spaces import searched
 from ..schema import TEXT_INDEX, TEXT_OPTIONS
 from .kept import Kept
 from .mentions import Entities
+from .messages import Messages
 from .stand_in import StandIn
 
 if TYPE_CHECKING:
@@ -120,6 +121,14 @@ class Space:
     def property(self, rows: IntArray, key: str) -> Column:
         """Read a property of each passage's memory."""
         return self.view.property(Element.NODE, self.version.slots.take(rows), key)
+
+    def messages(self, rows: IntArray) -> Messages:
+        """Read the place of each passage's memory in its conversation."""
+        return self.messages_in(self.version.slots.take(rows))
+
+    def messages_in(self, slots: IntArray) -> Messages:
+        """Read the place of some memories in their conversations."""
+        return Messages(self._call, self.view, slots.astype(np.int64))
 
     def of_all_rows(self, key: str) -> NDArray[np.object_]:
         """Read a property for every row of the index, and keep it for later statements."""

@@ -22,17 +22,6 @@ _AMBIGUOUS: Final = (
 """Names that are also ordinary words. They match a speaker only when capitalised."""
 
 
-def role_of(speaker: str | None, role: str | None) -> str:
-    """Return ``role`` if given, else ``assistant`` for a speaker of that name and ``person`` for any other.
-
-    >>> role_of("Assistant", None), role_of("Ann", None), role_of("Ann", "assistant")
-    ('assistant', 'person', 'assistant')
-    """
-    if role is None:
-        return "assistant" if speaker is not None and speaker.casefold() == "assistant" else "person"
-    return role
-
-
 @lru_cache(maxsize=4_096)
 def _words(name: str) -> frozenset[str]:
     return frozenset(() if name.casefold() in _ROLES else map(fold, tokens(name)))

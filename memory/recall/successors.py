@@ -27,12 +27,12 @@ from ..conflicts.updates import outdates
 from ..graph.facts import KEY_PREFIX
 from ..graph.names import speaker_of
 from ..local_time import is_announced
+from ..model.conversation import role_of
 from ..model.status import would_lapse
 from ..schema import CURRENT, MEDIUM, level_of
 from .closeness import Closeness
 from .filters import Filter
 from .space import Space
-from .speakers import role_of
 
 if TYPE_CHECKING:
     from ..call import Call

@@ -46,10 +46,14 @@ _Periods: TypeAlias = tuple[IntArray, IntArray, IntArray]
 
 
 class Calendar:
-    """The days on which the passages of a space were said, and that they refer to. Read only for a dated question."""
+    """The days on which the passages of a space were said, and that they refer to. Read only for a dated question.
 
-    def __init__(self, space: Space, now: DateTime) -> None:
-        self._space, self._zone = space, zone_of(space.view)
+    With the ascending ``rows``, only what these refer to is read.
+    """
+
+    def __init__(self, space: Space, now: DateTime, rows: IntArray | None = None) -> None:
+        self._space, self._zone, self._rows = space, zone_of(space.view), rows
+        self._scope = "of all" if rows is None else "of some"
         self.today = local(now, self._zone).days
         self.coming: Days = (self.today, self.today + _COMING_DAYS)
         """The range that "coming up" stands for. Only what a memory refers to can be in it."""
@@ -126,7 +130,8 @@ class Calendar:
         space = self._space
         if "refers_to" not in space.view.property_keys():
             return _periods([], [])
-        kept, rows = space.kept.setdefault("referred", Kept(("refers_to",))), space.corpus.rows()
+        kept = space.kept.setdefault(f"referred {self._scope}", Kept(("refers_to",)))
+        rows = space.corpus.rows() if self._rows is None else self._rows
         table = kept.get(space.view, space.version.slots.take(rows), self._read_referred)
         named = (~np.isnan(table[:, 0, 0])).nonzero()[0]  # few have a first period
         rows, table = rows.take(named), table.take(named, axis=0)
@@ -146,7 +151,9 @@ class Calendar:
 
         corpus, signs = space.corpus, list(dict.fromkeys(space.reader.settings.analyze(SIGNS)))
         rows = distinct(corpus.containing(corpus.bounds(corpus.tokens(signs)))[1].astype(np.int64))
-        kept = space.kept.setdefault("recurring", Kept(("content",)))
+        if self._rows is not None:
+            rows = rows.compress(among(rows, self._rows))
+        kept = space.kept.setdefault(f"recurring {self._scope}", Kept(("content",)))
         table = kept.get(space.view, space.version.slots.take(rows), read)
         found: dict[Weekly | Yearly, list[int]] = {}
         for place in checked(table.nonzero()[0].tolist()):

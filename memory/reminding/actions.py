@@ -35,13 +35,8 @@ _IS_APPROVED: Final = "(m.distilled IS NULL OR m.source = 'human_curation')"
 
 _CANDIDATES: Final = """\
 UNWIND $nodes AS node MATCH (m:Memory) WHERE id(m) = node AND {active} AND {approved}
-  AND (m.project IS NULL OR m.project IN $projects)
-  AND NOT coalesce(m.source, '') IN ['external_api', 'external_tool']
-  AND (m.speaker IS NULL OR coalesce(m.source, 'human_curation') = 'human_curation' OR m.pinned OR m:Preference|Decision
-    OR NOT EXISTS {{ (m)-[:IN_SESSION]->() }})
 WITH m ORDER BY coalesce(m.pinned, false) DESC, coalesce(m.importance, 3) DESC, m.at DESC
 RETURN coalesce(m.pinned, false) OR m:Preference, {hit}"""
-"""The messages of captured, added and imported conversations have a speaker, a session and a source."""
 _STRICT: Final = re.compile(
     r"\b(?:never(?! \w*[^\Ws]s )|must|(?<!to )avoid|do not|don['\u2019]t|forbidden|not allowed)\b", re.IGNORECASE
 )
@@ -74,14 +69,14 @@ def add_named_rules(
     terms = space.reader.settings.analyze(" ".join([*(" ".join(words[:2]) for words in commands), *files]))
     slots: dict[int, None] = {}
     for postings in sorted(space.corpus.postings(list(dict.fromkeys(terms))), key=lambda found: len(found.rows)):
-        rows = postings.rows.compress(~space.of_all_rows("branch").take(postings.rows).astype(bool))
+        rows = situation.standing(space, postings.rows)
         slots.update(dict.fromkeys(space.version.slots.take(rows).tolist()))
     if not slots:
         return "", []
     nodes = space.view.ids(Element.NODE, np.array(list(slots)[:CANDIDATES_MAX], np.int64)).tolist()
     statement = _CANDIDATES.format(active=has_status(call, ["active"]), approved=_IS_APPROVED, hit=HIT)
     chosen, named_commands, named_files = [], list[str](), list[str]()
-    for is_standing, *fields in call.rows(statement, nodes=nodes, projects=list(situation.projects)):
+    for is_standing, *fields in call.rows(statement, nodes=nodes):
         row, sentences = tuple(fields), re.split(r"(?<=[.!?])\s+|\n", str(fields[-1])[:READ_MAX])
         rule = "\n".join(filter(_DIRECTIVE.search, sentences))
         is_literal = not rule  # its grammar is unknown, so any mention counts

@@ -10,10 +10,10 @@ import numpy as np
 from numpy.typing import NDArray
 
 from memoradb.core.columns import BoolArray, IntArray
-from memoradb.core.folders import is_absolute, is_within
 from memoradb.storage.view import Element
 
 from ..call import Call
+from ..model.conversation import Kind
 from ..recall.filters import Filter
 from ..recall.sessions import sessions_of
 from ..recall.space import Space
@@ -23,7 +23,8 @@ from ..selection import session_in
 from ..text.dates import Days
 from ..threads.finding import Finder
 from ..threads.quoting import Thread
-from ..threads.turns import Turns, in_projects
+from ..threads.turns import Turns
+from ..upgrading import module_of
 from .offer import Situation
 from .prompts import mentions
 
@@ -71,25 +72,18 @@ class Notes:
         return self.finder.saying(error, lambda said: mentions(said, error))
 
     def _hold_here(self, rows: IntArray) -> BoolArray:
-        """Return a mask of the passages whose threads are offered.
-
-        Earlier releases gave a plain folder no project, and noted it as the ``branch`` of longer answers. So a folder
-        also gets the sessions without a project, unless they name only other folders.
-        """
+        """Return a mask of the passages whose threads are offered. What was captured in no project stays there."""
         space, situation = self._space, self._situation
-        holds = in_projects(space, situation.projects, rows)
-        if situation.is_repository or not situation.projects:
+        holds = situation.offers(space, rows)
+        if not situation.projects:
             return holds
-        unplaced = (~holds & space.in_projects(rows, [None])).nonzero()[0]
-        sessions, noted = sessions_of(space, rows[unplaced]), space.of_all_rows("branch").take(rows[unplaced])
-        folders = {name for name in noted.tolist() if isinstance(name, str) and is_absolute(name)}
-        own = {name for name in folders if name in situation.projects or is_within(name, situation.branch or "")}
-
-        def name_one_of(names: set[str]) -> BoolArray:
-            is_named = np.fromiter((isinstance(name, str) and name in names for name in noted), np.bool_, len(noted))
-            return np.isin(sessions, sessions.compress(is_named))
-
-        holds[unplaced] = name_one_of(own) | ~name_one_of(folders)
+        general = (holds & space.in_projects(rows, [None])).nonzero()[0]
+        messages = space.messages(rows.take(general))
+        captured = general.compress(messages.are_in(Kind.CODING))
+        holds[captured] = False
+        if len(captured) and not situation.is_repository:
+            here = module_of("folders").were_captured_in
+            holds[captured] = here(space, rows.take(captured), situation.projects, situation.branch or "")
         return holds
 
     def _branches(self) -> NDArray[np.object_]:

@@ -5,14 +5,17 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Sequence
 from typing import Final, NamedTuple
 
+import numpy as np
 from msgspec.structs import replace
 
 from memoradb.core.cancellation import check_cancelled
+from memoradb.core.columns import BoolArray, IntArray
 from memoradb.core.repository import Place
 
 from ..activity.conversations import Conversation
 from ..call import Call
 from ..model.headings import own_text
+from ..recall.space import Space
 from ..search.hits import Found
 from ..search.lines import Excerpt, Quotation, line_of
 from ..text.secrets import without_secrets
@@ -38,6 +41,27 @@ class Situation(NamedTuple):
     def is_repository(self) -> bool:
         """Whether the project is a git repository, and not a plain folder."""
         return Place(tuple(self.projects), self.branch or "").is_repository
+
+    def offers(self, space: Space, rows: IntArray) -> BoolArray:
+        """Return a mask of the passages that may be offered here unasked, as far as their place decides that."""
+        holds = space.hold_in(rows, self.projects) if space.has_projects else np.ones(len(rows), np.bool_)
+        if self.is_repository:  # what is typed here goes to an employer's provider, and colleagues may read along
+            general = (space.in_projects(rows, [None]) if space.has_projects else holds).nonzero()[0]
+            archive = general.compress(space.messages(rows.take(general)).are_archive())
+            holds[archive] = _are_pinned(space, rows.take(archive))
+        return holds
+
+    def standing(self, space: Space, rows: IntArray) -> IntArray:
+        """Return the passages that may be a rule here, or enter the briefing."""
+        rows = rows.compress(self.offers(space, rows))
+        messages = space.messages(rows)
+        return rows.compress((messages.may_stand() & ~messages.are_excluded()) | _are_pinned(space, rows))
+
+
+def _are_pinned(space: Space, rows: IntArray) -> BoolArray:
+    if "pinned" not in space.view.property_keys():
+        return np.zeros(len(rows), np.bool_)
+    return space.of_all_rows("pinned").take(rows).astype(np.bool_)
 
 
 class Ground(NamedTuple):

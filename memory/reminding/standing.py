@@ -20,15 +20,14 @@ from memoradb.storage.view import Element
 from ..call import Call
 from ..conflicts.updates import statement_of
 from ..graph.names import USER, speaker_of
+from ..recall.fading import FADED, strengths
 from ..recall.filters import have_lapsed, levels
 from ..recall.later import outdated
-from ..recall.sessions import sessions_of
 from ..recall.space import Space
 from ..recall.times import Calendar
 from ..schema import IS_MEMORY, MEDIUM
 from ..search.hits import HIT, Found, whole
 from ..text.dates import date_of
-from ..threads.turns import are_captured
 from .actions import is_strict
 from .offer import Situation
 from .repeats import without_repeats
@@ -81,13 +80,11 @@ class Standing:
 
     def __init__(self, call: Call, space: Space, situation: Situation, approved_only: bool) -> None:
         self._call, self._space = call, space
-        rows = space.corpus.rows_with("part", (0,))
-        if space.has_projects:
-            rows = rows.compress(space.hold_in(rows, situation.projects))
+        rows = situation.standing(space, space.corpus.rows_with("part", (0,)))
         self._rows = rows = rows.compress(~have_lapsed(space, call, rows))
         self._slots = space.version.slots.take(rows).astype(np.int64)
         self._nodes = space.view.ids(Element.NODE, self._slots)
-        self._calendar = Calendar(space, call.now)
+        self._calendar = Calendar(space, call.now, rows)
         self._days = np.nan_to_num(self._calendar.days().take(rows))
         self._importance = levels(space.property(rows, "importance"))
         self._is_important = self._importance > MEDIUM
@@ -124,6 +121,8 @@ class Standing:
         intentions = self._best(self._is_free & self._are("Intention") & (self._among(passed) | is_open))
         is_routine = self._among(coming.keys() - rare.keys()) & ~self._is_important
         events, routines = (dated.compress(mask.take(dated)) for mask in (~is_routine, is_routine))
+        # A routine that nobody has repeated for so long may well have ended.
+        routines = routines.compress(strengths(self._space.view, self._slots.take(routines), today) >= FADED)
         return self._part([events, intentions, routines], is_routine & self._is_off_duty, days=coming)
 
     def person(self, with_profile: bool) -> Part:
@@ -171,21 +170,13 @@ class Standing:
     def _may_stand(self, approved_only: bool) -> BoolArray:
         """Return a mask of the memories that may be repeated in every session without a pin.
 
-        What a web page or tool said may not, since that would make injected text permanent. Neither may a message,
-        which may be an old order. Of what a model distilled, only the user's own preferences and decisions may.
+        Of what a model distilled, only the user's own preferences and decisions may.
         """
-        space, rows = self._space, self._rows
-        is_curated, sessions = self._have("source", "human_curation"), sessions_of(space, rows)
-        has_speaker = space.groups(lambda speaker, _: speaker is not None).take(space.group_of(rows))
-        is_message = has_speaker & (sessions >= 0) & self._have("source") & ~is_curated
-        is_message &= ~self._are("Preference", "Decision")
-        is_message |= are_captured(space, sessions) | self._have("branch")
-        is_unapproved = self._is_distilled & ~is_curated
+        is_unapproved = self._is_distilled & ~self._have("source", "human_curation")
         if is_unapproved.any() and not approved_only:
             is_unapproved &= ~self._among(node for (node,) in self._call.rows(_FROM_USER))
-        is_external = self._have("source", "external_api", "external_tool")
-        is_firm = space.have_status(rows, ["active"]) & (self._importance >= MEDIUM)
-        return is_firm & ~(is_message | is_unapproved | is_external)
+        is_firm = self._space.have_status(self._rows, ["active"]) & (self._importance >= MEDIUM)
+        return is_firm & ~is_unapproved
 
     def _part(
         self, groups: list[IntArray], is_spare: BoolArray | None = None, days: dict[int, int] | None = None

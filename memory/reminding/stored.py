@@ -12,19 +12,18 @@ from memoradb.storage.view import Element
 
 from ..call import Call
 from ..local_time import local
+from ..model.conversation import Kind
 from ..recall.chance import Searched
 from ..recall.everyday import COMMON_TERMS, without_filler
 from ..recall.filters import Filter
 from ..recall.later import BEYOND, later_first, outdated
 from ..recall.question import Question, understand
 from ..recall.ranking import WEIGHTS, Hit, Ranking
-from ..recall.sessions import sessions_of
 from ..recall.space import Space
 from ..recall.times import WITHIN, Calendar
 from ..schema import CLEAR_FIT, KNOWN_FIT
 from ..search.hits import Found, shown
 from ..text.dates import Days
-from ..threads.turns import are_captured
 from .offer import Situation
 
 SHARE_OF_BEST: Final = 0.3
@@ -96,15 +95,17 @@ class Stored:
 
 
 def _offered(space: Space, situation: Situation) -> Searched | None:
-    sessions = np.array(space.view.nodes_with_label("Session").to_array(), np.int64)
-    captured = sessions.compress(are_captured(space, sessions))
-    if not (len(captured) or space.has_projects):
+    if not (space.has_projects or "Session" in space.view.labels()):
         return None
-    rows, offered = space.corpus.rows(), np.zeros(space.version.count, np.bool_)
-    if space.has_projects:
-        rows = rows.compress(space.hold_in(rows, situation.projects))
-    offered[rows] = ~np.isin(sessions_of(space, rows), captured) if len(captured) else True
-    return Searched(("stored", *situation.projects), offered)
+    every = space.corpus.rows()
+    rows = every.compress(situation.offers(space, every))
+    messages = space.messages(rows)
+    rows = rows.compress(~(messages.are_in(Kind.CODING) | messages.are_excluded()))  # the first come as threads
+    if len(rows) == len(every) and not space.has_projects:
+        return None
+    offered = np.zeros(space.version.count, np.bool_)
+    offered[rows] = True
+    return Searched(("stored", situation.is_repository, *situation.projects), offered)
 
 
 def _topic(asked: Question) -> Question:

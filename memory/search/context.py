@@ -14,7 +14,7 @@ import msgspec
 
 from ..call import Call
 from ..graph.projects import present_name, present_names
-from ..schema import CAPTURED, CLEAR_FIT, CURRENT, KNOWN_FIT
+from ..schema import CLEAR_FIT, CURRENT, KNOWN_FIT
 from ..selection import spaces_of
 from .hits import Found, find, pinned
 from .lines import line_of
@@ -161,10 +161,9 @@ def _record(finder: Finder, task: str, words_max: int) -> list[_Entry]:
 def _entries(
     finder: Finder, task: str, memories: list[Found], given: set[str], here: list[str] | None
 ) -> Iterator[_Entry]:
-    """Yield the lines of matching memories. A reply comes with the user's answer, or as its thread if captured."""
+    """Yield the lines of matching memories. A reply comes with the user's answer, or as its thread."""
     for memory in memories:
-        is_captured = finder.turns.count and (memory.session or "").startswith(f"{CAPTURED}:")
-        if memory.id in given or (shown := finder.in_place_of(memory, task) if is_captured else memory) is None:
+        if memory.id in given or (shown := finder.in_place_of(memory, task)) is None:
             continue
         if isinstance(shown, Found):
             answer = finder.answer_to(shown)

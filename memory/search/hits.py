@@ -76,13 +76,14 @@ class Found(msgspec.Struct):
     refers_to: Annotated[list[str], "The days that its text names, as 2026-03-10 or 2026-03-16/2026-03-22."] = []
     space: Annotated[str | None, "Its space, unless that is the default one."] = None
     database: Annotated[str | None, "Its database, if several were searched."] = None
-    in_reply_to: Annotated[Quote | None, "In a captured session, the prompt that it answers."] = None
-    reply: Annotated[Quote | None, "In a captured session, what the other side said next."] = None
+    in_reply_to: Annotated[Quote | None, "In a chat with an assistant, the prompt that it answers."] = None
+    reply: Annotated[Quote | None, "In such a chat, what the other side said next."] = None
     cues: Annotated[str | None, "Further words by which it is found."] = None
     followed_by: Annotated[str | None, "Id of a later memory that may be on the same subject, and is put first."] = None
     heading: Annotated[str | None, "For an item of a note, its title and headings."] = None
     section: Annotated[Section | None, "The list or section around it, unless a better result has that."] = None
     valid_from: Annotated[DateTime | None, "When it begins to hold, if that is still to come."] = None
+    follow_up: Annotated[Quote | None, "For a prompt, the user's answer to the `reply`."] = None
 
 
 _SHOWN: Final = (*named(Use.RECALL), "status", "refers_to", "valid_from")
@@ -186,6 +187,7 @@ def shown(call: Call, fit: float, hits: list[Hit]) -> list[Found]:
                 match=round(hit.match, 3),
                 in_reply_to=_quote(hit.in_reply_to),
                 reply=_quote(hit.reply),
+                follow_up=_quote(hit.follow_up),
                 **values,
             )
         )

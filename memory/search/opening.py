@@ -14,7 +14,7 @@ from memoradb.core.limits import MCP_REPLY_BYTES
 from ..call import Call
 from ..model.status import status_of
 from ..model.visibility import no_memory
-from ..schema import IS_MEMORY, Status
+from ..schema import IS_MEMORY
 from .hits import HIT, Found, whole
 
 EARLIER, LATER = "earlier in its thread", "later in its thread"
@@ -43,8 +43,8 @@ def opened(call: Call, id: str, spaces: list[str] | None) -> list[Found]:
     if spaces is not None and (memory.space or "") not in spaces:
         raise no_memory(call.unguarded, id)
     memory.status = status_of(call, rows[0][0])
-    if call.is_by_model and _is_off_record(call, rows[0][0], memory):
-        raise ArgumentError(f"Memory `{id}` is from a turn that the user did not want remembered.")
+    if call.is_by_model and _is_excluded(call, rows[0][0]):
+        raise ArgumentError(f"Memory `{id}` is from a turn that the user did not want remembered, or took back.")
     found, why = [memory], EARLIER
     for message in thread_of(call, id):
         if message.id == id or (message.at and memory.at and message.at.utc_ns() > memory.at.utc_ns()):
@@ -56,14 +56,15 @@ def opened(call: Call, id: str, spaces: list[str] | None) -> list[Found]:
     return [piece for text in found for piece in _pieces(text, 0, len(text.content))]
 
 
-def _is_off_record(call: Call, node: int, memory: Found) -> bool:
-    from memoradb.storage.view import Element  # these load NumPy
+def _is_excluded(call: Call, node: int) -> bool:
+    import numpy as np  # imported lazily: code that only reads the declarations does not need it
 
-    from ..recall.off_record import off_record
-    from ..recall.space import Space
+    from memoradb.storage.view import Element
 
-    space = Space(call, memory.space, Status.NAMES)
-    return call.context.view.slot_of_id(Element.NODE, node) in off_record(call, space)
+    from ..recall.messages import Messages
+
+    view = call.context.view
+    return Messages(call, view, np.array([view.slot_of_id(Element.NODE, node)])).are_excluded().item()
 
 
 def _pieces(memory: Found, start: int, stop: int) -> Iterator[Found]:

@@ -43,6 +43,7 @@ from ..schema import CURRENT, MEDIUM, RESTS_ON, make_schema, possible_values
 from ..search.similar import SIMILAR_MAX, WRITER_WAIT_SECONDS, Similar, similar_to_each
 from ..text import normalising
 from ..text.secrets import Masked
+from .conversations import Conversations
 from .rejection import Rejections
 from .withholding import is_by_person, policy_of
 
@@ -211,6 +212,7 @@ class _Storing:
         self._irregular: list[str] = []
         """Ids of the memories whose end or successor may not be simply that of the last ``SUPERSEDES``."""
         self._writes = Writes(call)
+        self._conversations = Conversations(call, self._writes)
         self._facts = Told(call)
         self._new: dict[str, dict[str, Any]] = {}
         """Properties of the new memories, by id."""
@@ -239,8 +241,10 @@ class _Storing:
 
     def write(self) -> None:
         """Apply the planned writes."""
+        self._conversations.plan()
         hold(self._call, self._changed)
         self._writes.write()
+        self._conversations.finish()
         if not (self._unsettled or self._irregular or self._gained):
             return
         with Edit(self._call) as edit:
@@ -273,6 +277,7 @@ class _Storing:
                 if id not in self._locked:  # nothing unapproved gets attached to it
                     bare = Item(content=text, source=item.get("source"), space=item.get("space"))
                     self._reinforce(id, status, bare if waits else item)
+                self._conversations.add(item, id, None)
                 return Stored(id, "reinforced", self._supersede(id, superseded, item))
             if status in CURRENT or status == "pending":
                 superseded[id] = None
@@ -402,6 +407,7 @@ class _Storing:
         if subject is not None:
             self._tell(stored, item, subject)
         self._place(node, item.get("session"), item.get("space"))
+        self._conversations.add(item, stored.id, properties)
         for type, target in self._links(item):
             self._writes.link(type, node, target)
         record_origin(self._call, self._writes, node, item, properties["trust"])

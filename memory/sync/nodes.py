@@ -18,7 +18,7 @@ from memoradb.core.serde import decode, encode
 from memoradb.storage.view import Element, GraphView
 
 from ..call import Call
-from ..graph.said import DERIVED, said, stored
+from ..graph.said import DERIVED, inferred_in, said, stored
 from ..graph.separating import make_schema_of_spaces
 from ..model.cues import make_cue_index, with_stale_vectors
 from ..schema import BOOKKEEPING, REQUIRED, make_schema
@@ -39,7 +39,7 @@ _COUNT: Final = f"""\
 MATCH (n:{_ANY}) WHERE n.synced IS NOT NULL AND (coalesce(n.space, '') IN $spaces) = $listed RETURN count(n)"""
 _FIND: Final = "MATCH (n:{}) WHERE n.{} IN $values RETURN collect(id(n))"
 _LINKS: Final = """\
-UNWIND $ids AS id MATCH (n)-[r]->(end) WHERE id(n) = id AND type(r) <> 'NEXT'
+UNWIND $ids AS id MATCH (n)-[r]->(end) WHERE id(n) = id AND type(r) <> 'NEXT' AND r.inferred IS NULL
 RETURN id, type(r), id(end), id(r), properties(r)"""
 _NODE: Final = "UNWIND $rows AS row MATCH (n) WHERE id(n) = row[0]"
 _CREATE: Final = "UNWIND $rows AS row CREATE (n:$($labels)) SET n = row RETURN id(n)"
@@ -446,6 +446,8 @@ def _difference(node: Node, after: Mapping[str, Any]) -> dict[str, Any]:
     _, before = stored(said(node.labels, node.values))
     keys = {*before, *after, *DERIVED}
     values = {key: after.get(key) for key in keys if after.get(key) != node.values.get(key)}
+    if told := [name for name in inferred_in(node.values) if name in after]:  # these are no longer merely inferred
+        values["inferred"] = [entry for entry in node.values["inferred"] if entry.partition("=")[0] not in told] or None
     if "Memory" in node.labels:
         values["version"] = node.values.get("version", 1) + 1
     return with_stale_vectors(values)

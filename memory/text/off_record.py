@@ -19,8 +19,6 @@ PRIVATE_MARK: Final = "<private></private>"
 """Stands for a private part or a forgetting call where only texts are passed on."""
 SESSION_MARK: Final = "<private>keep_out session</private>"
 """Stands for a call that keeps the whole session out."""
-CUES: Final = "private forget remember memorize memorise memory record speichern merken merk merke"
-"""Each text that ``is_off_record`` has one of these words."""
 
 _REQUEST: Final = re.compile(
     r"""(?:^|>[ ]?|[.!?,;:][ ]|\b(?:please|but|and|you)[ ])(?:please[ ])?(?:

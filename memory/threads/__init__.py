@@ -3,8 +3,8 @@
 A new problem resembles the first message of an old thread, but the decision is at its end. So a reply is never given
 without what the user said to it.
 
-- ``turns`` arranges the messages of such conversations in turns, and ``matching`` scores these for a text.
+- ``turns`` numbers the turns of such conversations, and ``matching`` scores these for a text.
 - ``reading`` finds the thread around a turn.
-- ``excerpts`` separates what a user typed from what was pasted, and cuts replies into passages.
+- ``excerpts`` cuts replies into passages.
 - ``quoting`` chooses what is quoted of a thread, and formats it. ``finding`` puts these together.
 """

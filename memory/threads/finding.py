@@ -10,13 +10,15 @@ from msgspec.structs import replace
 
 from memoradb.core.columns import BoolArray, FloatArray
 
+from ..model.conversation import Kind
+from ..model.typed import PASTED
 from ..recall.chance import Searched
 from ..recall.fit import Nearness
 from ..recall.meaning import Meaning
 from ..schema import CLEAR_FIT
 from ..search.hits import Found
 from ..search.lines import Quotation
-from .excerpts import PASSAGE_CHARACTERS, PASTED, shortened
+from .excerpts import PASSAGE_CHARACTERS, shortened
 from .matching import Match, is_telling
 from .quoting import Thread
 from .reading import Reader, messages_of
@@ -109,11 +111,14 @@ class Finder:
         return self.threads(numbers, match.weights, set(), for_error=True)
 
     def in_place_of(self, message: Found, text: str) -> Found | Thread | None:
-        """Return what is given for a captured message that matches a text.
+        """Return what is given for a memory that matches a text.
 
-        That is the thread of a reply, and the typed words of a prompt unless they are routine.
+        In a coding session that is the thread of a reply, and the typed words of a prompt unless they are routine.
         """
-        if (number := self._reader.number_of(message.id)) is None:
+        slot = self._reader.slot_of(message.id)
+        if not self.turns.count or not self.turns.space.messages_in(np.array([slot])).are_in(Kind.CODING).item():
+            return message
+        if (number := self.turns.of_slot(slot)) is None:
             return None
         turn = self._reader.turn(number)
         if turn.prompt and turn.prompt.id == message.id:

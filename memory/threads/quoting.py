@@ -16,10 +16,11 @@ from collections.abc import Collection, Mapping
 from itertools import pairwise
 from typing import Final, NamedTuple
 
+from ..model.typed import PASTED
 from ..search.hits import Found
 from ..search.lines import Quotation, quoted
 from ..text.secrets import without_secrets
-from .excerpts import PASSAGE_CHARACTERS, PASTED, asks, last_words, passages, shortened, statements, title
+from .excerpts import PASSAGE_CHARACTERS, asks, last_words, passages, shortened, statements, title
 from .matching import Matcher, is_telling
 from .reading import Turn, messages_of
 

@@ -17,12 +17,13 @@ from memoradb.storage.view import Direction, Element
 
 from ..call import Call
 from ..graph.erased import Erased
+from ..model.typed import typed
 from ..recall.patterns import objects
 from ..recall.ranking import Hit
 from ..recall.space import Passage, Space
 from ..schema import CURRENT
 from ..search.hits import Found, shown
-from .excerpts import asks, typed
+from .excerpts import asks
 from .matching import Matcher, is_telling
 from .turns import DAY_NS, Turns
 
@@ -80,6 +81,7 @@ class Reader:
         self.turns, self.matcher = turns, Matcher(turns)
         self._view, self._erased = turns.space.view, Erased(turns.call)
         self._read: dict[int, Turn] = {}
+        self._slots: dict[str, int] = {}
         self._terms: dict[int, tuple[dict[str, float], dict[str, float]]] = {}
 
     def thread(self, number: int, from_start: bool = True) -> list[Turn]:
@@ -108,8 +110,15 @@ class Reader:
 
     def number_of(self, memory_id: str) -> int | None:
         """Return the turn that has a memory."""
-        found: list[Any] = self.turns.call.rows(_NODE, id=memory_id) if self.turns.count else []
-        return self.turns.of_slot(self._view.slot_of_id(Element.NODE, found[0][0])) if found else None
+        slot = self.slot_of(memory_id)
+        return self.turns.of_slot(slot) if slot >= 0 else None
+
+    def slot_of(self, memory_id: str) -> int:
+        """Return the slot of a memory; -1 if there is none, or no turn that it could be in."""
+        if memory_id not in self._slots:
+            found: list[Any] = self.turns.call.rows(_NODE, id=memory_id) if self.turns.count else []
+            self._slots[memory_id] = self._view.slot_of_id(Element.NODE, found[0][0]) if found else -1
+        return self._slots[memory_id]
 
     def answers(self, number: int) -> bool:
         """Return whether the user's words in a turn may refuse or correct the reply before them."""

@@ -160,7 +160,7 @@ def restore_links(call: Call, all_links: Sequence[Links]) -> None:
     if new.keys() & RESTS_ON:  # this store may trust a source less than the exported one did
         settle(call, trusts=[str(one["start"][1]) for one in all_links if one["start"][0] == "Memory"])
     superseded = [row["target"] for row in new["SUPERSEDES"]]
-    upgrade(call, superseded)
+    upgrade(call, [*superseded, *(row["source"] for row in new["IN_SESSION"])])
     _settle_facts(call, [*(row["source"] for row in new["ABOUT"]), *superseded])
 
 

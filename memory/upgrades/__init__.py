@@ -5,6 +5,8 @@ nobody's edit: it raises no version, ignores locks and holds, and leaves alone w
 sync has nothing to send, and each machine upgrades its own copy.
 
 - ``running`` takes a whole store through the upgrades that it has not had.
+- ``conversations`` gives messages their parts and prompts, and ``private_turns`` finds those that are off the record.
+- ``folders`` finds where a session without a project was captured.
 - ``days`` works out ``refers_to`` again.
 - ``successions`` brings back what was ended by a replacement that has not begun.
 """

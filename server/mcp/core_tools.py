@@ -42,8 +42,8 @@ TOOLS: Final = (
         "touched: the user, people, preferences, decisions, past fixes. A result with a `project` is from another "
         "project than this one. `trust` is from 1 to 5. If `fit` is below 0.3, probably nothing is known; "
         "from 0.55 the match is clear. "
-        "A result of an earlier session comes with the prompt it is `in_reply_to` and the `reply` it got, which may "
-        "refuse it. `outdated_by` names a later memory that may replace it. "
+        "A result of an earlier session comes with the prompt it is `in_reply_to` and the `reply` it got; that or a "
+        "`follow_up` may refuse it. `outdated_by` names a later memory that may replace it. "
         "To see all that is remembered, as for 'what do you know about me?', give no `question`.",
         question="",
         other_words="With a question, always give about six words that the answer might contain: for a dinner, "
@@ -135,7 +135,7 @@ TEAM_TOOLS: Final = (
 """The tools of ``--tools team``, for a caller that may have several spaces."""
 
 _LISTS: Final = {"memories", "similar", "same"}
-_QUOTES: Final = {"in_reply_to", "reply"}
+_QUOTES: Final = {"in_reply_to", "reply", "follow_up"}
 _IN_SECTION: Final = {"content", "is_excerpt", "outdated_by", "refers_to"}
 _SHOWN: Final = {
     *_LISTS,

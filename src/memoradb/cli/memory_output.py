@@ -129,6 +129,7 @@ def show_memories(memories: Sequence[Found | Remembered], space: str | None, exe
         for label, quote in (
             ("In reply to", getattr(memory, "in_reply_to", None)),
             ("Reply", getattr(memory, "reply", None)),
+            ("Then", getattr(memory, "follow_up", None)),
         ):
             if quote:
                 text += f"\n{label}: {' '.join(quote.content.split())}{' ...' * bool(quote.passage)}"

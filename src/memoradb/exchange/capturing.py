@@ -1,8 +1,7 @@
 """Store the turns of an assistant's session. Storing them again, or a fork of the session, adds only what is new.
 
-What the user typed and each turn's final answer become memories; the narration between tool calls does not. A final
-answer is a *note* (see ``memory.reminding``): it has the turn's ``branch`` and ``changed`` files, and ``ANSWERS`` the
-prompt. A turn that is off the record (see ``memory.text.off_record``) is left out, and hidden if it is stored.
+What the user typed and each turn's final reply become memories; the narration between tool calls does not. A turn that
+is off the record (see ``memory.text.off_record``) is left out, and hidden if it is stored.
 """
 
 from __future__ import annotations
@@ -18,7 +17,9 @@ from typing import Any, Final, NamedTuple, TypeAlias, TypeVar
 from memoradb.core.errors import MemQLError
 from memoradb.core.repository import Place, name_of_remote, place_of, place_without_git
 from memoradb.memory.attribute import HasMemory
+from memoradb.memory.model.conversation import Part, as_item
 from memoradb.memory.operation import Operation
+from memoradb.memory.operations.capture import capture
 from memoradb.memory.operations.off_record import Exclusion, LeftOut, kept_out, leave_out
 from memoradb.memory.operations.transfer import Among, erased_among
 from memoradb.memory.reminding import CAPTURED
@@ -26,6 +27,7 @@ from memoradb.memory.selection import session_in
 from memoradb.memory.text.redacting import HIDDEN, Redaction
 from memoradb.memory.text.secrets import for_key
 
+from .earlier_holders import capture_without_procedure
 from .recurring import Recurring
 from .transcripts import Turn, read_turns
 
@@ -36,14 +38,6 @@ FILES_MAX: Final = 20
 _KNOWN: Final = "UNWIND $keys AS key MATCH (:Memory {key: key}) RETURN collect(key)"
 """Matches forgotten memories too, so that they do not return."""
 _PROGRESS: Final = "MATCH (s:Session {id: $session}) RETURN s.turn, s.turn_offset"
-_STORE: Final = """\
-CALL () { CALL memory.storeAll($items, {keep_secrets: true}) YIELD id RETURN count(*) AS stored }
-CALL () {
-  UNWIND $notes AS note MATCH (m:Memory {key: note.key})
-  SET m.branch = note.branch, m.changed = note.changed, m.unprompted = CASE WHEN note.question IS NULL THEN true END
-  WITH m, note MATCH (asked:Memory {key: note.question}) CREATE (m)-[:ANSWERS]->(asked)
-}
-MATCH (s:Session {id: $session}) SET s.turn = $turn, s.turn_offset = $offset"""
 
 _Keys: TypeAlias = list[str]
 """A message's key, and the one that it has if it was stored without the id of its turn."""
@@ -64,7 +58,6 @@ class _Entry(NamedTuple):
     item: dict[str, Any]
     keys: _Keys
     secrets: int
-    note: dict[str, Any] | None
 
     @property
     def text(self) -> str:
@@ -74,7 +67,7 @@ class _Entry(NamedTuple):
     @property
     def is_typed(self) -> bool:
         """Whether it is the user's."""
-        return self.item["speaker"] == "user"
+        return self.item["message"] == Part.PROMPT
 
 
 def find_erased(database: HasMemory, items: list[dict[str, Any]]) -> Among:
@@ -209,18 +202,19 @@ class Capture:
             text = self._redaction.storable(text)
             item = {"content": text, "speaker": message.speaker, "at": latest, "key": keys[number][0]}
             item |= {"source": "user_input" if message.speaker == "user" else "llm_inference", "project": place.project}
-            note = None
-            if number == len(turn.messages) - 1 and turn.is_answered:
+            if message.speaker == "user":
+                item["message"] = Part.PROMPT
+            elif number == len(turn.messages) - 1 and turn.is_answered:
                 inside = os.path.join(turn.folder or self._folder, "")
                 changed = [path.removeprefix(inside) for path in dict.fromkeys(turn.changed)][:FILES_MAX]
                 branch = "" if place.projects and not place.is_repository else place.branch
-                note = {"key": item["key"], "branch": branch or "HEAD", "changed": changed or None}
-            elif not any(other.speaker == "user" for other in turn.messages):
-                note = {"key": item["key"]}  # it only becomes ``unprompted``, unlike the reply to a private prompt
-            yield _Entry(item, keys[number], secrets, note)
+                item |= {"message": Part.REPLY, "branch": branch or "HEAD", "changed": changed or None}
+            else:
+                item["message"] = Part.UNFINISHED
+            yield _Entry(item, keys[number], secrets)
 
     def _new(self, prepared: list[tuple[Turn, list[_Entry]]]) -> Iterator[tuple[Turn, list[_Entry]]]:
-        """Yield each turn with its entries that are not stored and do not recur. Give each note its ``question``."""
+        """Yield each turn with its entries that are not stored and do not recur. Give each reply its prompt."""
         every = [entry for _, entries in prepared for entry in entries]
         keys = [key for entry in every for key in entry.keys]
         known = set(self._database.execute(_KNOWN, {"keys": keys}).rows[0][0]) if keys else set()
@@ -235,11 +229,11 @@ class Capture:
         for turn, entries in prepared:
             recurring.typed.update(entry.text for entry in entries if entry.is_typed)
             new = [entry for entry in entries if known.isdisjoint(entry.keys)]
-            if new and turn.is_answered and (note := entries[-1].note):
-                prompt = next((entry for entry in entries if entry.is_typed), None)
-                note["question"] = prompt and next((key for key in prompt.keys if key in known), prompt.keys[0])
-                if not turn.changed and new[0] is entries[0]:
-                    new = _not_recurring(recurring, entries, new, was_asked)
+            prompt = next((entry for entry in entries if entry.is_typed), None)
+            for reply in (entry for entry in new if prompt and not entry.is_typed):
+                reply.item["answers"] = next((key for key in prompt.keys if key in known), prompt.keys[0])
+            if new and turn.is_answered and not turn.changed and new[0] is entries[0]:
+                new = _not_recurring(recurring, entries, new, was_asked)
             was_asked = bool(entries) and entries[-1].text.rstrip().endswith(("?", "\uff1f"))
             known.update(entry.keys[0] for entry in new)
             yield turn, list({entry.keys[0]: entry for entry in new}.values())
@@ -259,7 +253,7 @@ class Capture:
         return place._replace(branch=turn.branch) if place.is_repository and turn.branch else place
 
     def _not_erased(self, entries: list[_Entry]) -> list[_Entry]:
-        items = [entry.item | {"session": self._session, "space": self._space} for entry in entries]
+        items = [as_item(entry.item) | {"session": self._session, "space": self._space} for entry in entries]
         erased = set(find_erased(self._database, items).places if items and not self.with_erased else ())
         return [entry for place, entry in enumerate(entries) if place not in erased]
 
@@ -270,9 +264,10 @@ class Capture:
             if damaged := self._damaged:
                 reason += f" Damaged lines in the transcript: {len(damaged)}, the first at line {damaged[0]}."
             shared = {"session": self._session, "concepts": CAPTURED, "reason": reason, "space": self._space}
-            given = {"items": [entry.item | shared for entry in new], "notes": [e.note for e in new if e.note]}
-            progress = {"session": self._session, "turn": last.id or None, "offset": last.offset_bytes or None}
-            self._database.execute(_STORE, given | progress)
+            given = {"session": self._session, "items": [entry.item | shared for entry in new]}
+            given |= {"turn": last.id or None, "offset": last.offset_bytes or None}
+            if run_if_known(self._database, capture, given | {"keep_secrets": True}, None) is None:
+                capture_without_procedure(self._database, **given)
         return len(new)
 
 
@@ -291,8 +286,7 @@ def _not_recurring(recurring: Recurring, entries: list[_Entry], new: list[_Entry
     recurring.add(prompt.text, reply.text, project, earlier or prompt.keys[0])
     if earlier is None:
         return new
-    assert reply.note is not None
-    reply.note["question"] = earlier
+    reply.item["answers"] = earlier
     return [reply]
 
 

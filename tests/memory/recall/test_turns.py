@@ -79,12 +79,13 @@ def test_a_forgotten_message_is_neither_given_nor_quoted(db, mode):
         assert "make tidy" not in found and "half down" not in found
 
 
-def test_a_chat_that_was_not_captured_ranks_as_if_there_were_no_turns(db):
+def test_what_a_user_told_a_chatbot_stays_the_result_and_comes_with_its_turn(db):
     linting(db)
     db.memory.add([{"role": "user", "content": "I keep bees"}, {"role": "assistant", "content": "Bees need room"}])
     found = db.memory.recall("bees")
     assert texts(found) == ["I keep bees", "Bees need room"]
-    assert "assistant" in found[1].parts and found[1].in_reply_to is None
+    assert "assistant" in found[1].parts and found[1].in_reply_to.content == "I keep bees"
+    assert found[0].reply.content == "Bees need room"
 
 
 def test_pages_follow_each_other(db):

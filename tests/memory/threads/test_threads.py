@@ -41,7 +41,7 @@ def captured(db, texts, days_ago=3, branch="main"):
 
 def added(db, texts):
     messages = [{"role": ("user", "assistant")[n % 2], "content": text} for n, text in enumerate(texts)]
-    db.memory.add(messages, session=f"chat-{next(NUMBERS)}")
+    db.memory.add(messages, session=f"chat-{next(NUMBERS)}", project="/shop")
 
 
 def by_hook(db, prompt, branch="main"):

@@ -1,0 +1,196 @@
+"""Read what ``model.conversation`` declares. Whatever needs turns, or whose words a text has, asks here.
+
+Nothing is read but the columns of the memories that are asked about, so callers narrow first. A message that lacks its
+part was stored by an earlier release, and is read as its upgrade will leave it.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import TYPE_CHECKING, Final, NamedTuple
+
+import numpy as np
+
+from memoradb.core.columns import BoolArray, Column, IntArray, StringColumn
+from memoradb.storage.text.links import newest_neighbours
+from memoradb.storage.view import Direction, Element, GraphView
+
+from ..model.conversation import DIALOGUES, Author, Kind, Part, author_of
+from ..schema import Source
+from ..upgrading import module_of
+
+if TYPE_CHECKING:
+    from ..call import Call
+
+_PARTS: Final = (None, *Part)
+_KINDS: Final = (None, *Kind)
+_SOURCES: Final = (None, *Source.NAMES)
+"""A value's place in one of these is its code. What plain MemQL has written counts as none."""
+_AUTHORS: Final = np.array(
+    [[[author_of(source, part, kind) for kind in _KINDS] for part in _PARTS] for source in _SOURCES]
+)
+_STEPS_MAX: Final = 500
+"""The replies that are passed on the way to the user's next words."""
+
+
+class Inferred(NamedTuple):
+    """What the upgrade records of an old message. The slot -1 stands for no message."""
+
+    part: Part
+    kind: Kind | None
+    is_private: bool
+    prompt: int
+    reply: int
+
+
+class Messages:
+    """The place of some memories in their conversations. Each array has an entry for each of ``slots``.
+
+    The slot -1 stands for no memory. Its entries are false, or -1.
+    """
+
+    def __init__(self, call: Call, view: GraphView, slots: IntArray) -> None:
+        self._call, self._view, self.slots = call, view, slots
+        self.sessions = _neighbours(view, slots, "IN_SESSION", Direction.OUT)
+        self._parts = _codes(view, slots, "message", _PARTS)
+        self._kinds = _codes(view, self.sessions, "kind", _KINDS)
+        self._old: dict[int, Inferred] = {}
+        """By their place among ``slots``."""
+        unmarked = ((self._parts == 0) & (self.sessions >= 0)).nonzero()[0]
+        if len(old := unmarked.compress(are_spoken(view, slots.take(unmarked)))):
+            self._read_old(old)
+
+    def _read_old(self, places: IntArray) -> None:
+        inferred = module_of("conversations").inferred(self._call, self._view, self.slots.take(places))
+        self._old = dict(zip(places.tolist(), inferred, strict=True))
+        self._parts[places] = [_PARTS.index(message.part) for message in inferred]
+        self._kinds[places] = [_KINDS.index(message.kind) for message in inferred]
+
+    def of(self, slots: IntArray) -> Messages:
+        """Read other memories of the same view."""
+        return Messages(self._call, self._view, slots)
+
+    def are(self, *parts: Part) -> BoolArray:
+        """Return a mask of the messages with one of these parts, or with any if none is given."""
+        if not parts:
+            return self._parts != 0
+        return np.array([part in parts for part in _PARTS]).take(self._parts)
+
+    def are_in(self, *kinds: Kind) -> BoolArray:
+        """Return a mask of the memories in sessions of these kinds."""
+        return np.array([kind in kinds for kind in _KINDS]).take(self._kinds)
+
+    def are_by(self, author: Author) -> BoolArray:
+        """Return a mask of the memories that have this author's words."""
+        return _AUTHORS[_codes(self._view, self.slots, "source", _SOURCES), self._parts, self._kinds] == author
+
+    def are_in_turns(self) -> BoolArray:
+        """Return a mask of the prompts and replies between one person and an assistant."""
+        return self.are_in(*DIALOGUES) & self.are(Part.PROMPT, Part.REPLY, Part.UNFINISHED)
+
+    def are_excluded(self) -> BoolArray:
+        """Return a mask of the messages that a model is not given, and of the facts that were distilled from them."""
+        excluded = _have(self._view, self.slots, "excluded")
+        excluded[[place for place, message in self._old.items() if message.is_private]] = True
+        facts = _have(self._view, self.slots, "distilled").nonzero()[0]
+        if len(facts):
+            cited = self._view.expand(self.slots.take(facts), ("BASED_ON",), Direction.OUT)
+            is_message = ~_have(self._view, cited.node, "distilled")
+            citing = facts.take(cited.source_position.compress(is_message))
+            excluded[citing.compress(self.of(cited.node.compress(is_message)).are_excluded())] = True
+        return excluded
+
+    def may_stand(self) -> BoolArray:
+        """Return a mask of the memories that may be a rule, or enter the briefing, without a pin.
+
+        Other people's text may not, since that would make injected text permanent. Neither may a message, which may
+        be an old order, unless it was made a preference or a decision, or a person has approved it outside a turn.
+        """
+        view, is_message = self._view, self.are()
+        is_promoted = view.has_label(self.slots, "Preference") | view.has_label(self.slots, "Decision")
+        is_approved = _codes(view, self.slots, "source", (None, "human_curation")) != 0
+        is_message &= ~(is_promoted | (is_approved & ~self.are_in(*DIALOGUES)))
+        return ~(is_message | self.are_by(Author.OTHER))
+
+    def are_archive(self) -> BoolArray:
+        """Return a mask of chats, mail and notes. Without a project, a repository gets them only on request."""
+        is_attached = self.are_in(Kind.CHAT, Kind.GROUP) & self.are_by(Author.OTHER)
+        return self.are() | self.are_in(Kind.NOTES, Kind.CLIPPING) | is_attached
+
+    def prompts(self) -> IntArray:
+        """Return the prompt that each reply answers."""
+        found = _neighbours(self._view, self.slots, "ANSWERS", Direction.OUT)
+        for place, message in self._old.items():
+            found[place] = message.prompt
+        return found
+
+    def replies(self) -> IntArray:
+        """Return the reply to each prompt. Of several, such as those to a recurring prompt, the newest counts."""
+        found = _neighbours(self._view, self.slots, "ANSWERS", Direction.IN)
+        for place, message in self._old.items():
+            if found[place] < 0:
+                found[place] = message.reply
+        return found
+
+    def follow_ups(self) -> IntArray:
+        """Return the user's next words after each reply, which may refuse it."""
+        found, places, slots = np.full(len(self.slots), -1), np.arange(len(self.slots)), self.slots
+        for _ in range(_STEPS_MAX):
+            slots = _neighbours(self._view, slots, "NEXT", Direction.OUT)
+            is_prompt = self.of(slots).are(Part.PROMPT)
+            found[places.compress(is_prompt)] = slots.compress(is_prompt)
+            goes_on = (slots >= 0) & ~is_prompt
+            if not goes_on.any():
+                break
+            places, slots = places.compress(goes_on), slots.compress(goes_on)
+        return found
+
+    def in_order(self) -> IntArray:
+        """Return the places of the memories by session, and within one in the order of the conversation."""
+        anchors = self.slots.copy()
+        late = _have(self._view, anchors, "follows").nonzero()[0]
+        while len(late):
+            anchors[late] = _neighbours(self._view, anchors.take(late), "NEXT", Direction.IN)
+            late = late.compress(_have(self._view, anchors.take(late), "follows"))
+        return np.lexsort((self.slots, anchors, self.sessions))
+
+
+def are_spoken(view: GraphView, slots: IntArray) -> BoolArray:
+    """Return a mask of the memories for which ``part_of`` has a part, given that they are in a session."""
+    spoken = _have(view, slots, "speaker") | _have(view, slots, "role")
+    return spoken & view.has_label(slots, "Observation") if spoken.any() else spoken
+
+
+def _neighbours(view: GraphView, slots: IntArray, type: str, direction: Direction) -> IntArray:
+    found, exists = np.full(len(slots), -1), slots >= 0
+    found[exists] = newest_neighbours(view, slots.compress(exists), type, direction)
+    return found
+
+
+def _have(view: GraphView, slots: IntArray, key: str) -> BoolArray:
+    found = np.zeros(len(slots), np.bool_)
+    if len(slots) and key in view.property_keys():
+        exists = slots >= 0
+        nulls = view.property(Element.NODE, slots.compress(exists), key).nulls()
+        found[exists] = True if nulls is None else ~nulls
+    return found
+
+
+def _codes(view: GraphView, slots: IntArray, key: str, values: Sequence[str | None]) -> IntArray:
+    """Return the place among ``values`` of each node's property; 0 if it has none of them."""
+    found = np.zeros(len(slots), np.int64)
+    if len(slots) and key in view.property_keys():
+        exists = slots >= 0
+        found[exists] = _places(view.property(Element.NODE, slots.compress(exists), key), values)
+    return found
+
+
+def _places(column: Column, values: Sequence[str | None]) -> IntArray:
+    places = {value: place for place, value in enumerate(values) if value is not None}
+    if not isinstance(column, StringColumn):
+        return np.array([places.get(value, 0) if type(value) is str else 0 for value in column.values()], np.int64)
+    by_code = np.zeros(len(column.dictionary) + 1, np.int64)  # the spare entry is for null, -1
+    for value, place in places.items():
+        if (code := column.dictionary.code(str(value))) >= 0:
+            by_code[code] = place
+    return by_code.take(column.codes)
