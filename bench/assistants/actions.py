@@ -22,7 +22,8 @@ from memoradb.core.repository import place_of
 from memoradb.exchange.capturing import Capture
 from memoradb.exchange.formats.documents import Reading
 from memoradb.exchange.importing import Import
-from memoradb.exchange.transcripts import Turn, read_turns, text_at
+from memoradb.exchange.records import text_at
+from memoradb.exchange.transcripts import Turn, read_turns
 from memoradb.sharing.knock import knock
 
 from .sessions import records, teams

@@ -16,7 +16,7 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Any, NamedTuple
 
-from memoradb.exchange.transcripts import json_object
+from memoradb.exchange.records import json_object
 
 COMMITS = {
     "first team": "394f81fab87f71aa8938d91ff7a067c524ff344b",

@@ -2,18 +2,40 @@
 
 from __future__ import annotations
 
-from typing import Annotated, Any, Final
+from typing import Annotated, Any, Final, Required, TypedDict
 
 from msgspec import Struct
 
 from ..call import Call
 from ..graph.projects import placed
-from ..model.conversation import Message
+from ..inputs import Moment
+from ..model.changing import Edit
+from ..model.conversation import Exclusion, Message
 from ..operation import operation
 from ..storing.items import store_items
 from ..text.secrets import Keep
 
 _PROGRESS: Final = "MATCH (s:Session {id: $session}) SET s.turn = $turn, s.turn_offset = $offset"
+_BY_KEY: Final = """\
+UNWIND $keys AS key MATCH (m:Memory {key: key})-[:IN_SESSION]->(s) WHERE s.id = $session RETURN key, id(m)"""
+_BETWEEN: Final = """\
+MATCH (:Session {id: $session})<-[:IN_SESSION]-(m:Memory)
+WHERE m.speaker IS NOT NULL AND m.excluded IS NULL AND any(period IN $periods WHERE period[0] < m.at <= period[1])
+RETURN id(m)"""
+_UNLINK: Final = "UNWIND $rows AS row MATCH (reply)-[link:ANSWERS]->() WHERE id(reply) = row[0] DELETE link"
+_LINK: Final = """\
+UNWIND $rows AS row MATCH (reply) WHERE id(reply) = row[0] MATCH (prompt:Memory {key: row[1]})
+WHERE coalesce(prompt.space, '') = coalesce(reply.space, '') CREATE (reply)-[:ANSWERS]->(prompt)"""
+
+
+class Correction(TypedDict, total=False):
+    """New values for a stored message of the session. Null removes one."""
+
+    key: Required[str]
+    message: str
+    answers: str | None
+    changed: list[str] | None
+    excluded: str | None
 
 
 class Captured(Struct):
@@ -30,10 +52,40 @@ def capture(
     *,
     turn: Annotated[str | None, "The client's id of the last turn that was read."] = None,
     offset: Annotated[int | None, "The byte at which that turn begins in the transcript."] = None,
+    corrections: Annotated[list[Correction] | None, "What the transcript now tells of stored messages."] = None,
+    rewound: Annotated[list[tuple[Moment, Moment]] | None, "The periods whose turns the client has removed."] = None,
     keep_secrets: Keep = False,
 ) -> Captured:
-    """Store messages with their parts and prompts, and note how far the transcript has been read."""
+    """Store messages with their parts and prompts, correct earlier ones, and note how far the reading is."""
     messages: list[Any] = [placed(call, item | {"session": session}) for item in items]
-    stored = store_items(call, messages, with_similar=False)
-    call.rows(_PROGRESS, session=session, turn=turn, offset=offset)
+    stored = store_items(call, messages, with_similar=False) if messages else []
+    if messages:
+        call.rows(_PROGRESS, session=session, turn=turn, offset=offset)
+    if corrections:
+        _correct(call, session, corrections)
+    if rewound:
+        rows: list[Any] = call.rows(_BETWEEN, session=session, periods=[list(period) for period in rewound])
+        _set(call, {node: {"excluded": Exclusion.REWOUND.value} for (node,) in rows})
     return Captured([message.id for message in stored])
+
+
+def _correct(call: Call, session: str, corrections: list[Correction]) -> None:
+    by_key = {correction["key"]: correction for correction in corrections}
+    rows: list[Any] = call.rows(_BY_KEY, keys=list(by_key), session=session)
+    changes: dict[int, dict[str, Any]] = {}
+    links: list[Any] = []
+    for key, node in rows:
+        values = changes[node] = {name: value for name, value in by_key[key].items() if name != "key"}
+        if "answers" in values:
+            prompt = values.pop("answers")
+            links.append([node, prompt])
+            values["unprompted"] = None if prompt else True  # for 0.3.0, as ``storing.conversations`` explains
+    _set(call, changes)
+    if links:
+        call.rows(_UNLINK, rows=links)
+        call.rows(_LINK, rows=links)
+
+
+def _set(call: Call, changes: dict[int, dict[str, Any]]) -> None:
+    with Edit(call) as edit:
+        edit.set(changes, overrides_lock=True, keeps_version=True)

@@ -10,7 +10,7 @@ from typing import Any, Final, NamedTuple
 from memoradb.core.local_paths import identity_of, path_of
 from memoradb.core.model_marks import is_marked
 from memoradb.core.spaces import Spaces, bound_to
-from memoradb.exchange.transcripts import json_object, text_at, value_at
+from memoradb.exchange.records import json_object, text_at, value_at
 
 from . import OPTIONS, PRINT, REMOTE, SPACES, UNABLE, WRITE
 from .tool_calls import ToolCall, tool_call_of

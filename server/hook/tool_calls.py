@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from typing import Any, Final, NamedTuple
 
-from memoradb.exchange.transcripts import text_at
+from memoradb.exchange.records import text_at
 
 FILES_MAX: Final = 20
 

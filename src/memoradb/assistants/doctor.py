@@ -22,7 +22,7 @@ import memoradb
 from memoradb.core.errors import MemoraDBError
 from memoradb.core.local_paths import is_same
 from memoradb.core.version import __version__
-from memoradb.exchange.transcripts import json_object, text_at, value_at
+from memoradb.exchange.records import json_object, text_at, value_at
 from memoradb.memory.embed.choice import SHORT_NAMES
 from memoradb.server.client.assistant import Remote
 from memoradb.server.hook import PROBE, REMOTE, SPACES

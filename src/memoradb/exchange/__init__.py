@@ -4,7 +4,8 @@
   ``files`` opens folders and archives, ``decoding`` reads their text,
   ``json_records`` streams JSON, ``formats/`` interprets it, and ``report`` counts the outcome.
   ``layouts`` knows which files of an export are copies or trash.
-- Assistants' sessions: ``transcripts`` and ``typed_text`` read them, and ``capturing`` stores them.
+- Assistants' sessions: ``transcripts`` reads their turns, with ``records``, ``typed_text``, ``tool_calls``,
+  ``queued_prompts`` and ``rewinds``. ``capturing`` stores them, and ``stored_messages`` finds what to correct.
   ``history`` finds them, and the assistants' memory files.
 - ``json_lines`` writes and reads the lossless export, and ``sealed`` encrypts it.
 - Markdown: ``markdown`` defines the form, ``markdown_files`` writes and reads it, and ``editing`` applies edits.

@@ -1,7 +1,8 @@
 """Store the turns of an assistant's session. Storing them again, or a fork of the session, adds only what is new.
 
-What the user typed and each turn's final reply become memories; the narration between tool calls does not. A turn that
-is off the record (see ``memory.text.off_record``) is left out, and hidden if it is stored.
+What the user typed and each turn's final reply become memories; the narration between tool calls does not, unless the
+user has answered it. A turn that is off the record (see ``memory.text.off_record``) is left out, and hidden if it is
+stored. What the user has rewound is left out too, and kept from models if it is stored.
 """
 
 from __future__ import annotations
@@ -9,7 +10,7 @@ from __future__ import annotations
 import os
 from collections import Counter
 from collections.abc import Iterable, Iterator
-from datetime import datetime
+from datetime import UTC, datetime
 from functools import cache
 from hashlib import blake2b
 from typing import Any, Final, NamedTuple, TypeAlias, TypeVar
@@ -29,14 +30,14 @@ from memoradb.memory.text.secrets import for_key
 
 from .earlier_holders import capture_without_procedure
 from .recurring import Recurring
-from .transcripts import Turn, read_turns
+from .stored_messages import StoredMessages
+from .transcripts import Message, Turn, first_turn, read_turns
 
 BATCH: Final = 500
 """Messages per transaction."""
 FILES_MAX: Final = 20
 
-_KNOWN: Final = "UNWIND $keys AS key MATCH (:Memory {key: key}) RETURN collect(key)"
-"""Matches forgotten memories too, so that they do not return."""
+_EPOCH: Final = datetime.fromtimestamp(0, UTC)
 _PROGRESS: Final = "MATCH (s:Session {id: $session}) RETURN s.turn, s.turn_offset"
 
 _Keys: TypeAlias = list[str]
@@ -70,6 +71,14 @@ class _Entry(NamedTuple):
         return self.item["message"] == Part.PROMPT
 
 
+class _Keyed(NamedTuple):
+    """A turn with the keys of its messages and of its notices."""
+
+    turn: Turn
+    keys: list[_Keys]
+    notices: list[_Keys]
+
+
 def find_erased(database: HasMemory, items: list[dict[str, Any]]) -> Among:
     """Run ``erased_among``. An earlier release, which lacks it, has erased nothing."""
     return run_if_known(database, erased_among, {"items": items}, Among([], False))
@@ -91,16 +100,33 @@ def run_if_known(database: HasMemory, operation: Operation[..., T], given: dict[
 
 
 def worth_keeping(turn: Turn, following: Turn) -> set[int]:
-    """Return the positions of what the user typed, and of the final answer.
+    """Return the positions of what the user typed, of what they answered, and of the final reply, unless rewound.
 
-    A turn without a final answer keeps the assistant's last text if a prompt follows, which may refer to that text.
+    A turn without a final reply keeps the assistant's last text if a prompt follows, which may refer to that text.
     """
-    kept = {number for number, message in enumerate(turn.messages) if message.speaker == "user"}
-    replies = [number for number in range(len(turn.messages)) if number not in kept]
+    kept: set[int] = set()
+    last_reply = None
+    for number, message in enumerate(turn.messages):
+        if message.speaker != "user":
+            last_reply = number
+            continue
+        kept.add(number)
+        if message.is_answer and last_reply is not None:
+            kept.add(last_reply)
     is_followed = bool(following.messages) and following.messages[0].speaker == "user"
-    if replies and (turn.is_answered or is_followed):
-        kept.add(replies[-1])
-    return kept
+    if last_reply is not None and (turn.is_answered or is_followed):
+        kept.add(last_reply)
+    return {number for number in kept if turn.rewound_from is None or number < turn.rewound_from}
+
+
+def with_following(turns: list[Turn]) -> list[tuple[Turn, Turn]]:
+    """Pair each turn with the next one in which anything is said. After the last comes an empty one."""
+    pairs, following = list[tuple[Turn, Turn]](), Turn()
+    for turn in reversed(turns):
+        pairs.append((turn, following))
+        if turn.messages or turn.is_off_record:
+            following = turn
+    return pairs[::-1]
 
 
 class Capture:
@@ -129,13 +155,13 @@ class Capture:
         self._began_in = Place()
         """The place of the session's first turn."""
 
-    def unread(self, path: str) -> Iterator[Turn]:
-        """Yield a transcript's turns from the last one that was stored, or all if the file was rewritten."""
+    def unread(self, path: str) -> list[Turn]:
+        """Return a transcript's turns from the last one that was stored, or all if it was rewritten or rewound."""
         offset = self._offset_bytes if isinstance(self._offset_bytes, int) else 0
-        is_continued = offset and self._turn and next(read_turns(path, start_bytes=offset), Turn()).id == self._turn
+        is_continued = offset and self._turn and first_turn(path, offset).id == self._turn
         self._continued = path if is_continued else None
         if is_continued:
-            self._began_in = self._place(next(read_turns(path), Turn()))
+            self._began_in = self._place(first_turn(path))
         return read_turns(path, self._damaged.append, offset if is_continued else 0)
 
     def kept_out(self, others: Iterable[str] = (), since: datetime | None = None) -> str | None:
@@ -154,41 +180,64 @@ class Capture:
             self._leave_out(self._keyed([*earlier, *read]), ended, is_whole=True)
             return Captured(0, 0)
         keyed = self._keyed(read)
-        if off_record := [(turn, keys) for turn, keys in keyed if turn.is_off_record]:
+        if off_record := [one for one in keyed if one.turn.is_off_record]:
             self._leave_out(off_record, ended if read[-1].is_off_record else None, is_whole=False)
         prepared: list[tuple[Turn, list[_Entry]]] = []
-        for (turn, keys), following in zip(keyed, [*read[1:], Turn()], strict=False):
+        for (turn, keys, _), (_, following) in zip(keyed, with_following(read), strict=True):
             if not turn.is_off_record:
                 prepared.append((turn, list(self._entries(turn, keys, worth_keeping(turn, following)))))
-        batch, added, turn = list[_Entry](), 0, Turn()
-        for turn, entries in self._new(prepared):
-            batch += entries
-            if len(batch) >= BATCH:
-                added, batch = added + self._write(batch, turn), []
-        added += self._write(batch, turn)
+        added = self._store_entries(keyed, prepared)
         return Captured(added, sum(len(entries) for _, entries in prepared) - added)
 
-    def _keyed(self, turns: list[Turn]) -> list[tuple[Turn, list[_Keys]]]:
-        """Return each turn with the keys of all its messages. Without ids, equal messages are told apart by a count."""
+    def _store_entries(self, keyed: list[_Keyed], prepared: list[tuple[Turn, list[_Entry]]]) -> int:
+        """Store the new entries, correct what is stored of the turns, and return the number of new ones."""
+        notices = [keys for one in keyed for keys in one.notices]
+        rewound = [keys for turn, of_turn, _ in keyed for keys in _rewound(turn, of_turn)]
+        every = [entry for _, entries in prepared for entry in entries]
+        wanted = [*notices, *rewound, *(entry.keys for entry in every)]
+        stored = StoredMessages(self._database, self._session, [key for keys in wanted for key in keys])
+        for entry in every:
+            key = stored.key_among(entry.keys) or entry.keys[0]
+            self.items.append({"key": key, "content": entry.text, "space": self._space, "session": self._session})
+        new = self._not_erased(list(self._new(prepared, stored)))
+        for keys in notices:
+            stored.mark_notice(keys)
+        added = {entry.keys[0]: entry for _, entry in new}
+        for turn, entries in prepared:
+            _link(turn, entries, added, stored)
+        for keys in rewound:
+            stored.mark_rewound(keys)
+        _place_late(every, added, stored)
+        # The corrections may name any new message, so they go with the last batch.
+        batches = [new[start : start + BATCH] for start in range(0, len(new), BATCH)] or [[]]
+        for batch in batches[:-1]:
+            self._write(batch)
+        removed = [(turn.ended or _EPOCH, turn.rewound_at) for turn, _, _ in keyed if turn.rewound_at]
+        self._write(batches[-1], corrections=stored.corrections, rewound=removed)
+        return len(new)
+
+    def _keyed(self, turns: list[Turn]) -> list[_Keyed]:
         seen = Counter[str]()
-        keyed: list[tuple[Turn, list[_Keys]]] = []
+        keyed: list[_Keyed] = []
         for turn in turns:
-            keys: list[_Keys] = []
-            for message in turn.messages:
-                said = f"{message.speaker}\n{for_key(message.text)}"
-                if turn.id:
-                    scopes = [f"turn:{turn.id}{self._space or ''}", self._session]
-                else:
-                    scopes = [f"{self._session}#{seen[said]}" if seen[said] else self._session]
-                    seen[said] += 1
-                keys.append([blake2b(f"{scope}\n{said}".encode(), digest_size=12).hexdigest() for scope in scopes])
-            keyed.append((turn, keys))
+            keys = [self._keys(turn, message, seen) for message in turn.messages]
+            keyed.append(_Keyed(turn, keys, [self._keys(turn, notice, seen) for notice in turn.notices]))
         return keyed
 
-    def _leave_out(self, keyed: list[tuple[Turn, list[_Keys]]], ended: datetime | None, is_whole: bool) -> None:
-        self.left_out += sum(len(keys) for _, keys in keyed)
-        periods = [(_us(turn.began), _us(turn.ended)) for turn, _ in keyed if turn.began and turn.ended]
-        keys = [key for _, of_turn in keyed for of_message in of_turn for key in of_message]
+    def _keys(self, turn: Turn, message: Message, seen: Counter[str]) -> _Keys:
+        """Return the keys of a message. Without ids, equal messages are told apart by their count in ``seen``."""
+        said = f"{message.speaker}\n{for_key(message.text)}"
+        if id := message.scope or turn.id:
+            scopes = [f"turn:{id}{self._space or ''}", self._session]
+        else:
+            scopes = [f"{self._session}#{seen[said]}" if seen[said] else self._session]
+            seen[said] += 1
+        return [blake2b(f"{scope}\n{said}".encode(), digest_size=12).hexdigest() for scope in scopes]
+
+    def _leave_out(self, keyed: list[_Keyed], ended: datetime | None, is_whole: bool) -> None:
+        self.left_out += sum(len(one.keys) for one in keyed)
+        periods = [(_us(turn.began), _us(turn.ended)) for turn, _, _ in keyed if turn.began and turn.ended]
+        keys = [key for one in keyed for of_message in (*one.keys, *one.notices) for key in of_message]
         given = {"session": self._name, "whole": is_whole, "periods": periods, "ended": ended}
         hide_stored(self._database, keys, self._space, **given)
 
@@ -213,30 +262,24 @@ class Capture:
                 item["message"] = Part.UNFINISHED
             yield _Entry(item, keys[number], secrets)
 
-    def _new(self, prepared: list[tuple[Turn, list[_Entry]]]) -> Iterator[tuple[Turn, list[_Entry]]]:
-        """Yield each turn with its entries that are not stored and do not recur. Give each reply its prompt."""
-        every = [entry for _, entries in prepared for entry in entries]
-        keys = [key for entry in every for key in entry.keys]
-        known = set(self._database.execute(_KNOWN, {"keys": keys}).rows[0][0]) if keys else set()
-        for entry in every:
-            key = next((key for key in entry.keys if key in known), entry.keys[0])
-            self.items.append({"key": key, "content": entry.text, "space": self._space, "session": self._session})
-        openings = [entries[0] for _, entries in prepared if entries and known.isdisjoint(entries[0].keys)]
+    def _new(self, prepared: list[tuple[Turn, list[_Entry]]], stored: StoredMessages) -> Iterator[tuple[Turn, _Entry]]:
+        """Yield the entries that are not stored and do not recur, each with its turn."""
+        firsts = [entries[0] for _, entries in prepared if entries]
+        openings = [entry for entry in firsts if not stored.key_among(entry.keys)]
         recurring = Recurring(self._database, self._session, self._space, (entry.text for entry in openings))
-        if openings and (self._continued or openings[0] is every[0]):
+        if openings and (self._continued or openings[0] is firsts[0]):
             recurring.read_typed()
-        was_asked = False
+        was_asked, taken = False, set[str]()
         for turn, entries in prepared:
             recurring.typed.update(entry.text for entry in entries if entry.is_typed)
-            new = [entry for entry in entries if known.isdisjoint(entry.keys)]
-            prompt = next((entry for entry in entries if entry.is_typed), None)
-            for reply in (entry for entry in new if prompt and not entry.is_typed):
-                reply.item["answers"] = next((key for key in prompt.keys if key in known), prompt.keys[0])
-            if new and turn.is_answered and not turn.changed and new[0] is entries[0]:
+            new = [entry for entry in entries if not stored.key_among(entry.keys) and entry.keys[0] not in taken]
+            has_reply = bool(entries) and entries[-1].item["message"] == Part.REPLY
+            if new and has_reply and not turn.changed and new[0] is entries[0]:
                 new = _not_recurring(recurring, entries, new, was_asked)
             was_asked = bool(entries) and entries[-1].text.rstrip().endswith(("?", "\uff1f"))
-            known.update(entry.keys[0] for entry in new)
-            yield turn, list({entry.keys[0]: entry for entry in new}.values())
+            taken.update(entry.keys[0] for entry in new)
+            for entry in {entry.keys[0]: entry for entry in new}.values():
+                yield turn, entry
 
     def _place(self, turn: Turn) -> Place:
         """Return where a turn belongs. Without git, a session that enters a subfolder stays in its project."""
@@ -252,23 +295,65 @@ class Capture:
         place = self._place_of(folder) if self._is_here else Place()
         return place._replace(branch=turn.branch) if place.is_repository and turn.branch else place
 
-    def _not_erased(self, entries: list[_Entry]) -> list[_Entry]:
-        items = [as_item(entry.item) | {"session": self._session, "space": self._space} for entry in entries]
-        erased = set(find_erased(self._database, items).places if items and not self.with_erased else ())
-        return [entry for place, entry in enumerate(entries) if place not in erased]
+    def _not_erased(self, new: list[tuple[Turn, _Entry]]) -> list[tuple[Turn, _Entry]]:
+        items = [as_item(entry.item) | {"session": self._session, "space": self._space} for _, entry in new]
+        erased: set[int] = set()
+        for start in range(0, 0 if self.with_erased else len(items), BATCH):
+            erased.update(start + place for place in find_erased(self._database, items[start : start + BATCH]).places)
+        return [one for place, one in enumerate(new) if place not in erased]
 
-    def _write(self, batch: list[_Entry], last: Turn) -> int:
-        if new := self._not_erased(batch):
-            self.masked += (secrets := sum(entry.secrets for entry in new))
-            reason = f"Messages captured: {len(new)}. Secrets left out: {secrets}."
-            if damaged := self._damaged:
-                reason += f" Damaged lines in the transcript: {len(damaged)}, the first at line {damaged[0]}."
-            shared = {"session": self._session, "concepts": CAPTURED, "reason": reason, "space": self._space}
-            given = {"session": self._session, "items": [entry.item | shared for entry in new]}
-            given |= {"turn": last.id or None, "offset": last.offset_bytes or None}
-            if run_if_known(self._database, capture, given | {"keep_secrets": True}, None) is None:
-                capture_without_procedure(self._database, **given)
-        return len(new)
+    def _write(self, batch: list[tuple[Turn, _Entry]], **of_stored: list[Any]) -> None:
+        if not batch and not any(of_stored.values()):
+            return
+        self.masked += (secrets := sum(entry.secrets for _, entry in batch))
+        reason = f"Messages captured: {len(batch)}. Secrets left out: {secrets}."
+        if damaged := self._damaged:
+            reason += f" Damaged lines in the transcript: {len(damaged)}, the first at line {damaged[0]}."
+        shared = {"session": self._session, "concepts": CAPTURED, "reason": reason, "space": self._space}
+        last = batch[-1][0] if batch else Turn()
+        given = {"session": self._session, "items": [entry.item | shared for _, entry in batch]}
+        given |= {"turn": last.id or None, "offset": last.offset_bytes or None}
+        if run_if_known(self._database, capture, given | of_stored | {"keep_secrets": True}, None) is None and batch:
+            capture_without_procedure(self._database, **given)
+
+
+def _rewound(turn: Turn, keys: list[_Keys]) -> list[_Keys]:
+    return [] if turn.rewound_from is None else keys[turn.rewound_from :]
+
+
+def _link(turn: Turn, entries: list[_Entry], added: dict[str, _Entry], stored: StoredMessages) -> None:
+    """Give each reply of a turn its prompt, the first one since the last reply. Confirm the stored messages."""
+    prompt: _Entry | None = None
+    is_open = False
+    for entry in entries:
+        if entry.is_typed and not is_open:
+            prompt = entry
+        is_open = entry.is_typed
+        answers = prompt and (stored.key_among(prompt.keys) or prompt.keys[0])
+        if key := stored.key_among(entry.keys):
+            is_there = prompt and (stored.key_among(prompt.keys) or answers in added)
+            stored.confirm(key, entry.item["message"], answers if is_there else None, turn.changed)
+        elif answers and not entry.is_typed:
+            entry.item.setdefault("answers", answers)  # that of a recurring prompt is in another session
+
+
+def _place_late(entries: list[_Entry], added: dict[str, _Entry], stored: StoredMessages) -> None:
+    """Tell each new message that comes before a stored one which message it follows."""
+    before = ""
+    waiting: list[tuple[_Entry, str]] = []
+    seen: set[str] = set()
+    for entry in entries:
+        key = stored.key_among(entry.keys) or entry.keys[0]
+        if key in seen:
+            continue
+        seen.add(key)
+        if key in added:
+            waiting.append((added[key], before))
+            before = key
+        elif stored.is_own(key):
+            for late, follows in waiting:
+                late.item["follows"] = follows
+            waiting, before = [], key
 
 
 def _not_recurring(recurring: Recurring, entries: list[_Entry], new: list[_Entry], was_asked: bool) -> list[_Entry]:

@@ -9,7 +9,7 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any, Final
 
-from .transcripts import value_at
+from .records import value_at
 
 _INSTRUCTIONS: Final = ("CLAUDE.md", "CLAUDE.local.md", "AGENTS.md", "AGENTS.override.md", "GEMINI.md")
 _SLUG: Final = r"(?:[A-Za-z]-)?-[A-Za-z0-9-]*"

@@ -6,7 +6,6 @@ from collections import Counter
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, suppress
 from datetime import datetime
-from itertools import pairwise
 from pathlib import Path
 from typing import Any, Final
 
@@ -16,7 +15,7 @@ from memoradb.memory.model.masking import mask_inputs
 from memoradb.memory.operations.transfer import Document
 
 from . import json_lines
-from .capturing import worth_keeping
+from .capturing import with_following, worth_keeping
 from .files import File
 from .formats.documents import Reading
 from .recognising import OFF_RECORD, PathReader
@@ -72,7 +71,7 @@ class Preview:
         """Count the messages of an assistant's session."""
         read = list(turns)
         is_kept_out = any(turn.ends_capture for turn in read)
-        for turn, following in pairwise([*read, Turn()]):
+        for turn, following in with_following(read):
             if is_kept_out or turn.is_off_record:
                 self._reading.report.skipped.add(OFF_RECORD, count=len(turn.messages))
                 continue

@@ -12,29 +12,30 @@ Antigravity  ``{type: USER_INPUT | PLANNER_RESPONSE, content}``
 Clients also file skills, instructions and notifications under the user's role. Those would get the user's trust, so
 only the records that a client marks as typed count.
 
+What the user says while the assistant works begins no turn: a prompt that is sent meanwhile (``queued_prompts``), and
+an answer to a call (``tool_calls``). The final reply is to all of it, so it is off the record together.
+
 Without a terminal, Cline puts a workflow's text into the prompt unmarked, so that text counts as the user's.
 """
 
 from __future__ import annotations
 
-import codecs
-import io
-import json
-import os
 import re
 from collections.abc import Callable, Iterable, Iterator
-from contextlib import suppress
-from datetime import UTC, datetime
+from datetime import datetime
 from itertools import chain, pairwise
 from typing import Any, Final, NamedTuple
 
 from msgspec import Struct, field
 
 from memoradb.core.model_marks import is_marked
-from memoradb.memory.text.off_record import Extent, kept_out_by
 from memoradb.memory.text.redacting import has_private
 
-from .typed_text import ACKNOWLEDGEMENT, Words, is_block, own_words, without_mention
+from .queued_prompts import Queue
+from .records import as_parts, joined_text, parts_of, read_records, text_at, text_of, time_of, value_at
+from .rewinds import Rewinds
+from .tool_calls import Answer, Call, Calls, has_result, is_tool_search
+from .typed_text import ACKNOWLEDGEMENT, Words, is_block, own_words, without_mention, without_notice
 
 SWITCHED_OFF: Final = "MemoraDB is off for this session."
 """What the hook says at the start of a session without memory, so that its transcript shows that."""
@@ -54,12 +55,10 @@ _NOT_SAID: Final = (
 )
 _NOT_TYPED: Final = ("isMeta", "planContent", "scheduledTaskId", "data.isAutopilotContinuation")
 """Fields of records that start a turn although the user has typed nothing."""
-_CONTENTS: Final = ("displayContent", "message.content", "payload.content", "data.content", "content")
 _KINDS: Final = "payload.internal_chat_message_metadata_passthrough.content_item_kinds"
-_CALLS: Final = ("tool_use", "function_call", "custom_tool_call", "local_shell_call")
-_EDITS: Final = re.compile(r"edit|write|replace|create", re.IGNORECASE)
-_PATCHED: Final = re.compile(r"\*\*\* (?:Add|Update) File: (.+?)(?:\\n|$)", re.MULTILINE)
 _TAG: Final = re.compile(r"\s*<[a-z][\w -]*>\s*")
+_PLAN_FEEDBACK: Final = "\n\nUser feedback on this plan: "
+"""What Claude Code puts before the user's words when it starts a session with an approved plan."""
 _CLIENTS: Final = {
     **dict.fromkeys(("user.message", "assistant.message"), "copilot"),
     **dict.fromkeys(("USER_INPUT", "PLANNER_RESPONSE"), "antigravity"),
@@ -74,6 +73,10 @@ class Message(NamedTuple):
     speaker: str
     text: str
     at: datetime | None = None
+    scope: str = ""
+    """The id that its key is made of, if that is not its turn's."""
+    is_answer: bool = False
+    """Whether the user said it to what the assistant had just proposed or asked."""
 
 
 class Turn(Struct):
@@ -99,19 +102,38 @@ class Turn(Struct):
     began: datetime | None = None
     ended: datetime | None = None
     """The time of the latest record of its messages and tool calls."""
+    scope: str = ""
+    """The ``scope`` of its next message. Earlier releases began a turn at each text beside a tool's result."""
+    notices: list[Message] = field(default_factory=list)
+    """What the client wrote, and earlier releases stored as the user's."""
+    rewound_from: int | None = None
+    """The position of its first message that the user has taken back."""
+    rewound_at: datetime | None = None
+    """When Copilot removed the turns after it from the transcript."""
 
     def add(self, message: Message) -> None:
         """Append a message."""
-        self.messages.append(message)
+        self.messages.append(message._replace(scope=message.scope or self.scope))
         self.is_answered = message.speaker == "assistant"
 
 
-def read_turns(path: str, on_damaged: Callable[[int], None] = lambda _: None, start_bytes: int = 0) -> Iterator[Turn]:
-    """Yield a file's turns from an offset, and pass each damaged line's number to ``on_damaged``.
+def read_turns(path: str, on_damaged: Callable[[int], None] = lambda _: None, start_bytes: int = 0) -> list[Turn]:
+    """Return a file's turns from an offset, or all if a rewind goes back further. A missing file has none.
 
-    A file that is missing or unreadable is empty.
+    The number of each damaged line is passed to ``on_damaged``.
     """
-    return turns(_records(os.path.expanduser(path), on_damaged, start_bytes))
+    reader, damaged = _Reader(""), list[int]()
+    read = reader.read_all(read_records(path, damaged.append, start_bytes))
+    if start_bytes and reader.rewinds.reaches_back:
+        return read_turns(path, on_damaged)
+    for number in damaged:
+        on_damaged(number)
+    return read
+
+
+def first_turn(path: str, start_bytes: int = 0) -> Turn:
+    """Return the turn at an offset without reading on, so not knowing whether it was rewound. It may be empty."""
+    return next(filter(_has_content, _Reader("").read(read_records(path, lambda _: None, start_bytes))), Turn())
 
 
 def turns(records: Iterable[tuple[int, Any]], plugin: str = "") -> Iterator[Turn]:
@@ -119,62 +141,202 @@ def turns(records: Iterable[tuple[int, Any]], plugin: str = "") -> Iterator[Turn
 
     ``plugin`` names the client if a plugin has sent the records, since their form does not tell it.
     """
-    for turn in _all_turns(records, plugin):
-        if not is_marked(turn.folder, turn.messages[0].text if turn.messages else ""):
-            yield turn
+    yield from _Reader(plugin).read_all(records)
 
 
-def _all_turns(records: Iterable[tuple[int, Any]], plugin: str) -> Iterator[Turn]:
-    turn, next_id, is_switched_off = Turn(), "", False
-    for offset, record in _without_copies(records):
-        # A scheduled prompt is marked like a skill's text, but starts a turn.
-        if any(value_at(record, at) for at in _NOT_SAID) or (record.get("isMeta") and "turnOrigin" not in record):
-            continue
-        kind, content = text_at(record, "type"), next(filter(None, (value_at(record, at) for at in _CONTENTS)), "")
-        speaker = _SPEAKERS.get(text_at(record, "payload.role message.role role") if kind in _WITH_ROLE else kind)
-        parts = content if isinstance(content, list) else [content]
-        texts = list(map(_text, parts)) if speaker else []
-        client = _client(record, kind, parts, plugin)
-        if speaker == "user" and any(texts):
-            texts = _typed(record, texts)
-            id = text_at(record, "uuid id") or next_id
-            if texts or not id or id != turn.id:  # Codex adds a skill's text to the prompt's own turn
-                yield from [turn] if turn.messages or turn.is_off_record else []
-                is_off = is_switched_off or (turn.is_off_record and _goes_on(record, texts, client))
-                turn = Turn(id, offset, turn.session, turn.folder, turn.branch, turn.remote, parent=turn.parent)
-                turn.is_off_record, turn.began = is_off, _time(record)
-        elif value_at(record, "attachment.commandMode") == "prompt":  # typed while Claude Code was working
-            queued = record["attachment"]
-            parts = queued["prompt"] if isinstance(queued.get("prompt"), list) else [queued.get("prompt")]
-            speaker, texts = "user", _typed(queued, list(map(_text, parts)))
-        said = _said(texts, client, speaker)
-        if text := "\n".join(words.text for words in said if words.text):
-            turn.add(Message(speaker or "", text, _time(record)))
-        turn.is_off_record |= any(words.is_off_record for words in said)
-        is_switched_off = is_switched_off or _is_switched_off(record, parts)
-        calls = list(_calls(record, parts))
-        if speaker or calls:
-            turn.ended = _time(record) or turn.ended
+def _has_content(turn: Turn) -> bool:
+    if is_marked(turn.folder, turn.messages[0].text if turn.messages else ""):
+        return False
+    # The reply to a wholly private prompt may be still to come.
+    return bool(turn.messages or turn.is_off_record or turn.notices or turn.rewound_at)
+
+
+class _Reader:
+    """Builds the turns of one transcript."""
+
+    def __init__(self, plugin: str) -> None:
+        self.rewinds = Rewinds()
+        self._plugin = plugin
+        self._turn, self._turn_number = Turn(), 0
+        self._calls, self._queue = Calls(), Queue()
+        self._next_id = ""
+        """The id of the turn that Codex has announced."""
+        self._is_switched_off = False
+        self._queued: dict[str, int] = {}
+        """The positions of the turn's queued prompts, by their ids and texts. Two kinds of records tell of them."""
+
+    def read_all(self, records: Iterable[tuple[int, Any]]) -> list[Turn]:
+        """Return the turns that have any content, with what was taken back marked."""
+        read = list(self.read(records))
+        for point in self.rewinds.abandoned():
+            turn = read[point.turn]
+            turn.rewound_from = point.message if turn.rewound_from is None else min(point.message, turn.rewound_from)
+        return list(filter(_has_content, read))
+
+    def read(self, records: Iterable[tuple[int, Any]]) -> Iterator[Turn]:
+        """Yield each turn when it has ended."""
+        for offset, record in _without_copies(records):
+            if not _is_said(record):
+                self.rewinds.take(record, is_prompt=False)
+                continue
+            parts = parts_of(record)
+            client, speaker = _client(record, parts, self._plugin), _speaker(record)
+            texts = list(map(text_of, parts)) if speaker else []
+            is_prompt = speaker == "user" and any(texts) and self._begins_turn(record, parts, texts)
+            self.rewinds.take(record, is_prompt)
+            if is_prompt:
+                yield self._end_turn()
+                self._begin_turn(record, offset, texts, client)
+            self._take(record, parts, texts, client, speaker)
+            self._take_setting(record, parts)
+        yield self._end_turn()
+
+    def _begins_turn(self, record: Any, parts: list[Any], texts: list[str]) -> bool:
+        id = self._id(record)
+        is_skill = id and id == self._turn.id and not _typed(record, texts)  # Codex adds it to the prompt's own turn
+        return not is_skill and not (id and has_result(parts))
+
+    def _id(self, record: Any) -> str:
+        return text_at(record, "uuid id") or self._next_id
+
+    def _end_turn(self) -> Turn:
+        self._turn.changed = self._calls.end_turn()
+        return self._turn
+
+    def _begin_turn(self, record: Any, offset: int, texts: list[str], client: str) -> None:
+        last, typed = self._turn, _typed(record, texts)
+        said = _own(record, [], typed, client)
+        turn = Turn(self._id(record), offset, last.session, last.folder, last.branch, last.remote, parent=last.parent)
+        turn.began = time_of(record)
+        # A background task's notice only continues the last turn.
+        goes_on = not _joined(said) and not _is_scheduled(record, typed)
+        turn.is_off_record = self._is_switched_off or (last.is_off_record and goes_on)
+        self._turn, self._turn_number = turn, self._turn_number + 1
+        self._queue, self._queued = Queue(), {}
+        self.rewinds.add_point(self._turn_number, 0, is_typed=bool(_joined(said)) or _is_off_record(said))
+
+    def _take(self, record: Any, parts: list[Any], texts: list[str], client: str, speaker: str | None) -> None:
+        turn, at = self._turn, time_of(record)
+        if speaker == "assistant":
+            self._add("assistant", [own_words(text, client, is_by_user=False) for text in texts], at)
+        elif record.get("type") == "queue-operation":
+            self._take_queue_operation(record, at)
+        elif value_at(record, "attachment.commandMode") == "prompt":
+            self._take_queued_command(record["attachment"], at)
+        calls = self._calls.add(record, parts)
         for call in calls:
-            if extent := _kept_out(call):
-                turn.is_off_record = True
-                turn.ends_capture |= extent == "session"
-            turn.is_answered = False
-            turn.changed += _changed(call)
-        next_id = text_at(record, "payload.turn_id") or next_id
-        turn.session = (
-            text_at(record, "sessionId payload.id" if kind == "session_meta" else "sessionId") or turn.session
-        )
+            self._take_call(call, at)
+        answers = self._calls.settle(record, parts, client)
+        for answer in answers:
+            self._take_answer(answer, at)
+        if speaker == "user" and any(texts):
+            self._take_prompt(record, parts, texts, client)
+        if client == "codex" and _is_picture(record, parts, texts):  # it counts among the prompts of a rollback
+            self.rewinds.add_point(self._turn_number, len(turn.messages), is_typed=True)
+        if speaker or calls or answers:
+            turn.ended = at or turn.ended
+
+    def _take_prompt(self, record: Any, parts: list[Any], texts: list[str], client: str) -> None:
+        turn, at, typed = self._turn, time_of(record), _typed(record, texts)
+        is_beside_result = has_result(parts)
+        if is_beside_result:
+            turn.scope = self._id(record)
+        said = _own(record, parts, typed, client)
+        with_notices = [own_words(without_mention(text, client), client) for text in typed]
+        turn.is_off_record |= _is_off_record(with_notices)
+        if _joined(with_notices) not in ("", _joined(said)):
+            turn.notices.append(Message("user", _joined(with_notices), at, turn.scope))
+        # In Claude Code, a text beside a result was typed on approving the call.
+        self._add("user", said, at, is_answer=is_beside_result and client == "claude-code")
+        if plan := text_at(record, "planContent"):
+            feedback = "".join(texts).rpartition(plan)[2].partition(_PLAN_FEEDBACK)[2]
+            self._take_answer(Answer("plan", feedback, plan), at)
+
+    def _take_queue_operation(self, record: Any, at: datetime | None) -> None:
+        turn, id = self._turn, text_at(record, "commandUuid")
+        words = own_words(self._queue.take(record, is_working=not turn.is_answered), "claude-code")
+        turn.is_off_record |= words.is_off_record
+        if words.text and self._queued_position(id, words.text) is None:
+            self._add_queued([words], id, at)
+
+    def _take_queued_command(self, queued: Any, at: datetime | None) -> None:
+        texts = list(map(text_of, as_parts(queued.get("prompt"))))
+        said = [own_words(without_mention(text, "claude-code"), "claude-code") for text in texts]
+        turn, id = self._turn, text_at(queued, "source_uuid")
+        # This record replaces that of the queue, since it tells who sent the text.
+        if (position := self._queued_position(id, _joined(said))) is not None:
+            self._drop(position)
+        if _typed(queued, texts):
+            self.rewinds.add_point(self._turn_number, len(turn.messages), is_typed=True)
+            self._add_queued(said, id, at)
+
+    def _drop(self, position: int) -> None:
+        del self._turn.messages[position]
+        others = {name: other for name, other in self._queued.items() if other != position}
+        self._queued = {name: other - 1 if other > position else other for name, other in others.items()}
+        self.rewinds.drop_message(self._turn_number, position)
+
+    def _add_queued(self, said: list[Words], id: str, at: datetime | None) -> None:
+        if text := _joined(said):
+            self._queued.update(dict.fromkeys(filter(None, (id, text)), len(self._turn.messages)))
+        self._add("user", said, at)
+
+    def _queued_position(self, id: str, text: str) -> int | None:
+        return self._queued.get(id, self._queued.get(text))
+
+    def _take_call(self, call: Call, at: datetime | None) -> None:
+        turn = self._turn
+        if extent := call.kept_out:
+            turn.is_off_record = True
+            turn.ends_capture |= extent == "session"
+        if plan := call.plan:  # like any text before a call, it is narration unless the user answers it
+            self._add("assistant", [own_words(plan, "", is_by_user=False)], at)
+        turn.is_answered = False
+
+    def _take_answer(self, answer: Answer, at: datetime | None) -> None:
+        if not answer.text.strip():
+            return
+        # The same short answer may be given twice in a turn.
+        scope = f"{self._turn.id} {answer.id}" if self._turn.id else ""
+        self._add("assistant", [own_words(answer.question, "", is_by_user=False)], at, scope)
+        self._add("user", [own_words(answer.text, "")], at, scope, is_answer=True)
+        self._turn.is_answered = False
+
+    def _add(
+        self, speaker: str, said: list[Words], at: datetime | None, scope: str = "", is_answer: bool = False
+    ) -> None:
+        if text := _joined(said):
+            self._turn.add(Message(speaker, text, at, scope, is_answer))
+        self._turn.is_off_record |= _is_off_record(said)
+
+    def _take_setting(self, record: Any, parts: list[Any]) -> None:
+        turn, is_header = self._turn, record.get("type") == "session_meta"
+        self._is_switched_off = self._is_switched_off or _is_switched_off(record, parts)
+        self._next_id = text_at(record, "payload.turn_id") or self._next_id
+        turn.session = text_at(record, "sessionId payload.id" if is_header else "sessionId") or turn.session
         turn.parent = text_at(record, "forkedFrom.sessionId payload.forked_from_id") or turn.parent
         turn.folder = text_at(record, "cwd payload.cwd") or turn.folder
         turn.branch = text_at(record, "gitBranch payload.git.branch") or turn.branch
         turn.remote = text_at(record, "payload.git.repository_url") or turn.remote
-    if turn.messages or turn.is_off_record:  # the reply to a wholly private prompt may be still to come
-        yield turn
+        if value_at(record, "data.infoType") == "rewind":
+            turn.rewound_at = time_of(record)
 
 
-def _client(record: Any, kind: str, parts: list[Any], plugin: str) -> str:
+def _is_said(record: Any) -> bool:
+    """Return whether a record belongs to the conversation between the user and the assistant."""
+    # A scheduled prompt is marked like a skill's text, but starts a turn.
+    is_skill = record.get("isMeta") and "turnOrigin" not in record
+    return not is_skill and not any(value_at(record, at) for at in _NOT_SAID)
+
+
+def _speaker(record: Any) -> str | None:
+    kind = text_at(record, "type")
+    return _SPEAKERS.get(text_at(record, "payload.role message.role role") if kind in _WITH_ROLE else kind)
+
+
+def _client(record: Any, parts: list[Any], plugin: str) -> str:
     """Tell the client by the form of its record. Cursor also runs the hooks of Claude Code, so an event may not."""
+    kind = text_at(record, "type")
     if kind in _CLIENTS:
         return _CLIENTS[kind]
     if "payload" in record:
@@ -187,17 +349,30 @@ def _client(record: Any, kind: str, parts: list[Any], plugin: str) -> str:
     return plugin or ("gemini" if is_googles else "claude-code")
 
 
-def _said(texts: list[str], client: str, speaker: str | None) -> list[Words]:
-    if speaker == "user":
-        return [own_words(without_mention(text, client), client) for text in texts]
-    return [own_words(text, client, is_by_user=False) for text in texts]
+def _own(record: Any, parts: list[Any], typed: list[str], client: str) -> list[Words]:
+    """Return the user's words among the texts that ``_typed`` has left."""
+    if is_tool_search(parts) or record.get("promptSource") == "system" or record.get("rowSource") == "harness":
+        return []
+    return [own_words(without_notice(without_mention(text, client), client), client) for text in typed]
 
 
-def _goes_on(record: Any, typed: list[str], client: str) -> bool:
-    """Return whether a record that starts a turn only continues the last one, as a background task's notice does."""
-    is_scheduled = record.get("scheduledTaskId") or record.get("turnOrigin") == "scheduled"
-    is_scheduled = is_scheduled or any("<scheduled-task" in text for text in typed)
-    return not is_scheduled and not any(words.text for words in _said(typed, client, "user"))
+def _joined(said: list[Words]) -> str:
+    return "\n".join(words.text for words in said if words.text)
+
+
+def _is_off_record(said: list[Words]) -> bool:
+    return any(words.is_off_record for words in said)
+
+
+def _is_picture(record: Any, parts: list[Any], texts: list[str]) -> bool:
+    """Return whether a prompt of Codex has a picture and no words."""
+    return any(value_at(part, "type") == "input_image" for part in parts) and not any(_typed(record, texts))
+
+
+def _is_scheduled(record: Any, typed: list[str]) -> bool:
+    if record.get("scheduledTaskId") or record.get("turnOrigin") == "scheduled":
+        return True
+    return any("<scheduled-task" in text for text in typed)
 
 
 def _without_copies(records: Iterable[tuple[int, Any]]) -> Iterator[tuple[int, dict[str, Any]]]:
@@ -205,7 +380,7 @@ def _without_copies(records: Iterable[tuple[int, Any]]) -> Iterator[tuple[int, d
     is_copy = False
     for (offset, record), (_, following) in pairwise(chain(records, [(0, None)])):
         if isinstance(record, dict):
-            is_summary = offset and _is_summary(_joined(record), following)
+            is_summary = offset and _is_summary(joined_text(record.get("content")), following)
             if not (is_copy := "id" in record and (is_copy or is_summary)):  # a record without an id follows them
                 yield offset, record
 
@@ -214,12 +389,9 @@ def _is_summary(text: str, following: Any) -> bool:
     """Tell Gemini CLI's summary from a prompt that has the same tag."""
     if "<state_snapshot>" not in text:
         return False
-    return _joined(following) == ACKNOWLEDGEMENT or (is_block(text, "state_snapshot") and not has_private(text))
-
-
-def _joined(record: Any) -> str:
-    content = value_at(record, "content")
-    return "".join(map(_text, content if isinstance(content, list) else [content]))
+    if joined_text(value_at(following, "content")) == ACKNOWLEDGEMENT:
+        return True
+    return is_block(text, "state_snapshot") and not has_private(text)
 
 
 def _typed(record: Any, texts: list[str]) -> list[str]:
@@ -235,82 +407,8 @@ def _typed(record: Any, texts: list[str]) -> list[str]:
     return [text for text in texts if has_private(text) or not (_TAG.fullmatch(text) or is_block(text))]
 
 
-def _calls(record: Any, parts: list[Any]) -> Iterator[Any]:
-    yield from (part for part in (*parts, record.get("payload")) if text_at(part, "type") in _CALLS)
-    for listed in (record.get("toolCalls"), record.get("tool_calls"), value_at(record, "data.toolRequests")):
-        yield from listed if isinstance(listed, list) else ()
-
-
-def _kept_out(call: Any) -> Extent | None:
-    """Return what a tool call keeps out, if it forgets something."""
-    arguments = next(filter(None, (value_at(call, at) for at in ("input", "arguments", "args", "action"))), None)
-    is_patch = isinstance(arguments, str) and _PATCHED.search(arguments)
-    return None if is_patch else kept_out_by(text_at(call, "name"), arguments)
-
-
 def _is_switched_off(record: Any, parts: list[Any]) -> bool:
     """Return whether a record is the hook's word that the session has no memory. Claude Code and Codex keep that."""
     if text_at(record, "attachment.type").startswith("hook_"):
         return SWITCHED_OFF in str(record["attachment"].get("content"))
-    return text_at(record, "payload.role") == "developer" and SWITCHED_OFF in map(str.strip, map(_text, parts))
-
-
-def _changed(call: Any) -> list[str]:
-    """Return the paths that a tool call writes."""
-    if patched := _PATCHED.findall(text_at(call, "input arguments")):
-        return patched
-    path = text_at(call, "input.file_path input.notebook_path input.path args.file_path arguments.path")
-    return [path] if path and _EDITS.search(text_at(call, "name")) else []
-
-
-def _records(path: str, on_damaged: Callable[[int], None], offset: int) -> Iterator[tuple[int, Any]]:
-    if not os.path.isfile(path):
-        return
-    with suppress(OSError), open(path, "rb") as file:
-        lines: Any = file
-        if file.read(2) in (codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE):  # saved again by an editor
-            file.seek(0)
-            lines = io.BytesIO(file.read().decode("utf-16", "replace").encode())
-        lines.seek(offset)
-        for number, raw in enumerate(lines, 1):
-            line = raw.decode("utf-8-sig", "replace").strip()
-            record = json_object(line + lines.read().decode(errors="replace") if not offset and line == "{" else line)
-            if not record and line not in ("", "{}"):
-                on_damaged(number)
-            inner = record.get("messages") or value_at(record, "$set.messages")
-            yield from ((offset, one) for one in (inner if isinstance(inner, list) else [record]))
-            offset += len(raw)
-
-
-def _text(part: Any) -> str:
-    part = part if isinstance(part, dict) else {"text": part}
-    is_text = part.get("type") in (None, "text", "input_text", "output_text") and not part.get("thought")
-    return text_at(part, "text") if is_text else ""
-
-
-def _time(record: Any) -> datetime | None:
-    with suppress(ValueError, OverflowError, OSError):
-        return datetime.fromisoformat(text_at(record, "timestamp created_at")).astimezone(UTC)
-    return None
-
-
-def json_object(text: str) -> dict[str, Any]:
-    """Parse a JSON object. Anything else gives an empty one."""
-    try:
-        found = json.loads(text)
-    except (ValueError, RecursionError):
-        return {}
-    return found if isinstance(found, dict) else {}
-
-
-def value_at(value: Any, path: str) -> Any:
-    """Return the value at a dotted path, or None."""
-    for name in path.split("."):
-        value = value.get(name) if isinstance(value, dict) else None
-    return value
-
-
-def text_at(fields: Any, paths: str) -> str:
-    """Return the first text at one of several dotted paths, as valid Unicode."""
-    found = (value_at(fields, path) for path in paths.split())
-    return next((text for text in found if text and isinstance(text, str)), "").encode(errors="replace").decode()
+    return text_at(record, "payload.role") == "developer" and SWITCHED_OFF in map(str.strip, map(text_of, parts))

@@ -66,6 +66,10 @@ _WORKFLOW: Final = re.compile(
     r'(?<!\S)<user_command slash="([^"<>]*)">(?:(?!<user_command ).)*?</user_command>', re.DOTALL
 )
 """What Cline puts in the place of a slash command, anywhere in a prompt."""
+_TASK_REPORT: Final = re.compile(r"\s*<((?:task|agent|bash)-notification)>(?s:.*?)</\1>(?:\n[^\n:]*: \S*[/\\].*)?")
+"""Claude Code's report of a background task. The line after it names the file that has the task's output."""
+_HINT: Final = re.compile(r"User steering update:\n<user_input>\n(.*)\n</user_input>\n[^\n]*", re.DOTALL)
+"""How Gemini CLI passes on what the user types during a turn."""
 _IMAGES: Final = re.compile(r"(?:\s*\[Image\])*")
 """Cursor's stand-ins for pictures, with which its message begins."""
 _REMINDER: Final = re.compile(
@@ -99,7 +103,21 @@ def own_words(message: str, client: str, is_by_user: bool = True) -> Words:
 
 def prompt_words(prompt: str, client: str) -> str:
     """Return ``own_words``, and a mark if a part was private: the record of questions then does not keep the prompt."""
-    return own_words(prompt, client).text + (PRIVATE_MARK if has_private(prompt) else "")
+    return own_words(without_notice(prompt, client), client).text + (PRIVATE_MARK if has_private(prompt) else "")
+
+
+def without_notice(message: str, client: str) -> str:
+    """Remove what a client writes outside its tags.
+
+    This is no step of ``own_words``, because earlier releases stored it, and capture must find those messages.
+    """
+    if client == "gemini" and (hint := _HINT.fullmatch(message)):
+        return hint[1]
+    position = 0
+    while client == "claude-code" and (report := _TASK_REPORT.match(message, position)):
+        position = report.end()
+    # The report may open a private part that goes on after it.
+    return message if position and has_private(message) else message[position:]
 
 
 def without_mention(message: str, client: str) -> str:
@@ -107,6 +125,11 @@ def without_mention(message: str, client: str) -> str:
     if client != "claude-code" or "</private>" in message.lower():
         return message
     return message[_end_of_blocks(message, "system-reminder") :]
+
+
+def begins_with_block(text: str) -> bool:
+    """Return whether a text begins with a complete block of any tag."""
+    return _end_of_blocks(text, _ANY_TAG) > 0
 
 
 def is_block(text: str, tags: str = _ANY_TAG) -> bool:
