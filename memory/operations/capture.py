@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Annotated, Any, Final, Required, TypedDict
+from typing import Annotated, Any, Final, TypedDict
 
 from msgspec import Struct
 
@@ -20,7 +20,8 @@ _BY_KEY: Final = """\
 UNWIND $keys AS key MATCH (m:Memory {key: key})-[:IN_SESSION]->(s) WHERE s.id = $session RETURN key, id(m)"""
 _BETWEEN: Final = """\
 MATCH (:Session {id: $session})<-[:IN_SESSION]-(m:Memory)
-WHERE m.speaker IS NOT NULL AND m.excluded IS NULL AND any(period IN $periods WHERE period[0] < m.at <= period[1])
+WHERE m.speaker IS NOT NULL AND m.excluded IS NULL
+  AND any(period IN $periods WHERE period.after < m.at <= period.until)
 RETURN id(m)"""
 _UNLINK: Final = "UNWIND $rows AS row MATCH (reply)-[link:ANSWERS]->() WHERE id(reply) = row[0] DELETE link"
 _LINK: Final = """\
@@ -28,10 +29,20 @@ UNWIND $rows AS row MATCH (reply) WHERE id(reply) = row[0] MATCH (prompt:Memory 
 WHERE coalesce(prompt.space, '') = coalesce(reply.space, '') CREATE (reply)-[:ANSWERS]->(prompt)"""
 
 
-class Correction(TypedDict, total=False):
+class Period(TypedDict):
+    """A span of time, without its beginning."""
+
+    after: Moment
+    until: Moment
+
+
+class _Keyed(TypedDict):
+    key: str
+
+
+class Correction(_Keyed, total=False):
     """New values for a stored message of the session. Null removes one."""
 
-    key: Required[str]
     message: str
     answers: str | None
     changed: list[str] | None
@@ -53,7 +64,7 @@ def capture(
     turn: Annotated[str | None, "The client's id of the last turn that was read."] = None,
     offset: Annotated[int | None, "The byte at which that turn begins in the transcript."] = None,
     corrections: Annotated[list[Correction] | None, "What the transcript now tells of stored messages."] = None,
-    rewound: Annotated[list[tuple[Moment, Moment]] | None, "The periods whose turns the client has removed."] = None,
+    rewound: Annotated[list[Period] | None, "The periods whose turns the client has removed."] = None,
     keep_secrets: Keep = False,
 ) -> Captured:
     """Store messages with their parts and prompts, correct earlier ones, and note how far the reading is."""
@@ -64,7 +75,7 @@ def capture(
     if corrections:
         _correct(call, session, corrections)
     if rewound:
-        rows: list[Any] = call.rows(_BETWEEN, session=session, periods=[list(period) for period in rewound])
+        rows: list[Any] = call.rows(_BETWEEN, session=session, periods=rewound)
         _set(call, {node: {"excluded": Exclusion.REWOUND.value} for (node,) in rows})
     return Captured([message.id for message in stored])
 

@@ -203,8 +203,8 @@ class Capture:
         for keys in notices:
             stored.mark_notice(keys)
         added = {entry.keys[0]: entry for _, entry in new}
-        for turn, entries in prepared:
-            _link(turn, entries, added, stored)
+        for _, entries in prepared:
+            _link(entries, added, stored)
         for keys in rewound:
             stored.mark_rewound(keys)
         _place_late(every, added, stored)
@@ -212,7 +212,7 @@ class Capture:
         batches = [new[start : start + BATCH] for start in range(0, len(new), BATCH)] or [[]]
         for batch in batches[:-1]:
             self._write(batch)
-        removed = [(turn.ended or _EPOCH, turn.rewound_at) for turn, _, _ in keyed if turn.rewound_at]
+        removed = [{"after": turn.ended or _EPOCH, "until": turn.rewound_at} for turn, _, _ in keyed if turn.rewound_at]
         self._write(batches[-1], corrections=stored.corrections, rewound=removed)
         return len(new)
 
@@ -321,7 +321,7 @@ def _rewound(turn: Turn, keys: list[_Keys]) -> list[_Keys]:
     return [] if turn.rewound_from is None else keys[turn.rewound_from :]
 
 
-def _link(turn: Turn, entries: list[_Entry], added: dict[str, _Entry], stored: StoredMessages) -> None:
+def _link(entries: list[_Entry], added: dict[str, _Entry], stored: StoredMessages) -> None:
     """Give each reply of a turn its prompt, the first one since the last reply. Confirm the stored messages."""
     prompt: _Entry | None = None
     is_open = False
@@ -329,10 +329,11 @@ def _link(turn: Turn, entries: list[_Entry], added: dict[str, _Entry], stored: S
         if entry.is_typed and not is_open:
             prompt = entry
         is_open = entry.is_typed
-        answers = prompt and (stored.key_among(prompt.keys) or prompt.keys[0])
+        stored_prompt = stored.key_among(prompt.keys) if prompt else None
+        answers = stored_prompt or (prompt.keys[0] if prompt else None)
         if key := stored.key_among(entry.keys):
-            is_there = prompt and (stored.key_among(prompt.keys) or answers in added)
-            stored.confirm(key, entry.item["message"], answers if is_there else None, turn.changed)
+            is_there = stored_prompt is not None or answers in added
+            stored.confirm(key, entry.item["message"], answers if is_there else None, entry.item.get("changed") or [])
         elif answers and not entry.is_typed:
             entry.item.setdefault("answers", answers)  # that of a recurring prompt is in another session
 

@@ -6,6 +6,7 @@ listed refused edits among the changed files.
 
 from __future__ import annotations
 
+import os
 from typing import Any, Final, NamedTuple
 
 from memoradb.memory.attribute import HasMemory
@@ -83,10 +84,9 @@ class StoredMessages:
         is_misplaced = stored.prompts != [prompt] if prompt else not self._notices.isdisjoint(stored.prompts)
         if is_misplaced:
             self._correct(key, {"answers": prompt})
-        if isinstance(stored.changed, list):
-            # Nothing is added, since only the hook may have known the folder that the paths are relative to.
-            true = [name for name in stored.changed if any(_is_path_of(path, str(name)) for path in changed)]
-            if true != stored.changed:
+        if part is Part.REPLY and stored.is_final:
+            names = list(map(str, stored.changed)) if isinstance(stored.changed, list) else []
+            if (true := [_name_of(path, names) for path in changed]) != names:
                 self._correct(key, {"changed": true or None})
 
     def _correct(self, key: str, values: Any) -> None:
@@ -94,5 +94,8 @@ class StoredMessages:
             self._corrections.setdefault(key, {"key": key}).update(values)
 
 
-def _is_path_of(path: str, name: str) -> bool:
-    return path == name or path.endswith((f"/{name}", f"\\{name}"))
+def _name_of(path: str, names: list[str]) -> str:
+    """Return a path as it is stored. Only the hook may have known the folder to which the names are relative."""
+    if not os.path.isabs(path):
+        return path
+    return max((name for name in names if path == name or path.endswith(os.sep + name)), key=len, default=path)
