@@ -28,7 +28,7 @@ const ask = (event) =>
 const prompted = (event) => ask({ hook_event_name: "UserPromptSubmit", transcript: [], ...event });
 const stopped = (event) => args.includes("--capture") && ask({ hook_event_name: "Stop", ...event });
 const said = (type, content, id) => ({ type, content, id });
-const called = (name, input) => said("assistant", [{ type: "tool_use", name, input }]);
+const called = (name, input, id) => said("assistant", [{ type: "tool_use", name, input, id }]);
 
 const delegated = (event) => ask({ hook_event_name: "SubagentStart", ...event });
 const edited = (event, tool_input) => ask({ hook_event_name: "PostToolUse", tool_name: "Edit", tool_input, ...event });
@@ -39,6 +39,9 @@ _OPENCODE: Final = """
 export const MemoraDB = async ({ directory: cwd } = {}) => {
   const turns = new Map(), commands = new Map(), parents = new Map(), compacting = new Set();
   const actor = (id) => ({ session_id: parents.get(id) ?? id, agent_id: parents.has(id) ? id : undefined, cwd });
+  const permissions = new Map(), refused = new Set();
+  const answered = (sessionID, id, content, question) =>
+    turns.get(actor(sessionID).session_id)?.push({ type: "user.answer", id, content, question });
   let stopping;
   const stop = (session_id) => {
     const transcript = turns.get(session_id);
@@ -62,9 +65,13 @@ export const MemoraDB = async ({ directory: cwd } = {}) => {
     "experimental.text.complete": async ({ sessionID }, { text }) => {
       if (!compacting.delete(sessionID)) turns.get(sessionID)?.push(said("assistant", text));
     },
-    "tool.execute.after": async ({ sessionID, tool, args }, result) => {
+    "tool.execute.after": async ({ sessionID, callID, tool, args }, result) => {
       const { filePath: path, patchText, command, keep_out } = args ?? {};
       turns.get(sessionID)?.push(called(tool, patchText ?? { path, command, keep_out }));
+      if (tool === "question")
+        result?.metadata?.answers?.forEach((chosen, number) =>
+          answered(sessionID, `${callID} ${number}`, chosen.join("\\n"), args.questions[number]?.question),
+        );
       let text;
       if (tool === "bash") text = await ran(actor(sessionID), command, result?.metadata?.exit ? result.output : "");
       if (["edit", "write", "apply_patch"].includes(tool)) text = await edited(actor(sessionID), patchText ?? { path });
@@ -77,6 +84,15 @@ export const MemoraDB = async ({ directory: cwd } = {}) => {
     event: async ({ event: { type, properties } }) => {
       if (type === "session.created" && properties.info.parentID)
         parents.set(properties.info.id, properties.info.parentID);
+      if (type === "permission.asked") permissions.set(properties.id, properties.tool?.callID);
+      if (type === "permission.replied") {
+        if (properties.reply === "reject") refused.add(permissions.get(properties.requestID));
+        permissions.delete(properties.requestID);
+      }
+      // Only the call's error has the words of a refusal, and a tool could fail with the same.
+      const { sessionID, callID, state } = properties?.part ?? {};
+      if (state?.status === "error" && refused.delete(callID))
+        answered(sessionID, callID, state.error.match(/following feedback: (.*)/s)?.[1]);
       if (type === "session.idle") stop(properties.sessionID);
     },
     dispose: async () => stopping,
@@ -88,6 +104,7 @@ let cwd;
 const textOf = ({ content }) => content.flatMap((part) => (part.type === "text" ? [part.text] : [])).join("\\n");
 const wrapped = /^\\s*(<mode_notice>[^<]*<\\/mode_notice>\\s*)?<user_(input|command) /;
 const isTyped = (message) => message.role === "user" && wrapped.test(textOf(message));
+const hasFailed = ({ type, isError, output }) => type === "tool-result" && (isError || output?.success === false);
 const actor = ({ conversationId, parentAgentId, agentId }) =>
   parentAgentId ? { session_id: parentAgentId, agent_id: agentId, cwd } : { session_id: conversationId, cwd };
 const recorded = (input) =>
@@ -118,9 +135,12 @@ export default {
       const start = messages.findLastIndex(isTyped);
       if (parentAgentId || start < 0) return;
       const answers = messages.slice(start).flatMap(({ role, content }) => (role === "assistant" ? content : []));
-      const transcript = answers.map(({ type, text, toolName, input }) =>
-        toolName ? called(toolName, recorded(input)) : said("assistant", [{ type, text }]),
+      const transcript = answers.map(({ type, text, toolName, toolCallId, input }) =>
+        toolName ? called(toolName, recorded(input), toolCallId) : said("assistant", [{ type, text }]),
       );
+      const failed = messages.slice(start).flatMap(({ content }) => content).filter(hasFailed);
+      for (const { toolCallId } of failed)
+        transcript.push(said("user", [{ type: "tool_result", tool_use_id: toolCallId, is_error: true }]));
       transcript.unshift(said("user", textOf(messages[start]), messages[start].id));
       await stopped({ session_id: conversationId, cwd, transcript });
     },
