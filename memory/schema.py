@@ -20,6 +20,8 @@ The layer keeps these for itself:
 ``unprompted``                          Of a captured reply, for 0.3.0: that nobody typed a prompt.
 ``inferred``                            The values that an upgrade has added, and that sync leaves out.
 ``distilled``, ``cued``                 The runs of the language model that wrote it, and that were asked for its cues.
+``was_typed``                           Of a distilled preference or decision: that the user typed its quote.
+``kind``                                Of an imported memory without a session: the kind of its document.
 ``distilled_up_to``                     That a model has read its session this far.
 ``received_from``, ``synced``           The machine that it came from, and its record for sync.
 ``copy_of``, ``edited_on``              The memory whose concurrent correction it holds, and the two machines.

@@ -10,6 +10,8 @@ from collections.abc import Callable, Iterable
 from importlib import import_module
 from typing import TYPE_CHECKING, Any, Final
 
+from .model.keys import KEY_PREFIX, import_key
+
 if TYPE_CHECKING:
     from types import ModuleType
 
@@ -36,6 +38,16 @@ _OLD_MESSAGES: Final = f"""\
 {_EACH} AND m:Observation AND m.message IS NULL AND coalesce(m.speaker, m.role) IS NOT NULL
 MATCH (m)-[:IN_SESSION]->() RETURN DISTINCT node"""
 
+_WITHOUT_KIND: Final = f"""\
+{_EACH} AND (m.key STARTS WITH '{KEY_PREFIX}' OR m.distilled IS NOT NULL) OPTIONAL MATCH (m)-[:IN_SESSION]->(s)
+WITH node, m, s WHERE CASE
+  WHEN s IS NOT NULL THEN (s.kind IS NULL OR s.inferred IS NOT NULL) AND coalesce(m.speaker, m.role) IS NULL
+    AND (s.id STARTS WITH 'notes/' OR s.id CONTAINS '/notes/')
+  WHEN m.distilled IS NOT NULL THEN m:Preference|Decision AND coalesce(m.kind, m.was_typed) IS NULL
+  ELSE m.kind IS NULL AND m.sources IS NOT NULL END
+RETURN node, s IS NOT NULL OR m.distilled IS NOT NULL, m {{.key, .content, .project, .revision}}"""
+_IN_CALENDARS: Final = "MATCH (d:ImportedDocument) WHERE toLower(d.path) =~ '.*[.]i(cs|cal)#' RETURN d.keys"
+
 
 def _with_other_days(call: Call, nodes: list[int]) -> list[int]:
     from .local_time import refers_to
@@ -58,10 +70,28 @@ def _old_messages(call: Call, nodes: list[int]) -> list[int]:
     return [node for (node,) in rows]
 
 
+def _without_kind(call: Call, nodes: list[int]) -> list[int]:
+    """Find the old notes, events and distilled rules. Only its key tells an event from other imported texts."""
+    from .text.secrets import MARK
+
+    found: list[int] = []
+    altered: dict[str, int] = {}
+    rows: list[Any] = call.rows(_WITHOUT_KIND, nodes=nodes)
+    for node, is_old, memory in rows:
+        text, project = str(memory["content"]), memory["project"]
+        if is_old or memory["key"] in (import_key("calendar", text), import_key(("calendar", project), text)):
+            found.append(node)
+        elif memory["revision"] or MARK in text:  # its key is that of another text
+            altered[memory["key"]] = node
+    rows = call.rows(_IN_CALENDARS) if altered else []
+    return found + [altered[key] for (keys,) in rows for key in keys if key in altered]
+
+
 UPGRADES: Final[dict[str, Callable[[Call, list[int]], list[int]]]] = {
     "days": _with_other_days,
     "successions": _ended_early,
     "conversations": _old_messages,
+    "kinds": _without_kind,
 }
 """In their order, the name of each upgrade, which is its module in ``upgrades/``, and what finds the memories that may
 need it among some nodes."""

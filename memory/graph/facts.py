@@ -25,6 +25,7 @@ from memoradb.core.values import Value
 
 from ..call import Call, time_of_id
 from ..local_time import bound
+from ..model.keys import KEY_PREFIX
 from ..model.visibility import IS_ADMITTED
 from ..schema import CURRENT
 from ..text.normalising import fold
@@ -36,8 +37,6 @@ FEW: Final = 64
 """Up to this many facts of a topic are read in full, and settled after each new one."""
 RIVALS_MAX: Final = 3
 """The number of contradicting facts that are named for one fact."""
-KEY_PREFIX: Final = "import:"
-"""Starts the key of an imported memory. Such a key names the same text in every store."""
 GRAPH_PREFIX: Final = f"{KEY_PREFIX}graph:"
 """Starts the keys in ``reference_graph``. Its relations are sets, so only a declaration makes them functional."""
 

@@ -1,5 +1,6 @@
-"""Give each space its own sessions, entities and other nodes, where an earlier release let all spaces share them.
+"""Keep the sessions, entities and other nodes of each space apart, also when an import moves memories to another.
 
+Earlier releases let all spaces share them, which ``upgrades.spaces`` mends.
 A store keeps the constraints on ``Session.id`` and ``Entity.key`` alone until it first uses a space. That marks it as
 not separated, and spares a store without spaces any migration. Only nodes that memories link to are changed, and one
 that another program links to stays where it is.
@@ -21,12 +22,12 @@ from memoradb.core.errors import ConfigurationError
 
 from ..call import Call
 from ..schema import IS_MEMORY, SCHEMA_OF_SPACES, make_schema
+from ..upgrading import module_of
 from .names import key_of
-from .projects import LABEL
 
 _OURS: Final = f"{IS_MEMORY} AND m.key IS NOT NULL AND m.status IS NOT NULL"
-_SPACED: Final = f"m.space > '' AND {_OURS}"
-_ANY_SPACED: Final = f"MATCH (m:Memory) WHERE {_SPACED} RETURN true LIMIT 1"
+IS_SPACED: Final = f"m.space > '' AND {_OURS}"
+_ANY_SPACED: Final = f"MATCH (m:Memory) WHERE {IS_SPACED} RETURN true LIMIT 1"
 _NAMED: Final = {"Session": ("IN_SESSION", "id"), "Entity": ("ABOUT", "key"), "Concept": ("ABOUT", "key")}
 """The relationship from a memory, and the property that is unique within a space, of each label."""
 _OWNED: Final = (
@@ -38,7 +39,7 @@ _OWNED: Final = (
     "(m:Memory)<-[:DECIDED]-(:Step)-[:CALL]->(n:ToolCall)",
 )
 """The paths to nodes that belong to one memory."""
-_COPIED: Final = "{.id, .title, .turn, .turn_offset, .key, .name, .aliases}"
+_COPIED: Final = "{.id, .title, .kind, .inferred, .turn, .turn_offset, .key, .name, .aliases}"
 _ASTRAY: Final = """\
 MATCH (m:Memory)-[r:{type}]->(n:{label}&!Memory)
 WHERE coalesce(m.space, '') <> coalesce(n.space, '') AND coalesce(m.space, '') >= '' AND n.{key} >= '' AND {ours}
@@ -53,14 +54,6 @@ _MEMBERS: Final = f"""\
 RETURN id(n), collect([id(m), m.id, EXISTS {{ (m)-[:NEXT]->() }}, EXISTS {{ (m)<-[:NEXT]-() }}])"""
 _CUT: Final = f"""\
 MATCH (m:Memory)-[r:NEXT]->(n:Memory) WHERE coalesce(m.space, '') <> coalesce(n.space, '') AND {_OURS} DELETE r"""
-_PROJECTS: Final = f"""\
-MATCH (p:{LABEL}) WHERE p.space IS NULL AND p.origin IS NOT NULL
-MATCH (m:Memory {{project: p.project}}) WHERE {_SPACED} WITH DISTINCT p, m.space AS space
-MERGE (own:{LABEL} {{origin: p.origin, space: space}}) ON CREATE SET own.project = p.project
-WITH DISTINCT p WHERE NOT EXISTS {{ MATCH (m:Memory {{project: p.project}}) WHERE coalesce(m.space, '') = '' }}
-DELETE p"""
-_CHATS: Final = "MATCH (s:Session) WHERE s.id ENDS WITH ' in ' + s.space RETURN s.id, s.space"
-_LOGS: Final = "UNWIND $rows AS row MATCH (l:MessageLog {id: row[0]}) SET l.space = row[1]"
 
 
 def log_id(session: str, space: str | None) -> str:
@@ -88,19 +81,16 @@ def make_schema_of_spaces(call: Call) -> None:
             call.rows(statement)
         call.shares_nodes = False
         if is_needed:
-            separate(call)
+            module_of("spaces").separate_all(call)
 
 
 def separate(call: Call) -> None:
     """Move or copy the nodes around each memory to its space, in the caller's transaction."""
     for path in _OWNED:
-        call.rows(f"MATCH {path} WHERE n.space IS NULL AND {_SPACED} SET n.space = m.space")
+        call.rows(f"MATCH {path} WHERE n.space IS NULL AND {IS_SPACED} SET n.space = m.space")
     call.rows(_CUT)
     for label, (type, key) in _NAMED.items():
         _separate_named(call, label, type, key)
-    call.rows(_PROJECTS)
-    chats: list[Any] = call.rows(_CHATS)
-    call.rows(_LOGS, rows=[[log_id(id.removesuffix(f" in {space}"), space), space] for id, space in chats])
 
 
 def _separate_named(call: Call, label: str, type: str, key: str) -> None:

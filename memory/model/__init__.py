@@ -2,6 +2,7 @@
 
 - ``fields`` declares its properties, and what copying, syncing and showing do with each. ``masking`` follows it.
 - ``conversation`` declares sessions, messages and authors, and ``typed`` finds the typed part of a prompt.
+- ``keys`` identifies what was imported, and ``clippings`` tells a saved page from the person's own note.
 - ``status`` works out whether it holds.
 - ``visibility`` says what models may see, and ``lineage`` tells the guard what is hidden along with a memory.
 - ``changing`` is the path of every change: locks, holds, the version, and then what is derived.

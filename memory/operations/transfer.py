@@ -45,6 +45,7 @@ class _File(TypedDict, total=False):
     former_lengths: Annotated[dict[str, Any], "By an item's key: the lengths of the texts that it was misread as."]
     part: Annotated[str | None, "The place of a document with an `id` in its source, which is the same everywhere."]
     earlier: Annotated[dict[str, Any], "By an item's key: the key, space, time and session that other options gave it."]
+    kind: Annotated[str | None, "notes, clipping (others wrote it), instructions, or group (a chat read as a note)."]
     moved_from: Annotated[str | None, "The space in which earlier releases stored its items; empty for the default."]
 
 

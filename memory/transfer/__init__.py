@@ -2,7 +2,7 @@
 
 - ``importing`` stores what other tools exported, and ``restoring`` what MemoraDB exported.
 - ``held`` finds the memories of an import's items, and ``rereading`` makes them follow corrected options.
-- ``note_sessions`` keeps notes of one name apart.
+- ``note_sessions`` keeps notes of one name apart, and ``kinds`` records whether they are notes or clippings.
 - ``erased`` keeps out the items that were erased.
 - ``enlisting`` ties them to their source, and ``sources`` lists, reads and removes that.
 - ``reference_graph`` maps the graph of MCP's reference memory server to memories.

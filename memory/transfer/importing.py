@@ -35,6 +35,7 @@ from ..text.normalising import fold
 from .enlisting import add_entries, bring_back, record_source
 from .erased import file_of, leave_out_erased
 from .held import Held, Key, held_under, key_of
+from .kinds import declare_kinds
 from .note_sessions import separate_notes
 from .ordering import number_items
 from .rereading import move_earlier, refresh, reread
@@ -140,6 +141,7 @@ def adopt_documents(call: Call, documents: Sequence[Any], source: Origin | None)
     for id, item in retagged.items():
         link_names(call, StoredMemory(call, id), {"concepts": list(item.get("concepts") or ())})
     revisions.write()
+    declare_kinds(call, accepted)
     number_items(call, accepted)
     if source and items:
         record_source(call, source, next(iter(items.values()))["space"])

@@ -31,7 +31,8 @@ from .held import Held, Key, held_under, key_of
 _EACH: Final = "UNWIND $nodes AS node MATCH (m) WHERE id(m) = node"
 _READ: Final = f"""\
 {_EACH} RETURN node, m {{.id, .key, .space, .project, .at, .content, .speaker, .source, .role, .metadata,
-  session: [(m)-[:IN_SESSION]->(s) | s.id][0], title: [(m)-[:IN_SESSION]->(s) | s.title][0]}}"""
+  session: [(m)-[:IN_SESSION]->(s) | s.id][0],
+  of_session: [(m)-[:IN_SESSION]->(s) | s {{.title, .kind, .inferred}}][0]}}"""
 _SESSIONS: Final = f"{_EACH} MATCH (m)-[:IN_SESSION]->(s) RETURN DISTINCT id(s)"
 _LEAVE: Final = f"{_EACH} MATCH (m)-[r:IN_SESSION|NEXT]-() WITH DISTINCT r DELETE r"
 _RECORDS: Final = """\
@@ -162,7 +163,7 @@ def _change_sessions(call: Call, items: dict[int, Any], stored: dict[int, Any]) 
     for node, item in items.items():
         session = writes.node("Session", item["session"], item["space"])
         if not writes.find(session):
-            writes.create("Session", {"id": item["session"], "title": stored[node]["title"]}, item["space"])
+            writes.create("Session", {"id": item["session"], **(stored[node]["of_session"] or {})}, item["space"])
     writes.write()
     writes = Writes(call)
     for node, item in items.items():

@@ -16,13 +16,13 @@ from ..graph.erased import Erased, by_id
 from ..graph.facts import KEY_PREFIX, Topic, hold
 from ..graph.predicates import spellings
 from ..graph.said import said
-from ..graph.separating import make_schema_of_spaces, separate
+from ..graph.separating import make_schema_of_spaces
 from ..graph.spaces import written
 from ..model.changing import settle
 from ..operations.transfer import IDENTITY, Imported, Links, Node, Origin, identity
 from ..schema import CURRENT, FORGOTTEN, RESTS_ON, make_schema
 from ..storing.rejection import Rejections
-from ..upgrading import upgrade
+from ..upgrading import module_of, upgrade
 from .enlisting import add_entries, bring_back, record_source
 from .importing import DOCUMENT_INDEX
 from .revising import revise
@@ -156,11 +156,11 @@ def restore_links(call: Call, all_links: Sequence[Links]) -> None:
     for type, rows in new.items():
         call.rows(_LINK, type=type, rows=rows)
     if are_shared and not call.shares_nodes and call.context.caller.spaces is None:
-        separate(call)
+        module_of("spaces").separate_all(call)
     if new.keys() & RESTS_ON:  # this store may trust a source less than the exported one did
         settle(call, trusts=[str(one["start"][1]) for one in all_links if one["start"][0] == "Memory"])
     superseded = [row["target"] for row in new["SUPERSEDES"]]
-    upgrade(call, [*superseded, *(row["source"] for row in new["IN_SESSION"])])
+    upgrade(call, [*superseded, *(row["source"] for row in (*new["IN_SESSION"], *new["BASED_ON"]))])
     _settle_facts(call, [*(row["source"] for row in new["ABOUT"]), *superseded])
 
 

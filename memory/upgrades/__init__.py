@@ -7,6 +7,9 @@ sync has nothing to send, and each machine upgrades its own copy.
 - ``running`` takes a whole store through the upgrades that it has not had.
 - ``conversations`` gives messages their parts and prompts, and ``private_turns`` finds those that are off the record.
 - ``folders`` finds where a session without a project was captured.
+- ``kinds`` tells notes from clippings, and finds what was distilled from pasted text.
+- ``spaces`` separates what all spaces shared. ``graph.separating`` decides when.
+- ``misreadings``, ``misread_chats`` and ``noted_chats`` need the files, so they run when those are imported again.
 - ``days`` works out ``refers_to`` again.
 - ``successions`` brings back what was ended by a replacement that has not begun.
 """

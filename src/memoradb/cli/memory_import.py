@@ -135,7 +135,13 @@ def _show(report: Report, form: str, preview: Preview | None) -> None:
     else:
         counts = (f"{count:,} {_OUTCOMES[name]}" for name, count in report.memories.items() if count or name == "added")
         say(f"Memories: {', '.join(counts)}.", bold=True)
-    for heading, remarks in (("Skipped:", report.skipped), ("Warnings:", report.warnings), ("Failed:", report.failed)):
+    sections = {
+        "Skipped:": report.skipped,
+        "Note:": report.hints,
+        "Warnings:": report.warnings,
+        "Failed:": report.failed,
+    }
+    for heading, remarks in sections.items():
         if remarks:
             say(heading, bold=True)
         for what, remark in remarks.items():

@@ -4,8 +4,10 @@ from __future__ import annotations
 
 from typing import Any, Final
 
+from memoradb.core.errors import ArgumentError
 from memoradb.memory.attribute import HasMemory
-from memoradb.memory.model.conversation import Part, as_item
+from memoradb.memory.model.conversation import Kind, Part, as_item
+from memoradb.memory.operations.transfer import Document, adopt
 
 _CAPTURE: Final = """\
 CALL () { CALL memory.storeAll($items, {keep_secrets: true}) YIELD id RETURN count(*) AS stored }
@@ -28,3 +30,13 @@ def capture_without_procedure(
     ]
     progress = {"session": session, "turn": turn, "offset": offset}
     database.execute(_CAPTURE, {"items": list(map(as_item, items)), "replies": replies, **progress})
+
+
+def takes_kinds(database: HasMemory) -> bool:
+    """Return whether ``adopt`` takes the ``kind`` of a document. That release refuses the fields that it lacks."""
+    empty = Document(items=[], title=None, id=None, revised=None, kind=Kind.NOTES.value)
+    try:
+        database.memory.run(adopt, {"documents": [empty]})
+    except ArgumentError:
+        return False
+    return True

@@ -20,6 +20,7 @@ from msgspec.structs import asdict
 from memoradb.core.errors import ArgumentError, ArithmeticOverflow, ConstraintError, LimitError, TypeMismatch
 from memoradb.core.heap import give_back_freed_memory
 from memoradb.memory.attribute import HasMemory
+from memoradb.memory.model.conversation import Kind
 from memoradb.memory.model.masking import mask_inputs
 from memoradb.memory.operations.transfer import (
     IDENTITY,
@@ -35,11 +36,12 @@ from memoradb.memory.operations.transfer import (
 
 from . import json_lines
 from .capturing import Capture, find_erased, hide_stored
+from .earlier_holders import takes_kinds
 from .files import File
 from .formats.documents import Reading
 from .formats.written_times import ORDERS
-from .misread_chats import MisreadChats
 from .note_files import entry_path
+from .old_notes import OldNotes
 from .origin import SourceOfImport, read_again
 from .recognising import OFF_RECORD, PathReader
 from .report import Report
@@ -54,6 +56,11 @@ _ERASED: Final = "things that were erased from this store; --erased imports them
 _DIFFERING: Final = (
     "memories that differ from the source, and stay as they are here; `memoradb sync` keeps stores equal"
 )
+_UNPLACED: Final = (
+    "chats, mail and notes without a project; in a git repository they are found on request, but not offered unasked"
+)
+_AGAIN: Final = "To offer them in one, run there: memoradb memory import --again {} --project ."
+_AGAIN_IN_WINDOW: Final = "To offer them in one, choose Import again on this source's page, and fill in the project."
 _REFUSED: Final = "records that the store refused"
 _RESTORE_WITHOUT_OPTIONS: Final = "CALL memory.restore($nodes, $links)"
 """The form that a holder or server of an earlier release takes."""
@@ -92,9 +99,16 @@ class Import:
 
     def run(self, path: Path, original: Path | None = None) -> None:
         """Import everything at a path, which may be a decrypted copy of ``original``."""
+        self._unplaced = 0
+        """The number of messages and items of notes that have no project."""
         self._source = SourceOfImport(self._db, self._reading, path, original or path)
         self._batch = _Batch(self._db, self._reading, self._source, self._ends_of)
-        misread = MisreadChats(self._db, self._reading)
+        old_notes, misread = OldNotes(self._db, self._reading), None
+        self._reading.may_hold = old_notes.may_hold
+        if old_notes.may_hold_chats():
+            from memoradb.memory.upgrades.misread_chats import MisreadChats
+
+            misread = MisreadChats(old_notes)
         with ExitStack() as stack:
             reader = PathReader(path, stack, self._reading, self, self._progress, misread)
             reader.run()
@@ -103,8 +117,12 @@ class Import:
                 self._batch.add("nodes", node, str(path), 1, 0)
         self._batch.flush()
         reader.notes.finish(self._db, self._entries)
-        misread.finish()
+        if misread:
+            misread.finish()
         self._source.finish()
+        if self._unplaced and self._source.id in self._report.sources:
+            how = _AGAIN_IN_WINDOW if self._reading.uploaded_as else _AGAIN.format(self._source.id)
+            self._report.hints.add(_UNPLACED, how, self._unplaced)
 
     def add_session(self, name: str, turns: Iterator[Turn], file: File) -> None:
         """Store the turns of an assistant's session."""
@@ -152,6 +170,10 @@ class Import:
     def _has_erased(self) -> bool:
         return find_erased(self._db, []).has_erased
 
+    @cached_property
+    def _takes_kinds(self) -> bool:
+        return takes_kinds(self._db)
+
     def _ends_of(self, all_links: list[Links]) -> list[Node]:
         """Return the nodes that were held back for these links."""
         ends = (end for one in all_links for end in (one["start"], *(link[1:3] for link in one["links"])))
@@ -166,6 +188,10 @@ class Import:
                 hide_stored(self._db, [item["key"] for item in left_out], space)
         if items := document["items"]:  # an emptied document, like a missing one, ends nothing
             self._source.place(document)
+            is_note = document.get("kind") not in (None, Kind.INSTRUCTIONS)
+            self._unplaced += sum(not item.get("project") for item in items if is_note or _is_message(item))
+            if "kind" in document and not self._takes_kinds:
+                del document["kind"]
             if not document["id"]:
                 document.setdefault("path", self._reading.origin)
             elif self._reading.origin in self._reading.collections:
@@ -173,6 +199,10 @@ class Import:
                 self._entries.add(document["id"])
             characters = sum(len(item["content"]) for item in items)
             self._batch.add("documents", document, place, len(items), characters)
+
+
+def _is_message(item: Any) -> bool:
+    return bool(item.get("session") and (item.get("role") or item.get("speaker")))
 
 
 def _is_keyed_memory(node: Node) -> bool:

@@ -18,6 +18,7 @@ from msgspec.structs import replace
 from memoradb.core.extras import extra_hint
 from memoradb.core.repository import place_of
 from memoradb.memory.attribute import HasMemory
+from memoradb.memory.model.conversation import Kind
 from memoradb.memory.operations.transfer import Document, adopted, end_documents
 
 from . import history
@@ -26,7 +27,6 @@ from .formats import notes, pages
 from .formats.chats import is_chat
 from .formats.documents import Reading, digest
 from .formats.markup import NOTION_ID, PLACEHOLDER, with_code_marked
-from .formats.misreadings import replacing
 from .formats.outlines import parts, pieces
 from .markdown import is_export
 
@@ -101,8 +101,8 @@ class Notes:
         if folder is None:
             document = self._vault.read(file, text, is_template)
             if bundle:
-                document = replacing(self._vault.read(bundle, text, is_template), document)
-            self._warn_of_chat(file, text)
+                document = self._reading.replacing(self._vault.read(bundle, text, is_template), document)
+            self._warn_of_chat(file, document)
             if not document["items"]:
                 self._report.skipped.add("templates and backups" if is_template else "empty notes", str(file.name))
                 self._former.update(document.get("former", ()))
@@ -143,7 +143,7 @@ class Notes:
             with suppress(ImportError, RecursionError, pages.Unreadable, *READ_ERRORS):  # then they made nothing
                 earlier = self._convert(page)
                 document["id"], document["path"] = earlier["id"], notes.path_of(page.origin)
-                replacing(document, earlier)
+                self._reading.replacing(document, earlier)
             yield document
 
     def finish(self, db: HasMemory, entries: Collection[str]) -> None:
@@ -201,7 +201,7 @@ class Notes:
         suffix, name, vault = file.name.suffix.lower(), notes.name_of(file), self._vault
         content = _content(file, pages.PDF_BYTES_MAX if suffix in (".pdf", ".docx") else pages.MARKUP_BYTES_MAX)
         source, items, scanned = {"file": NOTION_ID.sub("", file.name.name)}, list[dict[str, Any]](), list[int]()
-        earlier = None
+        earlier, kind = None, Kind.NOTES
         if suffix == ".pdf":
             for number, page in enumerate(pages.pdf_pages(content), 1):
                 scanned += [number] * (page is None)
@@ -218,17 +218,21 @@ class Notes:
             items = self._page_items(file, read.title or name, text, source)
             for former_text in dict.fromkeys(one for one in former_texts if one != text):
                 former = self._reading.document(self._page_items(file, read.title or name, former_text, source))
-                earlier = replacing(former, earlier) if earlier else former
-            for kind in read.left_out:
-                self._report.skipped.add(kind, str(file.name))
-            self._warn_of_chat(file, re.sub(r"[*#]", "", read.text))
+                earlier = self._reading.replacing(former, earlier)
+            for what in read.left_out:
+                self._report.skipped.add(what, str(file.name))
+            if is_chat(re.sub(r"[*#]", "", read.text), needs_times=True):
+                kind = Kind.GROUP
+            elif suffix != ".docx" and not read.is_from_notes_app:
+                kind = Kind.CLIPPING
         if not items:
             raise pages.Unreadable(f"documents {_SCANNED}")
         for number in scanned:
             self._report.warnings.add(f"pages {_SCANNED}", f"{file.name}, page {number}")
-        document = self._reading.document(items, id=file.origin)
+        document = self._reading.document(items, id=file.origin, kind=kind)
         document["path"] = notes.path_of(file.origin)
-        return replacing(document, earlier) if earlier else document
+        self._warn_of_chat(file, document)
+        return self._reading.replacing(document, earlier)
 
     def _page_items(self, file: File, title: str, markdown: str, source: dict[str, str]) -> list[dict[str, Any]]:
         items: list[dict[str, Any]] = []
@@ -237,8 +241,8 @@ class Notes:
                 items.append(self._vault.item(file, f"{piece.path}\n{text}".strip(), None, [title], metadata=source))
         return items
 
-    def _warn_of_chat(self, file: File, text: str) -> None:
-        if is_chat(text, needs_times=True):
+    def _warn_of_chat(self, file: File, document: Document) -> None:
+        if document.get("kind") == Kind.GROUP:
             self._report.warnings.add("notes that look like chats, read without speakers and times", str(file.name))
 
 
@@ -254,7 +258,7 @@ def as_note(file: File, text: str | None, reading: Reading, name: str | None) ->
     """
     if name:
         file = replace(file, name=PurePosixPath(name))
-    quiet = Reading(space=reading.space, project=reading.project, encoding=reading.encoding)
+    quiet = Reading(space=reading.space, project=reading.project, encoding=reading.encoding, may_hold=lambda _: True)
     if text is not None:
         return notes.Vault([file], quiet).read(file, text)
     return next(Notes(Path(file.origin), [file], quiet, ()).read_binary(file, as_formerly=True), None)

@@ -58,6 +58,11 @@ class SourceOfImport:
         self.is_supported = known is not None
         self._earlier = self._earlier_forms(path, known) if known is not None else {}
 
+    @property
+    def id(self) -> str | None:
+        """The source's id, once something was stored."""
+        return self._origin["id"] if self._origin else None
+
     def _is_named(self, match: Match) -> bool:
         """Return whether the caller means a source, by its id or by its path."""
         if self._reading.again:

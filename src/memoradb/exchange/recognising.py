@@ -7,7 +7,7 @@ from collections.abc import Callable, Iterable, Iterator
 from contextlib import ExitStack
 from itertools import chain, groupby
 from pathlib import Path
-from typing import Any, Final, Protocol
+from typing import TYPE_CHECKING, Any, Final, Protocol
 
 from msgspec import ValidationError
 from msgspec.structs import replace
@@ -37,10 +37,12 @@ from .formats.documents import Reading
 from .formats.pages import Unreadable
 from .json_records import Partial, is_json, records
 from .layouts import SPARE, Layout
-from .misread_chats import AsNote, HeldChat, MisreadChats
 from .note_files import BINARY_SUFFIXES, ELSEWHERE, TEXT_SUFFIXES, Notes, as_note, without_extra
 from .off_record import Screen
 from .transcripts import Turn, turns
+
+if TYPE_CHECKING:
+    from memoradb.memory.upgrades.misread_chats import AsNote, MisreadChats
 
 _PROGRESS_BYTES_MIN: Final = 1 << 20
 TEXT_CHARACTERS_MAX: Final = 100_000_000
@@ -329,7 +331,7 @@ class PathReader:
         self._add(messages, lambda name: as_note(file, text, self._reading, name))
 
     def _add(self, documents: Iterable[Document], reread: AsNote | None = None) -> None:
-        chat = self._misread and HeldChat(self._misread, reread, self._reading, self._sink.add_document)
+        chat = self._misread and self._misread.holding(reread, self._sink.add_document)
         # The screen comes first, since it needs a private prompt to leave out its answer.
         screen = Screen(chat.add if chat else self._sink.add_document)
         try:

@@ -42,6 +42,8 @@ class Report:
         self.skipped = Remarks()
         self.warnings = Remarks()
         self.failed = Remarks()
+        self.hints = Remarks()
+        """What is as it should be, but may surprise."""
 
     @property
     def exit_status(self) -> int:

@@ -15,6 +15,7 @@ from pathlib import PurePath
 from typing import Any, Final
 from zoneinfo import ZoneInfo
 
+from memoradb.memory.model.conversation import Kind
 from memoradb.memory.operations.transfer import Document
 
 from .calendar_words import listed, rule_in_words, span_in_words
@@ -80,17 +81,19 @@ class _Calendar:
             reading.report.failed.add("invalid parts of records", f"{reading.place}: {name or ''} {problem:.100}")
         heading = self._heading(entry)
         options: dict[str, Any] = {"concepts": [str(name) for name in entry.categories]}
-        for organizer in _values(entry, "ORGANIZER"):  # anybody can send an invitation
-            address = _address(organizer)
-            if not reading.is_me(address, _person(organizer)):
-                options |= {"source": "external_tool", "speaker": _person(organizer)}
+        organizers = _values(entry, "ORGANIZER")
+        kind = Kind.NOTES if organizers else Kind.CLIPPING  # the events of a feed have none
+        for organizer in organizers:  # anybody can send an invitation
+            if not reading.is_me(_address(organizer), _person(organizer)):
+                kind, options["speaker"] = Kind.CLIPPING, _person(organizer)
         texts = [f"{heading}\n{part}" for part in parts("\n".join(self._details(entry)))] or [heading]
         items = [reading.item("calendar", text, self._known_at(entry), **options) for text in texts]
         uid = _text(entry, "UID")
         same = uid or heading, len(uid) < _UID_LENGTH_MIN and self._name, str(self._time(entry, "RECURRENCE-ID"))
         self._seen[same] += 1
         revised = self._time(entry, "LAST-MODIFIED")
-        return reading.document(items, id=("calendar", same, self._seen[same]), revised=revised and revised.isoformat())
+        id = "calendar", same, self._seen[same]
+        return reading.document(items, id=id, revised=revised and revised.isoformat(), kind=kind)
 
     def _heading(self, entry: Any) -> str:
         start, end = self._time(entry, "DTSTART"), self._time(entry, "DTEND")

@@ -8,6 +8,7 @@ from typing import Any, Final, Literal
 
 from msgspec import Struct, convert
 
+from memoradb.memory.model.conversation import Kind
 from memoradb.memory.operations.transfer import Document
 from memoradb.memory.text.off_record import kept_out_by, mark_for
 
@@ -144,10 +145,12 @@ def project(record: Any, reading: Reading) -> Iterator[Document]:
         return
     session, about = f"claude/{found.uuid}", [found.name]
     text = f"{found.description or ''}\n\n{found.prompt_template or ''}"
-    yield reading.text(session, found.name or "", text, at=found.created_at, about=about, type="context")
+    yield reading.text(
+        session, found.name or "", text, Kind.INSTRUCTIONS, at=found.created_at, about=about, type="context"
+    )
     for file in found.docs or ():
         name, at = file.filename or "", file.created_at or found.created_at
-        yield reading.text(f"{session}/{file.uuid or name}", name, file.content, at=at, about=about)
+        yield reading.text(f"{session}/{file.uuid or name}", name, file.content, Kind.NOTES, at=at, about=about)
 
 
 def memories(record: Any, reading: Reading) -> Iterator[Document]:
@@ -156,4 +159,4 @@ def memories(record: Any, reading: Reading) -> Iterator[Document]:
     texts = {"conversations": found.conversations_memory, **(found.project_memories or {})}
     texts |= {file.path or file.filename or str(n): file.content for n, file in enumerate(found.memory_files or ())}
     for name, text in texts.items():
-        yield reading.text(f"claude/{found.account_uuid}/memory/{name}", "", text)
+        yield reading.text(f"claude/{found.account_uuid}/memory/{name}", "", text, Kind.INSTRUCTIONS)

@@ -3,16 +3,14 @@
 from __future__ import annotations
 
 import re
-from base64 import urlsafe_b64encode
 from collections.abc import Callable, Iterable
 from datetime import UTC, datetime, timedelta
-from hashlib import blake2b
 from typing import Any, Final, TypeVar
-from unicodedata import normalize
 
 from msgspec import Struct, ValidationError, convert, field
 
-from memoradb.memory.graph.facts import KEY_PREFIX
+from memoradb.memory.model.conversation import Kind
+from memoradb.memory.model.keys import digest, import_key
 from memoradb.memory.operations.transfer import Document
 
 from ..report import Report
@@ -25,11 +23,6 @@ _SURROGATE: Final = re.compile("[\ud800-\udfff]")
 _EPOCH: Final = datetime(1970, 1, 1, tzinfo=UTC)
 _SECONDS_MAX: Final = 1e11
 """Larger timestamps are in milliseconds."""
-
-
-def digest(*parts: object) -> str:
-    """Hash what identifies an item or a document. Stores depend on it to recognise earlier imports."""
-    return urlsafe_b64encode(blake2b(ascii(parts).encode(), digest_size=12).digest()).decode()
 
 
 class Reading(Struct):
@@ -68,6 +61,8 @@ class Reading(Struct):
     """The source that this reading replaces, even in another space or project."""
     erased: bool = False
     """Whether to import the items that were erased."""
+    may_hold: Callable[[list[str]], bool] = lambda _: False
+    """Whether the store has, or may have erased, a memory with one of some keys."""
 
     def is_me(self, *names: str | None) -> bool:
         """Return whether one of a speaker's names is the user's."""
@@ -96,24 +91,49 @@ class Reading(Struct):
             options["session"] = f"{self.space}/{options['session']}"
         item = {"source": "memory_transfer", "space": self.space, "at": self.time(at), **options}
         item = {name: self._valid(value) for name, value in item.items() if value}
-        key = KEY_PREFIX + digest(scope, normalize("NFC", content if keyed is None else keyed))
+        key = import_key(scope, content if keyed is None else keyed)
         return {"content": self._valid(content), "key": key} | item
 
     def document(
-        self, items: Iterable[dict[str, Any]], *, title: str | None = None, id: object = None, revised: Any = None
+        self,
+        items: Iterable[dict[str, Any]],
+        *,
+        title: str | None = None,
+        id: object = None,
+        revised: Any = None,
+        kind: Kind | None = None,
     ) -> Document:
-        """Build a document. Give ``id`` if a later revision replaces this one."""
+        """Build a document. Give ``id`` if a later revision replaces this one, and ``kind`` unless it is a chat."""
         given = list(items)
         kept = [item for item in given if item["content"].strip()]
         self.report.skipped.add("empty texts", count=len(given) - len(kept))
         name = digest(id, self.space) if id else None
-        return Document(items=kept, title=self._valid(title), id=name, revised=self.time(revised))
+        document = Document(items=kept, title=self._valid(title), id=name, revised=self.time(revised))
+        if kind is not None:
+            document["kind"] = kind.value
+        if kind in (Kind.CLIPPING, Kind.GROUP):  # a machine of 0.3.0 knows no kinds, but respects this
+            for item in kept:
+                item["source"] = "external_tool"
+        return document
 
-    def text(self, session: str, title: str, text: str | None, **options: Any) -> Document:
+    def replacing(self, document: Document, earlier: Document | None) -> Document:
+        """Let a document replace what an ``earlier`` reading of its file stored, if the store may have that."""
+        if earlier is None:
+            return document
+        document.setdefault("former", {})  # the store then applies the pairs that it has recorded
+        misread = {item["key"] for item in earlier["items"]}.union(earlier.get("former", ()))
+        misread -= {item["key"] for item in document["items"]}
+        if earlier.get("former_lengths") or (misread and self.may_hold(sorted(misread))):
+            from memoradb.memory.upgrades.misreadings import name_former
+
+            name_former(document, earlier)
+        return document
+
+    def text(self, session: str, title: str, text: str | None, kind: Kind, **options: Any) -> Document:
         """Build a document that can change, with an item for each paragraph of a Markdown text."""
         tool = session.partition("/")[0]
         items = (self.item(tool, one, session=session, **options) for one in paragraphs(title, text or ""))
-        return self.document(items, id=session)
+        return self.document(items, id=session, kind=kind)
 
     def time(self, value: Any) -> datetime | None:
         """Convert a Unix or ISO 8601 time, which is in UTC unless it says otherwise."""

@@ -16,7 +16,7 @@ from memoradb.memory.operations.transfer import Document
 from .conversations import NOT_TEXT
 from .documents import Reading
 from .note_apps import ENCRYPTED, note
-from .pages import MARKUP_BYTES_MAX, Unreadable, markdown_of
+from .pages import MARKUP_BYTES_MAX, Unreadable, is_clipped, markdown_of
 
 _Fields: TypeAlias = defaultdict[str, list[str]]
 """The texts of a note's elements, by their paths below the note."""
@@ -28,6 +28,7 @@ _WANTED: Final = (
     "tag",
     "task/title",
     "task/taskStatus",
+    "note-attributes/source",
     "note-attributes/source-url",
 )
 _DEPTH_MAX: Final = 100
@@ -57,7 +58,10 @@ def notebook(pieces: Iterable[str], reading: Reading) -> Iterator[Document]:
             continue
         same = "evernote", PurePath(reading.origin).stem, created, title  # an export has no ids
         seen[same] += 1
-        yield note(reading, "Evernote", (same, seen[same]), title, text, created, updated, fields["tag"])
+        is_foreign = is_clipped(
+            "".join(fields["note-attributes/source"]), "".join(fields["note-attributes/source-url"])
+        )
+        yield note(reading, "Evernote", (same, seen[same]), title, text, created, updated, fields["tag"], is_foreign)
 
 
 class _Parser:

@@ -12,6 +12,7 @@ from typing import Any, Final
 
 from msgspec import Struct, convert
 
+from memoradb.memory.model.conversation import Kind
 from memoradb.memory.operations.transfer import Document
 
 from ..typed_text import prompt_words
@@ -85,9 +86,11 @@ def agent_file(record: Any, reading: Reading) -> Iterator[Document]:
         yield reading.document(_messages(agent, reading))
     for owner, block in blocks:
         at = block.updated_at or found.created_at
-        yield reading.text(f"letta/{owner}/{block.label}", block.label or "", block.value, at=at, type="context")
+        yield reading.text(
+            f"letta/{owner}/{block.label}", block.label or "", block.value, Kind.INSTRUCTIONS, at=at, type="context"
+        )
     for file in found.files or ():
-        yield reading.text(f"letta/{first}/files/{file.file_name}", file.file_name or "", file.content)
+        yield reading.text(f"letta/{first}/files/{file.file_name}", file.file_name or "", file.content, Kind.NOTES)
 
 
 def _messages(agent: _Agent, reading: Reading) -> Iterator[dict[str, Any]]:

@@ -12,6 +12,7 @@ from typing import Any, Final
 
 from msgspec import Struct, convert
 
+from memoradb.memory.model.conversation import Kind
 from memoradb.memory.operations.transfer import Document
 
 from ..files import File
@@ -34,7 +35,15 @@ _LEXICAL_FORMATS: Final = {4: "del", 64: "sup"}
 
 
 def note(
-    reading: Reading, app: str, id: object, title: str, text: str, created: Any, updated: Any, tags: Iterable[str]
+    reading: Reading,
+    app: str,
+    id: object,
+    title: str,
+    text: str,
+    created: Any,
+    updated: Any,
+    tags: Iterable[str],
+    is_clipped: bool = False,
 ) -> Document:
     """Convert a note in Markdown that is no file of its own. A later export of the same ``id`` replaces it."""
     title = " ".join(title.split())
@@ -47,9 +56,10 @@ def note(
     name = PurePosixPath(app, digest(created or id)[:6], f"{stem}.md")  # titles are not unique
     file = File(name, "", len(text), at and at.isoformat(), lambda: iter(()))
     names = json.dumps(["".join(filter(str.isprintable, tag)) for tag in tags], ensure_ascii=False)
-    items: list[Any] = Vault((), reading).read(file, f"---\ntags: {names}\n---\n{text}")["items"]
+    read = Vault((), reading).read(file, f"---\ntags: {names}\n---\n{text}")
+    items: list[Any] = read["items"]
     reading.report.skipped.add("empty notes", count=not items)
-    return reading.document(items, id=id, revised=updated)
+    return reading.document(items, id=id, revised=updated, kind=Kind.CLIPPING if is_clipped else Kind(read.get("kind")))
 
 
 class _KeepPart(Struct, rename="camel"):

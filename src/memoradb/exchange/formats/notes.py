@@ -23,7 +23,9 @@ from urllib.parse import quote, unquote
 
 import yaml
 
-from memoradb.memory.graph.facts import KEY_PREFIX
+from memoradb.memory.model.clippings import CLIPPED_TAG, names_origin
+from memoradb.memory.model.conversation import Kind
+from memoradb.memory.model.keys import import_key
 from memoradb.memory.operations.transfer import Document
 from memoradb.memory.text.normalising import fold
 
@@ -32,10 +34,10 @@ from ..files import READ_ERRORS, File
 from ..report import Report
 from ..typed_text import without_private
 from . import basic_memory
+from .chats import is_chat
 from .days import YEAR_LAST, day_in
-from .documents import Reading, digest
+from .documents import Reading
 from .markup import NOTION_ID, REMOVED, without_markup
-from .misreadings import replacing
 from .outlines import PATH_MAX, TEXT_MAX, Piece, parts, pieces, without_false_headings
 from .paragraphs import numbered_paragraphs, paragraphs, with_line_feeds
 
@@ -53,6 +55,8 @@ _BLOCK_ID: Final = re.compile(rf"\bid:: ({_UUID})")
 _REFERENCE: Final = re.compile(rf"\[([^\[\]\n]*)\]\(\(\({_UUID}\)\)\)|\(\(({_UUID})\)\)")
 _PAGE_PROPERTIES: Final = re.compile(r"\s*+(?:- )?(?:[ \t]*+[\w.-]++::.*\n?)+")
 _INTERPRETED_PROPERTY: Final = re.compile(r"(?<!\S)(title|tags):: (.*)", re.IGNORECASE)
+_OPENING_FIELDS: Final = re.compile(r"\s*+(?:(?:#.*+|!\[.*+|(?:- )?[\w -]{1,40}::?(?: .*+)?)(?:\s++|\Z))*+")
+"""The lines of the form ``Name: value`` before any prose, as Notion, Logseq and Readwise write properties."""
 _NOTION_DATE: Final = re.compile(r"^(?:Date|Created(?: time)?): (.*)", re.MULTILINE | re.IGNORECASE)
 _SETTING: Final = re.compile(
     r"^(?:u?u?id|cssclass(?:es)?|\w+-plugin):.*(?:\n[ -].*)*|^[\w -]+:[ \"']*$(?!\n[ -])", re.M
@@ -89,14 +93,16 @@ class Vault:
         document = self._read(file, text, is_template, is_plain=False)
         if file.name.suffix.lower() not in SUFFIXES and re.search(r"[\r\n](?:===|---)", text):
             plain = self._read(file, text, is_template, is_plain=True)
-            return replacing(plain, document)  # earlier releases took any rule below a short line for an underline
+            # Earlier releases took any rule below a short line for an underline.
+            return self._reading.replacing(plain, document)
         return document
 
     def _read(self, file: File, text: str, is_template: bool, is_plain: bool) -> Document:
         fields, head, body = self._front_matter(text, _INTERPRETED, self._reading.report)
         former = _former(file, fields, head + body)
         if is_template:
-            return self._document(file, [], former.values())
+            return self._document(file, [], former.values(), Kind.NOTES)
+        is_clipped = names_origin(head) or names_origin(_opening_fields(body))
         if properties := _PAGE_PROPERTIES.match(body):
             for key, value in _INTERPRETED_PROPERTY.findall(properties[0]):
                 fields[key.lower()].append(re.sub(r"\[\[|\]\]", "", value).strip())
@@ -132,7 +138,8 @@ class Vault:
                 if has_meaning:
                     options = basic_memory.meaning_of(title[:NAME_MAX], part, concepts)
                 items.append((self.item(file, content, at, about, **options), keys))
-        return self._document(file, items, former.values())
+        kind = Kind.CLIPPING if is_clipped or CLIPPED_TAG in map(str.casefold, tags) else Kind.NOTES
+        return self._document(file, items, former.values(), Kind.GROUP if is_chat(text, needs_times=True) else kind)
 
     def item(self, file: File, content: str, at: Any, about: Iterable[str], **options: Any) -> dict[str, Any]:
         """Build an item of a note or document. A time without a zone is left for the store to place in its own."""
@@ -141,7 +148,9 @@ class Vault:
         item = self._reading.item("note", content, file.modified, session=session, about=names, **options)
         return item | {"at": at} if at else item
 
-    def _document(self, file: File, items: list[tuple[dict[str, Any], set[str]]], former: Iterable[str]) -> Document:
+    def _document(
+        self, file: File, items: list[tuple[dict[str, Any], set[str]]], former: Iterable[str], kind: Kind
+    ) -> Document:
         successors: dict[str, list[str]] = {key: [] for key in former}
         for item, keys in items:
             for key in sorted(keys):
@@ -150,7 +159,7 @@ class Vault:
             key = _key(item["content"])
             if key == item["key"] or self._reading.project:
                 successors.pop(key, None)
-        document = self._reading.document((item for item, _ in items), id=file.origin)
+        document = self._reading.document((item for item, _ in items), id=file.origin, kind=kind)
         document["former"], document["path"] = successors, path_of(file.origin)
         return document
 
@@ -229,7 +238,7 @@ class Vault:
             )
             for rule in rules
         ]
-        return self._document(file, items, former)
+        return self._document(file, items, former, Kind.INSTRUCTIONS)
 
     def _front_matter(self, text: str, names: Sequence[str], report: Report) -> tuple[dict[str, list[str]], str, str]:
         """Return the named fields, the lines of the other fields, and the text after them."""
@@ -279,8 +288,13 @@ def is_backup(file: File) -> bool:
     return bool(re.search(r"(?:^|/)logseq/(?:bak|version-files)/", str(file.name)))
 
 
+def _opening_fields(body: str) -> str:
+    found = _OPENING_FIELDS.match(body)
+    return found[0] if found else ""
+
+
 def _key(paragraph: str) -> str:
-    return KEY_PREFIX + digest("note", normalize("NFC", paragraph))
+    return import_key("note", paragraph)
 
 
 def _former(file: File, fields: dict[str, list[str]], text: str) -> dict[int, str]:

@@ -26,6 +26,11 @@ _NOT_TEXT: Final = "head, script, style, noscript, template, svg, nav, footer, b
 _CONTROLS: Final = "input[role=button], label[aria-hidden=true], .mw-editsection"
 """The switches of menus, and MediaWiki's link to edit a section, which stands in its heading."""
 _OF_SITE: Final = "nav, [role=navigation], link[rel=canonical], meta[property^='og:']"
+_OF_NOTES_APP: Final = (
+    "meta[name=exporter-version][content^=Evernote], body > div.exported-note, body > article.page > div.page-body,"
+    " body > div.note > div.heading"
+)
+"""Marks the exports of Evernote, Joplin, Notion and Google Keep."""
 _SHIFTED: Final = "sup, sub, span[style*='vertical-align:super'], span[style*='vertical-align: super']"
 _RAISED: Final = str.maketrans("0123456789+-\u2212", "⁰¹²³⁴⁵⁶⁷⁸⁹⁺⁻⁻")
 _LOWERED: Final = str.maketrans("0123456789", "₀₁₂₃₄₅₆₇₈₉")
@@ -56,6 +61,7 @@ class Page(NamedTuple):
     url: str | None
     left_out: list[str]
     """The kinds of content that were not read, for the report."""
+    is_from_notes_app: bool
 
 
 class Unreadable(Exception):
@@ -192,6 +198,7 @@ def html_text(content: bytes | str, encoding: str | None = None, has_surrounding
         raise Unreadable("Telegram chats in HTML; export them as JSON")
     title, link = page.title.get_text(" ", strip=True) if page.title else "", page.select_one("link[rel=canonical]")
     is_of_site = page.select_one(_OF_SITE) is not None
+    is_from_app = not is_of_site and _is_own_note(page)
     for element in page.select(f"{_NOT_TEXT}, [role=navigation], .headerlink, a[href^='#footnote-ref']"):
         element.extract()
     articles = page.select("article")
@@ -201,7 +208,20 @@ def html_text(content: bytes | str, encoding: str | None = None, has_surrounding
     has_menus = has_surroundings and remove_surroundings(page, main, is_of_site)
     text = _texts(main)[-1] if controls or has_menus else former_texts[-1]
     left_out = ["menus and lists of links around the main text of web pages"] if has_menus else []
-    return Page(" ".join(title.split()), text, former_texts, link.get("href") if link else None, left_out)
+    return Page(" ".join(title.split()), text, former_texts, link.get("href") if link else None, left_out, is_from_app)
+
+
+def _is_own_note(page: Any) -> bool:
+    """Return whether a notes app has exported a page, and has not clipped it from the web."""
+    if not page.select_one(_OF_NOTES_APP) or page.select_one("tr.property-row-url a[href^=http]"):  # as Notion clips
+        return False
+    fields = {meta["name"]: meta["content"] for meta in page.select("meta[name][content]")}
+    return not is_clipped(fields.get("source", ""), fields.get("source-url", ""))
+
+
+def is_clipped(source: str, source_url: str) -> bool:
+    """Return whether the attributes of an Evernote note say that it is a web page, or a mail that was sent in."""
+    return source.startswith(("web.clip", "mail.")) or source_url.startswith("http")
 
 
 def _texts(element: Any) -> list[str]:

@@ -20,7 +20,7 @@
     preview?: Summary;
   }
 
-  const REMARKS = { failed: 'Failed', warnings: 'Warnings', skipped: 'Skipped' };
+  const REMARKS = { failed: 'Failed', warnings: 'Warnings', skipped: 'Skipped', hints: 'Note' };
   const OUTCOMES = {
     known: 'already there',
     forgotten: 'left removed',

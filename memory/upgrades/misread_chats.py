@@ -8,19 +8,16 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Iterator
 from functools import cache, cached_property
 from itertools import accumulate
-from typing import Any, Final, TypeAlias
+from typing import Any, Final, Protocol, TypeAlias
 
-from memoradb.memory.attribute import HasMemory
-from memoradb.memory.graph.facts import KEY_PREFIX
-from memoradb.memory.graph.membership import IS_UNTOUCHED, is_removed
-from memoradb.memory.operations.transfer import Beside, Document, end_documents, erased_beside
-from memoradb.memory.schema import FORGOTTEN
-
-from .capturing import find_erased, run_if_known
-from .formats.documents import Reading
-from .formats.outlines import TEXT_MAX
+from ..graph.facts import KEY_PREFIX
+from ..graph.membership import IS_UNTOUCHED, is_removed
+from ..model.headings import HAS_TIME
+from ..schema import FORGOTTEN
 from .noted_chats import Note, NoteIndex, Passages
 
+Document: TypeAlias = Any
+"""As ``adopt`` takes it."""
 AsNote: TypeAlias = Callable[[str | None], Document | None]
 """Reads a chat's file as a note, under its own name or another."""
 
@@ -33,26 +30,56 @@ RETURN m {{.key, .content, .status, .removed, .ended_by, .revision, .checked_at,
   is_untouched: {IS_UNTOUCHED}}} ORDER BY m.id"""
 _BY_KEY: Final = f"UNWIND $keys AS key MATCH (m:Memory {{key: key}}) {_STATE}"
 _BY_SESSION: Final = f"MATCH (:Session {{id: $session}})<-[:IN_SESSION]-(m:Memory) {_STATE}"
-_WITH_TIMES: Final = """\
-MATCH (s:Session)<-[:IN_SESSION]-(m:Memory) WHERE s.id STARTS WITH $prefix
-  AND m.content =~ '(?s).*[0-9][:.][0-5][0-9].*'
+_WITH_TIMES: Final = f"""\
+MATCH (s:Session)<-[:IN_SESSION]-(m:Memory) WHERE s.id STARTS WITH $prefix AND {HAS_TIME}
 RETURN DISTINCT s.id"""
 _ANY_NOTE: Final = "MATCH (s:Session) WHERE s.id STARTS WITH $prefix RETURN 1 LIMIT 1"
+
+
+class Store(Protocol):
+    """The store that is imported into, which may be another process's, and the import's report."""
+
+    space: str | None
+    heeds_erased: bool
+    """Whether anything was erased, and is to stay out."""
+    passage_characters_max: int
+
+    def column(self, query: str, **given: Any) -> list[Any]:
+        """Run a statement with one column, which also gets ``$space``."""
+        ...
+
+    def erased_among(self, items: list[Any]) -> list[int]:
+        """Return the places of the items that were erased."""
+        ...
+
+    def erased_beside(self, item: Any) -> int:
+        """Return how many characters were erased in an item's session."""
+        ...
+
+    def end(self, keys: list[str]) -> None:
+        """End the untouched memories with these keys."""
+
+    def warn(self, what: str, place: str, count: int) -> None:
+        """Add a warning to the report."""
 
 
 class MisreadChats:
     """Compares the chats of an import with what the store has of them as notes."""
 
-    def __init__(self, db: HasMemory, reading: Reading) -> None:
-        self._db, self._reading = db, reading
-        self._prefix = f"{reading.space}/notes/" if reading.space else "notes/"
+    def __init__(self, store: Store) -> None:
+        self.store, self._column = store, store.column
+        self._prefix = f"{store.space}/notes/" if store.space else "notes/"
         self._replaced: set[str] = set()
+
+    def holding(self, as_note: AsNote | None, deliver: Callable[[Document, str, list[Any]], None]) -> HeldChat:
+        """Return what takes the documents of one file."""
+        return HeldChat(self, as_note, deliver)
 
     def may_concern(self, document: Document, as_note: AsNote | None) -> bool:
         """Return whether a document has messages that a note may have had."""
         if not any(item.get("role") for item in document["items"]):
             return False
-        return (self._has_notes or self._heeds_erased) if as_note else bool(self._notes)
+        return (self._has_notes or self.store.heeds_erased) if as_note else bool(self._notes)
 
     def withdrawn(self, messages: list[Any], as_note: AsNote | None) -> set[int]:
         """Return the places of the messages of one chat that stay out."""
@@ -90,8 +117,7 @@ class MisreadChats:
     def finish(self) -> None:
         """End the untouched passages that chats have replaced. Store the chats first."""
         if self._replaced:
-            given = {"ids": [], "keys": sorted(self._replaced), "missing": [], "space": self._reading.space}
-            self._reading.report.memories["ended"] += self._db.memory.run(end_documents, given).ended
+            self.store.end(sorted(self._replaced))
 
     @cached_property
     def _has_notes(self) -> bool:
@@ -102,22 +128,16 @@ class MisreadChats:
         sessions = self._column(_WITH_TIMES, prefix=self._prefix) if self._has_notes else []
         return NoteIndex(Note(session, self._column(_BY_SESSION, session=session)) for session in sessions)
 
-    @cached_property
-    def _heeds_erased(self) -> bool:
-        return not self._reading.erased and find_erased(self._db, []).has_erased
-
-    def _column(self, query: str, **given: Any) -> list[Any]:
-        return [value for (value,) in self._db.execute(query, {"space": self._reading.space or "", **given}).rows]
-
     def _lost_characters(self, note: Note, found_keys: set[str], found_erased: list[str]) -> int:
         """Estimate generously how much of a note's text was overwritten or erased, and was not found in the file."""
         corrected = (passage for passage in note.passages if passage["revision"] or passage["checked_at"])
-        lost = sum(max(TEXT_MAX, len(passage["content"])) for passage in corrected if passage["key"] not in found_keys)
-        if self._heeds_erased:
-            item = {"content": note.passages[0]["content"], "session": note.session, "space": self._reading.space}
-            erased = run_if_known(self._db, erased_beside, {"items": [item]}, Beside(TEXT_MAX)).characters
+        longest = self.store.passage_characters_max
+        lost = sum(max(longest, len(passage["content"])) for passage in corrected if passage["key"] not in found_keys)
+        if self.store.heeds_erased:
+            item = {"content": note.passages[0]["content"], "session": note.session, "space": self.store.space}
+            erased = self.store.erased_beside(item)
             if erased > sum(set(map(len, found_erased))):
-                lost += erased + TEXT_MAX  # passages of equal length count once
+                lost += erased + longest  # passages of equal length count once
         return lost
 
     def _withdrawn_from(self, note: Any, by_time: bool = False) -> tuple[list[str], list[str]]:
@@ -132,7 +152,7 @@ class MisreadChats:
         for memory in filter(_is_withdrawn, memories):
             withdrawn.append(texts.get(memory["key"]) or memory["content"])
             withdrawn += [texts[key] for key in former.get(memory["key"], ()) if key in texts]
-        if not self._heeds_erased:
+        if not self.store.heeds_erased:
             return withdrawn, []
         places = [{"session": note["id"]}, {"session": first["session"]}]
         if by_time and not memories:  # of a renamed note that was erased whole, only the file's time is left
@@ -148,8 +168,8 @@ class MisreadChats:
                 lacking += accumulate(text.split("\n"), "{}\n{}".format) if follows_held else [text]
             follows_held = key in held
         for place in places:
-            items = [{"content": text, "space": self._reading.space, **place} for text in lacking]
-            yield from (lacking[number] for number in find_erased(self._db, items).places)
+            items = [{"content": text, "space": self.store.space, **place} for text in lacking]
+            yield from (lacking[number] for number in self.store.erased_among(items))
 
 
 class HeldChat:
@@ -159,10 +179,9 @@ class HeldChat:
         self,
         misread: MisreadChats,
         as_note: AsNote | None,
-        reading: Reading,
         deliver: Callable[[Document, str, list[Any]], None],
     ) -> None:
-        self._misread, self._report, self._deliver = misread, reading.report, deliver
+        self._misread, self._deliver = misread, deliver
         self._as_note = cache(as_note) if as_note else None
         self._held: list[tuple[Any, str, list[Any]]] = []
         self._characters = 0
@@ -185,7 +204,7 @@ class HeldChat:
         withdrawn = {id(messages[place]) for place in places}
         for document, place, left_out in held:
             kept = [item for item in document["items"] if id(item) not in withdrawn]
-            self._report.warnings.add(_KEPT_OUT, place, len(document["items"]) - len(kept))
+            self._misread.store.warn(_KEPT_OUT, place, len(document["items"]) - len(kept))
             document["items"] = kept
             self._deliver(document, place, left_out)
 

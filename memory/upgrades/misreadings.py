@@ -8,11 +8,10 @@ from collections.abc import Iterator
 from typing import Any
 from unicodedata import normalize
 
-from memoradb.memory.operations.transfer import Document
-from memoradb.memory.text.secrets import stored_forms
+from ..text.secrets import stored_forms
 
 
-def replacing(document: Document, earlier: Document) -> Document:
+def name_former(document: Any, earlier: Any) -> None:
     """Name the items of ``earlier`` as ``former`` ones. An item succeeds those with which it shares a line.
 
     Failing that, it succeeds one in its place that lacked some of its text, such as an equation.
@@ -46,7 +45,6 @@ def replacing(document: Document, earlier: Document) -> Document:
     for oldest, keys in earlier.get("former", {}).items():
         successors[oldest].update(*(successors.get(key, {key}) for key in keys))
     document["former"] = {key: sorted(keys) for key, keys in successors.items()}
-    return document
 
 
 def _completed(old_items: list[Any], items: list[Any], unchanged: set[str]) -> Iterator[tuple[str, str]]:

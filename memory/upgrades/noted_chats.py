@@ -13,7 +13,7 @@ from functools import cached_property
 from typing import Any, Final, NamedTuple, TypeAlias
 from unicodedata import normalize
 
-from memoradb.memory.model.headings import SEPARATOR
+from ..model.headings import SEPARATOR
 
 Words: TypeAlias = tuple[str, ...]
 Anchor: TypeAlias = tuple[Words, int]
