@@ -30,10 +30,14 @@ class Proposal(NamedTuple):
 
     text: str
     cited: list[int]
-    quoted: int
-    """The cited message that has the quote."""
+    quoted: list[int]
+    """The cited messages that have the quote."""
     fields: dict[str, Any]
     """All that the model said, unchecked."""
+
+    def quotes(self, text: str) -> bool:
+        """Return whether a text has the quote."""
+        return _quotes(_words(self.fields["quote"]), _words(text))
 
     def texts(self, name: str) -> list[str]:
         """Return the texts that a field has."""
@@ -73,7 +77,7 @@ def _backed(given: list[Any], words: Mapping[int, str]) -> Iterator[Proposal]:
             case {"text": str(text), "quote": str(quote), "messages": [*cited]} if 0 < len(text.strip()) <= TEXT_MAX:
                 numbers = [int(n) if re.fullmatch(r"[0-9]{1,9}", str(n)) else 0 for n in cited]
                 if words.keys() >= {*numbers} and (quoted := [n for n in numbers if _quotes(_words(quote), words[n])]):
-                    yield Proposal(cleaned(text), sorted({*numbers}), quoted[0], one)
+                    yield Proposal(cleaned(text), sorted({*numbers}), quoted, one)
 
 
 def cues_in(entry: Mapping[str, Any]) -> str | None:

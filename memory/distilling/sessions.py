@@ -15,9 +15,10 @@ from memoradb.core.temporal import DateTime
 
 from ..call import Call, first_id_at
 from ..local_time import local, moment_of
-from ..model.conversation import IS_SPOKEN
+from ..model.conversation import IS_SPOKEN, Author
 from ..model.cues import make_cue_index
 from ..model.status import has_status
+from ..model.typed import typed
 from ..schema import CURRENT, IS_MEMORY, TRUST, level_of
 from ..storing.items import store_items
 from ..text.normalising import is_same
@@ -41,7 +42,7 @@ _KNOWN_CHARACTERS_MAX: Final = 400
 _IS_MESSAGE: Final = f"{IS_SPOKEN} AND m.at >= datetime($since)"
 _FIELDS: Final = """\
 m {.id, .content, .speaker, .role, .at, .project, .source, .trust, .metadata, .pinned, .locked, .held, .reviewed,
-  .received_from}"""
+  .received_from, .distilled}"""
 _SESSIONS: Final = f"""\
 MATCH (m:Memory)-[:IN_SESSION]->(s:Session) WHERE {_IS_MESSAGE} AND $given
 RETURN s.id, m.space, m.received_from, max(m.id), max(m.at) AS last ORDER BY last, s.id"""
@@ -64,7 +65,10 @@ WHERE coalesce(m.space, '') = coalesce($space, '') AND (m.id > $last OR m.id = $
 WITH m ORDER BY m.id LIMIT {MESSAGES_MAX} RETURN {_FIELDS}"""
 _EACH: Final = f"UNWIND $ids AS id MATCH (m:Memory {{id: id}}) WHERE $given RETURN id, {_FIELDS}"
 _MARK: Final = """\
-UNWIND $ids AS id MATCH (m:Memory {id: id}) SET m.distilled = $run, m.cued = CASE WHEN m.cues IS NULL THEN false END"""
+UNWIND $ids AS id MATCH (m:Memory {id: id}) SET m.distilled = $run, m.cued = CASE WHEN m.cues IS NULL THEN false END,
+  m.was_typed = CASE WHEN m:Preference|Decision THEN true END"""
+"""``was_typed`` tells these from the preferences and decisions of earlier releases, which may quote pasted text."""
+_ONLY_OF_USER: Final = ("preference", "decision")
 ALWAYS: Final = "0001-01-01T00:00Z"
 _DAYS: Final = ("Thursday", "Friday", "Saturday", "Sunday", "Monday", "Tuesday", "Wednesday")
 """From 1 January 1970 on."""
@@ -262,19 +266,24 @@ def _store(
 
 def _item(call: Call, proposal: Proposal, messages: Mapping[int, Shown]) -> Any:
     """Return the inputs of ``store``. The model decides neither source nor trust, nor the project's name."""
-    cited, quoted = [messages[number].memory for number in proposal.cited], messages[proposal.quoted].memory
+    cited = [messages[number].memory for number in proposal.cited]
+    author, quoted = _author_of_quote(call, proposal, messages)
     said = " ".join((proposal.text, *(messages[number].text for number in proposal.cited)))
     kind = next((one for one in proposal.texts("type") if one in prompts.TYPES), "fact")
+    if kind in _ONLY_OF_USER and author is not Author.USER:
+        kind = "fact"
     at = max((one["at"] for one in cited), key=DateTime.utc_ns)
     # What an assistant says may come from a file of the project, which must not reach other projects.
-    is_personal = proposal.fields.get("everywhere") is True and quoted["source"] == "user_input"
+    is_personal = (
+        proposal.fields.get("everywhere") is True and author is Author.USER and quoted["source"] == "user_input"
+    )
     since, until = _day(call, proposal, "since", ""), _day(call, proposal, "until", "T23:59:59")
     shared = [one for one in quoted["metadata"] or () if all(one in (other["metadata"] or ()) for other in cited)]
     return {
         "content": proposal.text,
         "type": kind,
         "cues": cues_in(proposal.fields),
-        "source": "llm_inference",
+        "source": "external_tool" if author is Author.OTHER else "llm_inference",
         "at": at,
         "about": [name for name in proposal.texts("about")[:5] if len(name) <= 80 and mentions(said, name)],
         "project": None if is_personal else quoted["project"],
@@ -284,6 +293,23 @@ def _item(call: Call, proposal: Proposal, messages: Mapping[int, Shown]) -> Any:
         "valid_from": since if since and since.utc_ns() <= at.utc_ns() else None,
         "valid_to": until if until and until.utc_ns() > at.utc_ns() + DAY_NS else None,
     }
+
+
+def _author_of_quote(call: Call, proposal: Proposal, messages: Mapping[int, Shown]) -> tuple[Author, Any]:
+    """Return whose words a proposal quotes, and the message. Pasted text is foreign, even if a reply repeats it."""
+    from ..provenance.derivation import slots_of  # these load NumPy
+    from ..recall.messages import Messages
+
+    found: dict[Author, Any] = {}
+    for number in proposal.quoted:
+        memory = messages[number].memory
+        message = Messages(call, call.context.view, slots_of(call, [memory["id"]]))
+        author = next(author for author in Author if message.are_by(author).all())
+        if author is Author.USER and not proposal.quotes(typed(memory["content"])):
+            author = Author.OTHER
+        found.setdefault(author, memory)
+    author = next(author for author in (Author.USER, Author.OTHER, *Author) if author in found)
+    return author, found[author]
 
 
 def _day(call: Call, proposal: Proposal, name: str, time: str) -> DateTime | None:
@@ -305,12 +331,19 @@ def _set_outdated(item: dict[str, Any], rivals: Sequence[Any]) -> bool:
         return False
     earlier = [one for _, one in timed if not (one["locked"] or one["held"])]
     item["supersedes"] = [one["id"] for one in earlier]
+    if earlier and item["source"] == "external_tool" and any(one["source"] != item["source"] for one in earlier):
+        return True  # pasted text must not end what the user said
     return not all(_is_inferred(one) and _scope(one) == _scope(item) for one in earlier)
 
 
 def _is_inferred(memory: Any) -> bool:
     is_weak = level_of(memory["trust"]) <= TRUST["llm_inference"]
-    return memory["source"] == "llm_inference" and is_weak and not (memory["pinned"] or memory["reviewed"])
+    is_distilled = memory["distilled"] is not None and memory["source"] == "external_tool"
+    return (
+        (memory["source"] == "llm_inference" or is_distilled)
+        and is_weak
+        and not (memory["pinned"] or memory["reviewed"])
+    )
 
 
 def _scope(memory: Any) -> tuple[Any, Any]:

@@ -30,6 +30,7 @@ from ..schema import CURRENT, MEDIUM, RESTS_ON, TRUST
 from ..storing.items import TIMES, Stored, check, store_items
 from ..storing.rejection import KEYS, claims, retraction
 from ..storing.withholding import policy_of
+from .foreign import check_not_promoted, foreign_source
 from .stored_memory import StoredMemory
 
 _UNLINK: Final = "MATCH (:Memory {{id: $id}})-[r:ABOUT]->(n:{}) WHERE NOT n.key IN $keys DELETE r"
@@ -89,6 +90,7 @@ _TELLING: Final = (*fields.named(Use.TELL), "about", "concepts")
 
 def correct(call: Call, memory: StoredMemory, given: dict[str, Any], *, overrides_lock: bool = False) -> None:
     """Update a memory in place, keeping its id."""
+    check_not_promoted(call, memory, given)
     named = {name: given.pop(name) for name in memory.names if name in given}
     type = given.pop("type", None)
     values = _corrected(call, memory, given)
@@ -189,7 +191,7 @@ def restated(call: Call, memory: StoredMemory) -> dict[str, Any]:
     """Return the inputs that a corrected copy of a memory needs beyond those that ``replace`` carries over."""
     kept = {name: memory.values.get(name) for name in ("content", "object", "valid_from", "source", "trust")}
     kept |= {"valid_to": memory.expiry, "based_on": [id for (id,) in call.rows(_BASIS, id=memory.id)]}
-    return {name: value for name, value in kept.items() if value}
+    return {name: value for name, value in kept.items() if value} | foreign_source(call, memory)
 
 
 def supersede(call: Call, id: str, others: Iterable[str]) -> None:
@@ -222,6 +224,8 @@ def replace(call: Call, memory: StoredMemory, given: dict[str, Any], withhold: b
     if memory.topic is not None and "object" not in given:
         raise ArgumentError(f"This is a fact, {old['object']!r} until now: give its new `object`, too.")
     item = fields.taken(old, Use.REPLACE | Use.STORE) | memory.names | inherited_cues(old, given["content"])
+    if call.is_by_model:
+        item |= foreign_source(call, memory)
     item |= {"type": memory.type, "supersedes": [memory.id]} | given
     if memory.named_times() is None:
         item["key"] = old["key"]
@@ -232,6 +236,8 @@ def replace(call: Call, memory: StoredMemory, given: dict[str, Any], withhold: b
         if old.get("locked"):
             edit.set({memory.node: {"locked": None}}, overrides_lock=True, keeps_version=True)
         (stored,) = store_items(call, [cast("Item", item)], with_similar=False, deliberate=True, withhold=withhold)
+        if settings.get("pinned") and stored.status == "reinforced":
+            check_not_promoted(call, StoredMemory(call, stored.id), settings)
         if settings:
             edit.set({_forgettable(call, stored.id)["node"]: settings}, overrides_lock=True, keeps_version=True)
     return stored
@@ -320,6 +326,8 @@ def set_flag(call: Call, ids: Iterable[str], name: str, is_set: bool) -> list[st
     """Set or remove ``pinned`` or ``locked``, and return the ids of the memories that changed."""
     memories = [StoredMemory(call, id) for id in dict.fromkeys(ids)]
     changed = [memory for memory in memories if bool(memory.values.get(name)) != is_set]
+    for memory in changed:
+        check_not_promoted(call, memory, {name: is_set})
     with Edit(call) as edit:
         edit.set({memory.node: {name: is_set or None} for memory in changed}, overrides_lock=True)
     return [memory.id for memory in changed]

@@ -10,9 +10,11 @@ from memoradb.core.pieces import checked
 from ..call import Call
 from ..inputs import Item
 from ..model.cues import tidied
+from ..operation import joined_notes
 from ..storing.items import FLAGS, Stored
-from ..storing.withholding import policy_of
-from .changes import correct, needs_approval
+from ..storing.withholding import WAITS_AS_FOREIGN, policy_of
+from .changes import correct, needs_approval, replace, restated
+from .foreign import promotes_foreign
 from .stored_memory import StoredMemory
 
 
@@ -21,7 +23,12 @@ def give_to_repeated(call: Call, items: Sequence[Item], all_stored: Sequence[Sto
     for item, stored in zip(checked(items), all_stored, strict=True):
         if stored.status == "reinforced" and any(item.get(name) for name in (*FLAGS, "cues")):
             memory = StoredMemory(call, stored.id)
-            if not memory.values.get("locked") and (gains := _gains(call, memory, item)):
+            gains = {} if memory.values.get("locked") else _gains(call, memory, item)
+            if promotes_foreign(call, memory, gains):
+                waiting = replace(call, memory, restated(call, memory) | gains, withhold=True)
+                stored.id, stored.status = waiting.id, waiting.status
+                stored.note = joined_notes(stored.note, WAITS_AS_FOREIGN)
+            elif gains:
                 correct(call, memory, gains)
 
 

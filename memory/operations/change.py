@@ -11,6 +11,7 @@ from memoradb.core.errors import ArgumentError
 from ..activity.question_log import TURN_US, Period
 from ..call import Call
 from ..editing.changes import correct, credit, forget_all, needs_approval, rejected_claims, replace, restated
+from ..editing.foreign import promotes_foreign
 from ..editing.stored_memory import StoredMemory
 from ..graph.metadata import members_of
 from ..inputs import Moment
@@ -21,6 +22,7 @@ from ..operation import Written, joined_notes, operation
 from ..schema import FORGOTTEN, Choice, Forgetting, Grade, MemoryType, Mode, Role, Source
 from ..search.similar import Similar
 from ..storing.keeping_out import note_forgetting
+from ..storing.withholding import WAITS_AS_FOREIGN
 from ..text.secrets import Keep, Masked
 from .review import Decided, decide
 
@@ -100,7 +102,9 @@ def update(
     if "cues" in given:
         given["cues"], problem = tidied(given["cues"])
         note = joined_notes(note, problem)
-    waits = needs_approval(call, memory, given)
+    is_promoted = promotes_foreign(call, memory, given)
+    waits = is_promoted or needs_approval(call, memory, given)
+    note = joined_notes(note, WAITS_AS_FOREIGN if is_promoted else None)
     if mode == "correct" and waits:  # the old version stays in use meanwhile
         given = restated(call, memory) | given
     elif mode == "correct":

@@ -26,9 +26,10 @@ from ..fields import Choice
 from ..graph.facts import KEY_PREFIX, believed, contradict
 from ..local_time import has_passed
 from ..model.changing import Edit
+from ..model.conversation import FOREIGN_SOURCES
 from ..model.status import has_lapsed, has_status
 from ..model.visibility import no_memory
-from ..operation import Limit, Written, operation
+from ..operation import Limit, Written, joined_notes, operation
 from ..reminding import CAPTURED
 from ..schema import CURRENT, IS_MEMORY
 from ..search.similar import TEXT_MAX
@@ -89,7 +90,12 @@ _SHORT: Final = f"{_EACH} WHERE size(m.content) <= {TEXT_MAX}"
 _COMPARED: Final = "RETURN m.id, m {.content, .space, .project, .speaker, .predicate, .valid_from, .valid_to}"
 _REPLACED: Final = f"""\
 {_EACH} UNWIND m.replaces AS id MATCH (old:Memory {{id: id}}) WHERE old.status IN {list(CURRENT)}
+  AND old.content <> m.content
 RETURN m.id, collect(left(old.content, 200))"""
+_PROMOTED: Final = f"""\
+{_EACH} WHERE m.status = 'pending'
+WITH m, COLLECT {{ UNWIND m.replaces AS id MATCH (old:Memory {{id: id}}) RETURN old.source }} AS before
+WHERE m.pinned OR any(source IN before WHERE source <> m.source) RETURN m.id, m.pinned, m.source, before[0]"""
 _KEEP_EARLIER: Final = "MATCH (m:Memory {id: $id}) SET m.reviewed_earlier = true RETURN id(m)"
 _KEEP_CHANGED: Final = """\
 MATCH (m:Memory {reviewed: false}) WHERE id(m) <= $node AND m.status = 'active' REMOVE m.reviewed"""
@@ -239,6 +245,13 @@ def _add_consequences(call: Call, cases: dict[str, Case]) -> None:
 
     for id, texts in call.rows(_REPLACED, ids=list(cases)):
         cases[id].why = "It replaces " + ", ".join(f'"{text}"' for text in texts)
+    for id, is_pinned, source, before in call.rows(_PROMOTED, ids=list(cases)):
+        effects = [cases[id].why]
+        if before not in (None, source) and source not in FOREIGN_SOURCES:
+            effects.append(f"Keeping it changes its source from {before} to {source}.")
+        if is_pinned:
+            effects.append("Keeping it pins it, so that every session is given it.")
+        cases[id].why = joined_notes(*effects)
     slots = slots_of(call, cases)
     staleness = Staleness(call, slots)
     for slot, id in read(call, slots, "id"):

@@ -7,6 +7,7 @@ from typing import Annotated, Final, cast
 from memoradb.core.errors import ArgumentError
 
 from ..call import Call
+from ..editing.foreign import foreign_source
 from ..editing.stored_memory import StoredMemory
 from ..inputs import Item
 from ..model import fields
@@ -32,13 +33,13 @@ def share(
     A copy has the origin `memory_transfer`, and at most medium trust. Later changes of the original do not reach it.
     """
     originals = [StoredMemory(call, id) for id in dict.fromkeys([ids] if isinstance(ids, str) else ids)]
-    copies = store_items(call, [_copy(memory, space) for memory in originals], with_similar=False)
+    copies = store_items(call, [_copy(call, memory, space) for memory in originals], with_similar=False)
     pairs = [[copy.id, memory.id] for copy, memory in zip(copies, originals, strict=True) if copy.status != "rejected"]
     call.rows(_LINK, pairs=pairs)
     return copies
 
 
-def _copy(memory: StoredMemory, space: str) -> Item:
+def _copy(call: Call, memory: StoredMemory, space: str) -> Item:
     values = memory.values
     if not memory.is_current or not is_admitted(values):
         status = "hidden" if memory.is_current else memory.status
@@ -49,4 +50,5 @@ def _copy(memory: StoredMemory, space: str) -> Item:
     item = fields.taken(values, Use.SHARE) | memory.names | {"type": memory.type, "valid_to": memory.own_expiry}
     item |= {"proposed": values.get("status") == "proposed" or None}
     item |= {"space": space, "source": "memory_transfer", "trust": min(level_of(values.get("trust")), int(MEDIUM))}
+    item |= foreign_source(call, memory)
     return cast("Item", {name: value for name, value in item.items() if value is not None})

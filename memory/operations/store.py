@@ -11,8 +11,9 @@ from ..editing.excerpts import check_superseding
 from ..editing.repeating import give_to_repeated
 from ..graph.projects import placed
 from ..inputs import Item, Options
-from ..operation import operation
+from ..operation import joined_notes, operation
 from ..storing.items import Stored, store_items
+from ..storing.withholding import WAITS_AS_FOREIGN, pins_foreign
 from ..text.secrets import Keep
 
 
@@ -57,6 +58,9 @@ def _stored(call: Call, items: list[Item], *, with_similar: bool) -> list[Stored
     for item in items if call.is_by_model else ():
         check_superseding(call, item)
     all_stored = store_items(call, [placed(call, item) for item in items], with_similar=with_similar)
+    for item, stored in zip(items, all_stored, strict=True):
+        if stored.status == "pending" and pins_foreign(call, item):
+            stored.note = joined_notes(stored.note, WAITS_AS_FOREIGN)
     give_to_repeated(call, items, all_stored)
     return all_stored
 

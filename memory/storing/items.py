@@ -45,7 +45,7 @@ from ..text import normalising
 from ..text.secrets import Masked
 from .conversations import Conversations
 from .rejection import Rejections
-from .withholding import is_by_person, policy_of
+from .withholding import is_by_person, pins_foreign, policy_of
 
 _KNOWN: Final = f"""\
 UNWIND $keys AS key MATCH (m:Memory {{key: key}})
@@ -262,7 +262,7 @@ class _Storing:
             if link["relation"] == "contradicts":
                 self._check_space(link["id"], item, "contradict")
         similar: list[Similar] = []
-        waits = self._withhold or self._policy.withholds(self._call, item)
+        waits = self._withhold or self._policy.withholds(self._call, item) or pins_foreign(self._call, item)
         # The key of a dated fact has its dates, so repeating one that has ended does not begin it again.
         is_history = item.get("subject") and item.get("valid_from") and not item.get("key") and not superseded
         for id, status, text in self._known(key, item):

@@ -6,6 +6,7 @@ Such a memory has ``withheld: true`` until it is approved, and keeps it if it is
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from typing import TYPE_CHECKING, Annotated, Final
 
 import msgspec
@@ -14,6 +15,7 @@ from memoradb.core.errors import ArgumentError
 
 from ..call import Call
 from ..inputs import Item
+from ..model.conversation import Author, author_of, part_of
 from ..model.visibility import has_withheld
 from ..provenance.sources import basis_of
 
@@ -22,6 +24,10 @@ if TYPE_CHECKING:
 
 POLICY: Final = "MemoryPolicy"
 """The label of the one node that holds the policy."""
+WAITS_AS_FOREIGN: Final = (
+    "This is other people's text. Pinning it, or changing its source, takes effect only when the user approves that"
+    " in `memoradb memory review`."
+)
 
 
 class Policy(msgspec.Struct, frozen=True):
@@ -63,6 +69,23 @@ _DEFAULT: Final = Policy()
 def is_by_person(call: Call, item: Item) -> bool:
     """Return whether a person wrote an item. A model's word for it does not count."""
     return item.get("source") == "human_curation" and not call.is_by_model
+
+
+def pins_foreign(call: Call, item: Item) -> bool:
+    """Return whether a model pins a new memory that is foreign, or rests on one that is. That always waits."""
+    if not (call.is_by_model and item.get("pinned")):
+        return False
+    is_spoken = item.get("session") and not item.get("subject") and item.get("type") in (None, "observation")
+    part = part_of(item.get("speaker"), item.get("role"), item.get("source")) if is_spoken else None
+    return author_of(item.get("source"), part, None) is Author.OTHER or are_foreign(call, item.get("based_on") or ())
+
+
+def are_foreign(call: Call, ids: Iterable[str]) -> bool:
+    """Return whether any of some stored memories has other people's words."""
+    from ..provenance.derivation import slots_of  # these load NumPy
+    from ..recall.messages import Messages
+
+    return bool(Messages(call, call.context.view, slots_of(call, ids)).are_by(Author.OTHER).any())
 
 
 def policy_of(view: GraphView) -> Policy:

@@ -420,11 +420,12 @@ def test_a_correction_in_the_window_is_the_persons_within_the_trust_of_its_sourc
     def state():
         return db.execute("MATCH (m:Memory {id: $id}) RETURN m.source, m.trust", {"id": id}).rows[0]
 
+    distilled_as = "llm_inference" if source == "user_input" else source
     said(db, MOVED, source=source)
     model.answers = [[LISBON]]
     work(db)
     id = db.memory.recall("Lisbon", types="fact")[0].id
-    assert corrected("The user lives near Lisbon", MODEL_TOOL) == ("llm_inference", 2)
+    assert corrected("The user lives near Lisbon", MODEL_TOOL) == (distilled_as, 2)
     assert corrected("The user lives near Lisbon.", WINDOW_TOOL) == ("llm_inference", 2)
     assert corrected("The user lives in Sintra", WINDOW_TOOL) == ("human_curation", trust)
 
