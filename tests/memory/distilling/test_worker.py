@@ -426,7 +426,7 @@ def test_a_correction_in_the_window_is_the_persons_within_the_trust_of_its_sourc
     work(db)
     id = db.memory.recall("Lisbon", types="fact")[0].id
     assert corrected("The user lives near Lisbon", MODEL_TOOL) == (distilled_as, 2)
-    assert corrected("The user lives near Lisbon.", WINDOW_TOOL) == ("llm_inference", 2)
+    assert corrected("The user lives near Lisbon.", WINDOW_TOOL) == (distilled_as, 2)
     assert corrected("The user lives in Sintra", WINDOW_TOOL) == ("human_curation", trust)
 
 
