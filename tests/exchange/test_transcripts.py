@@ -103,7 +103,7 @@ def test_an_unmarked_refusal_of_an_mcp_call_is_believed_if_the_client_reports_th
 
 
 def test_a_plan_is_kept_if_the_user_answers_it_in_words(db, session):
-    session.prompt("Plan the cache")
+    session.turn("Plan the cache", "Here is my plan.")
     session.call("ExitPlanMode", REFUSED + "No Redis", given={"plan": "Use Redis"}, is_error=True)
     session.call("ExitPlanMode", given={"plan": "Use files"}, beside="And test it")
     session.call("ExitPlanMode", given={"plan": "Test it"})
@@ -114,7 +114,7 @@ def test_a_plan_is_kept_if_the_user_answers_it_in_words(db, session):
         planContent="Use a cron job",
     )
     stop(db, session)
-    first = ["Plan the cache", "Use Redis", "No Redis", "Use files", "And test it", "Done."]
+    first = ["Plan the cache", "Here is my plan.", "Use Redis", "No Redis", "Use files", "And test it", "Done."]
     assert stored(db) == [*first, "Use a cron job", "At night", "Set."]
     assert stored(db, "m.speaker = 'user'") == ["Plan the cache", "No Redis", "And test it", "At night"]
 

@@ -105,17 +105,19 @@ def worth_keeping(turn: Turn, following: Turn) -> set[int]:
     A turn without a final reply keeps the assistant's last text if a prompt follows, which may refer to that text.
     """
     kept: set[int] = set()
-    last_reply = None
+    latest: list[int] = []  # the assistant's last text, and the plan or question that it has put since
     for number, message in enumerate(turn.messages):
-        if message.speaker != "user":
-            last_reply = number
-            continue
-        kept.add(number)
-        if message.is_answer and last_reply is not None:
-            kept.add(last_reply)
+        if message.speaker == "user":
+            kept.add(number)
+            if message.is_of_call:
+                kept.update(latest)
+        elif message.is_of_call:
+            latest = [*(text for text in latest if not turn.messages[text].is_of_call), number]
+        else:
+            latest = [number]
     is_followed = bool(following.messages) and following.messages[0].speaker == "user"
-    if last_reply is not None and (turn.is_answered or is_followed):
-        kept.add(last_reply)
+    if turn.is_answered or is_followed:
+        kept.update(latest)
     return {number for number in kept if turn.rewound_from is None or number < turn.rewound_from}
 
 

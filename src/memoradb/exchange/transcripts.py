@@ -75,8 +75,8 @@ class Message(NamedTuple):
     at: datetime | None = None
     scope: str = ""
     """The id that its key is made of, if that is not its turn's."""
-    is_answer: bool = False
-    """Whether the user said it to what the assistant had just proposed or asked."""
+    is_of_call: bool = False
+    """Whether it belongs to a tool call: the assistant's plan or question, or the user's answer to any call."""
 
 
 class Turn(Struct):
@@ -247,7 +247,7 @@ class _Reader:
         if _joined(with_notices) not in ("", _joined(said)):
             turn.notices.append(Message("user", _joined(with_notices), at, turn.scope))
         # In Claude Code, a text beside a result was typed on approving the call.
-        self._add("user", said, at, is_answer=is_beside_result and client == "claude-code")
+        self._add("user", said, at, is_of_call=is_beside_result and client == "claude-code")
         if plan := text_at(record, "planContent"):
             feedback = "".join(texts).rpartition(plan)[2].partition(_PLAN_FEEDBACK)[2]
             self._take_answer(Answer("plan", feedback, plan), at)
@@ -290,7 +290,7 @@ class _Reader:
             turn.is_off_record = True
             turn.ends_capture |= extent == "session"
         if plan := call.plan:  # like any text before a call, it is narration unless the user answers it
-            self._add("assistant", [own_words(plan, "", is_by_user=False)], at)
+            self._add("assistant", [own_words(plan, "", is_by_user=False)], at, is_of_call=True)
         turn.is_answered = False
 
     def _take_answer(self, answer: Answer, at: datetime | None) -> None:
@@ -298,15 +298,15 @@ class _Reader:
             return
         # The same short answer may be given twice in a turn.
         scope = f"{self._turn.id} {answer.id}" if self._turn.id else ""
-        self._add("assistant", [own_words(answer.question, "", is_by_user=False)], at, scope)
-        self._add("user", [own_words(answer.text, "")], at, scope, is_answer=True)
+        self._add("assistant", [own_words(answer.question, "", is_by_user=False)], at, scope, is_of_call=True)
+        self._add("user", [own_words(answer.text, "")], at, scope, is_of_call=True)
         self._turn.is_answered = False
 
     def _add(
-        self, speaker: str, said: list[Words], at: datetime | None, scope: str = "", is_answer: bool = False
+        self, speaker: str, said: list[Words], at: datetime | None, scope: str = "", is_of_call: bool = False
     ) -> None:
         if text := _joined(said):
-            self._turn.add(Message(speaker, text, at, scope, is_answer))
+            self._turn.add(Message(speaker, text, at, scope, is_of_call))
         self._turn.is_off_record |= _is_off_record(said)
 
     def _take_setting(self, record: Any, parts: list[Any]) -> None:
