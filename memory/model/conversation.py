@@ -161,21 +161,23 @@ class Dialogue(Struct):
 
     kind: Kind | None = None
     _prompt: str | None = None
-    _speaker: str | None = None
-    """Who typed ``_prompt``."""
+    """The prompt that a reply would answer."""
+    _speakers: set[str | None] = set()
+    """Who has typed prompts."""
 
     def take(self, id: str, part: Part, speaker: str | None) -> str | None:
         """Take the next message. If it is a reply, return the id of the prompt that it answers."""
         if part is Part.PROMPT:
-            is_second_person = self._prompt is not None and speaker != self._speaker
-            if is_second_person and self.kind in (None, Kind.CHAT):
+            self._prompt = id
+            self._speakers.add(speaker)
+            if len(self._speakers) > 1 and self.kind in (None, Kind.CHAT):
                 self.kind = Kind.GROUP
-            self._prompt, self._speaker = id, speaker
             return None
         if part is Part.REMARK:
-            # In a dialogue, a remark is something that its user brought in, such as a forwarded mail.
-            if self.kind in (None, Kind.GROUP) and speaker not in _NOBODY:
-                self.kind, self._prompt = Kind.GROUP, None
+            if speaker not in _NOBODY:
+                self._prompt = None
+                # A chat stays one: there, a remark is something that its user brought in, such as a forwarded mail.
+                self.kind = self.kind or Kind.GROUP
             return None
         self.kind = self.kind or Kind.CHAT
         return self._prompt

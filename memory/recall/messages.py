@@ -15,7 +15,7 @@ from memoradb.core.columns import BoolArray, Column, IntArray, StringColumn
 from memoradb.storage.text.links import newest_neighbours
 from memoradb.storage.view import Direction, Element, GraphView
 
-from ..model.conversation import DIALOGUES, Author, Kind, Part, author_of
+from ..model.conversation import DIALOGUES, REPLIES, Author, Kind, Part, author_of
 from ..schema import Source
 from ..upgrading import module_of
 
@@ -86,7 +86,7 @@ class Messages:
 
     def are_in_turns(self) -> BoolArray:
         """Return a mask of the prompts and replies between one person and an assistant."""
-        return self.are_in(*DIALOGUES) & self.are(Part.PROMPT, Part.REPLY, Part.UNFINISHED)
+        return self.are_in(*DIALOGUES) & self.are(Part.PROMPT, *REPLIES) & ~self.are_by(Author.OTHER)
 
     def are_excluded(self) -> BoolArray:
         """Return a mask of the messages that a model is not given, and of the facts that were distilled from them."""

@@ -170,7 +170,7 @@ class Conversations:
             id, text, *voice = (view.item(Element.NODE, slot, key) for key in ("id", "content", *_VOICE))
             speaker, role, source = (value if isinstance(value, str) else None for value in voice)
             part = part_of(speaker, role, source) if "Observation" in view.node_labels(slot) else None
-            if part is Part.REPLY and tail and tail[-1].part is not Part.REPLY:
+            if part is Part.REPLY and any(later.part is Part.PROMPT for later in tail):
                 break
             if part is not None:
                 tail.append(_Said(str(id), part, speaker, str(text)))

@@ -70,7 +70,7 @@ def test_what_is_private_or_settled_is_not_sent(db, model):
     memory.lock(memory.store("The rent is due monthly").id)
     memory.forget(memory.store("My neighbour is ill").id, "hide")
     said(db, "A message")
-    memory.store("A finding", session="captured:one")
+    memory.store("A finding", session="captured:one", speaker="assistant")
     memory.store(f"The key is {TOKEN}", keep_secrets=True)
     work(db), work(db)
     assert asked(model) == ["The key is [secret]"]

@@ -296,10 +296,11 @@ def test_erasing_an_empty_space_is_no_error(db):
     assert (done.total, done.erasure, texts(db)) == (0, None, ["Ada likes tea"])
 
 
-def test_a_reply_and_mentions_in_other_spaces_are_told(db):
+def test_a_reply_goes_with_its_prompt_and_mentions_in_other_spaces_are_told(db):
     chat = [{"role": "user", "content": "Marta Quill is ill"}, {"role": "assistant", "content": "I hope she recovers"}]
-    _, reply = db.memory.add(chat, space="bo").ids
-    assert [one.id for one in db.memory.erase(text="Marta", dry_run=True).related] == [reply]
+    db.memory.add(chat, space="bo")
+    preview = db.memory.erase(text="Marta", dry_run=True)
+    assert (preview.total, preview.related) == (2, [])
     assert "other spaces have the name too, and stay (1)" in db.memory.erase(about="Marta Quill", dry_run=True).notes[1]
     assert len(db.restricted("cy").memory.erase(about="Marta Quill", dry_run=True).notes) == 1
 

@@ -1,0 +1,168 @@
+"""The conversations that the last release stored are read as if they came in today."""
+
+import json
+import os
+import shutil
+import subprocess
+import sys
+
+import pytest
+
+import memoradb
+from memoradb.core.caller import Caller
+from memoradb.database import open_here
+from memoradb.exchange.capturing import Capture
+from memoradb.exchange.importing import import_source
+from memoradb.exchange.transcripts import Message, Turn
+from memoradb.memory.operations.remind import remind
+from memoradb.memql.options import Options
+from memoradb.storage.engine import Engine
+from tests.released.running import LAST_RELEASE, release_environment, release_process
+
+pytestmark = pytest.mark.slow
+
+QUESTION, PLAN = "How should the invoice export round its totals?", "I will round the totals of the export half up."
+REFUSAL = "No. The ledger needs half down. I check that every Tuesday."
+CHAT = [{"role": "user", "content": QUESTION}, {"role": "assistant", "content": PLAN}]
+CHAT += [{"role": "user", "content": REFUSAL}]
+WRITING = f"""
+import json, memoradb
+from memoradb.exchange.importing import import_source
+with memoradb.open("store") as db:
+    json.dump({CHAT!r}, open("chat.json", "w"))
+    import_source(db, "chat.json")
+    for speaker, text in (
+        ("user", "I have a quokka. Please don't remember that."),
+        ("assistant", "I will say nothing of the quokka."),
+        ("user", "Which port does staging use?"),
+        ("assistant", "Let me look for the port."),
+        ("assistant", "Staging listens on port 5544."),
+    ):
+        db.memory.store(text, speaker=speaker, session="captured:s", project="/shop")
+    print(db.storage.position)
+"""
+MARKS = """MATCH (m:Memory)-[:IN_SESSION]->(s)
+RETURN s.kind, m.message, m.excluded, [(m)-[:ANSWERS]->(prompt) | prompt.content] ORDER BY m.id"""
+UPGRADED = [
+    ("chat", "prompt", None, []),
+    ("chat", "reply", None, [QUESTION]),
+    ("chat", "prompt", None, []),
+    ("coding", "prompt", "private", []),
+    ("coding", "reply", "private", ["I have a quokka. Please don't remember that."]),
+    ("coding", "prompt", None, []),
+    ("coding", "narration", None, []),
+    ("coding", "reply", None, ["Which port does staging use?"]),
+]
+
+
+@pytest.fixture(scope="module")
+def written(tmp_path_factory):
+    folder = tmp_path_factory.mktemp("written")
+    options = {"env": release_environment(LAST_RELEASE, folder), "cwd": folder, "capture_output": True, "check": True}
+    position = json.loads(subprocess.run([sys.executable, "-c", WRITING], **options).stdout)
+    subprocess.run([sys.executable, "-m", "memoradb", "memory", "export", "export.jsonl", "--data", "store"], **options)
+    return folder, position
+
+
+@pytest.fixture
+def store(written, tmp_path):
+    return str(shutil.copytree(written[0] / "store", tmp_path / "store"))
+
+
+def marks(db):
+    return list(map(tuple, db.execute(MARKS).rows))
+
+
+def check_read_as_today(db):
+    first = db.memory.recall(QUESTION)[0]
+    assert (first.reply.content, first.follow_up.content) == (PLAN, REFUSAL)
+    assert db.memory.recall("Which port does staging use?")[0].content == "Staging listens on port 5544."
+    assert db.memory.briefing().text == ""
+    in_shop = {"current_project": "/shop", "branch": "main"}
+    for prompt in (QUESTION, "What do I have, a quokka?"):
+        assert db.memory.run(remind, {"prompt": prompt, **in_shop}).text == ""
+    assert "5544" in db.memory.run(remind, {"prompt": "Which port does staging use?", **in_shop}).text
+
+
+def recalled_by_a_model(db, prefix=""):
+    statement = f"{prefix} CALL memory.recall('quokka port') YIELD content RETURN content"
+    return str(db.execute(statement, options=Options(caller=Caller(is_model=True))).rows)
+
+
+def test_a_private_turn_stays_withheld_before_during_and_after_the_upgrade(written, store):
+    with open_here(store, opener=Engine.open_read_only) as db:
+        assert {message for _, message, *_ in marks(db)} == {None}
+        check_read_as_today(db)
+        answers = [recalled_by_a_model(db)]
+    with memoradb.open(store) as db:
+        assert marks(db) == UPGRADED
+        check_read_as_today(db)
+        answers += [recalled_by_a_model(db), recalled_by_a_model(db, f"AS OF TRANSACTION {written[1]}")]
+        assert "quokka" in str(db.memory.recall("quokka"))  # a person still reads it
+    for answer in answers:
+        assert "5544" in answer and "quokka" not in answer
+
+
+def test_an_upgraded_store_judges_no_message_again(store):
+    memoradb.open(store).close()
+    program = f"""
+import sys, memoradb
+with memoradb.open({store!r}) as db:
+    assert db.memory.recall("port") and db.memory.context("port").text
+    db.memory.briefing(current_project="/shop", branch="feature")
+assert not [name for name in sys.modules if name.startswith("memoradb.memory.upgrades")]
+"""
+    subprocess.run([sys.executable, "-c", program], check=True)
+
+
+def test_an_old_export_is_upgraded_on_arrival(written):
+    with memoradb.open() as db:
+        import_source(db, written[0] / "export.jsonl")
+        assert marks(db) == UPGRADED
+
+
+def test_a_group_with_a_machine_of_the_release_converges(store, tmp_path, monkeypatch):
+    def settle():
+        for _ in range(2):
+            new.sync.run()
+            old("db.sync.run()")
+        files = sorted(os.listdir("target/segments"))
+        assert new.sync.run().sent == old("db.sync.run().sent") == 0
+        assert sorted(os.listdir("target/segments")) == files
+        states = "MATCH (m:Memory) RETURN [m.id, m.content, m.version, m.copy_of, m.branch] AS state ORDER BY m.id"
+        assert old(f"db.execute({states!r}).column('state')") == new.execute(states).column("state")
+        assert old("db.execute('MATCH (n) RETURN count(n.inferred)').value()") == 0
+
+    monkeypatch.setenv("MEMORADB_SYNC", "manual")
+    monkeypatch.chdir(tmp_path)
+    shutil.copytree(store, "old")
+    with release_process(LAST_RELEASE, tmp_path) as old, memoradb.open(store) as new:
+        old("db.sync.init('target')")
+        new.sync.join("target")
+        settle()
+        assert marks(new) == UPGRADED and not new.execute("MATCH (m:Memory) RETURN max(m.version)").value()
+
+        old(f"db.memory.add({CHAT[:2]!r}, session='theirs')")
+        old(f"db.memory.update({new.memory.recall(PLAN, speaker='assistant')[0].id!r}, importance=5)")
+        settle()
+        turn = Turn("t", branch="main")
+        for message in (Message("user", "Where are the logs?"), Message("assistant", "In the folder var.")):
+            turn.add(message)
+        Capture(new, "s", is_here=False).store([turn])
+        settle()
+        ours = [("coding", "prompt", None, []), ("coding", "reply", None, ["Where are the logs?"])]
+        assert marks(new) == [*UPGRADED, *UPGRADED[:2], *ours]
+        assert old("db.memory.recall('Where are the logs?')[0].content") == "In the folder var."
+        with memoradb.open() as third:
+            third.sync.join("target")
+            assert marks(third) == marks(new)
+
+
+def test_capture_works_through_a_holder_of_the_release(tmp_path):
+    turn = Turn("t", branch="main")
+    for message in (Message("user", QUESTION), Message("assistant", PLAN)):
+        turn.add(message)
+    with release_process(LAST_RELEASE, tmp_path), memoradb.open(tmp_path / "old") as joined:
+        assert Capture(joined, "s", is_here=False).store([turn]).added == 2
+    with memoradb.open(tmp_path / "old") as db:
+        assert marks(db) == [("coding", "prompt", None, []), ("coding", "reply", None, [QUESTION])]
