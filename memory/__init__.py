@@ -18,7 +18,7 @@ Each line below imports only from those after it; ``pyproject.toml`` has the exa
 - ``provenance/`` knows their sources, ``conflicts/`` compares their wording, and ``embed/`` computes their vectors.
 - ``graph/`` holds facts, names, projects and metadata, and batches writes.
 - Declarations: ``operation`` and ``fields`` derive validation and schemas from a function's signature, and ``call``
-  is the context that an operation runs in.
+  is the context that an operation runs in. ``state`` has what calls share, and ``ids`` makes their ids.
 - ``activity/`` records what clients asked, and ``local_time`` has the store's time zone.
 - ``text/`` normalises texts, finds dates and masks secrets. ``model_server`` reaches language models and embedders.
 

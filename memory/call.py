@@ -2,32 +2,25 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
 from functools import cached_property, partial
 from typing import TYPE_CHECKING, Any, Final, Protocol, TypeVar
 
 from msgspec.structs import replace
 
 from memoradb.core.origin import PROGRAM, WINDOW_TOOL, Origin
-from memoradb.core.rng import Random
 from memoradb.core.spaces import Spaces
 from memoradb.core.temporal import DateTime, at_instant
 from memoradb.core.values import Value
 
-from .activity.conversations import Conversation
+from .activity.conversations import Conversation, Conversations
 from .local_time import zone_of
 from .model.visibility import has_withheld
+from .state import State
 
 if TYPE_CHECKING:
     from memoradb.memql.exec.runtime.context import Context
 
-    from .layer import MemoryLayer
-
 _UNKNOWN: Final = Origin()
-_DIGITS: Final = "0123456789abcdefghjkmnpqrstvwxyz"
-"""Base-32 alphabet of ids, in byte order and without letters that resemble digits."""
-_TO_BASE_32: Final = str.maketrans(_DIGITS, "0123456789abcdefghijklmnopqrstuv")
-_PAIRS: Final = [first + second for first in _DIGITS for second in _DIGITS]
 
 
 class _Memory(Protocol):
@@ -41,10 +34,10 @@ T = TypeVar("T", bound=_Memory)
 class Call:
     """One invocation of an operation. Its statements run in the calling statement's transaction."""
 
-    def __init__(self, context: Context, layer: MemoryLayer, *, is_repeat: bool = False) -> None:
+    def __init__(self, context: Context, state: State, *, is_repeat: bool = False) -> None:
         self._is_repeat = is_repeat
         self.context = context
-        self.layer = layer.seen_by(context.caller.spaces)
+        self.state = state.seen_by(context.caller.spaces)
         self._unguarded: Call | None = None
         self.given: list[tuple[str, str | None]] | None = None
         """The id and text of each memory in the answer. Reads that set this are recorded in the ``question_log``."""
@@ -67,8 +60,8 @@ class Call:
         if not caller.is_model or spaces.hides_withheld or not has_withheld(self.context.view):
             return None
         context = self.context.guarded(replace(spaces, hides_withheld=True))
-        call = Call(context, self.layer, is_repeat=self._is_repeat)
-        call._unguarded = Call(self.context, self.layer)  # not self: a cycle would keep the snapshot until a collection
+        call = Call(context, self.state, is_repeat=self._is_repeat)
+        call._unguarded = Call(self.context, self.state)  # not self: a cycle would keep the snapshot until a collection
         return call
 
     @property
@@ -86,8 +79,8 @@ class Call:
         """Return what a client's session was given. A recorded question is asked again as if nothing was."""
         if session is None or self._is_repeat:
             return Conversation()
-        conversations = self.unguarded.layer.conversations  # they go on when a first memory is hidden
-        found = conversations.of(session, partial(self.layer.question_log.of_session, session))
+        conversations = self.unguarded.state.cache(Conversations)  # they go on when a first memory is hidden
+        found = conversations.of(session, partial(self.state.question_log.of_session, session))
         if not session:  # a client that names none may be in any
             found.compact()
         return found
@@ -134,50 +127,4 @@ class Call:
 
     def new_id(self) -> str:
         """Return a new id that sorts after the earlier ones."""
-        return self.layer.ids.next(self.context.now_ns, self.context.random)
-
-
-def _is_generated(id: str) -> bool:
-    return len(id) == 16 and not id.strip(_DIGITS) and id[0] == "0"
-
-
-def time_of_id(id: str) -> DateTime | None:
-    """Return the millisecond at which ``Ids`` generated an id, or None for an id of another form."""
-    if not _is_generated(id):
-        return None
-    return at_instant((int(id.translate(_TO_BASE_32), 32) >> 32) * 1_000_000, 0)
-
-
-class Ids:
-    """Generates sortable 16-character ids: a millisecond timestamp, then a number that increases within it.
-
-    >>> from memoradb.core.rng import SeededRandom
-    >>> ids, chance = Ids(), SeededRandom(1)
-    >>> first, second, later = ids.next(10**18, chance), ids.next(10**18, chance), ids.next(10**18 + 10**6, chance)
-    >>> len(first), first < second < later
-    (16, True)
-    """
-
-    def __init__(self) -> None:
-        self._newest = self._own = 0
-
-    def next(self, now_ns: int, random: Random) -> str:
-        """Return an id greater than all that this generator returned before."""
-        chance = int.from_bytes(random.bytes(4), "big") >> 1
-        step = 1 if self._newest == self._own else 1 + chance  # other stores continue after the same id
-        self._newest = self._own = number = max(now_ns // 1_000_000 << 32 | chance, self._newest + step)
-        return _spelled(number)
-
-    def continue_after(self, ids: Iterable[str]) -> None:
-        """Make later ids greater than these, which a faster clock may have generated."""
-        if newest := max((id for id in ids if _is_generated(id)), default=None):
-            self._newest = max(self._newest, int(newest.translate(_TO_BASE_32), 32))
-
-
-def _spelled(number: int) -> str:
-    return "".join([_PAIRS[number >> shift & 1023] for shift in range(70, -1, -10)])
-
-
-def first_id_at(time_ns: int) -> str:
-    """Return the least id that is generated at a time or later."""
-    return _spelled(time_ns // 1_000_000 << 32)
+        return self.state.ids.next(self.context.now_ns, self.context.random)

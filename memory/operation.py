@@ -42,9 +42,9 @@ if TYPE_CHECKING:
     from memoradb.storage.view import GraphView
 
     from .call import Call
-    from .layer import MemoryLayer
+    from .state import State
 
-    Stages = Callable[[MemoryLayer, GraphView], Iterator[tuple[str, str]]]
+    Stages = Callable[[State, GraphView], Iterator[tuple[str, str]]]
     Prepare = Mapping[str, Callable[[Any], Any]]
 
 P = ParamSpec("P")

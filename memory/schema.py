@@ -235,8 +235,8 @@ def possible_values(call: Call, key: str, values: Iterable[str]) -> list[str]:
 
 def make_schema(call: Call) -> None:
     """Create any missing indexes and constraints. Called before memories are stored."""
-    view, layer = call.context.view, call.layer
-    if view.schema_version == layer.schema_seen:
+    view, state = call.context.view, call.state
+    if view.schema_version == state.schema_seen:
         return
     record_if_new(call)
     there = {definition.name for definition in view.indexes()}
@@ -246,4 +246,4 @@ def make_schema(call: Call) -> None:
         if name not in there:
             call.rows(statement)
             call.shares_nodes = call.shares_nodes or name == "memory_session"
-    layer.schema_seen = view.schema_version
+    state.schema_seen = view.schema_version

@@ -15,7 +15,7 @@ from memoradb.database import Database
 from .config import ServerConfig
 
 if TYPE_CHECKING:
-    from memoradb.memory.distilling.worker import ImposedModel
+    from memoradb.memory.distilling.settings import ImposedModel
     from memoradb.memory.embed.imposed import ImposedEmbedder
     from memoradb.memory.layer import MemoryLayer
 
@@ -43,10 +43,10 @@ class Models:
             return
         layer = database.backend.local().memory_layer()
         if self._language_model is not None:
-            layer.distiller.imposed = self._language_model
+            layer.distiller.imposition.model = self._language_model
             layer.distiller.start()
-        if self._embedder is not None and layer.chosen is not None:
-            self._embedder.impose_on(layer.chosen)
+        if self._embedder is not None and layer.embedders.chosen is not None:
+            self._embedder.impose_on(layer.embedders.chosen)
         elif self._embedder is not None:
             message = "embedding_model is ignored: the program that holds the database has its own embedder."
             logging.getLogger("memoradb.server").warning(message)
@@ -56,23 +56,28 @@ class Models:
         layer = _used_layer(database)
         if self._embedder is not None:
             self._embedder.close()
-            if layer and layer.chosen and layer.chosen.imposed is self._embedder:
-                layer.chosen.imposed = None
-        if self._language_model is not None and layer and layer.distiller.imposed is self._language_model:
-            layer.distiller.imposed = None
+            if layer and layer.embedders.chosen and layer.embedders.chosen.imposed is self._embedder:
+                layer.embedders.chosen.imposed = None
+        if self._language_model is not None and layer and layer.distiller.imposition.model is self._language_model:
+            layer.distiller.imposition.model = None
 
     def are_failing(self, databases: list[Database]) -> bool:
         """Return whether the embedding model cannot be loaded, or the last use of a model in a database has failed."""
         if self._embedder is not None and self._embedder.error is not None:
             return True
         layers = filter(None, map(_used_layer, databases))
-        return any(layer.distiller.is_failing or (layer.chosen and layer.chosen.is_failing) for layer in layers)
+        return any(
+            layer.distiller.is_failing or (layer.embedders.chosen and layer.embedders.chosen.is_failing)
+            for layer in layers
+        )
 
 
 def waits_for_models(database: Database) -> bool:
     """Return whether a database has memories to embed, or work for its language model within today's budget."""
     layer = _used_layer(database)
-    return layer is not None and (layer.distiller.has_work or (layer.chosen is not None and layer.chosen.has_work))
+    return layer is not None and (
+        layer.distiller.has_work or (layer.embedders.chosen is not None and layer.embedders.chosen.has_work)
+    )
 
 
 def _used_layer(database: Database) -> MemoryLayer | None:
@@ -107,7 +112,7 @@ def _language_model_of(config: ServerConfig) -> ImposedModel | None:
     if not (config.distilling_model and config.distilling_endpoint):
         raise ConfigurationError("Give both distilling_model and distilling_endpoint.")
     from memoradb.memory.distilling.settings import Task
-    from memoradb.memory.distilling.worker import ImposedModel
+    from memoradb.memory.distilling.settings import ImposedModel
     from memoradb.memory.operations.distilling import new_settings
 
     tasks = (config.distilling_tasks or "").replace(",", " ").split() or list(Task.NAMES)

@@ -13,7 +13,8 @@ from collections.abc import Iterator, Mapping
 from functools import partial
 from typing import Any, Final
 
-from ..call import Call, first_id_at
+from ..call import Call
+from ..ids import first_id_at
 from ..model.changing import Edit
 from ..model.conversation import IS_SPOKEN
 from ..model.cues import make_cue_index, with_stale_vectors

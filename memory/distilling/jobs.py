@@ -6,7 +6,8 @@ from collections.abc import Callable
 from hashlib import blake2b
 from typing import Any, Final, NamedTuple
 
-from ..call import Call, first_id_at
+from ..call import Call
+from ..ids import first_id_at
 from .models import Prompt
 from .settings import ASKED, Settings, note
 

@@ -13,7 +13,8 @@ from memoradb.core.calendar import DAY_NS, SECOND_NS
 from memoradb.core.errors import MemoraDBError
 from memoradb.core.temporal import DateTime
 
-from ..call import Call, first_id_at
+from ..call import Call
+from ..ids import first_id_at
 from ..local_time import local, moment_of
 from ..model.conversation import IS_SPOKEN, Author
 from ..model.cues import make_cue_index

@@ -6,7 +6,7 @@ import os
 from contextlib import suppress
 from hashlib import blake2b
 from pathlib import Path
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 import msgspec
 
@@ -17,7 +17,10 @@ from ..fields import Choice
 from ..local_time import local
 
 if TYPE_CHECKING:
+    import threading
+
     from ..call import Call
+    from ..state import State
 
 MODEL: Final = "memory.model"
 USAGE: Final = "memory.model.usage"
@@ -77,7 +80,9 @@ class Usage(msgspec.Struct):
         """Return the usage, with ``today`` counting the store's present day."""
         usage = msgspec.json.decode(note(call, USAGE) or "{}", type=Usage)
         # A server counts in UTC, or a client could renew the budget by changing the store's time zone.
-        days = call.context.now_ns // DAY_NS if call.layer.distiller.imposed else local(call.now, call.zone).days
+        days = (
+            call.context.now_ns // DAY_NS if call.state.service(Imposition).model else local(call.now, call.zone).days
+        )
         if usage.day != (day := str(Date(days))):
             usage.day, usage.today = day, 0
         return usage
@@ -92,13 +97,28 @@ def note(call: Call, name: str) -> str | None:
     from memoradb.storage.store.snapshot import Snapshot  # loads NumPy, which listing the tools must not
 
     view = call.context.view
-    notes = (view if isinstance(view, Snapshot) else call.layer.engine.storage.store).notes
+    notes = (view if isinstance(view, Snapshot) else call.state.engine.storage.store).notes
     return text if isinstance(text := notes.get(name), str) else None
+
+
+class ImposedModel(NamedTuple):
+    """A server's language model. It is not stored, so a copy of a database sends nothing anywhere."""
+
+    settings: Settings
+    turns: threading.Semaphore
+    """Bounds the requests of all its databases at once."""
+
+
+class Imposition:
+    """The model that replaces the store's own choice while a server has the database."""
+
+    def __init__(self, _: State) -> None:
+        self.model: ImposedModel | None = None
 
 
 def settings_of(call: Call) -> Settings | None:
     """Return the server's model, or else the chosen one, if any."""
-    if imposed := call.layer.distiller.imposed:
+    if imposed := call.state.service(Imposition).model:
         return imposed.settings
     return msgspec.json.decode(text, type=Settings) if (text := note(call, MODEL)) else None
 

@@ -12,7 +12,7 @@ import time
 from collections import Counter, deque
 from collections.abc import Callable
 from contextlib import nullcontext, suppress
-from typing import TYPE_CHECKING, Any, Final, NamedTuple, TypeVar
+from typing import TYPE_CHECKING, Any, Final, TypeVar
 
 from memoradb.core.caller import Caller
 from memoradb.core.errors import ArgumentError, ConsensusError, ConstraintError, DatabaseClosed, MemoraDBError
@@ -25,12 +25,10 @@ from . import jobs
 from .failures import NoAnswer, TooLong, Unavailable
 from .jobs import Job, Request
 from .models import Answer, Model, model_of
-from .settings import ASKED, CLIENT, MODEL, Settings, Usage, is_allowed, settings_of
+from .settings import ASKED, CLIENT, MODEL, Imposition, Settings, Usage, is_allowed, settings_of
 
 if TYPE_CHECKING:
-    from memoradb.memql.session import QueryEngine
-
-    from ..layer import MemoryLayer
+    from ..state import State
 
 T = TypeVar("T")
 
@@ -51,21 +49,12 @@ _OPTIONS: Final = Options(origin=Origin(CLIENT), caller=Caller(is_model=True))
 _PROCEDURE: Final = make_procedure("memory.distil", (), (), list, mode="WRITE")
 
 
-class ImposedModel(NamedTuple):
-    """A server's language model. It is not stored, so a copy of a database sends nothing anywhere."""
-
-    settings: Settings
-    turns: threading.Semaphore
-    """Bounds the requests of all its databases at once."""
-
-
 class Distiller:
     """Works through the jobs. All progress is in the store, so another process can take over at any point."""
 
-    def __init__(self, engine: QueryEngine, layer: MemoryLayer) -> None:
-        self._engine, self._layer = engine, layer
-        self.imposed: ImposedModel | None = None
-        """Replaces the store's own choice while a server has the database."""
+    def __init__(self, state: State) -> None:
+        self._engine, self._state = state.engine, state
+        self.imposition = state.service(Imposition)
         self._thread = threading.Thread(target=self.run, name="memoradb-distiller", daemon=True)
         self._starting = threading.Lock()
         self._seen = self._orders()
@@ -107,7 +96,7 @@ class Distiller:
                 self._wait(pause)
                 try:
                     # The turn comes before the prompt, which must not hold what was erased during the wait.
-                    with imposed.turns if (imposed := self.imposed) else nullcontext():
+                    with imposed.turns if (imposed := self.imposition.model) else nullcontext():
                         pause = self.step()
                 except DatabaseClosed:
                     return
@@ -128,7 +117,7 @@ class Distiller:
 
     def _orders(self) -> tuple[object, object, object]:
         notes = self._engine.storage.store.snapshot().notes
-        return self.imposed, notes.get(MODEL), notes.get(ASKED)
+        return self.imposition.model, notes.get(MODEL), notes.get(ASKED)
 
     def step(self) -> float:
         """Make at most one request. Return the seconds to wait afterwards."""
@@ -234,12 +223,12 @@ class Distiller:
 
     def _read(self, work: Callable[..., T], *arguments: Any) -> T:
         with self._engine.context_of(_PROCEDURE, _OPTIONS) as context:
-            return work(Call(context, self._layer), *arguments)
+            return work(Call(context, self._state), *arguments)
 
     def _write(self, work: Callable[..., object], *arguments: Any) -> None:
         with self._engine.storage.begin_maintenance(_OPTIONS.origin) as transaction:
             with self._engine.context_of(_PROCEDURE, _OPTIONS, transaction) as context:
-                work(Call(context, self._layer), *arguments)
+                work(Call(context, self._state), *arguments)
             transaction.commit()
 
 

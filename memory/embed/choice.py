@@ -11,7 +11,10 @@ import msgspec
 if TYPE_CHECKING:
     from memoradb.storage.engine import Engine
 
+    from ..state import State
+    from .embedder import Embedder
     from .imposed import ImposedEmbedder
+    from .questions import Questions
     from .switching import ChosenUpkeep
 
 DEFAULT_MODEL: Final = "sentence-transformers/paraphrase-multilingual-MiniLM-L12-v2"
@@ -91,3 +94,27 @@ class Chosen:
         deadline = time.monotonic() + seconds
         while (it := self.upkeep(ACTIVE)) and not (it.is_ready or it.error) and time.monotonic() < deadline:
             time.sleep(0.01)
+
+
+class Embedders:
+    """The embedder that was passed to ``memoradb.open``, or else the models that the store has chosen."""
+
+    def __init__(self, _: State) -> None:
+        self.chosen: Chosen | None = None
+        self.passed: Questions | None = None
+
+    def use(self, embedder: Embedder | Chosen | None) -> None:
+        """Take what the database was opened with."""
+        if isinstance(embedder, Chosen):
+            self.chosen = embedder
+        elif embedder is not None:
+            from .questions import Questions  # loads NumPy
+
+            self.passed = Questions(embedder)
+
+
+def questions_of(state: State) -> Questions | None:
+    """Return what embeds questions, if there is an embedder."""
+    embedders = state.service(Embedders)
+    active = embedders.chosen and embedders.chosen.upkeep(ACTIVE)
+    return active.questions if active else embedders.passed

@@ -85,7 +85,7 @@ class Past:
         self._links: list[tuple[str, int, int]] = []
         self.reasons: list[tuple[int, str, set[int]]] = []
         """The number, the reason and the written nodes of each transaction that has a reason."""
-        latest = call.layer.engine.storage.snapshot()
+        latest = call.state.engine.storage.snapshot()
         erased = ErasedIds(history, latest)
         # If a receipt has the id of a live node, an earlier release may have purged its creation from the log.
         named, _ = ids_of(erasures(latest.notes))

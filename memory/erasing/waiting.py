@@ -12,7 +12,7 @@ from .selecting import Conditions
 
 def chosen_prompts(call: Call, choice: Choice, conditions: Conditions, source: str | None) -> list[WaitingPrompt]:
     """Return the prompts that satisfy the conditions, quote an erased memory, or continue an erased session."""
-    storage, rights = call.layer.engine.storage, call.context.caller.spaces
+    storage, rights = call.state.engine.storage, call.context.caller.spaces
     if storage.path is None:
         return []
     spaces = None if conditions.space is None else [conditions.space]

@@ -23,7 +23,8 @@ from memoradb.core.pieces import checked
 from memoradb.core.temporal import DateTime, at_instant
 from memoradb.core.values import Value
 
-from ..call import Call, time_of_id
+from ..call import Call
+from ..ids import time_of_id
 from ..local_time import bound
 from ..model.keys import KEY_PREFIX
 from ..model.visibility import IS_ADMITTED

@@ -69,7 +69,7 @@ def needs_separating(call: Call) -> bool:
 def make_schema_of_spaces(call: Call) -> None:
     """Like ``make_schema``, before something is stored in a space. In a cluster, this waits for ``finalize``."""
     make_schema(call)
-    if call.shares_nodes and not call.layer.may_migrate:
+    if call.shares_nodes and not call.state.may_migrate:
         if call.context.caller.is_restricted:
             raise ConfigurationError(
                 "A restricted caller cannot store memories until the cluster's upgrade is finished.",

@@ -72,6 +72,10 @@ UNWIND $nodes AS node MATCH (m:Memory) WHERE id(m) = node
 MATCH (m)-[:FROM]->(e:Episode) WHERE e.raw IS NULL RETURN node, id(e)"""
 
 
+class _LogTails(dict[str, LogTail]):
+    """What the last undo read from the log, by the graph's id. An undo takes it out while it runs."""
+
+
 def undo_transactions(call: Call, numbers: list[int]) -> list[str]:
     """Revert transactions, given newest first, and return the ids of the memories they had changed.
 
@@ -81,7 +85,7 @@ def undo_transactions(call: Call, numbers: list[int]) -> list[str]:
     """
     past = call.context.past
     assert past is not None, "memories are in a database"
-    tail = call.layer.log_tails.pop(past.uuid, None) or LogTail(past.history, call.context.position)
+    tail = call.state.cache(_LogTails).pop(past.uuid, None) or LogTail(past.history, call.context.position)
     tail.cover(numbers[-1], call.context.position)
     ids: list[str] = []
     together = frozenset(numbers)
@@ -90,7 +94,7 @@ def undo_transactions(call: Call, numbers: list[int]) -> list[str]:
             for number in numbers:
                 ids += _Undoing(call, edit, tail, tail.commit(number), together).run()
         finally:
-            call.layer.log_tails[past.uuid] = tail
+            call.state.cache(_LogTails)[past.uuid] = tail
         edit.unsettle(successions=ids)
     call.context.writer.put_note(NOTE, numbers[0] if len(numbers) == 1 else [*numbers])
     return list(dict.fromkeys(ids))

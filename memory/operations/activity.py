@@ -24,7 +24,7 @@ from ..selection import check_period
 from .questions import Client, Mentioned, Question, log_of, mentioned, question_of, wording_of
 
 if TYPE_CHECKING:
-    from ..history.journal import Digest
+    from ..history.journal import Digest, Journal
 
 SCANNED_MAX: Final = 512
 """Transactions that one page may pass over, so that a rare filter does not read the whole log at once."""
@@ -101,7 +101,7 @@ def activity(
     """List which client stored, changed and asked what, and what it was given, newest first."""
     from memoradb.memql.syntax.print_expressions import print_string  # declarations must load without the parser
 
-    log, journal = log_of(call), call.layer.journal
+    log, journal = log_of(call), _journal(call)
     if cursor is not None and not re.fullmatch(r"\d{1,18}-\d{1,18}", cursor):
         raise ArgumentError(f"`cursor` is the `next` of an earlier page, not {cursor!r}.")
     latest = next((asked.number for asked in log.newest()), 0)
@@ -182,7 +182,7 @@ def _change_of(call: Call, digest: Digest) -> Change:
         digest.effects,
         mentioned(call, digest.memories),
         digest.total,
-        call.layer.journal.is_undone(digest.transaction),
+        _journal(call).is_undone(digest.transaction),
     )
 
 
@@ -203,7 +203,7 @@ def undo_since(
 
     If another client's change depends on one of them, nothing is undone.
     """
-    journal = call.layer.journal
+    journal = _journal(call)
     since = list(takewhile(lambda digest: digest.transaction >= number, journal.newest(call, call.context.position)))
     if not since or since[-1].transaction != number:
         raise ArgumentError(f"There is no transaction {number} in the history.")
@@ -228,7 +228,7 @@ def undo_span(
     check_period({"since": since, "until": until})
     start_us, end_us = since.utc_ns() // 1_000, until.utc_ns() / 1_000 if until else inf
     call.context.past.history.position_at(start_us - 1)  # raises unless the whole span is retained
-    later = takewhile(lambda digest: digest.time_us >= start_us, call.layer.journal.newest(call, call.context.position))
+    later = takewhile(lambda digest: digest.time_us >= start_us, _journal(call).newest(call, call.context.position))
     chosen = [digest for digest in later if digest.time_us < end_us and client in (None, digest.origin.principal)]
     return _undo_all(call, chosen, "There is no change left to undo in that span.")
 
@@ -241,9 +241,15 @@ def _undo_all(call: Call, digests: list[Digest], if_none: str) -> UndoneSince:
     numbers, redone = list[int](), set[int]()
     for number, digest in own.items():
         cancels_out = digest.undoes and own.keys() >= {*digest.undoes}
-        if number in redone or not (cancels_out or call.layer.journal.is_undone(number)):
+        if number in redone or not (cancels_out or _journal(call).is_undone(number)):
             numbers.append(number)
             redone.update(digest.undoes)
     if not numbers:
         raise ArgumentError(if_none)
     return UndoneSince(numbers, undo_transactions(call, numbers))
+
+
+def _journal(call: Call) -> Journal:
+    from ..history.journal import Journal  # loads NumPy
+
+    return call.state.cache(Journal)

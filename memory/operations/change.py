@@ -179,7 +179,7 @@ def forget(
     forgotten = _forget(call, ids, mode) if ids else []
     if keep_out or call.is_by_model:
         note_forgetting(call, "session" if keep_out == "session" else "turn")
-        log, now_us = call.layer.question_log, call.context.now_ns // 1_000
+        log, now_us = call.state.question_log, call.context.now_ns // 1_000
         log.withhold([Period(log.turn_start(now_us), now_us + TURN_US)], call.context.caller.spaces)
     if keep_out:
         forgotten.append(Forgotten("", "kept_out", note=_KEPT_OUT.format(keep_out)))

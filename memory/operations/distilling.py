@@ -11,7 +11,7 @@ from memoradb.core.errors import ArgumentError, ConfigurationError
 from memoradb.core.temporal import DateTime
 
 from ..call import Call
-from ..distilling.settings import ASKED, MODEL, Settings, Task, Usage, settings_of
+from ..distilling.settings import ASKED, MODEL, Imposition, Settings, Task, Usage, settings_of
 from ..editing.changes import forget_all
 from ..inputs import Moment
 from ..local_time import local
@@ -92,7 +92,7 @@ def model(
     machines: Annotated[list[str] | str | None, "Also distil the sessions of these machines, which sync."] = None,
 ) -> ModelSet:
     """Choose the language model that distils sessions in the background. Clients of a server may not."""
-    if call.layer.distiller.imposed is not None:
+    if call.state.service(Imposition).model is not None:
         raise ConfigurationError("The server chooses the language model.", hint="Change its --distilling-model.")
     settings = None
     if name != "none" or endpoint or command:
@@ -133,7 +133,9 @@ def _woken(call: Call, settings: Settings | None) -> ModelSet:
         usage.error = None
         usage.write(call)
     if settings:
-        call.layer.distiller.start()
+        from ..distilling.worker import Distiller
+
+        call.state.service(Distiller).start()
     return ModelSet(settings and settings.name)
 
 

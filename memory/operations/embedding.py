@@ -14,7 +14,7 @@ from memoradb.core.caller import Action
 from memoradb.core.errors import ConfigurationError
 
 from ..call import Call
-from ..embed.choice import ACTIVE, WANTED, Choice
+from ..embed.choice import ACTIVE, WANTED, Choice, Embedders, questions_of
 from ..operation import operation
 
 if TYPE_CHECKING:
@@ -53,9 +53,10 @@ def reembed(
     """Choose the embedding model. Recall switches to it once it has embedded all memories in the background."""
     from ..model_server import checked_url
 
-    if call.layer.chosen is None:
+    chosen = call.state.service(Embedders).chosen
+    if chosen is None:
         raise ConfigurationError("The program that holds this store has its own embedder.", hint="Close it first.")
-    if call.layer.chosen.imposed is not None:
+    if chosen.imposed is not None:
         raise ConfigurationError("The server chooses the embedding model.", hint="Change its --embedding-model.")
     if model == "none":
         for note in (WANTED, ACTIVE):
@@ -66,16 +67,17 @@ def reembed(
     choice = Choice(model, revision, endpoint and checked_url(endpoint), question_prefix, memory_prefix)
     record = msgspec.json.encode(choice).decode()
     call.context.writer.put_note(WANTED, record)
-    call.layer.chosen.start(record).retry()
+    chosen.start(record).retry()
     return Wanted(choice.name)
 
 
 @operation()
 def embedder(call: Call) -> Progress:
     """Report which embedding model is in use, and the progress of a switch."""
-    questions, wanted = call.layer.questions(), call.layer.chosen and call.layer.chosen.upkeep(WANTED)
+    chosen = call.state.service(Embedders).chosen
+    questions, wanted = questions_of(call.state), chosen and chosen.upkeep(WANTED)
     active = questions.name if questions else None
-    if (chosen := call.layer.chosen) and (imposed := chosen.imposed) and not imposed.is_chosen_in(chosen):
+    if chosen and (imposed := chosen.imposed) and not imposed.is_chosen_in(chosen):
         error = None if call.context.caller.is_restricted else imposed.error
         return Progress(imposed.choice.name, active, ready=False, error=error)
     if wanted is None:

@@ -141,7 +141,7 @@ def erase(
         )
     if names:
         notes += in_other_spaces(choice, names, space)
-    has_record = bool(memories) and call.layer.question_log.oldest() is not None
+    has_record = bool(memories) and call.state.question_log.oldest() is not None
     if has_record or others["recorded questions"] or len({node.space for node in memories}) > 1:
         notes.append(_LOSES_RECORD)
     if text or names:
@@ -164,7 +164,7 @@ def erase(
     if others.total() and not (gone or dry_run):
         erasure = remove_questions(call, choice, reason)
     if not dry_run:
-        drop_prompts(call.layer.engine.storage.vfs, prompts)
+        drop_prompts(call.state.engine.storage.vfs, prompts)
     return Erasure(erasure, len(memories), going, +others, related, notes)
 
 
@@ -182,7 +182,7 @@ def _of_other_machines(call: Call, is_by_text: bool) -> list[str]:
     """Say how far an erasure reaches in the store's sync groups."""
     from ..sync.state import groups
 
-    sends = [not state.settings.get("receive_only") for state in groups(call.layer.engine.storage.store.notes)]
+    sends = [not state.settings.get("receive_only") for state in groups(call.state.engine.storage.store.notes)]
     notes: list[str] = []
     if any(sends) and is_by_text:
         notes.append("Other machines follow, but may have it in their own history or questions. Erase it there too.")
@@ -216,11 +216,11 @@ def _choose_questions(call: Call, choice: Choice, space: str | None) -> Counter[
     """Make an erasure reach the recorded questions that have its text, and count them."""
     from memoradb.storage.opening.directory import read_seat
 
-    rights, storage = call.context.caller.spaces, call.layer.engine.storage
+    rights, storage = call.context.caller.spaces, call.state.engine.storage
     own = rights.home if space is None and rights and not rights.read.is_all_but else space
     spaces = set[str]() if own is None else {own}
     counts = Counter[str]()
-    for asked in call.layer.question_log.newest():
+    for asked in call.state.question_log.newest():
         reach = asked.reach()
         line = msgspec.json.encode((asked.inputs, asked.given, asked.reply, asked.why)).decode()
         if (space is None or space in reach) and choice.matches([line]):

@@ -10,12 +10,13 @@ from memoradb.core.caller import Action
 from memoradb.core.errors import ArgumentError, HistoryUnavailable
 from memoradb.core.temporal import DateTime, at_instant
 
-from ..call import Call, time_of_id
+from ..call import Call
 from ..fields import Choice
 from ..graph.facts import said_ahead, topics_of
 from ..graph.names import IS_OF_SUBJECT, Names
 from ..graph.predicates import Predicate, predicate_name, spellings
 from ..graph.spaces import Further, Searched, searched
+from ..ids import time_of_id
 from ..inputs import Moment
 from ..local_time import bound
 from ..model.changing import settle

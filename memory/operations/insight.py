@@ -130,7 +130,7 @@ def statistics(
     )
     if (given := {name: value for name, value in scope.items() if value is not None}) or by:
         found.total, groups = _groups(call, by, zone or call.zone or "Z", given)
-        found.groups, first = groups[:limit], call.layer.question_log.oldest()
+        found.groups, first = groups[:limit], call.state.question_log.oldest()
         found.recorded_since = at_instant(first.time_us * 1_000, 0) if first else None
     return found
 
@@ -139,7 +139,7 @@ def _groups(call: Call, by: str | None, zone: str, scope: dict[str, Any]) -> tup
     """Return the total, and the groups: periods newest first, others largest first."""
     check_period(scope)
     parameters = {name: bound(one) if isinstance(one, DateTime) else to_value(one) for name, one in scope.items()}
-    parameters["used"] = call.rows(_USED, ids=sorted(call.layer.question_log.given()))[0][0]
+    parameters["used"] = call.rows(_USED, ids=sorted(call.state.question_log.given()))[0][0]
     where = ["m.status IS NOT NULL", IS_ADMITTED, *map(_CONDITIONS.__getitem__, scope)]
     key = _QUARTER_HOUR if by in _PERIODS else _GROUPS.get(by or "", "null")
     ((now,),) = call.rows("RETURN datetime({timezone: $zone})", zone=zone)

@@ -178,7 +178,7 @@ def history(call: Call, id: _Id, *, limit: Limit = 20) -> History:
 
 def _is_upgrade(call: Call, transaction: int) -> bool:
     """Look at the commit itself, since any caller can name a tool."""
-    log = call.layer.engine.storage.history
+    log = call.state.engine.storage.history
     commit = log.commit_at(log.position_of_transaction(transaction))
     return commit is not None and is_upgrade(commit.changeset)
 

@@ -39,7 +39,7 @@ def leave_out(
     space: Annotated[str | None, "The session's space."] = None,
 ) -> LeftOut:
     """Hide what is stored of turns that are off the record, and remove their texts from the record of questions."""
-    space, log = written(call, space), call.layer.question_log
+    space, log = written(call, space), call.state.question_log
     asked = [Period(start - SLACK_US, end, session) for start, end in periods or ()]
     if isinstance(ended, DateTime):
         ended_us = ended.utc_ns() // 1_000

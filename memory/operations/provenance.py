@@ -152,6 +152,6 @@ def recipients(call: Call, id: _Id, *, space: _Space = None) -> list[Recipient]:
 
     slot_in(call, id, space)
     times: dict[str, list[int]] = {}
-    for asked in call.layer.question_log.newest(memory=id):
+    for asked in call.state.question_log.newest(memory=id):
         times.setdefault(asked.client, []).append(asked.time_us * 1_000)
     return [Recipient(name, len(ns), at_instant(min(ns), 0), at_instant(max(ns), 0)) for name, ns in times.items()]

@@ -104,7 +104,7 @@ def ask_again(call: Call, number: Annotated[int, "The number of a recorded quest
         raise ArgumentError(f"The wording of question {number} has gone with an erasure.")
     if (repeated := REPEATABLE.get(asked.operation)) is None:
         raise ArgumentError(f"`{asked.operation}` cannot be asked again.", hint="Run its statement instead.")
-    again = Call(call.context, call.layer, is_repeat=True)
+    again = Call(call.context, call.state, is_repeat=True)
     repeated.function(again, **repeated.checked(asked.inputs))
     return mentioned(call, (again.given or [])[:ITEMS_MAX], again.why)
 
@@ -128,7 +128,7 @@ def log_of(call: Call) -> QuestionLog | VisibleQuestions:
     """Return the record. It holds other clients' prompts, so models may not read it, even in a statement."""
     if call.is_by_model:
         raise ArgumentError("The record of questions is not available to assistants.", hint="Open `memoradb window`.")
-    return call.layer.question_log
+    return call.state.question_log
 
 
 def question_of(call: Call, asked: Asked, memory: str | None = None) -> Question:

@@ -7,9 +7,10 @@ from typing import Annotated, Any, Unpack
 
 from memoradb.core.errors import ArgumentError
 
-from ..call import Call, time_of_id
+from ..call import Call
 from ..graph.projects import Current, present_names
 from ..graph.spaces import Further, Searched, searched
+from ..ids import time_of_id
 from ..model.visibility import IS_ADMITTED
 from ..operation import Limit, Range, Skip, operation
 from ..recall.stages import recall_stages

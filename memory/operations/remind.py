@@ -119,7 +119,7 @@ def remind(
 
 def _postponed(call: Call) -> str:
     """Return the notice that replaces all memories while arrived changes, which may retract any, are being applied."""
-    arrivals = call.layer.engine.arrivals
+    arrivals = call.state.engine.arrivals
     return remark_line(POSTPONED) if arrivals is not None and arrivals.is_behind else ""
 
 

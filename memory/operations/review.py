@@ -19,11 +19,12 @@ from memoradb.core.errors import ArgumentError
 from memoradb.core.pieces import checked, paced
 from memoradb.core.temporal import at_instant
 
-from ..call import Call, first_id_at
+from ..call import Call
 from ..editing.changes import admit, forget_one, supersede
 from ..editing.stored_memory import StoredMemory
 from ..fields import Choice
 from ..graph.facts import KEY_PREFIX, believed, contradict
+from ..ids import first_id_at
 from ..local_time import has_passed
 from ..model.changing import Edit
 from ..model.conversation import FOREIGN_SOURCES
@@ -192,7 +193,7 @@ def _first_node_since(call: Call, time_ns: int) -> int:
 
     from memoradb.storage.view import Element
 
-    from ..recall.kept import Kept
+    from ..recall.kept import Arrays, Kept
 
     view, first = call.context.view, first_id_at(time_ns).encode()
 
@@ -201,7 +202,7 @@ def _first_node_since(call: Call, time_ns: int) -> int:
         return np.array([id.encode(errors="replace") if type(id) is str else b"" for id in ids], f"S{len(first)}")
 
     slots = np.array(view.nodes_with_label("Memory").to_array(), np.int64)
-    ids = call.layer.kept.setdefault("ids", Kept(("id",))).get(view, slots, read)
+    ids = call.state.cache(Arrays).setdefault("ids", Kept(("id",))).get(view, slots, read)
     return int(view.ids(Element.NODE, slots[ids >= first]).min(initial=2**63 - 1))
 
 

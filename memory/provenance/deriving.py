@@ -49,7 +49,7 @@ def surroundings(call: Call, node_ids: Iterable[int]) -> set[int]:
 def derive(call: Call, node_ids: Iterable[int]) -> set[int]:
     """Derive these nodes and all that rests on them. Return the nodes for which that changed what counts as said."""
     memories, facts, sessions = _sorted_out(call, sorted(set(node_ids)))
-    call.layer.ids.continue_after(memories)
+    call.state.ids.continue_after(memories)
     retold = Affected(call, memories | facts).settle()
     settle_trust(call, slots_of(call, sorted(memories)))
     chain(call, sessions)

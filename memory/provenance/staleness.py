@@ -14,9 +14,10 @@ from collections.abc import Callable, Iterator
 from contextlib import suppress
 from functools import cache
 from operator import eq
-from typing import Any, Final, NamedTuple, TypeAlias
+from typing import Any, Final, NamedTuple
 
 import numpy as np
+from msgspec import Struct
 
 from memoradb.core.columns import BoolArray, Column, IntArray, StringColumn
 from memoradb.core.errors import HistoryUnavailable
@@ -48,7 +49,10 @@ class Cause(NamedTuple):
         return self.mark.lapse or "corrected"
 
 
-Traced: TypeAlias = tuple[object, dict[int, int], list[Cause]]
+class _Traced(Struct):
+    """The last large result, with all that it depends on."""
+
+    last: tuple[object, dict[int, int], list[Cause]] | None = None
 
 
 def lapse_of(call: Call, status: Any, valid_to: Any, ended_by: Any) -> str:
@@ -80,14 +84,14 @@ class Staleness:
         if since is not None:
             changed = self._since(changed, since)
         inputs = self._inputs(changed) if len(changed) >= KEPT_MIN else None
-        if inputs and (last := call.layer.traced) and last[0] == inputs:
+        if inputs and (last := call.state.cache(_Traced).last) and last[0] == inputs:
             _, self.stale, self._causes = last
         elif len(changed):
             here, there = (call.context.view.property(Element.NODE, ends, "space").values() for ends in (near, far))
             within = slice(None) if here == there else np.array(list(map(eq, here, there)))
             self._trace(changed, grouped(far[within], near[within]))
             if inputs:
-                call.layer.traced = inputs, self.stale, self._causes
+                call.state.cache(_Traced).last = inputs, self.stale, self._causes
 
     def causes(self, slot: int) -> Iterator[Cause]:
         """Yield the sources that make a memory stale."""

@@ -38,6 +38,10 @@ GROWTH: Final = 0.1
 KEPT_MAX: Final = 256
 
 
+class _Measured(dict[Hashable, tuple[Any, Any]]):
+    """What was measured, each with the state of the store that it holds for."""
+
+
 class Searched(NamedTuple):
     """Some of a space's passages. The others count neither towards chance, nor towards how rare a word is."""
 
@@ -74,7 +78,7 @@ def known_share(call: Call, space: Space, searched: Searched | None) -> float:
     rows = space.corpus.rows(searched and searched.mask)[:PASSAGES_MAX]
     key, version = ("words", *space.names, searched and searched.name), space.version
     state = rows.tobytes(), version.slots.take(rows).tobytes(), version.lengths[0].take(rows).tobytes()
-    kept = call.layer.chances.get(key)
+    kept = call.state.cache(_Measured).get(key)
     if kept is None or kept[0] != state:
         passages = np.unique(_terms(space, rows), return_counts=True)[1]
         kept = _keep(call, key, state, 1 - np.count_nonzero(passages == 1) / max(1, passages.sum()))
@@ -96,7 +100,7 @@ def cosines_by_chance(call: Call, space: Space, meaning: Meaning, searched: Sear
     rows = space.corpus.rows_with("part", (0,))
     rows = rows.compress(searched.mask.take(rows)) if searched else rows
     key, embedded = (meaning.embedder, *space.names, searched and searched.name), len(rows) * meaning.embedded_share
-    kept = call.layer.chances.get(key)
+    kept = call.state.cache(_Measured).get(key)
     if kept and embedded > PASSAGES_MAX and abs(embedded - kept[0].embedded) <= GROWTH * embedded:
         return kept[1]
     rows = _evenly(rows, MEMORIES_MAX)
@@ -139,7 +143,7 @@ def _evenly(rows: IntArray, count_max: int) -> IntArray:
 
 
 def _keep(call: Call, key: Hashable, state: Any, measured: Any) -> tuple[Any, Any]:
-    if len(call.layer.chances) >= KEPT_MAX:
-        call.layer.chances.clear()
-    kept = call.layer.chances[key] = state, measured
+    if len(call.state.cache(_Measured)) >= KEPT_MAX:
+        call.state.cache(_Measured).clear()
+    kept = call.state.cache(_Measured)[key] = state, measured
     return kept

@@ -18,6 +18,7 @@ from memoradb.storage.text.corpus import idf
 from memoradb.storage.view import Direction, Element
 
 from ..conflicts.outlines import terms_of
+from ..embed.choice import questions_of
 from ..embed.index import CURRENT as EMBEDDING
 from ..model.cues import CUES_MAX
 from .cues import Cues, cues_of
@@ -82,7 +83,7 @@ class Closeness:
 
     def _near_in_meaning(self, slot: int) -> dict[int, float]:
         """Return the likeness of the nearest rows by a memory's stored vector, so nothing waits for the model."""
-        questions = self._call.layer.questions()
+        questions = questions_of(self._call.state)
         if not questions or self._item(slot, EMBEDDING.name) != questions.name:
             return {}
         stored = self._space.view.property(Element.NODE, np.array([slot]), EMBEDDING.vector)

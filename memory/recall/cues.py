@@ -42,7 +42,7 @@ class Cues:
 
     def __init__(self, call: Call, space: Space) -> None:
         self._space = space
-        self._reader = reader = text_reader(space.view, call.layer, _INDEX)
+        self._reader = reader = text_reader(space.view, call.state, _INDEX)
         groups = [group for partition in space.partitions for group in reader.version.groups.of_partition(partition)]
         self._corpus = reader.corpus(tuple(groups))
         self._forms: dict[str, Sequence[str]] = {}

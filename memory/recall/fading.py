@@ -16,7 +16,7 @@ from memoradb.core.temporal import DAY_NS, DateTime
 from memoradb.core.temporal_columns import TemporalColumn, TemporalKind
 from memoradb.storage.view import Direction, Element, GraphView
 
-from ..call import first_id_at
+from ..ids import first_id_at
 from ..schema import RESTS_ON
 from .filters import levels
 
@@ -68,9 +68,9 @@ def unused(call: Call) -> Iterator[str]:
     view = call.context.view
     before = first_id_at(max(0, call.context.now_ns - UNUSED_DAYS * DAY_NS))
     ((nodes,),) = call.rows(_PASSING, stored_before=before)
-    if not nodes or not call.layer.question_log.is_on:
+    if not nodes or not call.state.question_log.is_on:
         return
-    slots, given = view.slots_of_ids(_NODE, np.array(nodes, np.int64)), call.layer.question_log.given()
+    slots, given = view.slots_of_ids(_NODE, np.array(nodes, np.int64)), call.state.question_log.given()
     strength = strengths(view, slots, call.now.days)
     is_idle = (strength < FADED) & (view.degrees(slots, RESTS_ON, Direction.IN) == 0)
     for slot in slots[is_idle].take(strength[is_idle].argsort(kind="stable")):

@@ -14,6 +14,10 @@ from memoradb.storage.store.snapshot import Snapshot
 from memoradb.storage.view import GraphView
 
 
+class Arrays(dict[str, "Kept"]):
+    """The cached arrays of a database, by purpose."""
+
+
 def stamp_of(view: GraphView, keys: tuple[str, ...]) -> object | None:
     """Return a value that two views share only if their common nodes agree in these properties, or None."""
     return view.property_stamp(keys) if isinstance(view, Snapshot) else None

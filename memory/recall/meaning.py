@@ -22,7 +22,7 @@ from memoradb.memql.notifications import NotificationKind
 from memoradb.storage.graph.bitmaps import bitmap_of
 from memoradb.storage.view import Element, GraphView, IndexDefinition
 
-from ..embed.choice import WANTED
+from ..embed.choice import WANTED, Embedders, questions_of
 from ..embed.index import CURRENT, NEXT, vector_index
 from ..embed.scale import Scale
 from ..model.cues import has_cues
@@ -177,15 +177,15 @@ class Meaning:
 
 def has_model(call: Call) -> bool:
     """Return whether the store has an embedding model, even one that is not ready."""
-    chosen = call.layer.chosen
+    chosen = call.state.service(Embedders).chosen
     if chosen and chosen.imposed and chosen.imposed.choice.model != "none":
         return True
-    return bool(call.layer.questions() or (chosen and chosen.upkeep(WANTED)))
+    return bool(questions_of(call.state) or (chosen and chosen.upkeep(WANTED)))
 
 
 def say_only_words(call: Call, text: str) -> None:
     """Tell the caller that the reply to a text was made without the embedding model, if the store has one."""
-    if (questions := call.layer.questions()) and questions.has_refused(text):
+    if (questions := questions_of(call.state)) and questions.has_refused(text):
         call.context.notify(NotificationKind.EMBEDDER_LATE, UNREAD_SCRIPT)
     elif has_model(call):
         call.context.notify(NotificationKind.EMBEDDER_LATE, ONLY_WORDS)

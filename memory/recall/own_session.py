@@ -15,7 +15,9 @@ from memoradb.core.columns import BoolArray, IntArray
 from memoradb.core.temporal import at_instant
 from memoradb.storage.view import Element
 
-from ..call import Call, time_of_id
+from ..activity.conversations import Conversations
+from ..call import Call
+from ..ids import time_of_id
 from ..provenance.staleness import on_side
 from ..schema import CAPTURED
 from ..selection import session_in
@@ -53,7 +55,7 @@ def _working_session(call: Call, space: Space, projects: Sequence[str]) -> str |
     A model calls a tool during a turn. If several are under way, a guess could hide another session's answers.
     """
     working: list[str] = []
-    conversations = call.unguarded.layer.conversations
+    conversations = call.unguarded.state.cache(Conversations)
     for session, prompted_ns in conversations.prompted(call.client or "", projects, call.context.now_ns):
         last = call.rows(_SESSIONS, ids=_names(space, session))
         answered = [time_of_id(str(id)) for _, id, speaker in last if speaker == "assistant"]

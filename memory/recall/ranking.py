@@ -53,6 +53,7 @@ from memoradb.storage.text.corpus import Postings
 from memoradb.storage.text.scoring import Scorer
 from memoradb.storage.text.tokens import tokens
 
+from ..embed.choice import questions_of
 from ..graph.projects import present_names
 from ..model.conversation import role_of
 from ..model.visibility import are_admitted
@@ -262,7 +263,7 @@ class Ranking:
             self._of_groups["speaker"] = space.said_by(asked.speaker)
         if lap:
             lap("AnalyseQuestion", len(asked.words))
-        questions = None if asked.is_about_date else call.layer.questions()
+        questions = None if asked.is_about_date else questions_of(call.state)
         self.meaning = _meaning(questions, space, asked.nameless(), lap) if questions else None
         self._identifiers = identifiers_in(asked.text)
         self._exact = rows_naming(space, self._identifiers)

@@ -20,14 +20,14 @@ from memoradb.storage.view import Element, GraphView, IndexDefinition, IndexKind
 
 from ..graph.spaces import searched
 from ..schema import TEXT_INDEX, TEXT_OPTIONS
-from .kept import Kept
+from .kept import Arrays, Kept
 from .mentions import Entities
 from .messages import Messages
-from .stand_in import StandIn
+from .stand_in import StandIn, StandIns
 
 if TYPE_CHECKING:
     from ..call import Call
-    from ..layer import MemoryLayer
+    from ..state import State
 
 OTHER_PASSAGES: Final = 1_000
 """Imaginary passages added to the collection size in ``rarity``, since no word is rare in a tiny store."""
@@ -38,6 +38,10 @@ _KEYS: Final = ("content", TEXT_OPTIONS["partition"], *TEXT_OPTIONS["stored"])
 _INDEX: Final = IndexDefinition(
     TEXT_INDEX, IndexKind.FULLTEXT, Element.NODE, ("Memory",), _KEYS, tuple(sorted(TEXT_OPTIONS.items()))
 )
+
+
+class _KnownEntities(dict[tuple[str, ...] | None, Entities]):
+    """The names of entities, by the spaces that were searched."""
 
 
 class Passage(Struct, frozen=True):
@@ -61,9 +65,9 @@ class Space:
         view = call.context.view
         self.view = view.overlay if isinstance(view, Recorder) and not noted else view
         self.names = searched(call, None, name) if isinstance(name, list) else searched(call, name or "")
-        self._call, self.kept = call, call.layer.kept
+        self._call, self.kept = call, call.state.cache(Arrays)
         self.has_projects = "project" in self.view.property_keys()
-        self.reader = text_reader(self.view, call.layer, _INDEX)
+        self.reader = text_reader(self.view, call.state, _INDEX)
         version = self.version = self.reader.version
         self.voices: dict[int, tuple[str | None, str | None]] = {}
         """The speaker and role of each of the index's groups that is searched."""
@@ -109,7 +113,7 @@ class Space:
 
     def entities(self) -> Entities:
         """Return the names of the entities in these spaces."""
-        view, known = _unwrapped(self.view), self._call.layer.entities
+        view, known = _unwrapped(self.view), self._call.state.cache(_KnownEntities)
         spaces = None if self._call.shares_nodes else tuple(self.names)
         found = (known.get(spaces) or Entities()).of(view, self.reader.settings.analyze.phrase, spaces)
         if isinstance(view, Snapshot):
@@ -186,18 +190,19 @@ def _unwrapped(view: GraphView) -> GraphView:
     return plain.base if isinstance(plain, Overlay) and not plain.counters.contains_updates else plain
 
 
-def text_reader(view: GraphView, layer: MemoryLayer, index: IndexDefinition) -> TextReader:
+def text_reader(view: GraphView, state: State, index: IndexDefinition) -> TextReader:
     """Read a full-text index, or a ``StandIn`` if the view lacks it."""
     plain = view.overlay if isinstance(view, Recorder) else view
-    known = layer.stand_ins.get(index.name)
+    stand_ins = state.cache(StandIns)
+    known = stand_ins.get(index.name)
     if has_text_index(plain, index):
-        layer.stand_ins.pop(index.name, None)
+        stand_ins.pop(index.name, None)
         return view.text_reader(index.name)
     if isinstance(view, Recorder):
         view.text_scan(index)
     plain = _unwrapped(plain)
     assert isinstance(plain, Overlay | Snapshot)
-    state = (plain.schema_version, plain.position) if isinstance(plain, Snapshot) else None
-    if known is None or state is None or known.state != state:
-        known = layer.stand_ins[index.name] = StandIn(index, plain, state, known)
+    version = (plain.schema_version, plain.position) if isinstance(plain, Snapshot) else None
+    if known is None or version is None or known.state != version:
+        known = stand_ins[index.name] = StandIn(index, plain, version, known)
     return known.index.reader(0, plain.text_graph())

@@ -5,22 +5,23 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import TYPE_CHECKING
 
+from ..embed.choice import questions_of
 from ..schema import TEXT_INDEX
 
 if TYPE_CHECKING:
     from memoradb.storage.view import GraphView
 
-    from ..layer import MemoryLayer
+    from ..state import State
 
 
-def recall_stages(layer: MemoryLayer, view: GraphView) -> Iterator[tuple[str, str]]:
+def recall_stages(state: State, view: GraphView) -> Iterator[tuple[str, str]]:
     """Yield the name and description of each stage that ``search.hits.find`` runs on a view."""
     from .meaning import online_index
     from .space import has_text_index
 
     yield "AnalyseQuestion", "terms, speaker, dates"
     yield "SearchPassages", f"FULLTEXT INDEX {TEXT_INDEX}" if has_text_index(view) else "a temporary full-text index"
-    if questions := layer.questions():
+    if questions := questions_of(state):
         yield "EmbedQuestion", questions.name
         if index := online_index(view):
             dimensions = dict(index.options).get("dimensions", "any")

@@ -37,3 +37,7 @@ class StandIn:
         for slots in slices([slot for slot, values in paced(self._values.items()) if known.get(slot) != values]):
             columns = zip(*map(self._values.__getitem__, slots), strict=True)
             self.index.add(np.array(slots), [ListColumn(list(column)) for column in columns], 0)
+
+
+class StandIns(dict[str, StandIn]):
+    """The temporary indexes of the last state that was searched, by the name of the index that it lacks."""

@@ -52,7 +52,7 @@ class _Line(NamedTuple):
 
 def brief(call: Call, space: Space, situation: Situation, offer: Offer, budget_bytes: int) -> None:
     """Add the briefing to an offer."""
-    arrivals = call.layer.engine.arrivals
+    arrivals = call.state.engine.arrivals
     if budget_bytes > 4 * _REMARK_BYTES and arrivals and (notice := arrivals.notice()):
         offer.remark(f"that {notice}")
     if budget_bytes > 4 * _REMARK_BYTES and (hidden := count_hidden(call, situation.spaces)):

@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Annotated, Any, Final, NamedTuple
 import msgspec
 
 from ..call import Call
+from ..embed.choice import questions_of
 from ..graph.projects import present_name, present_names
 from ..schema import CLEAR_FIT, CURRENT, KNOWN_FIT
 from ..selection import spaces_of
@@ -59,7 +60,7 @@ def context_of(call: Call, task: str, words_max: int, fit_min: float | None, sel
     A memory that is perhaps outdated follows the later one instead.
     """
     if fit_min is None:
-        questions = call.layer.questions()
+        questions = questions_of(call.state)
         fit_min = _FIT_MIN_WITH_MODEL if questions and questions.scale else KNOWN_FIT
     count = min(_MEMORIES_MAX, words_max // _WORDS_MIN)
     bearing = find(call, task, count, selection, fit_min=fit_min)

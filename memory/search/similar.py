@@ -16,6 +16,7 @@ import msgspec
 
 from memoradb.core.pieces import checked, slices
 
+from ..embed.choice import questions_of
 from ..model.status import status_at
 from ..schema import CURRENT
 
@@ -87,7 +88,7 @@ def similar_to_each(
     within, found = Space(call, space, CURRENT, noted=False), list[list[Similar]]()
     is_narrow = projects is not None and within.has_projects
     filters = [partial(within.hold_in, projects=projects or ())] if is_narrow else []
-    on_miss, questions = on_miss if within.corpus.size and has_model(call) else None, call.layer.questions()
+    on_miss, questions = on_miss if within.corpus.size and has_model(call) else None, questions_of(call.state)
     for some in slices(asked, _TEXTS_A_STEP):
         texts = [list(dict.fromkeys(within.reader.settings.analyze(text[:TEXT_MAX]))) for text, _ in checked(some)]
         ranked = alike(within, texts, [(_CANDIDATES_IN_PROJECTS if is_narrow else 4) * limit for _, limit in some])

@@ -6,6 +6,7 @@ from collections.abc import Iterable, Iterator, Mapping
 from typing import Any, Final, NamedTuple
 
 import numpy as np
+from msgspec import Struct
 
 from memoradb.core.columns import IntArray
 from memoradb.storage.store.snapshot import Snapshot
@@ -27,9 +28,13 @@ class Searches(NamedTuple):
     slots: IntArray
 
 
+class _Cache(Struct):
+    last: Searches | None = None
+
+
 def resembling(call: Call, memories: Mapping[str, Mapping[str, Any]]) -> dict[str, list[str]]:
     """Return the ids of the others most similar to each memory, given its ``content`` and ``space`` by id."""
-    view, last, known = call.context.view, call.layer.searches, dict[str, list[str]]()
+    view, last, known = call.context.view, call.state.cache(_Cache).last, dict[str, list[str]]()
     slots = np.array(view.nodes_with_label("Memory").to_array(), np.int64)
     stamp = view.property_stamp(_SEARCHED) if isinstance(view, Snapshot) else None
     if last and last.stamp == stamp and np.array_equal(last.slots, slots[: len(last.slots)]):
@@ -41,7 +46,7 @@ def resembling(call: Call, memories: Mapping[str, Mapping[str, Any]]) -> dict[st
     known.update(_search(call, missing, SIMILAR_MAX))
     found = {id: known.get(id, []) for id in memories}
     if stamp:
-        call.layer.searches = Searches(found, stamp, slots)
+        call.state.cache(_Cache).last = Searches(found, stamp, slots)
     return found
 
 

@@ -464,7 +464,7 @@ class _Storing:
     def _follow(self, name: str | None, space: str | None) -> None:
         """Make the next id greater than those in a session, even if the clock was set back."""
         if name is not None and self._writes.find(session := self._writes.node("Session", name, space)):
-            self._call.layer.ids.continue_after([str(self._writes.details.get(session))])
+            self._call.state.ids.continue_after([str(self._writes.details.get(session))])
 
     def _place(self, node: Node, name: str | None, space: str | None) -> None:
         """Append a memory to its session, creating the session if necessary."""

@@ -63,5 +63,5 @@ def _current_turn(call: Call, session: str) -> list[str]:
 def _withhold_questions(call: Call) -> None:
     """A program usually searches with the prompt before it adds the turn."""
     if call.client:
-        log, now_us = call.layer.question_log, call.context.now_ns // 1_000
+        log, now_us = call.state.question_log, call.context.now_ns // 1_000
         log.withhold([Period(log.turn_start(now_us), now_us)], call.context.caller.spaces)

@@ -29,7 +29,7 @@ def has_confirmed(state: State, store: str) -> bool:
 
 def confirm(call: Call, state: State) -> bool:
     """Confirm what earlier rounds have brought, if it is purged. Return whether the others must hear of it."""
-    if has_confirmed(state, state.store) or call.layer.engine.storage.purger.is_due or undecided.holds_erased(call):
+    if has_confirmed(state, state.store) or call.state.engine.storage.purger.is_due or undecided.holds_erased(call):
         return False
     state.confirmed[state.store] = merged(state.confirmed.get(state.store, {}), state.erasing)
     return True

@@ -44,7 +44,7 @@ class Earlier:
         self._deleted_links: set[int] = set()
         horizon = history.horizon
         with suppress(HistoryUnavailable):
-            erased = ErasedIds(history, call.layer.engine.storage.snapshot())
+            erased = ErasedIds(history, call.state.engine.storage.snapshot())
             for commit in history.changes(horizon, call.context.position):
                 call.context.check()
                 erased.follow(commit.changeset)

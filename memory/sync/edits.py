@@ -25,7 +25,7 @@ def edited(call: Call, state: State) -> dict[int, int] | None:
     history = call.context.past.history
     if state.position is None:
         return None
-    after = max(state.position, call.layer.unedited.get(state.member, 0))
+    after = max(state.position, call.state.unedited.get(state.member, 0))
     if not history.horizon <= after <= call.context.position:
         return None
     times: dict[int, int] = {}

@@ -106,4 +106,4 @@ def _count(state: State, store: str, name: str) -> int:
 
 
 def _notes(call: Call) -> Mapping[str, Value]:
-    return call.layer.engine.storage.store.notes
+    return call.state.engine.storage.store.notes

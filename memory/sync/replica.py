@@ -122,7 +122,7 @@ def exchange(
         current.position = call.context.position
         state.write(call, current)
     else:
-        call.layer.unedited[current.member] = call.context.position
+        call.state.unedited[current.member] = call.context.position
     sent = _count_memories(round.edited) if sends else 0
     return Outcome(sent, _count_memories(round.received), round.conflicts, outgoing, current)
 
@@ -229,7 +229,7 @@ class _Round:
         self.number_edits(times)
         if is_new or self._has_deleted:
             self._read_history()
-        erasure = latest(self._call.layer.engine.storage.store.notes)
+        erasure = latest(self._call.state.engine.storage.store.notes)
         if erasure > current.erasure:  # even if no node is gone: it may have been deleted before
             current.erasure = erasure
             current.erasing = current.erasing | {current.store: self._number}

@@ -79,7 +79,7 @@ def read(call: Call, group: str) -> State:
 
 
 def _notes(call: Call) -> Mapping[str, Value]:
-    return call.layer.engine.storage.store.notes
+    return call.state.engine.storage.store.notes
 
 
 def write(call: Call, state: State) -> None:

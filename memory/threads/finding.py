@@ -10,6 +10,7 @@ from msgspec.structs import replace
 
 from memoradb.core.columns import BoolArray, FloatArray
 
+from ..embed.choice import questions_of
 from ..model.conversation import Kind
 from ..model.typed import PASTED
 from ..recall.chance import Searched
@@ -186,7 +187,7 @@ class Finder:
     def _by_meaning(self, text: str, match: Match) -> FloatArray:
         """Return the ``fit`` by meaning of the nearest turns, and 0 for the others or without an embedding model."""
         turns, fits = self.turns, np.zeros(self.turns.count)
-        questions = turns.call.layer.questions()
+        questions = questions_of(turns.call.state)
         if questions is None or sum(map(is_telling, match.weights)) < 2 or (vector := questions.vector(text)) is None:
             return fits
         meaning = Meaning(turns.space, vector, questions.name, questions.scale)

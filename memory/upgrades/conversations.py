@@ -42,6 +42,13 @@ _UNLINK: Final = """\
 UNWIND $nodes AS node MATCH (m)-[r:ANSWERS {inferred: true}]->() WHERE id(m) = node DELETE r"""
 
 
+class _Known:
+    """How old messages are read before their upgrade, by slot, with the state of the store that this holds for."""
+
+    def __init__(self) -> None:
+        self.last: tuple[object, dict[int, Inferred]] = None, {}
+
+
 def upgrade(call: Call, nodes: list[int]) -> None:
     """Record the turns of these messages. That includes their other messages, which may have arrived without them."""
     view = call.context.view
@@ -88,14 +95,14 @@ def inferred(call: Call, view: GraphView, slots: IntArray) -> list[Inferred]:
     """Return what the upgrade will record of some old messages, for a view that has not had it."""
     stamp = stamp_of(view, (*_TEXTS[:-1], *_MARKS))
     state = stamp, len(view.nodes_with_label("Memory"))  # the upgrade's own commits change neither
-    known_state, known = call.layer.inferred
+    known_state, known = call.state.cache(_Known).last
     if stamp is None or state != known_state:
         known = {}
     wanted = slots.tolist()
     if missing := [slot for slot in wanted if slot not in known]:
         known.update(_infer(call, view, distinct(np.array(missing, np.int64))))
     if stamp is not None:
-        call.layer.inferred = state, known
+        call.state.cache(_Known).last = state, known
     return [known[slot] for slot in wanted]
 
 

@@ -24,7 +24,7 @@ from ..call import Call
 from ..upgrading import PROGRESS, RECORD, TOOL, UPGRADES, is_due, missing, upgrade
 
 if TYPE_CHECKING:
-    from ..layer import MemoryLayer
+    from ..state import State
 
 BATCH: Final = 250
 """Memories per transaction. Opening a store waits for the first."""
@@ -34,9 +34,9 @@ _OPTIONS: Final = Options(origin=Origin(tool=TOOL))
 _PROCEDURE: Final = make_procedure("memory.upgrade", (), (), list, mode="WRITE")
 
 
-def steps(layer: MemoryLayer) -> Iterator[None]:
+def steps(state: State) -> Iterator[None]:
     """Commit one batch after the other, and yield after each."""
-    storage = layer.engine.storage
+    storage = state.engine.storage
     view, names = storage.snapshot(), missing(storage)
     nodes = np.sort(view.ids(Element.NODE, slots_of(view.nodes_with_label("Memory"))))
     match view.notes.get(PROGRESS):
@@ -45,12 +45,12 @@ def steps(layer: MemoryLayer) -> Iterator[None]:
     while True:
         nodes, batch = nodes[:-BATCH], nodes[-BATCH:].tolist()
         old: list[int] = []
-        with layer.engine.context_of(_PROCEDURE, _OPTIONS) as context:  # the slow part needs no writer lock
+        with state.engine.context_of(_PROCEDURE, _OPTIONS) as context:  # the slow part needs no writer lock
             for name in names:
-                old += UPGRADES[name](Call(context, layer), batch)
+                old += UPGRADES[name](Call(context, state), batch)
         with storage.begin_maintenance(_OPTIONS.origin) as transaction:
-            with layer.engine.context_of(_PROCEDURE, _OPTIONS, transaction) as context:
-                upgrade(Call(context, layer), old, names)
+            with state.engine.context_of(_PROCEDURE, _OPTIONS, transaction) as context:
+                upgrade(Call(context, state), old, names)
                 context.writer.put_note(PROGRESS, [names, batch[0]] if len(nodes) else None)
                 if not len(nodes):
                     context.writer.put_note(RECORD, list(UPGRADES))
@@ -60,12 +60,12 @@ def steps(layer: MemoryLayer) -> Iterator[None]:
             return
 
 
-def run(layer: MemoryLayer) -> None:
+def run(state: State) -> None:
     """Commit batches until all are done, the database is closed, or another member of the cluster leads."""
-    while is_due(layer.engine.storage):
+    while is_due(state.engine.storage):
         try:
             started = time.monotonic()
-            for _ in steps(layer):
+            for _ in steps(state):
                 time.sleep(time.monotonic() - started)  # leaves half of the time to hooks and other requests
                 started = time.monotonic()
         except DatabaseClosed:

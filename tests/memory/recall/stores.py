@@ -52,7 +52,7 @@ def recall(state: Any, question: str, k: int = 10, selection: Any = None, now: A
     """Rank in a database or a view. Each hit has its memory's ``key`` in place of the slot."""
     view = state.storage.snapshot() if isinstance(state, memoradb.Database) else state
     context = SimpleNamespace(view=view, caller=OWNER)
-    call: Any = SimpleNamespace(context=context, layer=layer or MemoryLayer(), now=now or DateTime(30_000, 0, 0))
+    call: Any = SimpleNamespace(context=context, state=layer or MemoryLayer(), now=now or DateTime(30_000, 0, 0))
     call.shares_nodes = call.is_by_model = False
     found = ranking.recall(call, question, k, selection or {})
     hits = [replace(hit, slot=view.item(Element.NODE, hit.slot, "key"), session=0) for hit in found.hits]

@@ -4,6 +4,7 @@ from types import SimpleNamespace
 from typing import Any
 
 from memoradb.memory.layer import MemoryLayer
+from memoradb.memory.recall.kept import Arrays
 from memoradb.memory.schema import TEXT_INDEX
 from tests.memory.recall.stores import Memory, recall, stored
 
@@ -14,7 +15,7 @@ def test_one_sample_is_kept_whatever_the_lengths_of_vectors():
     with stored([Memory(1, "dog")]) as db:
         for words in range(1, 5):
             assert recall(db, "dog " * words, layer=layer).hits
-    assert len(layer.kept) == 1
+    assert len(layer.cache(Arrays)) == 1
 
 
 def test_selected_rows_are_counted():

@@ -12,6 +12,7 @@ from memoradb.memory.embed.questions import Questions
 from memoradb.memory.embed.scale import Scale
 from memoradb.memory.embed.upkeep import VectorUpkeep
 from memoradb.memory.model.cues import CUES_MAX
+from memoradb.memory.recall.stand_in import StandIns
 from memoradb.memql.options import Options
 from tests.cli.command import memoradb as command
 from tests.memory.sync.stores import Store, settle
@@ -51,7 +52,7 @@ def test_recall_context_and_the_hook_find_a_memory_by_its_cues(db):
     assert (memory.why, memory.fit) == ('says "walnuts"; has the cues "dessert", "recipes"', 1.0)
     assert db.memory.recall("nut")[0].why == 'has the cue "tree nuts"'
     assert db.memory.context("A dessert recipe").ids == reminded(db, "A dessert recipe") == [id]
-    assert has_index(db) and not db.backend.memory_layer().stand_ins
+    assert has_index(db) and not db.backend.memory_layer().cache(StandIns)
 
 
 def test_cues_that_a_question_lacks_change_no_score(db):
@@ -207,7 +208,7 @@ def test_similar_compares_only_texts():
         questions = Questions(FunctionEmbedder(embed))
         questions.vector("first")
         questions.scale = Scale(0.0, 1.0, np.ones((1, 3), np.float32))
-        db.backend.memory_layer().questions = lambda: questions
+        db.backend.memory_layer().embedders.passed = questions
         assert db.memory.similar("Which dessert?") == []
         assert [(one.content, one.score) for one in db.memory.similar("No pecans, please")] == [(WALNUTS, 1.0)]
 

@@ -15,6 +15,7 @@ from memoradb.memory.embed import questions
 from memoradb.memory.embed.embedder import FunctionEmbedder
 from memoradb.memory.embed.upkeep import VectorUpkeep
 from memoradb.memory.layer import MemoryLayer
+from memoradb.memory.recall.kept import Arrays
 from memoradb.memory.recall.meaning import Meaning
 from memoradb.memory.recall.space import Space
 from memoradb.memory.schema import CURRENT
@@ -59,7 +60,7 @@ def test_the_sample_of_vectors_is_read_again_only_after_one_has_changed(db):
 
     def sample():
         recall(db, "note", layer=layer)
-        return layer.kept["sample"]._last
+        return layer.cache(Arrays)["sample"]._last
 
     first = sample()
     assert first is not None and sample() is first

@@ -9,7 +9,7 @@ from memoradb.core.clock import ManualClock
 from memoradb.core.errors import ArgumentError, ConfigurationError
 from memoradb.core.pieces import slices
 from memoradb.core.rng import SeededRandom
-from memoradb.memory.call import Ids
+from memoradb.memory.ids import Ids
 from memoradb.memory.sync import replica, segments
 from memoradb.memory.sync.nodes import Nodes
 from tests.campaigns import SOAK, SOAK_SCALE, SOAK_SEED

@@ -1,0 +1,88 @@
+"""What the operations on one open database share between statements. None of it is persisted."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from copy import copy
+from typing import TYPE_CHECKING, Any, Final, Self, TypeVar
+
+from memoradb.core.spaces import ALL, Spaces
+
+from .activity.question_log import QuestionLog, VisibleQuestions
+from .ids import Ids
+
+if TYPE_CHECKING:
+    from memoradb.memql.session import QueryEngine
+
+GUARDS_MAX: Final = 64
+"""Sets of rights whose caches are kept."""
+
+T = TypeVar("T")
+
+
+class State:
+    """The state of a database, as callers with the same rights see it. Modules declare their caches and services."""
+
+    def __init__(self, question_log: QuestionLog | None = None, engine: QueryEngine | None = None) -> None:
+        self._question_log: Any = question_log
+        self._engine = engine
+        self.ids = Ids()
+        self.unedited: dict[str, int] = {}
+        """For each group that the store syncs with, the log position that its last idle round has read."""
+        self._services: dict[object, Any] = {}
+        self._whole, self._guarded = self, dict[Spaces, Self]()
+        self._start_caches()
+        if engine is not None:
+            engine.storage.purger.listeners.append(self.forget)
+
+    def seen_by(self, spaces: Spaces | None) -> Self:
+        """Return the state for callers with these rights. It has its own caches, so nothing hidden gets into them."""
+        whole = self._whole
+        if spaces is None:
+            return whole
+        if (found := whole._guarded.pop(spaces, None)) is None:
+            found = copy(whole)
+            found._start_caches()
+            if whole._question_log is not None and spaces.read != ALL:
+                found._question_log = VisibleQuestions(whole._question_log, spaces.read)
+        whole._guarded[spaces] = found
+        for oldest in list(whole._guarded)[:-GUARDS_MAX]:
+            whole._guarded.pop(oldest, None)
+        return found
+
+    def cache(self, kind: Callable[[], T]) -> T:
+        """Return the one cache of a class for these rights. A purge drops it, as it may hold what was erased."""
+        found = self._caches.get(kind)
+        return self._caches.setdefault(kind, kind()) if found is None else found
+
+    def service(self, kind: Callable[[State], T]) -> T:
+        """Return the one object of a class that serves all callers, as long as the database is open."""
+        found = self._services.get(kind)
+        return self._services.setdefault(kind, kind(self._whole)) if found is None else found
+
+    def forget(self) -> None:
+        """Drop the caches."""
+        self._guarded.clear()
+        self._start_caches()
+
+    def _start_caches(self) -> None:
+        self._caches: dict[object, Any] = {}
+        self.schema_seen: int | None = None
+        """The last ``schema_version`` known to include all of the layer's indexes."""
+
+    @property
+    def question_log(self) -> QuestionLog | VisibleQuestions:
+        """The record of what clients asked."""
+        assert self._question_log is not None, "the state belongs to a database"
+        return self._question_log
+
+    @property
+    def engine(self) -> QueryEngine:
+        """The engine of the database."""
+        assert self._engine is not None, "the state belongs to a database"
+        return self._engine
+
+    @property
+    def may_migrate(self) -> bool:
+        """Whether every member of a cluster understands what a migration leaves."""
+        return self.engine.storage.is_finalized()
