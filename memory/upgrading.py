@@ -10,7 +10,7 @@ from collections.abc import Callable, Iterable
 from importlib import import_module
 from typing import TYPE_CHECKING, Any, Final
 
-from .model.keys import KEY_PREFIX, import_key
+from .model.keys import IN_NOTE, KEY_PREFIX, import_key
 
 if TYPE_CHECKING:
     from types import ModuleType
@@ -42,7 +42,7 @@ _WITHOUT_KIND: Final = f"""\
 {_EACH} AND (m.key STARTS WITH '{KEY_PREFIX}' OR m.distilled IS NOT NULL) OPTIONAL MATCH (m)-[:IN_SESSION]->(s)
 WITH node, m, s WHERE CASE
   WHEN s IS NOT NULL THEN (s.kind IS NULL OR s.inferred IS NOT NULL) AND coalesce(m.speaker, m.role) IS NULL
-    AND (s.id STARTS WITH 'notes/' OR s.id CONTAINS '/notes/')
+    AND {IN_NOTE}
   WHEN m.distilled IS NOT NULL THEN m:Preference|Decision AND coalesce(m.kind, m.was_typed) IS NULL
   ELSE m.kind IS NULL AND m.sources IS NOT NULL END
 RETURN node, s IS NOT NULL OR m.distilled IS NOT NULL, m {{.key, .content, .project, .revision}}"""
@@ -119,7 +119,7 @@ def is_upgrade(changes: Changeset) -> bool:
 
 def record_if_new(call: Call) -> None:
     """Record that a store without memories needs no upgrade, unless an earlier release may still write to it."""
-    storage = call.layer.engine.storage
+    storage = call.state.engine.storage
     if missing(storage) and storage.may_upgrade():
         views = storage.store.snapshot(), call.context.view  # the caller may not see all, or may have created some
         if not any(view.nodes_with_label("Memory") for view in views):
@@ -137,7 +137,7 @@ def clear_record(storage: Engine) -> None:
 def upgrade(call: Call, nodes: Iterable[int], names: Iterable[str] = UPGRADES) -> None:
     """Bring the memories among some nodes up to date, in the caller's transaction. Whatever brings any calls this."""
     wanted = sorted(set(nodes))
-    if not wanted or not call.layer.engine.storage.may_upgrade():  # the pass after `finalize` finds them
+    if not wanted or not call.state.engine.storage.may_upgrade():  # the pass after `finalize` finds them
         return
     for name in names:
         if old := UPGRADES[name](call, wanted):

@@ -15,8 +15,6 @@ SEPARATOR: Final = " > "
 HEADING_MAX: Final = 480
 """Characters of a path."""
 TITLE_WORDS_MAX: Final = 5
-IN_NOTE: Final = "(s.id STARTS WITH 'notes/' OR s.id CONTAINS '/notes/')"
-"""The MemQL predicate on a session ``s`` for ``is_note``."""
 HAS_TIME: Final = "m.content =~ '(?s).*[0-9][:.][0-5][0-9].*'"
 """The MemQL predicate on ``m`` for an item with a time of day, as those of a chat have that was read as a note."""
 

@@ -1,4 +1,4 @@
-"""The keys of imported memories. Stores depend on them to recognise earlier imports."""
+"""The keys and sessions of imported memories. Stores depend on them to recognise earlier imports."""
 
 from __future__ import annotations
 
@@ -9,6 +9,8 @@ from unicodedata import normalize
 
 KEY_PREFIX: Final = "import:"
 """Starts the key of an imported memory. Such a key names the same text in every store."""
+IN_NOTE: Final = "(s.id STARTS WITH 'notes/' OR s.id CONTAINS '/notes/')"
+"""The MemQL predicate on a session ``s`` for ``headings.is_note``."""
 
 
 def digest(*parts: object) -> str:

@@ -147,7 +147,7 @@ def _show(report: Report, form: str, preview: Preview | None) -> None:
         for what, remark in remarks.items():
             say(f"{what} ({remark.count:,})", "  ")
             for example in remark.examples:
-                say(example, "    ")
+                say(example + same_store() if remarks is report.hints else example, "    ")  # a hint is a command
             if remark.count > len(remark.examples) == EXAMPLES_MAX:
                 say("...", "    ")
     for id in report.sources[:EXAMPLES_MAX] if report.memories["added"] else ():

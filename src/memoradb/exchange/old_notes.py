@@ -6,7 +6,8 @@ from typing import Any, Final
 
 from memoradb.memory.attribute import HasMemory
 from memoradb.memory.model.conversation import Kind
-from memoradb.memory.model.headings import HAS_TIME, IN_NOTE
+from memoradb.memory.model.headings import HAS_TIME
+from memoradb.memory.model.keys import IN_NOTE
 from memoradb.memory.operations.transfer import Beside, end_documents, erased_beside
 from memoradb.memory.schema import FORGOTTEN
 

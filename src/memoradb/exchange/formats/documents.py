@@ -121,8 +121,7 @@ class Reading(Struct):
         if earlier is None:
             return document
         document.setdefault("former", {})  # the store then applies the pairs that it has recorded
-        misread = {item["key"] for item in earlier["items"]}.union(earlier.get("former", ()))
-        misread -= {item["key"] for item in document["items"]}
+        misread = _keys(earlier).union(earlier.get("former", ())) - _keys(document)
         if earlier.get("former_lengths") or (misread and self.may_hold(sorted(misread))):
             from memoradb.memory.upgrades.misreadings import name_former
 
@@ -156,3 +155,7 @@ class Reading(Struct):
             value, count = _SURROGATE.subn("\ufffd", value)
             self.report.warnings.add("invalid characters replaced", self.place, count)
         return value
+
+
+def _keys(document: Any) -> set[str]:
+    return {item["key"] for item in document["items"]}
