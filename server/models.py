@@ -111,8 +111,7 @@ def _language_model_of(config: ServerConfig) -> ImposedModel | None:
         return None
     if not (config.distilling_model and config.distilling_endpoint):
         raise ConfigurationError("Give both distilling_model and distilling_endpoint.")
-    from memoradb.memory.distilling.settings import Task
-    from memoradb.memory.distilling.settings import ImposedModel
+    from memoradb.memory.distilling.settings import ImposedModel, Task
     from memoradb.memory.operations.distilling import new_settings
 
     tasks = (config.distilling_tasks or "").replace(",", " ").split() or list(Task.NAMES)

@@ -28,7 +28,7 @@ class Prompted(NamedTuple):
     projects: Sequence[str]
 
 
-class Occasion(NamedTuple):
+class Trigger(NamedTuple):
     """What a reminder is for: a prompt, or else a tool call."""
 
     prompt: str
@@ -54,8 +54,8 @@ class Conversation(Struct):
     prompted: Prompted | None = None
     compacted_ns: int | None = None
     """The time of the last compaction, if that is known."""
-    missed: list[Occasion] = field(default_factory=list)
-    """The occasions whose reminders came too late. No texts are kept, since memories may be retracted meanwhile."""
+    missed: list[Trigger] = field(default_factory=list)
+    """The triggers whose reminders came too late. No texts are kept, since memories may be retracted meanwhile."""
     _last: tuple[int, str | None, int] | None = None
 
     def is_new(self, prompt: int, turn: str | None, now_ns: int) -> bool:
@@ -67,9 +67,9 @@ class Conversation(Struct):
         self._last = prompt, turn, now_ns
         return True
 
-    def miss(self, occasion: Occasion) -> None:
+    def miss(self, trigger: Trigger) -> None:
         """Note that a reminder came too late. The latest prompt and the latest tool call are kept."""
-        self.missed = [*(other for other in self.missed if other.is_tool_call != occasion.is_tool_call), occasion]
+        self.missed = [*(other for other in self.missed if other.is_tool_call != trigger.is_tool_call), trigger]
 
     def compact(self) -> None:
         """Note that the model has lost what it was given."""

@@ -228,11 +228,11 @@ def _start_of(text: str, size_bytes: int) -> str:
 
 def _known(call: Call, space: str | None, messages: Sequence[Shown], size_bytes: int) -> dict[str, Shown]:
     """Return the memories other than messages that are most like the messages, by short names."""
+    from ..recall.corpus import Corpus
     from ..recall.ranking import Ranking  # loads NumPy
     from ..recall.sessions import sessions_of
-    from ..recall.space import Space
 
-    within = Space(call, space, CURRENT)
+    within = Corpus(call, space, CURRENT)
     projects = list({one.memory["project"] for one in messages})
     unspoken = within.groups(lambda speaker, role: not (speaker or role))
     filters = [lambda rows: unspoken.take(within.group_of(rows)) | (sessions_of(within, rows) < 0)]

@@ -14,7 +14,7 @@ import numpy as np
 from ..call import Call
 from ..model.changing import Edit
 from ..model.visibility import HIDDEN, IS_ADMITTED, is_visible, no_memory
-from ..recall.space import Space
+from ..recall.corpus import Corpus
 from ..schema import CURRENT, FORGOTTEN
 from ..search.hits import find
 from ..search.similar import TEXT_MAX, Similar
@@ -121,9 +121,9 @@ def _with_same_detail(call: Call, text: str, space: str | None) -> Iterator[Simi
 
 def _with_same_words(call: Call, text: str, space: str | None, limit: int) -> Iterator[Similar]:
     """Unlike ``similar``, this finds a short text within a long one."""
-    searched = Space(call, space, _STATUSES)
+    searched = Corpus(call, space, _STATUSES)
     analyze = searched.reader.settings.analyze
-    postings = searched.corpus.postings(list(dict.fromkeys(analyze(text))))
+    postings = searched.index.postings(list(dict.fromkeys(analyze(text))))
     weights = searched.rarity(np.array([posting.documents for posting in postings]))
     rarities = dict(zip((posting.name for posting in postings), weights, strict=True))
     total = sum(rarities.values()) or 1

@@ -6,19 +6,19 @@ from typing import TYPE_CHECKING, Annotated, Any, Final, TypedDict, Unpack
 
 import msgspec
 
-from ..activity.conversations import Conversation, Occasion, Prompted
+from ..activity.conversations import Conversation, Prompted, Trigger
 from ..call import Call
 from ..graph.projects import present_names
 from ..graph.spaces import Further, Searched
 from ..operation import Range, operation
 from ..reminding import CAPTURED
-from ..reminding.offer import POSTPONED, Offer, Situation, remark_line
+from ..reminding.offer import POSTPONED, Offer, Workspace, remark_line
 from ..schema import CURRENT
 from ..selection import spaces_of
 from ..text.redacting import without_private
 
 if TYPE_CHECKING:
-    from ..recall.space import Space
+    from ..recall.corpus import Corpus
 
 BRIEFING_BYTES: Final = 4_000
 REMINDER_MS: Final = 3_000
@@ -94,24 +94,24 @@ def remind(
     from ..reminding.reminders import add_reminders  # loads NumPy
 
     prompt, conversation = without_private(prompt), _conversation(call, setting)
-    occasion = Occasion(prompt, command or "", files or [], output or "")
-    if not occasion.is_tool_call:
+    trigger = Trigger(prompt, command or "", files or [], output or "")
+    if not trigger.is_tool_call:
         conversation.prompted = Prompted(call.context.now_ns, call.client or "", setting.get("current_project") or ())
     if late:
         if setting.get("session"):
-            conversation.miss(occasion)
+            conversation.miss(trigger)
         return Reminder("", [], 0.0)
-    if occasion.is_tool_call:
-        return Reminder("", [], 0.0) if _postponed(call) else _for_action(call, setting, conversation, occasion)
+    if trigger.is_tool_call:
+        return Reminder("", [], 0.0) if _postponed(call) else _for_action(call, setting, conversation, trigger)
     if not conversation.is_new(hash((setting.get("space"), prompt)), turn, call.context.now_ns):
         return Reminder("", [], 0.0)
     if notice := _postponed(call):
         return Reminder(notice, [], 0.0)
-    offer, (space, situation) = Offer(call, conversation), _located(call, setting)
+    offer, (corpus, workspace) = Offer(call, conversation), _located(call, setting)
     if brief and not conversation.is_briefed:
-        _brief(call, space, situation, offer, BRIEFING_BYTES, setting)
-    fit = add_reminders(call, space, situation, offer, prompt, min_fit, is_first=not conversation.prompts)
-    _add_missed(call, space, situation, offer, conversation, occasion)
+        _brief(call, corpus, workspace, offer, BRIEFING_BYTES, setting)
+    fit = add_reminders(call, corpus, workspace, offer, prompt, min_fit, is_first=not conversation.prompts)
+    _add_missed(call, corpus, workspace, offer, conversation, trigger)
     handed = _handed_over(offer, conversation, is_briefed=brief)
     conversation.prompts += 1
     return Reminder(*handed, round(fit, 3))
@@ -123,45 +123,45 @@ def _postponed(call: Call) -> str:
     return remark_line(POSTPONED) if arrivals is not None and arrivals.is_behind else ""
 
 
-def _for_action(call: Call, setting: Any, conversation: Conversation, occasion: Occasion) -> Reminder:
+def _for_action(call: Call, setting: Any, conversation: Conversation, trigger: Trigger) -> Reminder:
     """Return the rules and fixes for a tool call, each once, even if a briefing or a prompt had it long ago."""
-    offer, (space, situation) = Offer(call, Conversation(given=conversation.given_at_calls)), _located(call, setting)
-    call.recorded |= _add_for_action(call, space, situation, offer, occasion)
-    has_prompt = _add_missed(call, space, situation, offer, conversation, occasion)
+    offer, (corpus, workspace) = Offer(call, Conversation(given=conversation.given_at_calls)), _located(call, setting)
+    call.recorded |= _add_for_action(call, corpus, workspace, offer, trigger)
+    has_prompt = _add_missed(call, corpus, workspace, offer, conversation, trigger)
     handed = offer.hand_over()
     conversation.prompts += has_prompt
     return Reminder(*handed, 0.0)
 
 
-def _add_for_action(call: Call, space: Space, situation: Situation, offer: Offer, occasion: Occasion) -> dict[str, Any]:
+def _add_for_action(call: Call, corpus: Corpus, workspace: Workspace, offer: Offer, trigger: Trigger) -> dict[str, Any]:
     """Add the rules and fixes for a tool call. Return its inputs as they are to be recorded."""
     from ..reminding.actions import add_named_rules, only_looks  # loads NumPy
     from ..reminding.prompts import failures
     from ..reminding.reminders import add_fixes
 
-    errors = [] if only_looks(occasion.command) else failures(occasion.output)  # a file that is shown may quote errors
-    command, files = add_named_rules(call, space, situation, offer, occasion.command, occasion.files)
+    errors = [] if only_looks(trigger.command) else failures(trigger.output)  # a file that is shown may quote errors
+    command, files = add_named_rules(call, corpus, workspace, offer, trigger.command, trigger.files)
     if errors:
-        add_fixes(call, space, situation, offer, errors)
+        add_fixes(call, corpus, workspace, offer, errors)
     return {"command": command or None, "files": files or None, "output": "\n".join(errors) or None}
 
 
 def _add_missed(
-    call: Call, space: Space, situation: Situation, offer: Offer, conversation: Conversation, present: Occasion
+    call: Call, corpus: Corpus, workspace: Workspace, offer: Offer, conversation: Conversation, present: Trigger
 ) -> bool:
     """Fill the room that is left with the reminders that came too late. Return whether one was for a prompt."""
     from ..reminding.reminders import add_reminders  # loads NumPy
 
     # Each gets one more try, or a prompt that is always too slow would silence its session.
-    missed, conversation.missed = [occasion for occasion in conversation.missed if occasion != present], []
-    for occasion in missed:
-        if occasion.is_tool_call:
+    missed, conversation.missed = [trigger for trigger in conversation.missed if trigger != present], []
+    for trigger in missed:
+        if trigger.is_tool_call:
             offer.turn_to(Conversation(given=conversation.given_at_calls))
-            _add_for_action(call, space, situation, offer, occasion)
+            _add_for_action(call, corpus, workspace, offer, trigger)
         else:
             offer.turn_to(conversation)
-            add_reminders(call, space, situation, offer, occasion.prompt, None, is_first=not conversation.prompts)
-    return not all(occasion.is_tool_call for occasion in missed)
+            add_reminders(call, corpus, workspace, offer, trigger.prompt, None, is_first=not conversation.prompts)
+    return not all(trigger.is_tool_call for trigger in missed)
 
 
 def _conversation(call: Call, setting: Any) -> Conversation:
@@ -172,22 +172,22 @@ def _conversation(call: Call, setting: Any) -> Conversation:
     return call.conversation(name)
 
 
-def _brief(call: Call, space: Space, situation: Situation, offer: Offer, budget_bytes: int, setting: Any) -> None:
+def _brief(call: Call, corpus: Corpus, workspace: Workspace, offer: Offer, budget_bytes: int, setting: Any) -> None:
     from ..reminding.briefing import brief, brief_subagent  # loads NumPy
 
     if setting.get("agent"):
-        brief_subagent(call, space, situation, offer, budget_bytes)
+        brief_subagent(call, corpus, workspace, offer, budget_bytes)
     else:
-        brief(call, space, situation, offer, budget_bytes)
+        brief(call, corpus, workspace, offer, budget_bytes)
 
 
-def _located(call: Call, setting: Any) -> tuple[Space, Situation]:
-    from ..recall.space import Space  # loads NumPy
+def _located(call: Call, setting: Any) -> tuple[Corpus, Workspace]:
+    from ..recall.corpus import Corpus  # loads NumPy
 
     spaces = spaces_of(call, setting)
     projects, session = present_names(call, setting["current_project"], spaces), setting["session"]
-    situation = Situation(spaces, projects, setting["branch"], session and f"{CAPTURED}:{session}")
-    return Space(call, spaces, CURRENT), situation
+    workspace = Workspace(spaces, projects, setting["branch"], session and f"{CAPTURED}:{session}")
+    return Corpus(call, spaces, CURRENT), workspace
 
 
 def _handed_over(offer: Offer, conversation: Conversation, is_briefed: bool) -> tuple[str, list[str]]:

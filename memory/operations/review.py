@@ -193,7 +193,7 @@ def _first_node_since(call: Call, time_ns: int) -> int:
 
     from memoradb.storage.view import Element
 
-    from ..recall.kept import Arrays, Kept
+    from ..recall.cache import Arrays, Cache
 
     view, first = call.context.view, first_id_at(time_ns).encode()
 
@@ -202,7 +202,7 @@ def _first_node_since(call: Call, time_ns: int) -> int:
         return np.array([id.encode(errors="replace") if type(id) is str else b"" for id in ids], f"S{len(first)}")
 
     slots = np.array(view.nodes_with_label("Memory").to_array(), np.int64)
-    ids = call.state.cache(Arrays).setdefault("ids", Kept(("id",))).get(view, slots, read)
+    ids = call.state.cache(Arrays).setdefault("ids", Cache(("id",))).get(view, slots, read)
     return int(view.ids(Element.NODE, slots[ids >= first]).min(initial=2**63 - 1))
 
 

@@ -1,16 +1,17 @@
 """Ranking of memories on the engine's full-text and vector indexes. Start with ``ranking``.
 
-- ``space`` gives the passages that may be searched; ``stand_in`` indexes them if the database has no index.
+- ``corpus`` gives the passages that may be searched; ``temporary_index`` indexes them if the database has no index.
 - Query analysis: ``question`` and ``speakers``, with the dates of ``text.dates``.
 - ``cues`` adds the further words of memories to the postings of a question.
 - ``candidates`` chooses the passages to rank, within the ``filters``.
 - Score components: ``sessions``, ``times``, ``meaning``, ``identifiers``, ``patterns`` and ``citations``.
   ``fading`` lowers old memories. ``why`` explains the scores, and ``stages`` describes the steps for EXPLAIN.
-- ``fit`` tells how much the store knows about a question, against what ``chance`` measures in it.
-- ``turns`` makes one result of a captured prompt and its answer, and ``own_session`` leaves out the asker's.
+- ``fit`` tells how much the store knows about a question, against what ``baseline`` measures in it.
+- ``messages`` reads turns and authors. ``turns`` gives each result its turn.
+- ``own_session`` leaves out the asker's session.
 - ``later`` puts the later of two statements first; ``successors`` finds such pairs, by their ``closeness``.
 - ``listing`` orders memories when there is no question.
-- ``kept`` saves ``times`` and ``meaning`` from reading the same properties for every question.
+- ``cache`` saves ``times`` and ``meaning`` from reading the same properties for every question.
 - ``likeness`` is the simpler ranking of ``similar``.
 - ``everyday`` lists the words that say little about a topic.
 """

@@ -14,15 +14,15 @@ from memoradb.core.arrays import distinct
 from memoradb.core.columns import BoolArray, FloatArray, IntArray
 from memoradb.storage.view import Direction
 
+from .corpus import Corpus
 from .filters import Filter
-from .space import Space
 
 
 class Citations:
     """The messages that the ``leading`` passages cite. Filters do not change those, and so no score."""
 
-    def __init__(self, space: Space, leading: IntArray, have_lapsed: Filter) -> None:
-        self._space, self._have_lapsed = space, have_lapsed
+    def __init__(self, corpus: Corpus, leading: IntArray, have_lapsed: Filter) -> None:
+        self._corpus, self._have_lapsed = corpus, have_lapsed
         self._facts, self._messages = self._pairs(leading)
         self.rows = distinct(self._messages)
         """The passages of the cited messages, in ascending order."""
@@ -39,15 +39,15 @@ class Citations:
 
     def _pairs(self, rows: IntArray) -> tuple[IntArray, IntArray]:
         """Return each distilled fact among the rows once for each passage that it cites, and those passages."""
-        space = self._space
-        rows = rows.compress(_has(space, rows, "distilled"))
-        is_summary = space.view.has_label(space.version.slots.take(rows), "Summary")  # it cites a whole session
-        rows = rows.compress(~_has(space, rows, "revision") & ~is_summary & ~self._have_lapsed(rows))
-        found = space.view.expand(space.version.slots.take(rows), ("BASED_ON",), Direction.OUT)
-        places, cited = space.rows_of(found.node)
+        corpus = self._corpus
+        rows = rows.compress(_has(corpus, rows, "distilled"))
+        is_summary = corpus.view.has_label(corpus.version.slots.take(rows), "Summary")  # it cites a whole session
+        rows = rows.compress(~_has(corpus, rows, "revision") & ~is_summary & ~self._have_lapsed(rows))
+        found = corpus.view.expand(corpus.version.slots.take(rows), ("BASED_ON",), Direction.OUT)
+        places, cited = corpus.rows_of(found.node)
         return rows.take(found.source_position.take(places)), cited
 
 
-def _has(space: Space, rows: IntArray, key: str) -> BoolArray:
-    nulls = space.property(rows, key).nulls()
+def _has(corpus: Corpus, rows: IntArray, key: str) -> BoolArray:
+    nulls = corpus.property(rows, key).nulls()
     return np.ones(len(rows), np.bool_) if nulls is None else ~nulls

@@ -21,11 +21,11 @@ from ..conflicts.outlines import terms_of
 from ..embed.choice import questions_of
 from ..embed.index import CURRENT as EMBEDDING
 from ..model.cues import CUES_MAX
+from .corpus import Corpus
 from .cues import Cues, cues_of
 from .filters import Filter, passing
 from .likeness import alike
 from .meaning import Meaning
-from .space import Space
 
 if TYPE_CHECKING:
     from ..call import Call
@@ -44,10 +44,10 @@ _OTHER_NOTES: Final = 4
 class Closeness:
     """Finds the neighbours of notes among the memories of a space that pass the ``filters``."""
 
-    def __init__(self, call: Call, space: Space, filters: Sequence[Filter]) -> None:
-        self._call, self._space, self._filters = call, space, list(filters)
-        self._item = partial(space.view.item, Element.NODE)
-        self._has_names = "ABOUT" in space.view.relationship_types()
+    def __init__(self, call: Call, corpus: Corpus, filters: Sequence[Filter]) -> None:
+        self._call, self._corpus, self._filters = call, corpus, list(filters)
+        self._item = partial(corpus.view.item, Element.NODE)
+        self._has_names = "ABOUT" in corpus.view.relationship_types()
         self.neighbours: dict[int, dict[int, float]] = {}
         """For each slot that was searched from: the slots found, with their likeness in meaning or 0."""
         self._widened: set[int] = set()
@@ -56,10 +56,10 @@ class Closeness:
 
     def search(self, texts: Mapping[int, str]) -> None:
         """Find the neighbours by words of some notes, given by slot."""
-        analyze = self._space.reader.settings.analyze
+        analyze = self._corpus.reader.settings.analyze
         for batch in slices([slot for slot in texts if slot not in self.neighbours], _TEXTS_A_STEP):
             terms = [list(dict.fromkeys(analyze(texts[slot]))) for slot in batch]
-            ranked = alike(self._space, terms, [CANDIDATES_MAX + 1] * len(batch), takes_any=True)
+            ranked = alike(self._corpus, terms, [CANDIDATES_MAX + 1] * len(batch), takes_any=True)
             for slot, (passages, _) in zip(batch, ranked, strict=True):
                 self.neighbours[slot] = self._by_slot({row: 0.0 for row, _ in passages})
 
@@ -70,7 +70,7 @@ class Closeness:
         self._widened.add(slot)
         if self._cues:
             cued = self._cues.sharing(sorted(terms | self.tags(slot)), CANDIDATES_MAX + 1)
-            _, rows = self._space.rows_of(cued)
+            _, rows = self._corpus.rows_of(cued)
             self.neighbours[slot] |= self._by_slot(dict.fromkeys(rows.tolist(), 0.0))
         self.neighbours[slot] |= self._by_slot(self._near_in_meaning(slot))
 
@@ -78,7 +78,7 @@ class Closeness:
         if not by_row:
             return {}
         rows = passing(np.array(sorted(by_row), np.int64), self._filters)
-        slots = self._space.version.slots.take(rows).tolist()
+        slots = self._corpus.version.slots.take(rows).tolist()
         return dict(zip(slots, map(by_row.__getitem__, rows.tolist()), strict=True))
 
     def _near_in_meaning(self, slot: int) -> dict[int, float]:
@@ -86,12 +86,12 @@ class Closeness:
         questions = questions_of(self._call.state)
         if not questions or self._item(slot, EMBEDDING.name) != questions.name:
             return {}
-        stored = self._space.view.property(Element.NODE, np.array([slot]), EMBEDDING.vector)
+        stored = self._corpus.view.property(Element.NODE, np.array([slot]), EMBEDDING.vector)
         (vector,) = stored.values()
         _, vectors = matrix_of(stored, len(vector) if isinstance(vector, Sized) else 1, np.float32)
         if not len(vectors):
             return {}
-        meaning = Meaning(self._space, vectors[0], questions.name, questions.scale)
+        meaning = Meaning(self._corpus, vectors[0], questions.name, questions.scale)
         if meaning.scale is None:
             return {}
         rows = meaning.nearest(CANDIDATES_MAX + 1, [])
@@ -108,7 +108,7 @@ class Closeness:
         if slot not in self._tags:
             texts = [self._item(slot, "cues")] if self._cues else []
             if self._has_names:
-                entities = self._space.view.far_ends(np.array([slot]), ("ABOUT",), Direction.OUT)[:_NAMES_MAX]
+                entities = self._corpus.view.far_ends(np.array([slot]), ("ABOUT",), Direction.OUT)[:_NAMES_MAX]
                 texts += [self._item(entity, "name") for entity in entities.tolist()]
             self._tags[slot] = frozenset[str]().union(*(_terms(text) for text in texts if isinstance(text, str)))
         return self._tags[slot]
@@ -120,22 +120,22 @@ class Closeness:
     def weight(self, terms: Collection[str]) -> float:
         """Return what it counts to share some terms."""
         if missing := [term for term in terms if term not in self._weights]:
-            corpus = self._space.corpus
-            documents = corpus.documents(missing) + (self._cues.documents(missing) if self._cues else 0)
-            size = corpus.size + _OTHER_NOTES
+            index = self._corpus.index
+            documents = index.documents(missing) + (self._cues.documents(missing) if self._cues else 0)
+            size = index.size + _OTHER_NOTES
             rarities = idf(np.clip(documents, 2, size), size) / idf(2, size)
             self._weights.update(zip(missing, (rarities**2).tolist(), strict=True))
         return sum(self._weights[term] for term in sorted(terms))
 
     def count(self, terms: Collection[str]) -> int:
         """Return the number of passages that have all of some terms."""
-        corpus = self._space.corpus
-        having = [corpus.containing(corpus.bounds(corpus.tokens([term])))[1] for term in " ".join(terms).split()]
-        return len(reduce(partial(np.intersect1d, assume_unique=True), having)) if having else corpus.size
+        index = self._corpus.index
+        having = [index.containing(index.bounds(index.tokens([term])))[1] for term in " ".join(terms).split()]
+        return len(reduce(partial(np.intersect1d, assume_unique=True), having)) if having else index.size
 
     @cached_property
     def _cues(self) -> Cues | None:
-        return cues_of(self._call, self._space)
+        return cues_of(self._call, self._corpus)
 
 
 @lru_cache(4_096)

@@ -19,8 +19,8 @@ from memoradb.storage.text.tokens import tokens
 from memoradb.storage.view import Element, IndexDefinition, IndexKind
 
 from ..model.cues import CUE_INDEX, CUE_OPTIONS, each_cue, has_cues
+from .corpus import Corpus, text_reader
 from .likeness import POSTINGS_MAX
-from .space import Space, text_reader
 
 if TYPE_CHECKING:
     from ..call import Call
@@ -40,11 +40,11 @@ _INDEX: Final = IndexDefinition(
 class Cues:
     """The cues of the memories in a space."""
 
-    def __init__(self, call: Call, space: Space) -> None:
-        self._space = space
-        self._reader = reader = text_reader(space.view, call.state, _INDEX)
-        groups = [group for partition in space.partitions for group in reader.version.groups.of_partition(partition)]
-        self._corpus = reader.corpus(tuple(groups))
+    def __init__(self, call: Call, corpus: Corpus) -> None:
+        self._corpus = corpus
+        self._reader = reader = text_reader(corpus.view, call.state, _INDEX)
+        groups = [group for partition in corpus.partitions for group in reader.version.groups.of_partition(partition)]
+        self._index = reader.corpus(tuple(groups))
         self._forms: dict[str, Sequence[str]] = {}
         """For each term that was looked up, the terms that stand for it among cues."""
 
@@ -59,7 +59,7 @@ class Cues:
     def matching(self, slot: int, terms: Collection[str]) -> list[str]:
         """Return the cues of a memory that have one of some terms."""
         wanted = {form for term in terms for form in self._forms.get(term, [term])}
-        cues, analyze = each_cue(self._space.view.item(Element.NODE, slot, "cues")), self._reader.settings.analyze
+        cues, analyze = each_cue(self._corpus.view.item(Element.NODE, slot, "cues")), self._reader.settings.analyze
         # A single cue is too short to tell its language by.
         searched = analyze.searched(tokens(", ".join(cues)), True)
         words = {token for token, own, variants in searched if not wanted.isdisjoint((*own, *variants))}
@@ -76,23 +76,23 @@ class Cues:
 
     def documents(self, terms: Sequence[str]) -> IntArray:
         """Count the memories that have each term as a cue."""
-        return self._corpus.documents(terms)
+        return self._index.documents(terms)
 
     def sharing(self, terms: Sequence[str], count: int) -> IntArray:
         """Return the slots of up to ``count`` memories whose cues have most of the rarer of some terms."""
-        corpus = self._corpus
-        bounds = corpus.bounds(corpus.tokens(terms))
-        documents = corpus.documents(terms, bounds)
+        index = self._index
+        bounds = index.bounds(index.tokens(terms))
+        documents = index.documents(terms, bounds)
         is_rare = documents <= POSTINGS_MAX
-        numbers, rows = corpus.containing(bounds.compress(is_rare, axis=1))
+        numbers, rows = index.containing(bounds.compress(is_rare, axis=1))
         rows, places = np.unique(rows, return_inverse=True)
-        shared = np.bincount(places, idf(documents[is_rare], corpus.size).take(numbers))
+        shared = np.bincount(places, idf(documents[is_rare], index.size).take(numbers))
         return distinct(self._reader.version.slots.take(rows.take(shared.argsort(kind="stable")[-count:])))
 
     def _having(self, forms: Sequence[str]) -> IntArray:
         """Return the slots of the memories that have one of these terms as a cue."""
         known = [form for form in forms if form in self._reader.version.vocabulary]
-        rows = [self._corpus.among(postings.rows) for postings in self._corpus.postings(known)]
+        rows = [self._index.among(postings.rows) for postings in self._index.postings(known)]
         return distinct(self._reader.version.slots.take(np.concatenate(rows))) if rows else np.zeros(0, np.int64)
 
     def _slots(self, forms: Sequence[str]) -> IntArray:
@@ -100,26 +100,26 @@ class Cues:
         return slots[:0] if self._is_common(slots) else slots
 
     def _is_common(self, slots: IntArray) -> bool:
-        if len(slots) < FEW_MIN or len(slots) <= COMMON_SHARE * self._corpus.size:
+        if len(slots) < FEW_MIN or len(slots) <= COMMON_SHARE * self._index.size:
             return False
         if len(slots) > FEW_MAX:
             return True
-        first, *others = self._space.view.property(Element.NODE, slots, "cues").values()
+        first, *others = self._corpus.view.property(Element.NODE, slots, "cues").values()
         return all(other == first for other in others)
 
     def _joined(self, term: Postings, slots: IntArray) -> Postings:
         if not len(slots):
             return term
-        space, corpus = self._space, self._space.corpus
-        _, cued = space.rows_of(slots)
-        cued = cued.compress(space.version.columns["part"].take(cued) == 0).astype(np.int32)
+        corpus, index = self._corpus, self._corpus.index
+        _, cued = corpus.rows_of(slots)
+        cued = cued.compress(corpus.version.columns["part"].take(cued) == 0).astype(np.int32)
         rows = distinct(np.concatenate((term.rows, cued)))
         counts = np.full(len(rows), OCCURRENCES)
         counts[rows.searchsorted(term.rows)] = term.values
-        documents = len(corpus.among(rows))
-        return Postings(term.name, rows, counts, documents, (K1 + 1) * float(idf(documents, corpus.size)))
+        documents = len(index.among(rows))
+        return Postings(term.name, rows, counts, documents, (K1 + 1) * float(idf(documents, index.size)))
 
 
-def cues_of(call: Call, space: Space) -> Cues | None:
+def cues_of(call: Call, corpus: Corpus) -> Cues | None:
     """Return the cues of a space, or None if the store has none."""
-    return Cues(call, space) if has_cues(space.view) else None
+    return Cues(call, corpus) if has_cues(corpus.view) else None

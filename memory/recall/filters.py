@@ -1,4 +1,4 @@
-"""Apply the filters of a ``Selection`` to passages. ``Space`` applies ``space`` and ``statuses``."""
+"""Apply the filters of a ``Selection`` to passages. ``Corpus`` applies ``space`` and ``statuses``."""
 
 from __future__ import annotations
 
@@ -20,9 +20,9 @@ from ..model.status import would_lapse
 from ..provenance.staleness import on_side
 from ..schema import CURRENT, MEDIUM
 from ..selection import session_in
-from .kept import Kept
+from .cache import Cache
+from .corpus import Corpus
 from .sessions import sessions_of
-from .space import Space
 
 Filter: TypeAlias = Callable[[IntArray], BoolArray]
 """Takes passages and returns a mask of those that may be recalled."""
@@ -30,23 +30,23 @@ Filter: TypeAlias = Callable[[IntArray], BoolArray]
 _STEP_ROWS: Final = 1 << 14
 
 
-def filters_of(space: Space, selection: Mapping[str, Any]) -> Iterator[Filter]:
+def filters_of(corpus: Corpus, selection: Mapping[str, Any]) -> Iterator[Filter]:
     """Yield a filter for each condition that is given."""
-    view, slots = space.view, space.version.slots
+    view, slots = corpus.view, corpus.version.slots
     if (speaker := selection.get("speaker")) is not None:
-        yield lambda rows: space.said_by(speaker).take(space.group_of(rows))
+        yield lambda rows: corpus.said_by(speaker).take(corpus.group_of(rows))
     if types := selection.get("types"):
         yield lambda rows: np.any([view.has_label(slots.take(rows), type.capitalize()) for type in types], axis=0)
     for name in ("since", "until"):
         if selection.get(name) is not None:
-            yield lambda rows, name=name: on_side(space.property(rows, "at"), selection[name], before=name == "until")
+            yield lambda rows, name=name: on_side(corpus.property(rows, "at"), selection[name], before=name == "until")
     for name in ("importance", "confidence"):
         if selection.get(name) is not None:
-            yield lambda rows, name=name: levels(space.property(rows, name)) >= selection[name]
+            yield lambda rows, name=name: levels(corpus.property(rows, name)) >= selection[name]
     if (session := selection.get("session")) is not None:
-        yield lambda rows: _in_session(space, rows, {session, *(session_in(session, name) for name in space.names)})
+        yield lambda rows: _in_session(corpus, rows, {session, *(session_in(session, name) for name in corpus.names)})
     for members in wanted(selection.get("metadata") or {}):
-        yield partial(_have_any, _metadata(space), members)
+        yield partial(_have_any, _metadata(corpus), members)
 
 
 def passing(rows: IntArray, filters: list[Filter]) -> IntArray:
@@ -61,16 +61,16 @@ def passing(rows: IntArray, filters: list[Filter]) -> IntArray:
     return rows
 
 
-def are_memories(space: Space, rows: IntArray) -> BoolArray:
-    """Return a mask of the passages for which ``Space.passage`` is not None."""
-    pairs = zip(space.property(rows, "id").values(), space.property(rows, "content").values(), strict=True)
+def are_memories(corpus: Corpus, rows: IntArray) -> BoolArray:
+    """Return a mask of the passages for which ``Corpus.passage`` is not None."""
+    pairs = zip(corpus.property(rows, "id").values(), corpus.property(rows, "content").values(), strict=True)
     return np.array([type(id) is str and type(content) is str for id, content in pairs])
 
 
-def have_lapsed(space: Space, call: Call, rows: IntArray) -> BoolArray:
+def have_lapsed(corpus: Corpus, call: Call, rows: IntArray) -> BoolArray:
     """Return a mask of the passages whose status is current although they have expired, or are of a stale summary."""
-    found = would_lapse(call, space.version.slots.take(rows))
-    return found & space.have_status(rows, CURRENT) if found.any() else found
+    found = would_lapse(call, corpus.version.slots.take(rows))
+    return found & corpus.have_status(rows, CURRENT) if found.any() else found
 
 
 def levels(column: Column) -> IntArray:
@@ -82,14 +82,14 @@ def levels(column: Column) -> IntArray:
     return np.where((found >= 1) & (found <= 5), found, int(MEDIUM))
 
 
-def _metadata(space: Space) -> NDArray[np.object_]:
+def _metadata(corpus: Corpus) -> NDArray[np.object_]:
     """Return the members of ``metadata`` for every row of the index, and keep them for later statements."""
 
     def read(slots: IntArray) -> NDArray[np.object_]:
-        stored = space.view.property(Element.NODE, slots, "metadata").values()
+        stored = corpus.view.property(Element.NODE, slots, "metadata").values()
         return np.fromiter((tuple(one) if type(one) is list else () for one in stored), np.object_, len(slots))
 
-    return space.kept.setdefault("metadata", Kept(("metadata",))).get(space.view, space.version.slots, read)
+    return corpus.caches.setdefault("metadata", Cache(("metadata",))).get(corpus.view, corpus.version.slots, read)
 
 
 def _have_any(stored: NDArray[np.object_], members: list[str], rows: IntArray) -> BoolArray:
@@ -97,8 +97,8 @@ def _have_any(stored: NDArray[np.object_], members: list[str], rows: IntArray) -
     return ~np.asarray(lacks_all(stored.take(rows)), np.bool_)
 
 
-def _in_session(space: Space, rows: IntArray, wanted: set[str]) -> BoolArray:
-    sessions = sessions_of(space, rows)
+def _in_session(corpus: Corpus, rows: IntArray, wanted: set[str]) -> BoolArray:
+    sessions = sessions_of(corpus, rows)
     known = distinct(sessions.compress(sessions >= 0))
-    names = space.view.property(Element.NODE, known, "id").values()
+    names = corpus.view.property(Element.NODE, known, "id").values()
     return np.isin(sessions, known.compress([other in wanted for other in names]))

@@ -2,7 +2,7 @@
 
 Words give the share of the question that a passage covers, and an embedder how close the nearest memories are. What
 either is worth depends on the store: one shared name means much among ten memories, and little among a thousand. So
-both are put on one scale, between two points that ``chance`` measures:
+both are put on one scale, between two points that ``baseline`` measures:
 
 =====  ==========================================================================================
 0.3    About one in ten prompts on unrelated matters reaches it. From here, a match is *perhaps*.
@@ -27,11 +27,11 @@ from memoradb.storage.text.tokens import fold
 
 from ..schema import CLEAR_FIT, KNOWN_FIT
 from ..text.dates import MONTHS
-from .chance import Searched, cosines_by_chance, known_share, of_nearest
+from .baseline import Searched, cosines_by_chance, known_share, of_nearest
+from .corpus import Corpus
 from .everyday import COMMON_TERMS, is_foreign_stop_word, without_filler
 from .meaning import Meaning
 from .question import Question
-from .space import Space
 from .times import fit_of_date
 
 if TYPE_CHECKING:
@@ -64,10 +64,10 @@ class Clues:
     """The words, date and speaker of a question, each weighted by how much it tells in the ``searched`` passages."""
 
     def __init__(
-        self, call: Call, space: Space, asked: Question, terms: Sequence[Postings], searched: Searched | None
+        self, call: Call, corpus: Corpus, asked: Question, terms: Sequence[Postings], searched: Searched | None
     ) -> None:
         self._asked = asked
-        size = int(np.count_nonzero(searched.mask)) if searched else space.corpus.size
+        size = int(np.count_nonzero(searched.mask)) if searched else corpus.index.size
         counts = [np.count_nonzero(searched.mask.take(term.rows)) if searched else term.documents for term in terms]
         self._topic = without_filler(asked.words, asked.text)
         topic, forms = self._topic or asked.words, Counter(asked.words.values())
@@ -76,14 +76,14 @@ class Clues:
             kinds, counts = [*kinds, DATE_WEIGHT], [*counts, 1]
         self._has_speaker = False
         if asked.speaker:
-            rows = space.rows_in(space.said_by(asked.speaker))
+            rows = corpus.rows_in(corpus.said_by(asked.speaker))
             said = np.count_nonzero(searched.mask.take(rows)) if searched else len(rows)
             if said <= SPEAKER_PASSAGES:
                 self._has_speaker, kinds, counts = True, [*kinds, NAME_WEIGHT], [*counts, said]
         self._kinds = np.array(kinds)
-        self._weights = self._kinds * space.rarity(np.array(counts), size) / space.rarity(1, size)
+        self._weights = self._kinds * corpus.rarity(np.array(counts), size) / corpus.rarity(1, size)
         self._total = float(self._weights.sum()) or 1.0
-        near = min(NEAR_MAX, max(NEAR_MIN, NEAR_FACTOR * known_share(call, space, searched)))
+        near = min(NEAR_MAX, max(NEAR_MIN, NEAR_FACTOR * known_share(call, corpus, searched)))
         far = min(FAR_MAX, FAR_FACTOR * near)
         near_share = min(0.95, near * max(COMMON_WEIGHT, self._total) ** 0.75 / self._total)
         far_share = min(KNOWN_FIT, near_share * far / near)  # programs rely on that share of a question being enough
@@ -131,16 +131,16 @@ class Nearness:
     """The fit by meaning of a question whose ``nearest`` memories have these z-scores."""
 
     def __init__(
-        self, call: Call, space: Space, meaning: Meaning, nearest: FloatArray, searched: Searched | None
+        self, call: Call, corpus: Corpus, meaning: Meaning, nearest: FloatArray, searched: Searched | None
     ) -> None:
         assert meaning.scale is not None
         unrelated, related, _ = meaning.scale
-        chance, unit = cosines_by_chance(call, space, meaning, searched), related - unrelated
-        margin = float(np.interp(chance.crowding, [0, 1], FAR_MARGINS))
-        far = max(chance.far + margin * unit, unrelated + FAR_MIN * unit)
-        near = max(chance.near, far + NEAR_MARGIN * unit)
+        baseline, unit = cosines_by_chance(call, corpus, meaning, searched), related - unrelated
+        margin = float(np.interp(baseline.crowding, [0, 1], FAR_MARGINS))
+        far = max(baseline.far + margin * unit, unrelated + FAR_MIN * unit)
+        near = max(baseline.near, far + NEAR_MARGIN * unit)
         self._meaning, self._cosines = meaning, (far - NONE_MARGIN * unit, far, near, near + NEAR_MARGIN * unit)
-        cosine = of_nearest(meaning.cosines(nearest), meaning.scale, chance.crowding)
+        cosine = of_nearest(meaning.cosines(nearest), meaning.scale, baseline.crowding)
         self.fit = float(np.interp(cosine, self._cosines, _FITS))
 
     def fits(self, scores: FloatArray) -> FloatArray:

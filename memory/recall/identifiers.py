@@ -17,7 +17,7 @@ from memoradb.core.columns import IntArray
 from memoradb.core.pieces import checked
 from memoradb.storage.text.tokens import fold, tokens
 
-from .space import Space, among
+from .corpus import Corpus, among
 
 IDENTIFIERS_MAX: Final = 4
 """Leading identifiers of a question that count."""
@@ -52,12 +52,12 @@ def identifiers_in(question: str) -> list[str]:
     return list(islice(filterfalse(_QUANTITY.fullmatch, words), IDENTIFIERS_MAX))
 
 
-def rows_naming(space: Space, identifiers: list[str]) -> IntArray:
+def rows_naming(corpus: Corpus, identifiers: list[str]) -> IntArray:
     """Return in ascending order the passages that have one of the identifiers."""
     found = set[int]()
     for identifier in checked(identifiers):
-        for row in checked({row for terms in _spellings(space, identifier) for row in _with_all(space, terms)}):
-            if (passage := space.passage(row)) and _has(passage.text, identifier):
+        for row in checked({row for terms in _spellings(corpus, identifier) for row in _with_all(corpus, terms)}):
+            if (passage := corpus.passage(row)) and _has(passage.text, identifier):
                 found.add(row)
     return np.array(sorted(found), np.int64)
 
@@ -77,15 +77,15 @@ def _has(text: str, identifier: str) -> bool:
     return False
 
 
-def _spellings(space: Space, identifier: str) -> set[tuple[str, ...]]:
+def _spellings(corpus: Corpus, identifier: str) -> set[tuple[str, ...]]:
     """Return the terms of an identifier as it is, joined, and cut into pieces that the index knows."""
-    vocabulary, joined = space.version.vocabulary, fold("".join(tokens(identifier)))
+    vocabulary, joined = corpus.version.vocabulary, fold("".join(tokens(identifier)))
     if len(joined) not in _LENGTHS:
         return set()
     ways = [identifier, joined, " ".join(_PIECE.findall(joined))]
     if not joined.isalpha():
         ways += _cuts(joined, vocabulary)
-    every = {tuple(space.reader.settings.analyze.phrase(way)) for way in ways}
+    every = {tuple(corpus.reader.settings.analyze.phrase(way)) for way in ways}
     return {terms for terms in every if terms and all(term in vocabulary for term in terms)}
 
 
@@ -101,10 +101,10 @@ def _cuts(code: str, known: Container[str]) -> list[str]:
     return ways.get(len(code), [])
 
 
-def _with_all(space: Space, terms: tuple[str, ...]) -> list[int]:
+def _with_all(corpus: Corpus, terms: tuple[str, ...]) -> list[int]:
     """Return the passages that have all terms, or none if they are many."""
-    rows, *others = sorted((term.rows for term in space.corpus.postings(terms)), key=len)
-    rows = space.corpus.among(rows)  # postings also have the rows of other spaces and statuses
+    rows, *others = sorted((term.rows for term in corpus.index.postings(terms)), key=len)
+    rows = corpus.index.among(rows)  # postings also have the rows of other spaces and statuses
     for other in others:
         rows = rows.compress(among(rows, other))
     return rows.tolist() if len(rows) <= PASSAGES_MAX else []

@@ -17,8 +17,8 @@ from memoradb.storage.view import Element
 
 from ..provenance.derivation import read, slots_of
 from ..schema import CURRENT, KNOWN_FIT
+from .corpus import Corpus, Passage
 from .filters import Filter
-from .space import Passage, Space
 from .successors import Successor, Successors
 
 if TYPE_CHECKING:
@@ -39,7 +39,7 @@ EARLIER, LATER = "perhaps outdated by a later memory", "the later word on this"
 
 
 def later_first(
-    call: Call, space: Space, hits: Sequence[Hit], k: int, question: str, filters: Sequence[Filter]
+    call: Call, corpus: Corpus, hits: Sequence[Hit], k: int, question: str, filters: Sequence[Filter]
 ) -> list[Hit]:
     """Return the best ``k`` hits. The later word on one comes just before it, and gets its score and ``match``.
 
@@ -47,7 +47,7 @@ def later_first(
     """
     if not hits:
         return []
-    successors = Successors(call, space, question, filters)
+    successors = Successors(call, corpus, question, filters)
     by_slot = {hit.slot: hit for hit in hits}
     successors.sessions.update((hit.slot, hit.session) for hit in hits)
     compared = {said.slot: said for said in successors.read(hit.slot for hit in hits[:COMPARED_MAX])}
@@ -73,15 +73,15 @@ def later_first(
     return list(ordered.values())[:k]
 
 
-def outdated(call: Call, space: Space, ids: Sequence[str]) -> dict[str, str]:
+def outdated(call: Call, corpus: Corpus, ids: Sequence[str]) -> dict[str, str]:
     """Map the id of each of these memories that a later one surely outdates to the id of the latest word on it."""
-    successors = Successors(call, space)
+    successors = Successors(call, corpus)
     memories = successors.read(slots_of(call, ids).tolist())
     successors.search(memories)
     latest: dict[str, str] = {}
     for said in memories:
         if chain := successors.chain(said):
-            latest[space.view.item(Element.NODE, said.slot, "id")] = chain[-1].id
+            latest[corpus.view.item(Element.NODE, said.slot, "id")] = chain[-1].id
     return latest
 
 
@@ -95,7 +95,7 @@ def sure_pairs(call: Call, memories: Sequence[tuple[str, str | None, Sequence[st
     spaces: dict[str | None, Successors] = {}
     for id, space, similar in checked(memories):
         if space not in spaces:
-            spaces[space] = Successors(call, Space(call, space, CURRENT, noted=False))
+            spaces[space] = Successors(call, Corpus(call, space, CURRENT, noted=False))
         for earlier in spaces[space].outdated_by(by_id[id], map(by_id.__getitem__, similar)):
             yield id, earlier
 

@@ -13,7 +13,7 @@ from memoradb.core.arrays import run_starts
 from memoradb.core.columns import FloatArray
 from memoradb.core.pieces import checked
 
-from .space import Space
+from .corpus import Corpus
 
 LIKENESS_MIN: Final = 0.2
 """Minimum similarity. It finds nothing for half of unrelated texts."""
@@ -24,20 +24,20 @@ POSTINGS_MAX: Final = 2_000
 
 
 def alike(
-    space: Space, texts: Sequence[list[str]], counts: Sequence[int], *, takes_any: bool = False
+    corpus: Corpus, texts: Sequence[list[str]], counts: Sequence[int], *, takes_any: bool = False
 ) -> Iterator[tuple[list[tuple[int, float]], FloatArray]]:
     """For the distinct terms of each of a few texts, yield the most similar passages, best first, and term weights.
 
     With ``takes_any``, they need no minimum of similarity.
     """
-    corpus, version = space.corpus, space.version
+    index, version = corpus.index, corpus.version
     terms, edges = [term for own in texts for term in own], list(accumulate(map(len, texts), initial=0))
-    bounds = corpus.bounds(tokens := corpus.tokens(terms))
-    weights = space.rarity(documents := corpus.documents(terms, bounds))
+    bounds = index.bounds(tokens := index.tokens(terms))
+    weights = corpus.rarity(documents := index.documents(terms, bounds))
     frequencies, weighted = documents.tolist(), list(zip(tokens.tolist(), weights.tolist(), strict=True))
     splits = [_split(range(start, stop), frequencies) for start, stop in pairwise(edges)]
     rare = np.array([term for own, _ in splits for term in own], np.int64)
-    numbers, rows = corpus.containing(bounds.take(rare, axis=1))
+    numbers, rows = index.containing(bounds.take(rare, axis=1))
     ends = numbers.searchsorted(list(accumulate((len(own) for own, _ in splits), initial=0))).tolist()
     rare_weights, bits = weights[rare], len(rare).bit_length()
     width = np.int32 if version.count << bits < 1 << 31 else np.int64  # narrow numbers sort twice as fast

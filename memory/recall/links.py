@@ -24,11 +24,11 @@ from memoradb.storage.text.corpus import Postings
 from memoradb.storage.view import Direction, Element
 
 from ..schema import Relation
+from .corpus import Corpus, among
 from .everyday import COMMON, FILLER
 from .filters import Filter, passing
 from .mentions import Name, Terms, names_in
 from .question import Question
-from .space import Space, among
 
 STARTS, CHOICE = 3, 8
 """Links start from three of the best eight hits: those that tell who "my sister" is, and then the best."""
@@ -100,14 +100,14 @@ class _Way(Struct, gc=False):
 class Links:
     """Follows the graph for one question. ``terms`` are the postings of its words."""
 
-    def __init__(self, space: Space, asked: Question, terms: Sequence[Postings]) -> None:
-        self._space, self._terms = space, terms
-        self._analyze = space.reader.settings.analyze.phrase
-        self._entities = space.entities()
+    def __init__(self, corpus: Corpus, asked: Question, terms: Sequence[Postings]) -> None:
+        self._corpus, self._terms = corpus, terms
+        self._analyze = corpus.reader.settings.analyze.phrase
+        self._entities = corpus.entities()
         self._rarity = dict(
-            zip(asked.words, space.rarity(np.array([t.documents for t in terms])).tolist(), strict=True)
+            zip(asked.words, corpus.rarity(np.array([t.documents for t in terms])).tolist(), strict=True)
         )
-        self._asked = {*asked.words, *self._analyze(" ".join(name or "" for name, _ in space.voices.values()))}
+        self._asked = {*asked.words, *self._analyze(" ".join(name or "" for name, _ in corpus.voices.values()))}
         """The terms that lead nowhere: those of the question, and the speakers, whom most messages only address."""
         self._words, self._text, self._asks_why = asked.words, asked.text, _WHY.search(asked.text) is not None
         self.may_lead = (len(asked.words) > 1 or self._asks_why) and not asked.is_about_date
@@ -127,8 +127,8 @@ class Links:
         """Return in ascending order the passages about the entities that the question names, unless they are many."""
         if not self.subjects:
             return _NO_ROWS
-        _, slots = self._entities.about(self._space.view, self.subjects, FOLLOWED_MAX)
-        return distinct(self._space.rows_of(slots)[1])
+        _, slots = self._entities.about(self._corpus.view, self.subjects, FOLLOWED_MAX)
+        return distinct(self._corpus.rows_of(slots)[1])
 
     def parts(self, rows: IntArray, holds: dict[str, FloatArray]) -> dict[str, FloatArray]:
         """Return the components of ascending rows, which include those of the ``paths``.
@@ -138,7 +138,7 @@ class Links:
         """
         parts: dict[str, FloatArray] = {}
         if self.subjects:
-            places, entities, shares = self._abouts(self._space.version.slots.take(rows))
+            places, entities, shares = self._abouts(self._corpus.version.slots.take(rows))
             parts["subject"], total = np.zeros(len(rows)), sum(self._rarity.values())
             for entity, terms in self.subjects.items():
                 about, is_about = np.zeros(len(rows)), entities == entity
@@ -159,7 +159,7 @@ class Links:
 
     def _abouts(self, slots: IntArray) -> tuple[IntArray, IntArray, FloatArray]:
         """Return the position in ``slots``, the far end and the weight of each of their ``ABOUT`` relationships."""
-        found = self._space.view.expand(slots, _ABOUT, Direction.OUT)
+        found = self._corpus.view.expand(slots, _ABOUT, Direction.OUT)
         is_first = np.ones(len(found.node), np.bool_)
         is_first[1:] = found.source_position[1:] != found.source_position[:-1]
         return found.source_position, found.node, np.where(is_first, 1.0, ASIDE)
@@ -202,7 +202,7 @@ class Links:
     def way_to(self, row: int) -> list[tuple[str, str]]:
         """Return the text that each step to a row starts from, and the name or relation that it takes."""
         steps = self.paths[row].steps if row in self.paths else ()
-        return [(passage.text, step.through) for step in steps if (passage := self._space.passage(step.start))]
+        return [(passage.text, step.through) for step in steps if (passage := self._corpus.passage(step.start))]
 
     def _reached(
         self,
@@ -215,14 +215,14 @@ class Links:
         is_first: bool,
     ) -> Iterator[tuple[int, float, str]]:
         """Yield the rows that the last one ``seen`` leads to, best first. Its terms are removed from ``rest``."""
-        space, row = self._space, seen[-1]
-        slot = space.version.slots.item(row)
-        text = space.view.item(Element.NODE, slot, "content")
+        corpus, row = self._corpus, seen[-1]
+        slot = corpus.version.slots.item(row)
+        text = corpus.view.item(Element.NODE, slot, "content")
         if type(text) is not str:
             return
         if len(text) > READ_MAX:
-            text = text[space.version.columns["start"].item(row) : space.version.columns["stop"].item(row)]
-        terms = space.reader.settings.analyze(text)
+            text = text[corpus.version.columns["start"].item(row) : corpus.version.columns["stop"].item(row)]
+        terms = corpus.reader.settings.analyze(text)
         held = set(terms)
         # The question may have the stems of other languages for a word that is here as it was asked.
         rest -= {term for term in rest if term in held or held.issuperset(self._analyze(self._words[term]) or [term])}
@@ -232,7 +232,7 @@ class Links:
         if rest:
             names = names_in(text, terms, self._entities, self._analyze) | own
             names = {terms: name for terms, name in names.items() if not passed.issuperset(terms)}
-            speaker, _ = space.voices[space.version.columns["group"].item(row)]
+            speaker, _ = corpus.voices[corpus.version.columns["group"].item(row)]
             ways += (*self._to_subjects(names, found), *self._to_mentions(names, own, SPOKEN if speaker else 1.0))
         if not ways:
             return
@@ -244,55 +244,55 @@ class Links:
             .T
         )
         values = alone + with_rest * self._covering(rows, rest)
-        slots = space.version.slots.take(rows)
+        slots = corpus.version.slots.take(rows)
         for earlier in seen:
-            values[slots == space.version.slots.item(earlier)] = 0.0
+            values[slots == corpus.version.slots.item(earlier)] = 0.0
         if not len(worthy := (values >= LEAST).nonzero()[0]):
             return
         worthy = worthy.compress(among(rows.take(worthy), passing(distinct(rows.take(worthy)), filters)))
         for place in worthy.take(np.lexsort((-slots.take(worthy), -values.take(worthy))))[:REACHED_MAX].tolist():
             way, other = ways[numbers.item(place)], rows.item(place)
-            if not way.spelled or ((passage := space.passage(other)) and way.spelled in passage.text):
+            if not way.spelled or ((passage := corpus.passage(other)) and way.spelled in passage.text):
                 yield other, values.item(place), way.through
 
     def _own_names(self, slot: int) -> dict[Terms, Name]:
         """Return the names of the entities that a memory is about."""
         entities = self._entities
-        about = self._space.view.far_ends(np.array([slot]), _ABOUT, Direction.OUT).tolist() if entities.terms else ()
+        about = self._corpus.view.far_ends(np.array([slot]), _ABOUT, Direction.OUT).tolist() if entities.terms else ()
         return {terms: entities[terms] for entity in about[:FOLLOWED_MAX] for terms in entities.terms.get(entity, ())}
 
     def _covering(self, rows: IntArray, rest: set[str]) -> FloatArray:
         """Return the share of the rest of the question that each passage has, by BM25."""
-        corpus, narrow = self._space.corpus, rows.astype(np.int32)
+        index, narrow = self._corpus.index, rows.astype(np.int32)
         terms = [term for term in self._terms if term.name in rest and term.documents]
         if not terms:
             return np.zeros(len(rows))
-        impacts = corpus.impacts(narrow, np.array([term.values_at(narrow) for term in terms], np.float64))
+        impacts = index.impacts(narrow, np.array([term.values_at(narrow) for term in terms], np.float64))
         rarities = np.array([[self._rarity[term.name]] for term in terms])
         return np.minimum(
             1.0, COVER * (rarities * impacts).sum(axis=0) / sum(self._rarity[term] for term in sorted(rest))
         )
 
     def _to_related(self, slot: int) -> Iterator[_Way]:
-        view = self._space.view
+        view = self._corpus.view
         if not set(view.relationship_types()).isdisjoint(_RELATIONS):
             related = view.expand_part(np.array([slot]), _RELATIONS, Direction.BOTH, 0, FOLLOWED_MAX)
-            places, rows = self._space.rows_of(related.node)
+            places, rows = self._corpus.rows_of(related.node)
             types = np.array(view.relationship_type(related.relationship), np.object_).take(places)
             for type in sorted(set(types)):
                 yield _Way(type.lower(), rows.compress(types == type), ALONE / len(related.node) ** 0.5, 1.0)
 
     def _to_subjects(self, names: dict[Terms, Name], found: IntArray) -> Iterator[_Way]:
-        space = self._space
+        corpus = self._corpus
         named = {
             entity: name.spelled for name in names.values() for entity in name.entities if entity not in self.subjects
         }
         if not named:
             return
-        small, slots = self._entities.about(space.view, named, FOLLOWED_MAX)
+        small, slots = self._entities.about(corpus.view, named, FOLLOWED_MAX)
         if len(small) < len(named):
-            slots = np.concatenate((slots, space.version.slots.take(found)))
-        owners, rows = space.rows_of(slots := distinct(slots))
+            slots = np.concatenate((slots, corpus.version.slots.take(found)))
+        owners, rows = corpus.rows_of(slots := distinct(slots))
         places, entities, shares = self._abouts(slots)
         for entity, spelled in named.items():
             for share in (1.0, ASIDE):
@@ -304,19 +304,19 @@ class Links:
 
     def _rarity_of(self, passages: int) -> float:
         """Return 1 for a name that joins two passages, and less the more it does."""
-        size = self._space.corpus.size + OTHER_PASSAGES
+        size = self._corpus.index.size + OTHER_PASSAGES
         return log(max(1.0, size / max(2, passages))) / log(size / 2)
 
     def _to_mentions(self, names: dict[Terms, Name], own: dict[Terms, Name], weight: float) -> Iterator[_Way]:
-        corpus = self._space.corpus
+        index = self._corpus.index
         names = {terms: name for terms, name in names.items() if name.entities or name.spelled.lower() not in _EVERYDAY}
         every = list(dict.fromkeys(term for terms in names for term in terms))
-        postings = dict(zip(every, corpus.postings(every), strict=True))
+        postings = dict(zip(every, index.postings(every), strict=True))
         for terms, name in names.items():
             rarest, *others = sorted(map(postings.__getitem__, terms), key=lambda term: term.documents)
             if rarest.documents < 2 - bool(name.entities) or rarest.documents > MENTIONS_MAX * (32 if others else 1):
                 continue
-            rows = corpus.among(rarest.rows)
+            rows = index.among(rarest.rows)
             for other in others:
                 rows = rows.compress(other.values_at(rows) > 0)
             if 0 < len(rows) <= MENTIONS_MAX:

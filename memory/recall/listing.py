@@ -13,10 +13,10 @@ from memoradb.core.temporal import DateTime
 from memoradb.storage.text.analyzer import analyzer
 from memoradb.storage.view import Element
 
+from .cache import Cache
+from .corpus import Corpus
 from .filters import Filter, passing
-from .kept import Kept
 from .sessions import sessions_of
-from .space import Space
 
 QUESTION_MAX: Final = 100
 """Characters from which a question surely has a topic."""
@@ -36,16 +36,16 @@ def asks_for_all(question: str) -> bool:
     return terms <= _OF_THE_STORE and not terms.isdisjoint(_LISTING)
 
 
-def in_listed_order(space: Space, filters: list[Filter], projects: Sequence[str]) -> IntArray:
+def in_listed_order(corpus: Corpus, filters: list[Filter], projects: Sequence[str]) -> IntArray:
     """Return the first passage of each memory that passes the filters. Other projects than these follow their kind."""
 
     def read_seconds(slots: IntArray) -> FloatArray:
-        times = paced(space.view.property(Element.NODE, slots, "at").values())
+        times = paced(corpus.view.property(Element.NODE, slots, "at").values())
         return np.array([at.utc_ns() / 1e9 if isinstance(at, DateTime) else -np.inf for at in times])
 
-    rows = passing(space.corpus.rows(space.version.columns["part"] == 0), filters)
-    seconds = space.kept.setdefault("seconds", Kept(("at",))).get(space.view, space.version.slots, read_seconds)
-    has_speaker = space.groups(lambda speaker, _: speaker is not None).take(space.group_of(rows))
-    is_message = has_speaker & (sessions_of(space, rows) >= 0)
-    is_elsewhere = ~space.hold_in(rows, projects) if projects else np.zeros(len(rows), np.bool_)
-    return rows.take(np.lexsort((-space.version.slots.take(rows), -seconds.take(rows), is_elsewhere, is_message)))
+    rows = passing(corpus.index.rows(corpus.version.columns["part"] == 0), filters)
+    seconds = corpus.caches.setdefault("seconds", Cache(("at",))).get(corpus.view, corpus.version.slots, read_seconds)
+    has_speaker = corpus.groups(lambda speaker, _: speaker is not None).take(corpus.group_of(rows))
+    is_message = has_speaker & (sessions_of(corpus, rows) >= 0)
+    is_elsewhere = ~corpus.hold_in(rows, projects) if projects else np.zeros(len(rows), np.bool_)
+    return rows.take(np.lexsort((-corpus.version.slots.take(rows), -seconds.take(rows), is_elsewhere, is_message)))

@@ -26,9 +26,9 @@ from ..embed.choice import WANTED, Embedders, questions_of
 from ..embed.index import CURRENT, NEXT, vector_index
 from ..embed.scale import Scale
 from ..model.cues import has_cues
+from .cache import Cache
+from .corpus import Corpus, among
 from .filters import Filter, passing
-from .kept import Kept
-from .space import Space, among
 
 if TYPE_CHECKING:
     from ..call import Call
@@ -57,12 +57,12 @@ _Embed: TypeAlias = Callable[[str], NDArray[np.float32] | None]
 class Meaning:
     """Compares a question's vector with the stored vectors of the same embedder."""
 
-    def __init__(self, space: Space, vector: NDArray[np.float32], embedder: str, scale: Scale | None) -> None:
-        self._space, self._vector, self.embedder, self.scale = space, vector, embedder, scale
-        self._heads = space.corpus.rows_with("part", (0,))
-        slots = space.version.slots.take(self._heads[:: max(1, len(self._heads) // SAMPLE)])
-        kept = space.kept.setdefault("sample", Kept((*CURRENT, *NEXT)))
-        sample = self._cosines(kept.get(space.view, slots, self._vectors, embedder, len(vector)))
+    def __init__(self, corpus: Corpus, vector: NDArray[np.float32], embedder: str, scale: Scale | None) -> None:
+        self._corpus, self._vector, self.embedder, self.scale = corpus, vector, embedder, scale
+        self._heads = corpus.index.rows_with("part", (0,))
+        slots = corpus.version.slots.take(self._heads[:: max(1, len(self._heads) // SAMPLE)])
+        cached = corpus.caches.setdefault("sample", Cache((*CURRENT, *NEXT)))
+        sample = self._cosines(cached.get(corpus.view, slots, self._vectors, embedder, len(vector)))
         sample = sample[~np.isnan(sample)]
         self._mean, self._spread = (sample.mean(), sample.std() or 1.0) if len(sample) else (0.0, 1.0)
         self._spread = max(self._spread, 1e-4)  # equal texts differ by rounding
@@ -76,7 +76,7 @@ class Meaning:
         rows = passing(self._heads, filters)
         found = self._from_index(k, rows)
         # A statement that began before a switch of models sees the index of the former one.
-        if found is None or self.embedder not in self._space.property(found, CURRENT.name).values():
+        if found is None or self.embedder not in self._corpus.property(found, CURRENT.name).values():
             return rows.take(np.argsort(-self.scores(rows), kind="stable")[:k])
         return found
 
@@ -92,13 +92,13 @@ class Meaning:
     def _without_cues(self, rows: IntArray, embed: _Embed) -> FloatArray:
         """Return the z-scores of texts alone. A stored vector has the cues too, so the nearest are embedded again."""
         scores = self.scores(rows)
-        if not has_cues(self._space.view):
+        if not has_cues(self._corpus.view):
             return scores
-        are_cued = np.array([bool(cues) for cues in self._space.property(rows, "cues").values()], np.bool_)
+        are_cued = np.array([bool(cues) for cues in self._corpus.property(rows, "cues").values()], np.bool_)
         near = np.flatnonzero(are_cued & (self._closeness(scores) > ALIKE / 2))
         near = near.take(np.argsort(-scores.take(near), kind="stable")[:EMBEDDED_AGAIN_MAX])
         scores[are_cued] = np.nan
-        for place, text in zip(near.tolist(), self._space.property(rows.take(near), "content").values(), strict=True):
+        for place, text in zip(near.tolist(), self._corpus.property(rows.take(near), "content").values(), strict=True):
             if (vector := embed(str(text))) is None or len(vector) != len(self._vector):
                 break
             scores[place] = (self._cosines(vector[None]).item() - self._mean) / self._spread
@@ -106,23 +106,25 @@ class Meaning:
 
     def _from_index(self, k: int, rows: IntArray) -> IntArray | None:
         """Return the ``k`` nearest of some first passages, or None if there is no suitable index."""
-        space, index = self._space, online_index(self._space.view)
+        corpus, index = self._corpus, online_index(self._corpus.view)
         fits = index and dict(index.options).get("dimensions") in (None, len(self._vector))
-        if not index or not fits or not (links := space.reader.links()):
+        if not index or not fits or not (links := corpus.reader.links()):
             return None
 
         def search(count: int, candidates: BitMap | None) -> IntArray:
-            last = links.last.take(space.view.vector_search(index.name, self._vector.tolist(), count, candidates).slots)
-            return np.where(last < 0, -1, last - space.version.columns["part"].take(last)).astype(np.int64)
+            last = links.last.take(
+                corpus.view.vector_search(index.name, self._vector.tolist(), count, candidates).slots
+            )
+            return np.where(last < 0, -1, last - corpus.version.columns["part"].take(last)).astype(np.int64)
 
-        others = len(space.view.nodes_with_label("Memory")) - len(rows)
+        others = len(corpus.view.nodes_with_label("Memory")) - len(rows)
         if not others:
             return search(k, None)
         if others * OTHERS_SHARE <= len(rows):  # a bitmap of nearly all memories costs as much as the search
             found = search(k + min(others, k // 2), None)
             if len(found := found.compress(among(found, rows))) >= k:
                 return found[:k]
-        return search(k, bitmap_of(space.version.slots.take(rows)))
+        return search(k, bitmap_of(corpus.version.slots.take(rows)))
 
     def joined(self, chosen: IntArray, nearest: IntArray) -> tuple[IntArray, FloatArray, FloatArray]:
         """Return in ascending order the ``chosen`` passages and the ``nearest`` that stand out, and their z-scores.
@@ -147,7 +149,7 @@ class Meaning:
         """Yield the vectors of some passages' memories in batches, with a row of NaN for one that has none."""
         for start in range(0, len(rows), _STEP_ROWS):
             check_cancelled()
-            yield self._vectors(self._space.version.slots.take(rows[start : start + _STEP_ROWS]))
+            yield self._vectors(self._corpus.version.slots.take(rows[start : start + _STEP_ROWS]))
 
     def scores(self, rows: IntArray) -> FloatArray:
         """Return the z-score of each passage's memory; NaN if it has no vector."""
@@ -159,7 +161,7 @@ class Meaning:
 
     def _vectors(self, slots: IntArray) -> NDArray[np.float32]:
         """Return each memory's vector from this embedder, or a row of NaN."""
-        view, dimensions = self._space.view, len(self._vector)
+        view, dimensions = self._corpus.view, len(self._vector)
         found = None
         for place in (CURRENT, NEXT):
             names, own = view.property(Element.NODE, slots, place.name).values(), np.arange(len(slots))

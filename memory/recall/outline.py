@@ -14,8 +14,8 @@ from memoradb.storage.view import Direction, Element
 from ..call import Call
 from ..model.headings import SEPARATOR, heading_of, own_text
 from ..model.visibility import are_admitted
+from .corpus import Corpus
 from .filters import Filter, have_lapsed, passing
-from .space import Space
 
 _REPLACEMENTS_MAX: Final = 32
 """Steps that are followed from an item to what has replaced it."""
@@ -32,17 +32,17 @@ class Entry(NamedTuple):
     """Its text without the path."""
 
 
-def outline(call: Call, space: Space, filters: list[Filter], session: int, source: object) -> list[Entry]:
+def outline(call: Call, corpus: Corpus, filters: list[Filter], session: int, source: object) -> list[Entry]:
     """Return the current items of a session that pass the filters. A replacement stands in the place of its item.
 
     Files of one name share a session, so the items of another ``source`` are left out.
     """
-    view = space.view
-    members = _in_order(space, view.far_ends(np.array([session]), ("IN_SESSION",), Direction.IN))
-    members = _of_one_file(space, members, source)
-    places, slots = _with_replacements(space, members)
-    rows = passing(space.rows_of(slots)[1], [*filters, lambda rows: ~have_lapsed(space, call, rows)])
-    is_given = np.isin(slots, space.version.slots.take(rows)) & are_admitted(view, slots)
+    view = corpus.view
+    members = _in_order(corpus, view.far_ends(np.array([session]), ("IN_SESSION",), Direction.IN))
+    members = _of_one_file(corpus, members, source)
+    places, slots = _with_replacements(corpus, members)
+    rows = passing(corpus.rows_of(slots)[1], [*filters, lambda rows: ~have_lapsed(corpus, call, rows)])
+    is_given = np.isin(slots, corpus.version.slots.take(rows)) & are_admitted(view, slots)
     places, slots = places.compress(is_given), slots.compress(is_given)
 
     name = view.item(Element.NODE, session, "id")
@@ -65,41 +65,41 @@ def outline(call: Call, space: Space, filters: list[Filter], session: int, sourc
     return entries
 
 
-def title_of(space: Space, slot: int, session: int) -> str:
+def title_of(corpus: Corpus, slot: int, session: int) -> str:
     """Return the title of the note that a memory is an item of, or else an empty text."""
-    item = partial(space.view.item, Element.NODE)
+    item = partial(corpus.view.item, Element.NODE)
     if session < 0 or not (key := item(slot, "key")):
         return ""
     heading = heading_of(item(slot, "content"), item(session, "id"), key, item(slot, "heading"))
     return (heading or "").partition(SEPARATOR)[0]
 
 
-def _of_one_file(space: Space, members: IntArray, source: object) -> IntArray:
+def _of_one_file(corpus: Corpus, members: IntArray, source: object) -> IntArray:
     """Keep the items with an entry of ``sources``, or else those that an earlier release stored, which have none."""
-    sources = space.view.property(Element.NODE, members, "sources").values()
+    sources = corpus.view.property(Element.NODE, members, "sources").values()
     is_earlier = np.array([not isinstance(entries, list) for entries in sources], np.bool_)
     is_own = np.array([isinstance(entries, list) and source in entries for entries in sources], np.bool_)
     if not source:
         return members.compress(is_earlier)
     # A corrected list stays without an entry when its file is read again. Other earlier items are of another file.
-    corrections = space.view.property(Element.NODE, members, "checked_at").values()
+    corrections = corpus.view.property(Element.NODE, members, "checked_at").values()
     is_corrected = np.array([at is not None for at in corrections], np.bool_)
     return members.compress(is_own | (is_earlier & is_corrected))
 
 
-def _in_order(space: Space, members: IntArray) -> IntArray:
+def _in_order(corpus: Corpus, members: IntArray) -> IntArray:
     """Sort items by their positions. Those of earlier releases have none, and were stored in order."""
     members = np.unique(members)
-    ids, positions = (space.view.property(Element.NODE, members, key).values() for key in ("id", "position"))
+    ids, positions = (corpus.view.property(Element.NODE, members, key).values() for key in ("id", "position"))
     numbers = np.array([position if type(position) is int else -1 for position in positions], np.int64)
     return members.take(np.lexsort((np.array(ids, np.str_), numbers)))
 
 
-def _with_replacements(space: Space, members: IntArray) -> tuple[IntArray, IntArray]:
+def _with_replacements(corpus: Corpus, members: IntArray) -> tuple[IntArray, IntArray]:
     """Return the members and all that supersedes them: the ascending place of each one's member, and its slot."""
     places, slots = [np.arange(len(members))], [members]
     while len(slots[-1]) and len(slots) <= _REPLACEMENTS_MAX:
-        later = space.view.expand(slots[-1], ("SUPERSEDES",), Direction.IN)
+        later = corpus.view.expand(slots[-1], ("SUPERSEDES",), Direction.IN)
         nodes, first = np.unique(later.node, return_index=True)
         is_new = ~np.isin(nodes, np.concatenate(slots))
         places.append(places[-1].take(later.source_position.take(first)).compress(is_new))

@@ -21,35 +21,35 @@ from ..ids import time_of_id
 from ..provenance.staleness import on_side
 from ..schema import CAPTURED
 from ..selection import session_in
+from .corpus import Corpus
 from .filters import Filter
 from .sessions import sessions_of
-from .space import Space
 
 _SESSIONS: Final = """\
 MATCH (s:Session) WHERE s.id IN $ids OPTIONAL MATCH (m:Memory {id: s.last}) RETURN id(s), m.id, m.speaker"""
 
 
-def outside_own_session(call: Call, space: Space, session: str | None, projects: Sequence[str]) -> list[Filter]:
+def outside_own_session(call: Call, corpus: Corpus, session: str | None, projects: Sequence[str]) -> list[Filter]:
     """Return the filter for a client's ``session``, if anything of it is stored. A model's is worked out."""
-    session = session or (_working_session(call, space, projects) if call.is_by_model else None)
+    session = session or (_working_session(call, corpus, projects) if call.is_by_model else None)
     if not session:
         return []
-    nodes = [node for node, _, _ in call.rows(_SESSIONS, ids=_names(space, session))]
-    slots = [space.view.slot_of_id(Element.NODE, node) for node in nodes if isinstance(node, int)]
+    nodes = [node for node, _, _ in call.rows(_SESSIONS, ids=_names(corpus, session))]
+    slots = [corpus.view.slot_of_id(Element.NODE, node) for node in nodes if isinstance(node, int)]
     if not slots:
         return []
     compacted_ns = call.conversation(session).compacted_ns
 
     def is_outside(rows: IntArray) -> BoolArray:
-        found = ~np.isin(sessions_of(space, rows), slots)
+        found = ~np.isin(sessions_of(corpus, rows), slots)
         if compacted_ns is not None:
-            found |= on_side(space.property(rows, "at"), at_instant(compacted_ns, 0), before=True)
+            found |= on_side(corpus.property(rows, "at"), at_instant(compacted_ns, 0), before=True)
         return found
 
     return [is_outside]
 
 
-def _working_session(call: Call, space: Space, projects: Sequence[str]) -> str | None:
+def _working_session(call: Call, corpus: Corpus, projects: Sequence[str]) -> str | None:
     """Return the one session of this client and project whose latest prompt has no captured answer yet.
 
     A model calls a tool during a turn. If several are under way, a guess could hide another session's answers.
@@ -57,12 +57,12 @@ def _working_session(call: Call, space: Space, projects: Sequence[str]) -> str |
     working: list[str] = []
     conversations = call.unguarded.state.cache(Conversations)
     for session, prompted_ns in conversations.prompted(call.client or "", projects, call.context.now_ns):
-        last = call.rows(_SESSIONS, ids=_names(space, session))
+        last = call.rows(_SESSIONS, ids=_names(corpus, session))
         answered = [time_of_id(str(id)) for _, id, speaker in last if speaker == "assistant"]
         if not any(at and at.utc_ns() > prompted_ns for at in answered):
             working.append(session)
     return working[0] if len(working) == 1 else None
 
 
-def _names(space: Space, session: str) -> list[str]:
-    return [session_in(f"{CAPTURED}:{session}", name) for name in ("", *space.names)]
+def _names(corpus: Corpus, session: str) -> list[str]:
+    return [session_in(f"{CAPTURED}:{session}", name) for name in ("", *corpus.names)]

@@ -12,7 +12,7 @@ from memoradb.storage.text.analyzer import analyzer
 from memoradb.storage.text.tokens import fold, tokens
 
 from ..text.dates import Days, mentions
-from .space import Space
+from .corpus import Corpus
 from .speakers import named_in
 from .times import Calendar
 
@@ -77,7 +77,7 @@ class Question(Struct, frozen=True):
         return " ".join(rest.split()) or text
 
 
-def understand(text: str, space: Space, calendar: Calendar) -> Question:
+def understand(text: str, corpus: Corpus, calendar: Calendar) -> Question:
     """Analyse a question about a space."""
     text = text[:QUESTION_MAX]
     dated = list(mentions(text, calendar.today, calendar.years))
@@ -89,12 +89,12 @@ def understand(text: str, space: Space, calendar: Calendar) -> Question:
     if _COMING.search(searched):
         searched, dates = _COMING.sub(" ", searched), dates or [calendar.coming]
     asked = tokens(searched)
-    speakers = (speaker for speaker, _ in space.voices.values() if speaker)
-    named = named_in(asked, speakers, lambda name: len(space.rows_in(space.said_by(name))) > 0)
+    speakers = (speaker for speaker, _ in corpus.voices.values() if speaker)
+    named = named_in(asked, speakers, lambda name: len(corpus.rows_in(corpus.said_by(name))) > 0)
     names = frozenset[str]().union(*named.values())
     # A speaker's name is not a search term: texts that contain it usually just address that person.
     rest = [token for token in asked if fold(token) not in names] if names else asked
-    words = written(rest, space) or written(asked, space)
+    words = written(rest, corpus) or written(asked, corpus)
     topic = {word: token for word, token in words.items() if word not in _ASKING}
     words, in_dates = topic or words, {token for one in dated for token in tokens(one.text)}
     date_terms = frozenset(term for term, token in words.items() if token.lower() in in_dates)
@@ -117,14 +117,14 @@ def understand(text: str, space: Space, calendar: Calendar) -> Question:
     )
 
 
-def written(asked: list[str], space: Space) -> dict[str, str]:
+def written(asked: list[str], corpus: Corpus) -> dict[str, str]:
     """Map search terms to their tokens. Variants are guesses, so those that the space lacks must not lower ``fit``."""
-    vocabulary = space.version.vocabulary
-    searched = space.reader.settings.analyze.searched(asked, vocabulary.has_tags)
+    vocabulary = corpus.version.vocabulary
+    searched = corpus.reader.settings.analyze.searched(asked, vocabulary.has_tags)
     known = set[str]()
     if any(variant in vocabulary for _, _, variants in searched for variant in variants):
         every = [term for _, terms, variants in searched for term in terms + variants]
-        known.update(compress(every, space.corpus.documents(every)))
+        known.update(compress(every, corpus.index.documents(every)))
     found: dict[str, str] = {}
     for token, terms, variants in searched:
         for term in terms if known.isdisjoint(variants) else filter(known.__contains__, terms + variants):

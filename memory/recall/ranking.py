@@ -59,9 +59,10 @@ from ..model.conversation import role_of
 from ..model.visibility import are_admitted
 from ..schema import CLEAR_FIT, CURRENT
 from ..selection import selected_project, spaces_of
+from .baseline import Searched
 from .candidates import candidates
-from .chance import Searched
 from .citations import Citations
+from .corpus import Corpus, Passage, among
 from .cues import cues_of
 from .fading import strengths
 from .filters import Filter, are_memories, filters_of, have_lapsed, passing
@@ -76,7 +77,6 @@ from .own_session import outside_own_session
 from .patterns import STANDING_TERMS, is_standing, names_time
 from .question import QUESTION_MAX, Question, understand, written
 from .sessions import about_sessions, sessions_of
-from .space import Passage, Space, among
 from .times import WITHIN, Calendar, fit_of_date
 from .turns import CodingTurns, coding_turns, with_quotes
 from .why import LISTED, NEAR_IN_MEANING, why
@@ -174,35 +174,35 @@ def recall(
     """
     statuses = {*(selection.get("statuses") or CURRENT)}
     searched = {*statuses, *CURRENT} if "ended" in statuses else statuses
-    space = Space(call, spaces_of(call, selection), searched)
+    corpus = Corpus(call, spaces_of(call, selection), searched)
     if lap:
         lap("SearchPassages", 0)  # building a temporary index counts as searching
-    if k < 1 or not space.corpus.size:
+    if k < 1 or not corpus.index.size:
         return Recalled(0.0, [])
-    filters = list(filters_of(space, {"metadata": selection.get("metadata")}))
-    narrowing = list(filters_of(space, {**selection, "metadata": None}))
+    filters = list(filters_of(corpus, {"metadata": selection.get("metadata")}))
+    narrowing = list(filters_of(corpus, {**selection, "metadata": None}))
     if (project := selection.get("project")) is not None:
-        filters.append(partial(space.in_projects, projects=[selected_project(call, project, space.names)]))
+        filters.append(partial(corpus.in_projects, projects=[selected_project(call, project, corpus.names)]))
     if not statuses.issubset(CURRENT):
-        filters.append(lambda rows: are_admitted(space.view, space.version.slots.take(rows)))
+        filters.append(lambda rows: are_admitted(corpus.view, corpus.version.slots.take(rows)))
     if searched != statuses:
-        filters.append(lambda rows: space.have_status(rows, statuses) | have_lapsed(space, call, rows))
-    if call.is_by_model and "Session" in space.view.labels():
-        filters.append(lambda rows: ~space.messages(rows).are_excluded())
-    turns = coding_turns(space) if as_turns else None
+        filters.append(lambda rows: corpus.have_status(rows, statuses) | have_lapsed(corpus, call, rows))
+    if call.is_by_model and "Session" in corpus.view.labels():
+        filters.append(lambda rows: ~corpus.messages(rows).are_excluded())
+    turns = coding_turns(corpus) if as_turns else None
     if turns and selection.get("session") is None:
         here = selection.get("current_project") or ()
-        filters += outside_own_session(call, space, selection.get("current_session"), here)
-    projects = present_names(call, selection.get("current_project"), space.names)
-    quotable = filters if "ended" in statuses else [*filters, lambda rows: ~have_lapsed(space, call, rows)]
+        filters += outside_own_session(call, corpus, selection.get("current_session"), here)
+    projects = present_names(call, selection.get("current_project"), corpus.names)
+    quotable = filters if "ended" in statuses else [*filters, lambda rows: ~have_lapsed(corpus, call, rows)]
     if question is None:
         wanted = [*narrowing, *([lambda rows: ~turns.are_narration(rows)] if turns else [])]
-        rows = in_listed_order(space, [*wanted, *quotable], projects)
-        hits = _listed(call, space, rows[: 2 * k])  # a turn has two messages
+        rows = in_listed_order(corpus, [*wanted, *quotable], projects)
+        hits = _listed(call, corpus, rows[: 2 * k])  # a turn has two messages
         hits = turns.gathered(hits, k, (), quotable, narrowing) if turns else hits[:k]
-        return Recalled(1.0, with_quotes(space, hits, (), quotable) if as_turns else hits)
-    cites = "distilled" in space.view.property_keys()
-    ranking = Ranking(call, space, question, lap, projects=projects, cites=cites, turns=turns)
+        return Recalled(1.0, with_quotes(corpus, hits, (), quotable) if as_turns else hits)
+    cites = "distilled" in corpus.view.property_keys()
+    ranking = Ranking(call, corpus, question, lap, projects=projects, cites=cites, turns=turns)
     if ranking.meaning is None and not ranking.asked.is_about_date and question.strip():
         say_only_words(call, question)
     count = k + BEYOND
@@ -212,17 +212,17 @@ def recall(
         wider = search()  # it may lack the passage that fits the question itself best
         found = replace(wider, fit=max(found.fit, wider.fit))
     hits = turns.gathered(found.hits, count, ranking.terms, quotable, narrowing) if turns else found.hits
-    hits = later_first(call, space, hits, k, question, [*narrowing, *quotable])
-    return replace(found, hits=with_quotes(space, hits, ranking.terms, quotable) if as_turns else hits)
+    hits = later_first(call, corpus, hits, k, question, [*narrowing, *quotable])
+    return replace(found, hits=with_quotes(corpus, hits, ranking.terms, quotable) if as_turns else hits)
 
 
-def _listed(call: Call, space: Space, rows: IntArray) -> list[Hit]:
+def _listed(call: Call, corpus: Corpus, rows: IntArray) -> list[Hit]:
     """Read passages as hits without a score."""
     hits: list[Hit] = []
-    sessions, lapsed = sessions_of(space, rows).tolist(), have_lapsed(space, call, rows).tolist()
+    sessions, lapsed = sessions_of(corpus, rows).tolist(), have_lapsed(corpus, call, rows).tolist()
     for row, session, has_lapsed in checked(list(zip(rows.tolist(), sessions, lapsed, strict=True))):
-        if passage := space.passage(row):
-            hits.append(Hit(space.version.slots.item(row), session, passage, 0.0, {}, LISTED, has_lapsed))
+        if passage := corpus.passage(row):
+            hits.append(Hit(corpus.version.slots.item(row), session, passage, 0.0, {}, LISTED, has_lapsed))
     return hits
 
 
@@ -236,7 +236,7 @@ class Ranking:
     def __init__(
         self,
         call: Call,
-        space: Space,
+        corpus: Corpus,
         question: str,
         lap: Lap | None = None,
         narrow: Callable[[Question], Question] | None = None,
@@ -248,49 +248,49 @@ class Ranking:
     ) -> None:
         self._call, self._cites, self._turns, self._among = call, cites, turns, searched
         self._citations: Citations | None = None
-        self._projects = projects if space.has_projects else ()
-        self._lap, self._have_lapsed = lap, partial(have_lapsed, space, call)
+        self._projects = projects if corpus.has_projects else ()
+        self._lap, self._have_lapsed = lap, partial(have_lapsed, corpus, call)
         self._today = call.now.days
         self.rows: dict[int, int] = {}
         """The index row of each hit's passage, by slot."""
-        self._space, self._calendar = space, Calendar(space, call.now)
-        asked = understand(question, space, self._calendar)
+        self._corpus, self._calendar = corpus, Calendar(corpus, call.now)
+        asked = understand(question, corpus, self._calendar)
         asked = self.asked = narrow(asked) if narrow else asked
-        self._assistants = space.groups(lambda speaker, role: role_of(speaker, role) == "assistant")
+        self._assistants = corpus.groups(lambda speaker, role: role_of(speaker, role) == "assistant")
         self._of_groups = {"assistant": self._assistants} if self._assistants.any() and not asked.wants_replies else {}
         """The components that follow from a passage's group in the index."""
         if asked.speaker is not None:
-            self._of_groups["speaker"] = space.said_by(asked.speaker)
+            self._of_groups["speaker"] = corpus.said_by(asked.speaker)
         if lap:
             lap("AnalyseQuestion", len(asked.words))
         questions = None if asked.is_about_date else questions_of(call.state)
-        self.meaning = _meaning(questions, space, asked.nameless(), lap) if questions else None
+        self.meaning = _meaning(questions, corpus, asked.nameless(), lap) if questions else None
         self._identifiers = identifiers_in(asked.text)
-        self._exact = rows_naming(space, self._identifiers)
-        signs = [term for term in STANDING_TERMS if term in space.version.vocabulary and not asked.is_about_date]
-        postings = space.corpus.postings([*asked.words, *signs])
+        self._exact = rows_naming(corpus, self._identifiers)
+        signs = [term for term in STANDING_TERMS if term in corpus.version.vocabulary and not asked.is_about_date]
+        postings = corpus.index.postings([*asked.words, *signs])
         self.terms, self._signs = postings[: len(asked.words)], postings[len(asked.words) :]
         self._in_text = {term.name: term for term in self.terms}
         """The postings of each searched term, without cues."""
-        self._cues = cues_of(call, space)
+        self._cues = cues_of(call, corpus)
         if self._cues:
             self.terms = self._cues.added(self.terms, asked.text)
         self._spelled, self._others = dict(asked.words), list[Postings]()
         """The token of each searched term, and the postings of those that are not the question's."""
-        self._links = Links(space, asked, self.terms)
+        self._links = Links(corpus, asked, self.terms)
         self._exact_or_about = distinct(np.concatenate((self._exact, self._links.about_subjects())))
         self._trust = 1.0
         """With an embedder, the weight of words. Links do not change it."""
-        self._clues = Clues(call, space, asked, self.terms, searched)
+        self._clues = Clues(call, corpus, asked, self.terms, searched)
         self._nearness: Nearness | None = None
 
     def add_words(self, text: str) -> bool:
         """Search also for words that an answer might contain. Return False if they add nothing."""
         if not text or self.asked.is_about_date:
             return False
-        space, text = self._space, text[:QUESTION_MAX]
-        words = written(tokens(text), space)
-        terms = space.corpus.postings([term for term in words if term not in self._spelled][:OTHERS_MAX])
+        corpus, text = self._corpus, text[:QUESTION_MAX]
+        words = written(tokens(text), corpus)
+        terms = corpus.index.postings([term for term in words if term not in self._spelled][:OTHERS_MAX])
         self._in_text |= {term.name: term for term in terms}
         self._spelled |= {term.name: words[term.name] for term in terms}
         for term in self._cues.added(terms, text) if self._cues else terms:
@@ -305,7 +305,7 @@ class Ranking:
 
         Lapsed memories are rare, so they cost a second search.
         """
-        k, memories = min(k, self._space.corpus.size), partial(are_memories, self._space)
+        k, memories = min(k, self._corpus.index.size), partial(are_memories, self._corpus)
         found = self._best(k, filters, narrowing) or self._best(k, [*filters, memories], narrowing)
         assert found is not None
         rows = [*(self.rows[hit.slot] for hit in found.hits), *self._links.rows()]
@@ -339,16 +339,16 @@ class Ranking:
         self, k: int, filters: list[Filter], lap: Lap | None
     ) -> tuple[Scorer, IntArray, IntArray, Recalled | None]:
         """Rank without links. Also return the scorer and the results of ``candidates``."""
-        space, asked = self._space, self.asked
-        scorer = space.reader.scorer(space.corpus, [*self.terms, *self._others])
+        corpus, asked = self._corpus, self.asked
+        scorer = corpus.reader.scorer(corpus.index, [*self.terms, *self._others])
         named = [self._calendar.near(asked.dates)] if asked.is_about_date else []
         if asked.speaker is not None:
-            named.append(space.rows_in(self._of_groups["speaker"]))
+            named.append(corpus.rows_in(self._of_groups["speaker"]))
         has_bonus = self._of_groups or asked.dates or self._projects or self._turns
         bonus, parts = self._bonus if has_bonus else None, dict[str, Any]()
         leading, allowed = candidates(scorer, k, _measured(filters, "SearchPassages", lap), named, bonus)
         if self._cites:
-            self._citations = Citations(space, leading, self._have_lapsed)
+            self._citations = Citations(corpus, leading, self._have_lapsed)
             allowed = distinct(np.concatenate((allowed, passing(self._citations.rows, filters))))
         if len(self._exact_or_about):
             allowed = distinct(np.concatenate((allowed, passing(self._exact_or_about, filters))))
@@ -360,7 +360,7 @@ class Ranking:
                 lap("SearchVectors", len(nearest))
             allowed, parts["meaning"], nearest_scores = self.meaning.joined(allowed, nearest)
             if self.meaning.scale:
-                self._nearness = Nearness(self._call, space, self.meaning, nearest_scores, self._among)
+                self._nearness = Nearness(self._call, corpus, self.meaning, nearest_scores, self._among)
         found = self._ranked(k, scorer, leading, allowed, parts) if len(allowed) else Recalled(0.0, [])
         if lap:
             lap("RankPassages", len(found.hits) if found else 0)
@@ -370,7 +370,7 @@ class Ranking:
         self, k: int, scorer: Scorer, leading: IntArray, allowed: IntArray, parts: dict[str, Any]
     ) -> Recalled | None:
         """Compute the remaining ``parts`` of the ``allowed`` passages, and choose the best."""
-        space = self._space
+        corpus = self._corpus
         if allowed is leading:
             rows, places, leads = leading, slice(None), np.ones(len(leading), np.bool_)
         else:
@@ -378,7 +378,7 @@ class Ranking:
             rows = distinct(np.concatenate((leading, allowed, np.array(self._links.rows(), np.int64), *cited)))
             places, leads = rows.searchsorted(allowed), np.zeros(len(rows), np.bool_)
             leads[rows.searchsorted(leading)] = True
-        rarities = space.rarity(np.array([term.documents for term in self.terms]))
+        rarities = corpus.rarity(np.array([term.documents for term in self.terms]))
         if self.asked.date_terms and not self.asked.is_about_date:
             rarities *= [term not in self.asked.date_terms for term in self.asked.words]
         rarity = dict(zip(self.asked.words, rarities.tolist(), strict=True))
@@ -391,9 +391,9 @@ class Ranking:
             said.update(zip(names, occurs[:, 0, places], strict=True))
         further = np.zeros(len(rows))
         for term in self._others:
-            further += holds.pop(term.name) * space.rarity(term.documents)
+            further += holds.pop(term.name) * corpus.rarity(term.documents)
         text = np.minimum(1.0, text / ((text * leads).max() or 1.0))
-        sessions = sessions_of(space, rows)
+        sessions = sessions_of(corpus, rows)
         topical = text
         if self._citations and len(self._citations.rows):
             lent, distilled, is_fact = self._citations.parts(rows, text)
@@ -442,14 +442,14 @@ class Ranking:
     def _is_named_by_title(self, hit: Hit) -> bool:
         if hit.match >= CLEAR_FIT or self.asked.dates or "\n" not in hit.passage.text:
             return False
-        title = title_of(self._space, hit.slot, hit.session)
-        return bool(title) and self._clues.are_title(written(tokens(title), self._space))
+        title = title_of(self._corpus, hit.slot, hit.session)
+        return bool(title) and self._clues.are_title(written(tokens(title), self._corpus))
 
     def _matches(self, holds: dict[str, FloatArray], further: FloatArray, parts: dict[str, Any]) -> FloatArray:
         """Return the ``fit`` of each passage alone. ``further`` sums the rarities of the other words in it."""
         shares = self._clues.shares(len(parts["text"]), holds, parts)
         if self._others:
-            shares = self._clues.raised(shares, further / self._space.rarity(1))
+            shares = self._clues.raised(shares, further / self._corpus.rarity(1))
         by_words = self._clues.fits(np.maximum(shares, parts.get("exact", 0.0)))  # another spelling may have no term
         return self._nearness.joined(by_words, parts["meaning"], self._clues.is_vague) if self._nearness else by_words
 
@@ -459,7 +459,7 @@ class Ranking:
         return reduce(np.add, [part * (WEIGHTS[name] / unit) for name, part in self._cheap_parts(rows).items()])
 
     def _cheap_parts(self, rows: IntArray) -> dict[str, Any]:
-        parts: dict[str, Any] = {name: mask.take(self._space.group_of(rows)) for name, mask in self._of_groups.items()}
+        parts: dict[str, Any] = {name: mask.take(self._corpus.group_of(rows)) for name, mask in self._of_groups.items()}
         if self._turns:
             parts["captured"] = self._turns.component(rows)
             if "assistant" in parts:
@@ -467,20 +467,20 @@ class Ranking:
         if self.asked.dates:
             parts["date"] = self._calendar.closeness(rows, self.asked.dates)
         if self._projects:
-            in_projects = partial(self._space.in_projects, rows)
+            in_projects = partial(self._corpus.in_projects, rows)
             parts["project"] = in_projects(self._projects) + EVERYWHERE * in_projects([None])
         return parts
 
     def _other_parts(self, rows: IntArray) -> dict[str, Any]:
         """Return the cheap components, and upper bounds of those in ``_FROM_TEXT``."""
-        space, parts = self._space, self._cheap_parts(rows)
+        corpus, parts = self._corpus, self._cheap_parts(rows)
         if self._signs:
             has_sign = np.any([among(rows, term.rows) for term in self._signs], axis=0)
-            parts["standing"] = has_sign & ~self._assistants.take(space.group_of(rows))
+            parts["standing"] = has_sign & ~self._assistants.take(corpus.group_of(rows))
         if self.asked.wants_time:
             parts["time"] = np.ones(len(rows))
         if not self.asked.dates:
-            parts["faded"] = 1 - strengths(space.view, space.version.slots.take(rows), self._today)
+            parts["faded"] = 1 - strengths(corpus.view, corpus.version.slots.take(rows), self._today)
         return parts
 
     def _hits(
@@ -494,7 +494,7 @@ class Ranking:
         matches: FloatArray,
     ) -> list[Hit] | None:
         """Read the passages in the order of their highest possible score, until the top ``k`` memories are certain."""
-        space, slots = self._space, self._space.version.slots.take(rows)
+        corpus, slots = self._corpus, self._corpus.version.slots.take(rows)
         table = np.array(list(parts.values()))
         bounds = (table * np.array([[weights[name]] for name in parts])).sum(axis=0)
         best: dict[int, tuple[float, int, int, dict[str, float], Passage]] = {}
@@ -506,7 +506,7 @@ class Ranking:
                 break
             if slot in best and score <= best[slot][0]:
                 continue
-            if (passage := space.passage(rows.item(place))) is None:
+            if (passage := corpus.passage(rows.item(place))) is None:
                 return None
             shares = {name: share for line, name in enumerate(parts) if (share := table.item(line, place))}
             for name in unsure:
@@ -523,7 +523,7 @@ class Ranking:
             shown = place
             if passage.offsets and shares.keys().isdisjoint(("time", "date", "exact", "link")):
                 shown = _fullest(place, np.flatnonzero(slots == slot), said, bounds)
-                passage = space.passage(rows.item(shown)) or passage
+                passage = corpus.passage(rows.item(shown)) or passage
             words, cues = self._words_and_cues(rows.item(shown), [term for term, holds in matched if holds[shown]])
             told = shares if sessions.item(place) >= 0 else shares | {"session": 0.0}  # negative: it has no session
             speaker = self.asked.speaker if "speaker" in shares else None
@@ -539,7 +539,7 @@ class Ranking:
         cues: list[str] = []
         if self._cues:
             cued = [term for term in terms if not among(np.array([row]), self._in_text[term].rows).item()]
-            cues = self._cues.matching(self._space.version.slots.item(row), cued) if cued else []
+            cues = self._cues.matching(self._corpus.version.slots.item(row), cued) if cued else []
             terms = [term for term in terms if term not in cued]
         return list(dict.fromkeys(self._spelled[term] for term in terms)), cues
 
@@ -570,10 +570,10 @@ def _measured(filters: list[Filter], search: str, lap: Lap | None) -> list[Filte
     return [partial(run, test) for test in filters]
 
 
-def _meaning(questions: Questions, space: Space, question: str, lap: Lap | None) -> Meaning | None:
+def _meaning(questions: Questions, corpus: Corpus, question: str, lap: Lap | None) -> Meaning | None:
     """Embed a question. Return None if the embedder gives no usable vector."""
     vector = questions.vector(question)
-    meaning = None if vector is None else Meaning(space, vector, questions.name, questions.scale)
+    meaning = None if vector is None else Meaning(corpus, vector, questions.name, questions.scale)
     if lap:
         lap("EmbedQuestion", int(meaning is not None))
     return meaning

@@ -10,13 +10,13 @@ from memoradb.storage.text.links import newest_neighbours
 from memoradb.storage.text.scoring import Scorer
 from memoradb.storage.view import Direction
 
-from .space import Space
+from .corpus import Corpus
 
 
-def sessions_of(space: Space, rows: IntArray) -> IntArray:
+def sessions_of(corpus: Corpus, rows: IntArray) -> IntArray:
     """Return the slot of each passage's session. A memory without one gets a negative number of its own."""
-    slots = space.version.slots.take(rows)
-    sessions = newest_neighbours(space.view, slots, "IN_SESSION", Direction.OUT)
+    slots = corpus.version.slots.take(rows)
+    sessions = newest_neighbours(corpus.view, slots, "IN_SESSION", Direction.OUT)
     return np.where(sessions < 0, ~slots, sessions)
 
 

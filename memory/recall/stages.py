@@ -16,8 +16,8 @@ if TYPE_CHECKING:
 
 def recall_stages(state: State, view: GraphView) -> Iterator[tuple[str, str]]:
     """Yield the name and description of each stage that ``search.hits.find`` runs on a view."""
+    from .corpus import has_text_index
     from .meaning import online_index
-    from .space import has_text_index
 
     yield "AnalyseQuestion", "terms, speaker, dates"
     yield "SearchPassages", f"FULLTEXT INDEX {TEXT_INDEX}" if has_text_index(view) else "a temporary full-text index"

@@ -31,8 +31,8 @@ from ..model.conversation import role_of
 from ..model.status import would_lapse
 from ..schema import CURRENT, MEDIUM, level_of
 from .closeness import Closeness
+from .corpus import Corpus
 from .filters import Filter
-from .space import Space
 
 if TYPE_CHECKING:
     from ..call import Call
@@ -93,13 +93,13 @@ class Successors:
     With a ``question``, pairs that are not sure count too, for memories that were searched from or are in ``tied``.
     """
 
-    def __init__(self, call: Call, space: Space, question: str | None = None, filters: Sequence[Filter] = ()) -> None:
-        self._call, self._space = call, space
-        self._closeness = Closeness(call, space, filters)
+    def __init__(self, call: Call, corpus: Corpus, question: str | None = None, filters: Sequence[Filter] = ()) -> None:
+        self._call, self._corpus = call, corpus
+        self._closeness = Closeness(call, corpus, filters)
         self._close, self._count = self._closeness.neighbours, self._closeness.count
         self._asked = None if question is None else frozenset(terms_of(question[:_QUESTION_MAX]))
-        self._item = partial(space.view.item, Element.NODE)
-        self._keys = frozenset(space.view.property_keys())
+        self._item = partial(corpus.view.item, Element.NODE)
+        self._keys = frozenset(corpus.view.property_keys())
         self.sessions: dict[int, int] = {}
         """The slot of the session of each memory, or a negative number. The caller may add those that it knows."""
         self.tied: dict[int, set[int]] = {}
@@ -147,7 +147,7 @@ class Successors:
         return self.sessions[slot]
 
     def _neighbour(self, slot: int, type: str) -> int:
-        return newest_neighbours(self._space.view, np.array([slot]), type, Direction.OUT).item()
+        return newest_neighbours(self._corpus.view, np.array([slot]), type, Direction.OUT).item()
 
     def search(self, memories: Iterable[Said], *, widely: bool = False) -> None:
         """Look up the neighbours of memories, so that ``chain`` compares them; ``widely`` also by cues and meaning."""

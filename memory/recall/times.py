@@ -27,8 +27,8 @@ from memoradb.storage.view import Element
 from ..local_time import local, zone_of
 from ..text.date_recurrence import SIGNS, Weekly, Yearly, recurrences
 from ..text.dates import REFERRED_MAX, Days, day_of
-from .kept import Kept
-from .space import Space, among
+from .cache import Cache
+from .corpus import Corpus, among
 
 WITHIN: Final = 0.9
 """The ``closeness`` from which a passage counts as of a date; the day after it has 0.87."""
@@ -51,8 +51,8 @@ class Calendar:
     With the ascending ``rows``, only what these refer to is read.
     """
 
-    def __init__(self, space: Space, now: DateTime, rows: IntArray | None = None) -> None:
-        self._space, self._zone, self._rows = space, zone_of(space.view), rows
+    def __init__(self, corpus: Corpus, now: DateTime, rows: IntArray | None = None) -> None:
+        self._corpus, self._zone, self._rows = corpus, zone_of(corpus.view), rows
         self._scope = "of all" if rows is None else "of some"
         self.today = local(now, self._zone).days
         self.coming: Days = (self.today, self.today + _COMING_DAYS)
@@ -63,12 +63,12 @@ class Calendar:
     def days(self) -> FloatArray:
         """Return days since 1970 by row; NaN for rows without a time or outside the space."""
         if self._days is None:
-            space, kept = self._space, self._space.kept.setdefault("days", Kept(("at",)))
-            if space.corpus.visible is None:
-                self._days = kept.get(space.view, space.version.slots, self._read, self._zone)
+            corpus, cached = self._corpus, self._corpus.caches.setdefault("days", Cache(("at",)))
+            if corpus.index.visible is None:
+                self._days = cached.get(corpus.view, corpus.version.slots, self._read, self._zone)
             else:
-                self._days, rows = np.full(space.version.count, np.nan), space.corpus.rows()
-                self._days[rows] = kept.get(space.view, space.version.slots.take(rows), self._read, self._zone)
+                self._days, rows = np.full(corpus.version.count, np.nan), corpus.index.rows()
+                self._days[rows] = cached.get(corpus.view, corpus.version.slots.take(rows), self._read, self._zone)
         return self._days
 
     def _read(self, slots: IntArray) -> FloatArray:
@@ -76,13 +76,13 @@ class Calendar:
         for start in range(0, len(slots), _STEP_ROWS):
             check_cancelled()
             some = slice(start, start + _STEP_ROWS)
-            days[some] = _local_days(self._space.view.property(Element.NODE, slots[some], "at"), self._zone)
+            days[some] = _local_days(self._corpus.view.property(Element.NODE, slots[some], "at"), self._zone)
         return days
 
     def _read_referred(self, slots: IntArray) -> NDArray[np.float32]:
         """Return the first and last days of ``refers_to``, with shape (slots, ``REFERRED_MAX``, 2); NaN for none."""
         table = np.full((len(slots), REFERRED_MAX, 2), np.nan, np.float32)
-        for place, periods in enumerate(paced(self._space.view.property(Element.NODE, slots, "refers_to").values())):
+        for place, periods in enumerate(paced(self._corpus.view.property(Element.NODE, slots, "refers_to").values())):
             if type(periods) is list:
                 with suppress(ValueError, TypeError):  # plain MemQL may have written anything
                     for number, period in enumerate(periods[:REFERRED_MAX]):
@@ -97,7 +97,7 @@ class Calendar:
         """Return the node id and the first day of each memory that refers to these days or recurs then, by day."""
         rows, starts, shares = self._occurrences(days, with_weekly)
         is_within = shares >= WITHIN
-        nodes = self._space.view.ids(Element.NODE, self._space.version.slots.take(rows[is_within])).tolist()
+        nodes = self._corpus.view.ids(Element.NODE, self._corpus.version.slots.take(rows[is_within])).tolist()
         first_days: dict[int, int] = {}
         for day, node in sorted(zip(starts[is_within].tolist(), nodes, strict=True)):
             first_days.setdefault(node, day)
@@ -127,12 +127,12 @@ class Calendar:
     @cached_property
     def _named(self) -> _Periods:
         """The periods in ``refers_to``, by ascending row."""
-        space = self._space
-        if "refers_to" not in space.view.property_keys():
+        corpus = self._corpus
+        if "refers_to" not in corpus.view.property_keys():
             return _periods([], [])
-        kept = space.kept.setdefault(f"referred {self._scope}", Kept(("refers_to",)))
-        rows = space.corpus.rows() if self._rows is None else self._rows
-        table = kept.get(space.view, space.version.slots.take(rows), self._read_referred)
+        cached = corpus.caches.setdefault(f"referred {self._scope}", Cache(("refers_to",)))
+        rows = corpus.index.rows() if self._rows is None else self._rows
+        table = cached.get(corpus.view, corpus.version.slots.take(rows), self._read_referred)
         named = (~np.isnan(table[:, 0, 0])).nonzero()[0]  # few have a first period
         rows, table = rows.take(named), table.take(named, axis=0)
         places, numbers = (~np.isnan(table[:, :, 0])).nonzero()
@@ -142,19 +142,19 @@ class Calendar:
     @cached_property
     def _recurring(self) -> dict[Weekly | Yearly, list[int]]:
         """The rows that recur, by their day. They are read from the texts, so memories of any release have them."""
-        space = self._space
+        corpus = self._corpus
 
         def read(slots: IntArray) -> NDArray[np.object_]:
-            texts = paced(space.view.property(Element.NODE, slots, "content").values())
+            texts = paced(corpus.view.property(Element.NODE, slots, "content").values())
             each = (recurrences(text) if type(text) is str else () for text in texts)
             return np.fromiter(each, np.object_, len(slots))
 
-        corpus, signs = space.corpus, list(dict.fromkeys(space.reader.settings.analyze(SIGNS)))
-        rows = distinct(corpus.containing(corpus.bounds(corpus.tokens(signs)))[1].astype(np.int64))
+        index, signs = corpus.index, list(dict.fromkeys(corpus.reader.settings.analyze(SIGNS)))
+        rows = distinct(index.containing(index.bounds(index.tokens(signs)))[1].astype(np.int64))
         if self._rows is not None:
             rows = rows.compress(among(rows, self._rows))
-        kept = space.kept.setdefault(f"recurring {self._scope}", Kept(("content",)))
-        table = kept.get(space.view, space.version.slots.take(rows), read)
+        cached = corpus.caches.setdefault(f"recurring {self._scope}", Cache(("content",)))
+        table = cached.get(corpus.view, corpus.version.slots.take(rows), read)
         found: dict[Weekly | Yearly, list[int]] = {}
         for place in checked(table.nonzero()[0].tolist()):
             for recurrence in table[place]:

@@ -20,11 +20,11 @@ from memoradb.core.pieces import checked
 from memoradb.storage.text.corpus import Postings
 
 from ..model.conversation import DIALOGUES, Kind, Part, role_of
+from .cache import Cache
+from .corpus import Corpus, Passage, among
 from .everyday import FILLER_TERMS
 from .filters import Filter, passing
-from .kept import Kept
 from .patterns import objects
-from .space import Passage, Space, among
 
 if TYPE_CHECKING:
     from .ranking import Hit
@@ -39,29 +39,29 @@ _SENTENCE: Final = re.compile(r"(?:[^\n.!?\u3002\uff1f]|[.!?](?=\w))+[.!?\u3002\
 _OTHER, _PROMPT, _REPLY, _NOT_FINAL = range(4)
 
 
-def coding_turns(space: Space) -> CodingTurns | None:
+def coding_turns(corpus: Corpus) -> CodingTurns | None:
     """Return the turns of a space's coding sessions, or None if it has none."""
-    if not any(speaker in ("user", "assistant") for speaker, _ in space.voices.values()):
+    if not any(speaker in ("user", "assistant") for speaker, _ in corpus.voices.values()):
         return None
 
     def read(slots: IntArray) -> IntArray:
-        messages = space.messages_in(slots)
+        messages = corpus.messages_in(slots)
         is_each = [~messages.are_in(Kind.CODING), messages.are(Part.PROMPT), messages.are(Part.REPLY)]
         is_each.append(messages.are(Part.UNFINISHED, Part.NARRATION))
         return np.select(is_each, [_OTHER, _PROMPT, _REPLY, _NOT_FINAL], _OTHER)
 
-    kept = space.kept.setdefault("coding parts", Kept(("message", "branch")))
-    parts = kept.get(space.view, space.version.slots, read)
-    return CodingTurns(space, parts) if parts.any() else None
+    cached = corpus.caches.setdefault("coding parts", Cache(("message", "branch")))
+    parts = cached.get(corpus.view, corpus.version.slots, read)
+    return CodingTurns(corpus, parts) if parts.any() else None
 
 
 class CodingTurns:
     """Ranks the messages of coding sessions. ``parts`` has an entry for each row of the index."""
 
-    def __init__(self, space: Space, parts: IntArray) -> None:
-        links = space.reader.links()
+    def __init__(self, corpus: Corpus, parts: IntArray) -> None:
+        links = corpus.reader.links()
         assert links is not None, "the index of memories has neighbours"
-        self._space, self._links, self._slots = space, links, space.version.slots
+        self._corpus, self._links, self._slots = corpus, links, corpus.version.slots
         self._parts = np.append(parts, _OTHER)  # the spare entry is for the missing neighbour, -1
 
     def are_captured(self, rows: IntArray) -> BoolArray:
@@ -76,7 +76,7 @@ class CodingTurns:
         """Return the ``captured`` component."""
         parts, last = self._parts.take(rows), self._links.last.take(self._slots.take(rows))
         is_answered = self._parts.take(self._links.after.take(last)) >= _REPLY
-        is_short = self._space.version.columns["stop"].take(last) < ACKNOWLEDGEMENT_MAX
+        is_short = self._corpus.version.columns["stop"].take(last) < ACKNOWLEDGEMENT_MAX
         is_each = [parts == _OTHER, parts == _PROMPT, parts == _NOT_FINAL, is_short]
         return np.select(is_each, [0.0, np.where(is_answered, PROMPT, UNANSWERED), NARRATION, ACKNOWLEDGEMENT], ANSWER)
 
@@ -101,7 +101,7 @@ class CodingTurns:
             quotable: what a message must pass to be quoted.
             wanted: what it must also pass to be a result.
         """
-        texts, found = _Texts(self._space, hits, terms, quotable), dict[int, "Hit"]()
+        texts, found = _Texts(self._corpus, hits, terms, quotable), dict[int, "Hit"]()
         orders: list[Hit] = []
         for hit, turn in zip(checked(hits), texts.turns, strict=True):
             if len(found) == k:
@@ -127,7 +127,7 @@ class CodingTurns:
         reply = texts.passage(turn.reply, wanted)
         if reply is None or self._part(turn.reply) != _REPLY or (texts.states(turn) and not is_corrected):
             return hit
-        session = self._space.messages_in(np.array([turn.reply])).sessions.item()  # a recurring prompt's is another
+        session = self._corpus.messages_in(np.array([turn.reply])).sessions.item()  # a recurring prompt's is another
         why = "; ".join(filter(None, (STANDS_FOR, hit.why))) if hit.parts else hit.why
         return replace(hit, slot=turn.reply, session=session, passage=reply, why=why, has_lapsed=False)
 
@@ -135,11 +135,11 @@ class CodingTurns:
         return self._parts.item(self._links.last.item(slot))
 
 
-def with_quotes(space: Space, hits: list[Hit], terms: Sequence[Postings], quotable: list[Filter]) -> list[Hit]:
+def with_quotes(corpus: Corpus, hits: list[Hit], terms: Sequence[Postings], quotable: list[Filter]) -> list[Hit]:
     """Add the rest of its turn to each hit in a dialogue, as far as that passes the filters."""
-    if not hits or not any(role_of(*voice) == "assistant" for voice in space.voices.values()):
+    if not hits or not any(role_of(*voice) == "assistant" for voice in corpus.voices.values()):
         return hits
-    texts, quoted = _Texts(space, hits, terms, quotable), list["Hit"]()
+    texts, quoted = _Texts(corpus, hits, terms, quotable), list["Hit"]()
     for hit, turn in zip(checked(hits), texts.turns, strict=True):
         if turn is None:
             quoted.append(hit)
@@ -162,10 +162,10 @@ class _Turn(NamedTuple):
 class _Texts:
     """Reads the turns of some hits together, and chooses passages of their messages for one question."""
 
-    def __init__(self, space: Space, hits: Sequence[Hit], terms: Sequence[Postings], quotable: list[Filter]) -> None:
-        self._space = space
-        self._rarity = {term.name: float(space.rarity(term.documents)) for term in terms}
-        messages = space.messages_in(np.array([hit.slot for hit in hits], np.int64))
+    def __init__(self, corpus: Corpus, hits: Sequence[Hit], terms: Sequence[Postings], quotable: list[Filter]) -> None:
+        self._corpus = corpus
+        self._rarity = {term.name: float(corpus.rarity(term.documents)) for term in terms}
+        messages = corpus.messages_in(np.array([hit.slot for hit in hits], np.int64))
         is_prompt = messages.are(Part.PROMPT)
         in_turn = messages.are_in(*DIALOGUES) & messages.are() & ~messages.are(Part.REMARK)
         prompts = np.where(is_prompt, messages.slots, messages.prompts())
@@ -173,13 +173,13 @@ class _Texts:
         slots = np.where(in_turn, [prompts, replies, messages.of(np.where(in_turn, replies, -1)).follow_ups()], -1)
         self.turns = [_Turn(*turn) if max(turn) >= 0 else None for turn in slots.T.tolist()]
 
-        rows = passing(space.rows_of(distinct(slots[slots >= 0]))[1], quotable)
+        rows = passing(corpus.rows_of(distinct(slots[slots >= 0]))[1], quotable)
         covered = np.zeros(len(rows))
         for term in checked(terms):
             covered += self._rarity[term.name] * among(rows, term.rows)
         self._passages: dict[int, dict[int, float]] = {}
         """By slot, how much of the question each row covers."""
-        for slot, row, share in zip(space.version.slots.take(rows).tolist(), rows.tolist(), covered, strict=True):
+        for slot, row, share in zip(corpus.version.slots.take(rows).tolist(), rows.tolist(), covered, strict=True):
             self._passages.setdefault(slot, {})[row] = share
 
     def has(self, slot: int) -> bool:
@@ -188,21 +188,21 @@ class _Texts:
 
     def beginning(self, slot: int) -> Passage | None:
         """Return a message's first passage."""
-        return self._space.passage(min(self._passages[slot])) if self.has(slot) else None
+        return self._corpus.passage(min(self._passages[slot])) if self.has(slot) else None
 
     def passage(self, slot: int, filters: list[Filter] | None = None) -> Passage | None:
         """Return the first of a message's passages that cover most of the question, if it passes further filters."""
         if not self.has(slot):
             return None
         row = max(self._passages[slot], key=self._passages[slot].__getitem__)
-        return self._space.passage(row) if not filters or len(passing(np.array([row]), filters)) else None
+        return self._corpus.passage(row) if not filters or len(passing(np.array([row]), filters)) else None
 
     def states(self, turn: _Turn) -> bool:
         """Return whether a sentence of a prompt adds to the question, and covers more of it than the reply does."""
         passage = self.passage(turn.prompt)
         answered = max(self._passages.get(turn.reply, {}).values(), default=0.0)
         for sentence in _SENTENCE.findall(passage.text if passage else ""):
-            terms = set(self._space.reader.settings.analyze(sentence))
+            terms = set(self._corpus.reader.settings.analyze(sentence))
             covered = sum(rarity for term, rarity in self._rarity.items() if term in terms)
             adds = terms - self._rarity.keys() - FILLER_TERMS
             if covered > answered + 1e-9 and adds and not sentence.endswith(("?", "\uff1f")):

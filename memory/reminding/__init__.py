@@ -4,7 +4,7 @@ It is offered the memories that were stored on purpose, and the ``threads`` of o
 never offered alone, because a model may obey an old order, or follow a plan that the user refused.
 
 - ``prompts`` finds a prompt's prose and pasted errors.
-- ``stored`` and ``notes`` decide which memories and threads fit a prompt, and ``actions`` which rules a tool call gets.
+- ``stored`` and ``earlier`` decide which memories and threads fit a prompt, and ``actions`` a tool call's rules.
 - ``standing`` selects what holds whatever the task is, ``repeats`` counts it once, and ``briefing`` shares the budget.
 - ``offer`` assembles the text within a budget. ``reminders`` puts these together.
 """

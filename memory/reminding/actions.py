@@ -18,10 +18,10 @@ from memoradb.storage.view import Element
 
 from ..call import Call
 from ..model.status import has_status
+from ..recall.corpus import Corpus
 from ..recall.everyday import COMMON, FILLER
-from ..recall.space import Space
 from ..search.hits import HIT, whole
-from .offer import Ground, Offer, Situation
+from .offer import Offer, Reason, Workspace
 
 RULES_MAX: Final = 2
 TEXT_BYTES_MAX: Final = 1_300
@@ -29,7 +29,7 @@ READ_MAX: Final = 4_000
 """Characters read of a command, and of a memory."""
 CANDIDATES_MAX: Final = 1_000
 
-_RULES: Final = Ground("these rules about what was just run or edited", "a rule that names this command or file")
+_RULES: Final = Reason("these rules about what was just run or edited", "a rule that names this command or file")
 _IS_APPROVED: Final = "(m.distilled IS NULL OR m.source = 'human_curation')"
 """A memory that no model distilled, or that the user has approved since."""
 
@@ -62,18 +62,18 @@ _EVERYDAY: Final = frozenset(f"{COMMON} {FILLER}".split())
 
 
 def add_named_rules(
-    call: Call, space: Space, situation: Situation, offer: Offer, command: str, files: Sequence[str]
+    call: Call, corpus: Corpus, workspace: Workspace, offer: Offer, command: str, files: Sequence[str]
 ) -> tuple[str, list[str]]:
     """Add the rules that name a shell command or edited files. Return the words and files that they name."""
     commands = list(_simple_commands(command))
-    terms = space.reader.settings.analyze(" ".join([*(" ".join(words[:2]) for words in commands), *files]))
+    terms = corpus.reader.settings.analyze(" ".join([*(" ".join(words[:2]) for words in commands), *files]))
     slots: dict[int, None] = {}
-    for postings in sorted(space.corpus.postings(list(dict.fromkeys(terms))), key=lambda found: len(found.rows)):
-        rows = situation.standing(space, postings.rows)
-        slots.update(dict.fromkeys(space.version.slots.take(rows).tolist()))
+    for postings in sorted(corpus.index.postings(list(dict.fromkeys(terms))), key=lambda found: len(found.rows)):
+        rows = workspace.standing(corpus, postings.rows)
+        slots.update(dict.fromkeys(corpus.version.slots.take(rows).tolist()))
     if not slots:
         return "", []
-    nodes = space.view.ids(Element.NODE, np.array(list(slots)[:CANDIDATES_MAX], np.int64)).tolist()
+    nodes = corpus.view.ids(Element.NODE, np.array(list(slots)[:CANDIDATES_MAX], np.int64)).tolist()
     statement = _CANDIDATES.format(active=has_status(call, ["active"]), approved=_IS_APPROVED, hit=HIT)
     chosen, named_commands, named_files = [], list[str](), list[str]()
     for is_standing, *fields in call.rows(statement, nodes=nodes):

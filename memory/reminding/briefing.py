@@ -10,29 +10,29 @@ from typing import Final, NamedTuple
 from ..call import Call
 from ..local_time import local
 from ..model.visibility import count_hidden
-from ..recall.space import Space
+from ..recall.corpus import Corpus
 from ..search.hits import Found
 from ..text.dates import date_of
-from .notes import Notes
-from .offer import Ground, Offer, Situation, heading_bytes, line_bytes
+from .earlier import EarlierThreads
+from .offer import Offer, Reason, Workspace, heading_bytes, line_bytes
 from .standing import Part, Standing
 
-NOTES_MAX: Final = 3
+THREADS_MAX: Final = 3
 LINES_MAX: Final = 8
 """The lines of medium importance with which a part takes turns. Its further ones get the room that is left."""
-NOTES_SHARE: Final = 0.4
+THREADS_SHARE: Final = 0.4
 """The largest part of the budget that is kept for threads."""
 PINNED_SHARE: Final = 0.75
 """Pinned memories take this much of the budget first. Beyond it, they take turns with the other parts."""
-STOPPED: Final = Ground("where other sessions stopped, newest first", "where another session stopped")
+STOPPED: Final = Reason("where other sessions stopped, newest first", "where another session stopped")
 
 _REMARK_BYTES: Final = 110
 _REVIEW: Final = "`memoradb memory review`"
 _STANDING: Final = "these standing facts and preferences"
-_PINNED: Final = Ground(_STANDING, "pinned")
-_PERSON: Final = Ground(_STANDING, "important, or about you")
-_PREFERENCES: Final = Ground(_STANDING, "a preference or rule")
-_PROJECT: Final = Ground("this about the project", "a rule, decision or fact of this project")
+_PINNED: Final = Reason(_STANDING, "pinned")
+_PERSON: Final = Reason(_STANDING, "important, or about you")
+_PREFERENCES: Final = Reason(_STANDING, "a preference or rule")
+_PROJECT: Final = Reason("this about the project", "a rule, decision or fact of this project")
 
 
 class _Round(IntEnum):
@@ -45,36 +45,36 @@ class _Round(IntEnum):
 
 
 class _Line(NamedTuple):
-    ground: Ground
+    reason: Reason
     memory: Found
     round: _Round = _Round.BEST
 
 
-def brief(call: Call, space: Space, situation: Situation, offer: Offer, budget_bytes: int) -> None:
+def brief(call: Call, corpus: Corpus, workspace: Workspace, offer: Offer, budget_bytes: int) -> None:
     """Add the briefing to an offer."""
     arrivals = call.state.engine.arrivals
     if budget_bytes > 4 * _REMARK_BYTES and arrivals and (notice := arrivals.notice()):
         offer.remark(f"that {notice}")
-    if budget_bytes > 4 * _REMARK_BYTES and (hidden := count_hidden(call, situation.spaces)):
+    if budget_bytes > 4 * _REMARK_BYTES and (hidden := count_hidden(call, workspace.spaces)):
         offer.remark(f"that hidden memories ({hidden}) wait for the user to erase or revive them: {_REVIEW}")
-    stopped = list(islice(Notes(call, space, situation).on_branch(), NOTES_MAX))
-    reserved = min(int(budget_bytes * NOTES_SHARE), sum(quote.size_bytes + _REMARK_BYTES for quote in stopped))
-    standing = Standing(call, space, situation, approved_only=False)
+    stopped = list(islice(EarlierThreads(call, corpus, workspace).on_branch(), THREADS_MAX))
+    reserved = min(int(budget_bytes * THREADS_SHARE), sum(quote.size_bytes + _REMARK_BYTES for quote in stopped))
+    standing = Standing(call, corpus, workspace, approved_only=False)
     pinned, due = standing.pinned(), standing.due()
     today = date_of(local(call.now, call.zone).days)
     parts = [
         (_PERSON, standing.person(with_profile=True)),
         (_PREFERENCES, standing.preferences()),
         (_PROJECT, standing.project()),
-        (Ground(f"what is due or coming up, as of {today:%A} {today}", "due or coming up"), due),
+        (Reason(f"what is due or coming up, as of {today:%A} {today}", "due or coming up"), due),
     ]
     _add(offer, pinned, parts, budget_bytes - reserved)
-    offer.add_threads(STOPPED, stopped, NOTES_MAX, budget_bytes)
+    offer.add_threads(STOPPED, stopped, THREADS_MAX, budget_bytes)
 
 
-def brief_subagent(call: Call, space: Space, situation: Situation, offer: Offer, budget_bytes: int) -> None:
+def brief_subagent(call: Call, corpus: Corpus, workspace: Workspace, offer: Offer, budget_bytes: int) -> None:
     """Add only what a task must respect. Nothing is unapproved, since no user is there to correct it."""
-    standing = Standing(call, space, situation, approved_only=True)
+    standing = Standing(call, corpus, workspace, approved_only=True)
     pinned = standing.pinned()
     parts = [
         (_PERSON, standing.person(with_profile=False)),
@@ -84,15 +84,15 @@ def brief_subagent(call: Call, space: Space, situation: Situation, offer: Offer,
     _add(offer, pinned, parts, budget_bytes)
 
 
-def _add(offer: Offer, pinned: Part, parts: list[tuple[Ground, Part]], until_bytes: int) -> None:
+def _add(offer: Offer, pinned: Part, parts: list[tuple[Reason, Part]], until_bytes: int) -> None:
     """Add the lines that fit, and say how many do not."""
     pins = [_Line(_PINNED, memory) for memory in pinned.memories if not offer.has_given(memory)]
-    others = [list(_lines(offer, ground, part)) for ground, part in parts]
+    others = [list(_lines(offer, reason, part)) for reason, part in parts]
     chosen = _fitting(pins, others, until_bytes - offer.size_bytes - _REMARK_BYTES)
     for lines in (pins, *others):
         for line in lines:
             if line.memory.id in chosen:
-                offer.add(line.ground, [line.memory], 1, until_bytes)
+                offer.add(line.reason, [line.memory], 1, until_bytes)
 
     def count_left(part: Part) -> int:
         return part.further + sum(not offer.has_given(memory) for memory in part.memories)
@@ -104,23 +104,23 @@ def _add(offer: Offer, pinned: Part, parts: list[tuple[Ground, Part]], until_byt
         offer.remark(f"{left} more that did not fit{of_them}, which recall finds")
 
 
-def _lines(offer: Offer, ground: Ground, part: Part) -> Iterator[_Line]:
+def _lines(offer: Offer, reason: Reason, part: Part) -> Iterator[_Line]:
     ordinary = 0
     for memory in part.memories:
         if offer.has_given(memory):
             continue
         if memory.id in part.important:
-            yield _Line(ground, memory)
+            yield _Line(reason, memory)
             continue
         ordinary += 1
         if ordinary > LINES_MAX and memory.id in part.imported:
             continue
         if memory.id in part.spare:
-            yield _Line(ground, memory, _Round.SPARE)
+            yield _Line(reason, memory, _Round.SPARE)
         elif ordinary <= LINES_MAX:
-            yield _Line(ground, memory)
+            yield _Line(reason, memory)
         else:
-            yield _Line(ground, memory, _Round.REST_OF_PROJECT if ground == _PROJECT else _Round.REST)
+            yield _Line(reason, memory, _Round.REST_OF_PROJECT if reason == _PROJECT else _Round.REST)
 
 
 def _fitting(pins: list[_Line], others: list[list[_Line]], room_bytes: int) -> set[str]:
@@ -129,7 +129,7 @@ def _fitting(pins: list[_Line], others: list[list[_Line]], room_bytes: int) -> s
 
     def take(line: _Line, limit_bytes: float) -> bool:
         nonlocal size_bytes
-        about = line.ground.about
+        about = line.reason.about
         needed = line_bytes(line.memory) + (0 if about in headings else heading_bytes(about))
         if size_bytes + needed > limit_bytes:
             return False

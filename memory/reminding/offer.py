@@ -15,7 +15,7 @@ from memoradb.core.repository import Place
 from ..activity.conversations import Conversation
 from ..call import Call
 from ..model.headings import own_text
-from ..recall.space import Space
+from ..recall.corpus import Corpus
 from ..search.hits import Found
 from ..search.lines import Excerpt, Quotation, line_of
 from ..text.secrets import without_secrets
@@ -27,7 +27,7 @@ POSTPONED: Final = "that changes from another machine are being applied; memorie
 LINE_BYTES_MAX: Final = 1_150
 
 
-class Situation(NamedTuple):
+class Workspace(NamedTuple):
     """Where a model works."""
 
     spaces: list[str]
@@ -42,29 +42,29 @@ class Situation(NamedTuple):
         """Whether the project is a git repository, and not a plain folder."""
         return Place(tuple(self.projects), self.branch or "").is_repository
 
-    def offers(self, space: Space, rows: IntArray) -> BoolArray:
+    def offers(self, corpus: Corpus, rows: IntArray) -> BoolArray:
         """Return a mask of the passages that may be offered here unasked, as far as their place decides that."""
-        holds = space.hold_in(rows, self.projects) if space.has_projects else np.ones(len(rows), np.bool_)
+        holds = corpus.hold_in(rows, self.projects) if corpus.has_projects else np.ones(len(rows), np.bool_)
         if self.is_repository:  # what is typed here goes to an employer's provider, and colleagues may read along
-            general = (space.in_projects(rows, [None]) if space.has_projects else holds).nonzero()[0]
-            archive = general.compress(space.messages(rows.take(general)).are_archive())
-            holds[archive] = _are_pinned(space, rows.take(archive))
+            general = (corpus.in_projects(rows, [None]) if corpus.has_projects else holds).nonzero()[0]
+            archive = general.compress(corpus.messages(rows.take(general)).are_archive())
+            holds[archive] = _are_pinned(corpus, rows.take(archive))
         return holds
 
-    def standing(self, space: Space, rows: IntArray) -> IntArray:
+    def standing(self, corpus: Corpus, rows: IntArray) -> IntArray:
         """Return the passages that may be a rule here, or enter the briefing."""
-        rows = rows.compress(self.offers(space, rows))
-        messages = space.messages(rows)
-        return rows.compress((messages.may_stand() & ~messages.are_excluded()) | _are_pinned(space, rows))
+        rows = rows.compress(self.offers(corpus, rows))
+        messages = corpus.messages(rows)
+        return rows.compress((messages.may_stand() & ~messages.are_excluded()) | _are_pinned(corpus, rows))
 
 
-def _are_pinned(space: Space, rows: IntArray) -> BoolArray:
-    if "pinned" not in space.view.property_keys():
+def _are_pinned(corpus: Corpus, rows: IntArray) -> BoolArray:
+    if "pinned" not in corpus.view.property_keys():
         return np.zeros(len(rows), np.bool_)
-    return space.of_all_rows("pinned").take(rows).astype(np.bool_)
+    return corpus.of_all_rows("pinned").take(rows).astype(np.bool_)
 
 
-class Ground(NamedTuple):
+class Reason(NamedTuple):
     """Why some memories are given."""
 
     about: str
@@ -98,7 +98,7 @@ class Offer:
 
     def add(
         self,
-        ground: Ground,
+        reason: Reason,
         memories: Iterable[Found],
         count_max: int,
         until_bytes: int,
@@ -118,8 +118,8 @@ class Offer:
                 break
             section = section_of.get(memory.id)
             if memory.why and not self.has_given(memory):
-                self._why[memory.id] = f"{ground.why}; {memory.why}"
-            if section and self.add_threads(ground, [_quotation(section)], 1, until_bytes):
+                self._why[memory.id] = f"{reason.why}; {memory.why}"
+            if section and self.add_threads(reason, [_quotation(section)], 1, until_bytes):
                 count += 1
             elif not self.has_given(memory):
                 later = memory.followed_by
@@ -127,26 +127,26 @@ class Offer:
                     memory = replace(memory, outdated_by=memory.outdated_by or later)
                 answer = answer_to(memory)
                 both = [memory, answer] if answer and not self.has_given(answer) else [memory]
-                count += self._append(ground, Quotation(list(map(_line, both)), both), until_bytes)
+                count += self._append(reason, Quotation(list(map(_line, both)), both), until_bytes)
         return count
 
-    def add_threads(self, ground: Ground, quotes: Iterable[Quotation], count_max: int, until_bytes: int) -> int:
+    def add_threads(self, reason: Reason, quotes: Iterable[Quotation], count_max: int, until_bytes: int) -> int:
         """Like ``add``, but for threads. One is left out if the model has had all that it quotes."""
         count, unread = 0, iter(quotes)
         while count < count_max and (quote := next(unread, None)):
             if not all(map(self.has_given, quote.messages)):
-                count += self._append(ground, quote, until_bytes)
+                count += self._append(reason, quote, until_bytes)
         return count
 
-    def _append(self, ground: Ground, quote: Quotation, until_bytes: int) -> bool:
-        heading = _heading(ground.about)
+    def _append(self, reason: Reason, quote: Quotation, until_bytes: int) -> bool:
+        heading = _heading(reason.about)
         lines = quote.lines if heading == self._heading else [heading, *quote.lines]
         size = self.size_bytes + sum(len(line.encode()) + 1 for line in lines)
         if size > until_bytes:
             return False
         for memory in quote.messages:
             self._given |= {memory.id: memory.content, _said(memory): ""}
-            self._why.setdefault(memory.id, ground.why)
+            self._why.setdefault(memory.id, reason.why)
         self._lines += lines
         self._heading, self.size_bytes = heading, size
         return True

@@ -20,16 +20,16 @@ from memoradb.storage.view import Element
 from ..call import Call
 from ..conflicts.updates import statement_of
 from ..graph.names import USER, speaker_of
+from ..recall.corpus import Corpus
 from ..recall.fading import FADED, strengths
 from ..recall.filters import have_lapsed, levels
 from ..recall.later import outdated
-from ..recall.space import Space
 from ..recall.times import Calendar
 from ..schema import IS_MEMORY, MEDIUM
 from ..search.hits import HIT, Found, whole
 from ..text.dates import date_of
 from .actions import is_strict
-from .offer import Situation
+from .offer import Workspace
 from .repeats import without_repeats
 
 SOON_DAYS: Final = 7
@@ -78,15 +78,15 @@ class Standing:
     distilled counts only once the user has approved or pinned it.
     """
 
-    def __init__(self, call: Call, space: Space, situation: Situation, approved_only: bool) -> None:
-        self._call, self._space = call, space
-        rows = situation.standing(space, space.corpus.rows_with("part", (0,)))
-        self._rows = rows = rows.compress(~have_lapsed(space, call, rows))
-        self._slots = space.version.slots.take(rows).astype(np.int64)
-        self._nodes = space.view.ids(Element.NODE, self._slots)
-        self._calendar = Calendar(space, call.now, rows)
+    def __init__(self, call: Call, corpus: Corpus, workspace: Workspace, approved_only: bool) -> None:
+        self._call, self._corpus = call, corpus
+        rows = workspace.standing(corpus, corpus.index.rows_with("part", (0,)))
+        self._rows = rows = rows.compress(~have_lapsed(corpus, call, rows))
+        self._slots = corpus.version.slots.take(rows).astype(np.int64)
+        self._nodes = corpus.view.ids(Element.NODE, self._slots)
+        self._calendar = Calendar(corpus, call.now, rows)
         self._days = np.nan_to_num(self._calendar.days().take(rows))
-        self._importance = levels(space.property(rows, "importance"))
+        self._importance = levels(corpus.property(rows, "importance"))
         self._is_important = self._importance > MEDIUM
         self._is_general = ~self._have("project")
         self._is_imported = self._have("source", "memory_transfer")
@@ -94,9 +94,9 @@ class Standing:
         self._is_pinned = self._have("pinned", True)
         self._is_free = self._may_stand(approved_only) & ~self._is_pinned
         """The memories that may be in a part, and are in none yet."""
-        self._is_off_duty = self._is_general & ~self._is_important & situation.is_repository
+        self._is_off_duty = self._is_general & ~self._is_important & workspace.is_repository
         """The memories that may well have nothing to do with the work in a repository."""
-        if situation.is_repository:  # colleagues may see the session, or what is written in it
+        if workspace.is_repository:  # colleagues may see the session, or what is written in it
             self._is_free &= ~self._have("personal", True)
 
     def pinned(self) -> Part:
@@ -122,7 +122,7 @@ class Standing:
         is_routine = self._among(coming.keys() - rare.keys()) & ~self._is_important
         events, routines = (dated.compress(mask.take(dated)) for mask in (~is_routine, is_routine))
         # A routine that nobody has repeated for so long may well have ended.
-        routines = routines.compress(strengths(self._space.view, self._slots.take(routines), today) >= FADED)
+        routines = routines.compress(strengths(self._corpus.view, self._slots.take(routines), today) >= FADED)
         return self._part([events, intentions, routines], is_routine & self._is_off_duty, days=coming)
 
     def person(self, with_profile: bool) -> Part:
@@ -151,7 +151,7 @@ class Standing:
         is_read = (self._is_free | self._is_pinned) & self._is_general
         each = [self._judged(is_read & self._say(word), _names_user) for word in _NAMING_WORDS]
         places = np.concatenate(each)
-        texts = self._space.property(self._rows.take(places), "content").values()
+        texts = self._corpus.property(self._rows.take(places), "content").values()
         return places, {_name_in(str(text)).lower() for text in texts}
 
     def preferences(self) -> Part:
@@ -175,7 +175,7 @@ class Standing:
         is_unapproved = self._is_distilled & ~self._have("source", "human_curation")
         if is_unapproved.any() and not approved_only:
             is_unapproved &= ~self._among(node for (node,) in self._call.rows(_FROM_USER))
-        is_firm = self._space.have_status(self._rows, ["active"]) & (self._importance >= MEDIUM)
+        is_firm = self._corpus.have_status(self._rows, ["active"]) & (self._importance >= MEDIUM)
         return is_firm & ~is_unapproved
 
     def _part(
@@ -211,7 +211,7 @@ class Standing:
         return dict(by_id[id] for id in ids if id in by_id)
 
     def _later(self, memories: list[Found]) -> dict[str, str]:
-        return outdated(self._call, self._space, [memory.id for memory in memories]) if memories else {}
+        return outdated(self._call, self._corpus, [memory.id for memory in memories]) if memories else {}
 
     def _rules_first(self, is_chosen: BoolArray, *comes_later: BoolArray) -> IntArray:
         is_rule = np.zeros(len(self._rows), np.bool_)
@@ -233,10 +233,10 @@ class Standing:
 
     def _judged(self, is_chosen: BoolArray, test: Callable[[str, str], bool]) -> IntArray:
         """Return those of the best places of a mask whose text and speaker pass a test."""
-        space, places = self._space, self._best(is_chosen)[:JUDGED_MAX]
+        corpus, places = self._corpus, self._best(is_chosen)[:JUDGED_MAX]
         rows = self._rows.take(places)
-        texts, groups = space.property(rows, "content").values(), space.group_of(rows).tolist()
-        speakers = (speaker_of(*space.voices[group]) for group in groups)
+        texts, groups = corpus.property(rows, "content").values(), corpus.group_of(rows).tolist()
+        speakers = (speaker_of(*corpus.voices[group]) for group in groups)
         passes = [isinstance(text, str) and test(text, speaker) for text, speaker in zip(texts, speakers, strict=True)]
         return places.compress(np.array(passes, np.bool_))
 
@@ -249,24 +249,24 @@ class Standing:
     def _have(self, key: str, *values: object) -> BoolArray:
         """Return a mask of the memories whose property has one of some values, or any if none is given."""
         found = np.zeros(len(self._rows), np.bool_)
-        if key not in self._space.view.property_keys():
+        if key not in self._corpus.view.property_keys():
             return found
         if not values:
-            nulls = self._space.property(self._rows, key).nulls()
+            nulls = self._corpus.property(self._rows, key).nulls()
             return ~found if nulls is None else ~nulls
-        stored = self._space.of_all_rows(key).take(self._rows)
+        stored = self._corpus.of_all_rows(key).take(self._rows)
         for value in values:
             found |= stored == value
         return found
 
     def _are(self, *labels: str) -> BoolArray:
-        return np.logical_or.reduce([self._space.view.has_label(self._slots, label) for label in labels])
+        return np.logical_or.reduce([self._corpus.view.has_label(self._slots, label) for label in labels])
 
     def _say(self, words: str) -> BoolArray:
         """Return a mask of the memories whose first passage has one of some words."""
-        space = self._space
-        found = np.zeros(space.version.count, np.bool_)
-        for postings in space.corpus.postings(space.reader.settings.analyze(words)):
+        corpus = self._corpus
+        found = np.zeros(corpus.version.count, np.bool_)
+        for postings in corpus.index.postings(corpus.reader.settings.analyze(words)):
             found[postings.rows] = True
         return found.take(self._rows)
 

@@ -13,18 +13,18 @@ from memoradb.storage.view import Element
 from ..call import Call
 from ..local_time import local
 from ..model.conversation import Kind
-from ..recall.chance import Searched
+from ..recall.baseline import Searched
+from ..recall.corpus import Corpus
 from ..recall.everyday import COMMON_TERMS, without_filler
 from ..recall.filters import Filter
 from ..recall.later import BEYOND, later_first, outdated
 from ..recall.question import Question, understand
 from ..recall.ranking import WEIGHTS, Hit, Ranking
-from ..recall.space import Space
 from ..recall.times import WITHIN, Calendar
 from ..schema import CLEAR_FIT, KNOWN_FIT
 from ..search.hits import Found, shown
 from ..text.dates import Days
-from .offer import Situation
+from .offer import Workspace
 
 SHARE_OF_BEST: Final = 0.3
 """Memories with less than this share of the best fit are left out."""
@@ -35,14 +35,14 @@ _WHAT: Final = re.compile(r"\b(?:what|which|any|summar|recap|wa[st]\b|qu[eé']|c
 
 
 class Stored:
-    """The memories that may be offered in a situation. The others do not even count towards how rare a word is."""
+    """The memories that may be offered in a workspace. The others do not even count towards how rare a word is."""
 
-    def __init__(self, call: Call, space: Space, situation: Situation) -> None:
-        self._call, self._space, self._projects = call, space, situation.projects
-        self._is_repository = situation.is_repository
-        self._offered = _offered(space, situation)
+    def __init__(self, call: Call, corpus: Corpus, workspace: Workspace) -> None:
+        self._call, self._corpus, self._projects = call, corpus, workspace.projects
+        self._is_repository = workspace.is_repository
+        self._offered = _offered(corpus, workspace)
         """None if that is the whole corpus."""
-        self._is_empty = not (self._offered.mask.any() if self._offered else space.corpus.size)
+        self._is_empty = not (self._offered.mask.any() if self._offered else corpus.index.size)
         self.fit_min = PERHAPS_BY_WORDS
         """The fit from which a memory is worth offering, given what ``fitting`` could compare."""
         self.dates: list[Days] = []
@@ -51,11 +51,11 @@ class Stored:
     def fitting(self, prompt: str, k: int) -> list[tuple[Found, float]]:
         """Return up to ``k`` memories in the order of their rank, each with its fit."""
         if self._is_empty:  # there may be threads
-            calendar = Calendar(self._space, self._call.now)
-            self._note_dates(understand(prompt, self._space, calendar))
+            calendar = Calendar(self._corpus, self._call.now)
+            self._note_dates(understand(prompt, self._corpus, calendar))
             return []
         offered = self._offered
-        ranking = Ranking(self._call, self._space, prompt, narrow=_topic, projects=self._projects, searched=offered)
+        ranking = Ranking(self._call, self._corpus, prompt, narrow=_topic, projects=self._projects, searched=offered)
         filters: list[Filter] = [offered.mask.take] if offered else []
         if ranking.asked.is_about_date:
             hits = ranking.best(k, filters).hits if self._note_dates(ranking.asked) else []
@@ -63,10 +63,10 @@ class Stored:
             if dated and max(self.dates)[1] >= local(self._call.now, self._call.zone).days:
                 # For a day to come, the later word matters even if it names another day or none.
                 dated = [replace(hit, parts={}) for hit in dated]
-            dated = later_first(self._call, self._space, dated, k + BEYOND, prompt, filters)
+            dated = later_first(self._call, self._corpus, dated, k + BEYOND, prompt, filters)
             return [(memory, 1.0) for memory in self._shown(1.0, dated)]
         hits = ranking.best(k + BEYOND, filters).hits if _has_topic(ranking.asked) else []
-        hits = later_first(self._call, self._space, hits, k, prompt, filters)
+        hits = later_first(self._call, self._corpus, hits, k, prompt, filters)
         hits = [hit for hit in hits if hit.match >= CLEAR_FIT or not self._is_discreet(hit.slot)]
         if not hits:
             return []
@@ -79,13 +79,13 @@ class Stored:
     def _shown(self, fit: float, hits: list[Hit]) -> list[Found]:
         """Read the hits, and mark all that are outdated. ``later_first`` searches only from the best few."""
         unmarked = [hit.passage.id for hit in hits if not hit.outdated_by]
-        later = outdated(self._call, self._space, unmarked) if unmarked else {}
+        later = outdated(self._call, self._corpus, unmarked) if unmarked else {}
         marked = [replace(hit, outdated_by=later.get(hit.passage.id, hit.outdated_by)) for hit in hits]
         return shown(self._call, fit, marked)
 
     def _is_discreet(self, slot: int) -> bool:
         """Return whether a memory needs a clear match: a personal one does where colleagues may read along."""
-        return self._is_repository and self._space.view.item(Element.NODE, slot, "personal") is True
+        return self._is_repository and self._corpus.view.item(Element.NODE, slot, "personal") is True
 
     def _note_dates(self, asked: Question) -> bool:
         """Set ``dates`` for "What did we do today?", but not for "Can you do it today?". Return whether it did."""
@@ -94,18 +94,18 @@ class Stored:
         return is_asked
 
 
-def _offered(space: Space, situation: Situation) -> Searched | None:
-    if not (space.has_projects or "Session" in space.view.labels()):
+def _offered(corpus: Corpus, workspace: Workspace) -> Searched | None:
+    if not (corpus.has_projects or "Session" in corpus.view.labels()):
         return None
-    every = space.corpus.rows()
-    rows = every.compress(situation.offers(space, every))
-    messages = space.messages(rows)
+    every = corpus.index.rows()
+    rows = every.compress(workspace.offers(corpus, every))
+    messages = corpus.messages(rows)
     rows = rows.compress(~(messages.are_in(Kind.CODING) | messages.are_excluded()))  # the first come as threads
-    if len(rows) == len(every) and not space.has_projects:
+    if len(rows) == len(every) and not corpus.has_projects:
         return None
-    offered = np.zeros(space.version.count, np.bool_)
+    offered = np.zeros(corpus.version.count, np.bool_)
     offered[rows] = True
-    return Searched(("stored", situation.is_repository, *situation.projects), offered)
+    return Searched(("stored", workspace.is_repository, *workspace.projects), offered)
 
 
 def _topic(asked: Question) -> Question:

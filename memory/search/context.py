@@ -131,16 +131,16 @@ def _in_sections(
 def _finder(call: Call, selection: Mapping[str, Any], spaces: list[str], here: list[str] | None) -> Finder:
     """Return a finder of the threads whose messages are selected."""
     # Imported lazily: these load NumPy, which code that only reads the declarations does not need.
+    from ..recall.corpus import Corpus
     from ..recall.filters import filters_of
-    from ..recall.space import Space
     from ..threads.finding import Finder
     from ..threads.turns import Turns
 
-    space = Space(call, spaces, CURRENT if _takes_threads(selection) else ())
-    filters = list(filters_of(space, selection))
+    corpus = Corpus(call, spaces, CURRENT if _takes_threads(selection) else ())
+    filters = list(filters_of(corpus, selection))
     if (project := selection.get("project")) is not None:
-        filters.append(partial(space.in_projects, projects=[present_name(call, project, spaces)]))
-    return Finder(Turns(call, space, filters), here or ())
+        filters.append(partial(corpus.in_projects, projects=[present_name(call, project, spaces)]))
+    return Finder(Turns(call, corpus, filters), here or ())
 
 
 def _takes_threads(selection: Mapping[str, Any]) -> bool:

@@ -20,8 +20,8 @@ from ..model.status import has_status
 from ..selection import check_period
 
 if TYPE_CHECKING:
+    from ..recall.corpus import Passage
     from ..recall.ranking import Hit
-    from ..recall.space import Passage
 
 
 class Quote(msgspec.Struct):
@@ -128,8 +128,8 @@ def whole(call: Call, rows: Iterable[tuple[Any, ...]], why: str) -> list[Found]:
     """Read the memories that a statement has chosen."""
     from memoradb.storage.view import Element
 
+    from ..recall.corpus import Passage
     from ..recall.ranking import Hit
-    from ..recall.space import Passage
 
     hits: list[Hit] = []
     for *ids, name, content in rows:

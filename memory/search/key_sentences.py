@@ -15,8 +15,8 @@ from typing import Final
 from memoradb.core.pieces import checked
 
 from ..call import Call
+from ..recall.corpus import Corpus
 from ..recall.everyday import FILLER
-from ..recall.space import Space
 from ..schema import CURRENT
 
 WHOLE_MAX: Final = 200
@@ -30,7 +30,7 @@ _BREAK: Final = re.compile(rf"\n|(?<=[\u3002\uff01\uff1f\u0964])|(?<=[.!?]){_NO_
 
 def extract(call: Call, space: str | None, texts: Sequence[tuple[str, int]], count: int) -> list[tuple[int, str]]:
     """Take texts with their importance. Return up to ``count`` sentences in order, each after its text's position."""
-    within = Space(call, space, CURRENT, noted=False)
+    within = Corpus(call, space, CURRENT, noted=False)
     analyze = within.reader.settings.analyze
     filler = {*analyze(FILLER), *(term for name, _ in within.voices.values() for term in analyze(name or ""))}
     sentences: list[tuple[int, str, set[str], float]] = []
@@ -41,7 +41,7 @@ def extract(call: Call, space: str | None, texts: Sequence[tuple[str, int]], cou
                 sentences.append((place, sentence, {*terms} - filler, worth))
     spread = Counter(term for _, term in {(place, term) for place, _, terms, _ in sentences for term in terms})
     names = sorted(spread)
-    postings = zip(names, within.corpus.postings(names), strict=True)
+    postings = zip(names, within.index.postings(names), strict=True)
     weights = {name: log1p(spread[name]) * float(within.rarity(found.documents)) for name, found in postings}
     chosen: list[int] = []
     for _ in range(count):

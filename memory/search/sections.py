@@ -19,12 +19,12 @@ from memoradb.storage.view import Element
 
 from ..call import Call
 from ..model.headings import SEPARATOR
+from ..recall.corpus import Corpus, Passage
 from ..recall.everyday import without_filler
 from ..recall.filters import Filter, filters_of
 from ..recall.outline import Entry, outline
 from ..recall.question import QUESTION_MAX, written
 from ..recall.ranking import Hit
-from ..recall.space import Passage, Space
 from ..schema import CURRENT
 from .hits import Found, Section, SectionItem, shown
 from .lines import Excerpt
@@ -97,7 +97,7 @@ class Sections:
     ) -> None:
         self._call, self._question, self._selection, self._is_discreet = call, question, selection, is_discreet
         self._outlines: dict[tuple[object, ...], tuple[list[Entry], dict[str, int]]] = {}
-        self._space = cache(lambda name: Space(call, name, CURRENT))
+        self._corpus_of = cache(lambda name: Corpus(call, name, CURRENT))
         self._asked = cache(self._asked_in)
         self._left = 0
 
@@ -162,11 +162,11 @@ class Sections:
         source = sources[0] if isinstance(sources, list) and sources else None
         key = (session, memory.space, memory.project, source)
         if key not in self._outlines:
-            space = self._space(memory.space)
-            filters: list[Filter] = [*filters_of(space, self._selection)]
-            if space.has_projects:
-                filters.append(partial(space.in_projects, projects=[memory.project, None]))
-            entries = outline(self._call, space, filters, space.view.slot_of_id(Element.NODE, session), source)
+            corpus = self._corpus_of(memory.space)
+            filters: list[Filter] = [*filters_of(corpus, self._selection)]
+            if corpus.has_projects:
+                filters.append(partial(corpus.in_projects, projects=[memory.project, None]))
+            entries = outline(self._call, corpus, filters, corpus.view.slot_of_id(Element.NODE, session), source)
             self._outlines[key] = entries, {entry.id: place for place, entry in enumerate(entries)}
         return self._outlines[key]
 
@@ -197,7 +197,7 @@ class Sections:
 
     def _asked_in(self, space: str | None, text: str) -> set[str]:
         """Return the terms of the question that a text has."""
-        words = written(tokens(text[:QUESTION_MAX]), self._space(space))
+        words = written(tokens(text[:QUESTION_MAX]), self._corpus_of(space))
         if text == self._question:
             return set(without_filler(words, text))
         return words.keys() & self._asked(space, self._question or "")

@@ -22,7 +22,7 @@ from ..schema import CURRENT
 
 if TYPE_CHECKING:
     from ..call import Call
-    from ..recall.space import Space
+    from ..recall.corpus import Corpus
 
 SIMILAR_MAX: Final = 3
 SAME_SCORE_MIN: Final = 0.35
@@ -81,14 +81,14 @@ def similar_to_each(
     # Imported lazily: code that only reads the declarations does not need NumPy.
     import numpy as np
 
+    from ..recall.corpus import Corpus
     from ..recall.likeness import alike
     from ..recall.meaning import ONLY_WORDS, Meaning, has_model
-    from ..recall.space import Space
 
-    within, found = Space(call, space, CURRENT, noted=False), list[list[Similar]]()
+    within, found = Corpus(call, space, CURRENT, noted=False), list[list[Similar]]()
     is_narrow = projects is not None and within.has_projects
     filters = [partial(within.hold_in, projects=projects or ())] if is_narrow else []
-    on_miss, questions = on_miss if within.corpus.size and has_model(call) else None, questions_of(call.state)
+    on_miss, questions = on_miss if within.index.size and has_model(call) else None, questions_of(call.state)
     for some in slices(asked, _TEXTS_A_STEP):
         texts = [list(dict.fromkeys(within.reader.settings.analyze(text[:TEXT_MAX]))) for text, _ in checked(some)]
         ranked = alike(within, texts, [(_CANDIDATES_IN_PROJECTS if is_narrow else 4) * limit for _, limit in some])
@@ -110,7 +110,7 @@ def similar_to_each(
 
 
 def _shown(
-    call: Call, within: Space, passages: list[tuple[int, float]], weights: dict[str, float], limit: int
+    call: Call, within: Corpus, passages: list[tuple[int, float]], weights: dict[str, float], limit: int
 ) -> list[Similar]:
     """Describe the first ``limit`` memories among ranked passages."""
     from memoradb.storage.view import Element
@@ -128,7 +128,7 @@ def _shown(
     return list(found.values())
 
 
-def _why(within: Space, text: str, weights: dict[str, float]) -> str:
+def _why(within: Corpus, text: str, weights: dict[str, float]) -> str:
     """Name the words of a text that have the highest weights."""
     from memoradb.storage.text.tokens import tokens
 

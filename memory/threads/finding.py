@@ -13,24 +13,24 @@ from memoradb.core.columns import BoolArray, FloatArray
 from ..embed.choice import questions_of
 from ..model.conversation import Kind
 from ..model.typed import PASTED
-from ..recall.chance import Searched
+from ..recall.baseline import Searched
 from ..recall.fit import Nearness
 from ..recall.meaning import Meaning
 from ..schema import CLEAR_FIT
 from ..search.hits import Found
 from ..search.lines import Quotation
 from .excerpts import PASSAGE_CHARACTERS, shortened
-from .matching import Match, is_telling
+from .matching import Match, is_informative
 from .quoting import Thread
 from .reading import Reader, messages_of
 from .turns import DAY_NS, Turns
 
 CLEAR_LEAD: Final = 2.5
-"""How many times the score of chance a clear match reaches."""
-CHANCE_MIN: Final = 0.5
-"""The least score that counts as chance for a thread's own words."""
+"""How many times the baseline a clear match reaches."""
+BASELINE_MIN: Final = 0.5
+"""The least score that counts as the baseline for a thread's own words."""
 COVERED_MIN: Final = {20: 0.3, 200: 0.65}
-"""By number of turns, the share of a text that a clear match needs among too few sessions to measure chance."""
+"""By number of turns, the share of a text that a clear match needs among too few sessions to measure a baseline."""
 REPEATED: Final = 0.9
 """The share from which a turn repeats a text. A short text cannot reach a high score."""
 CLEAR_MEANING: Final = 0.85
@@ -38,7 +38,7 @@ CLEAR_MEANING: Final = 0.85
 NEAR_BEST: Final = 0.6
 """The share of the best score that a further clear thread needs."""
 LATER_SHARE, LATER_LEAD = 0.25, 1.5
-"""The share of the best score, and the multiple of chance, from which a later turn may amend a clear thread."""
+"""The share of the best score, and the multiple of the baseline, from which a later turn may amend a clear thread."""
 CLEAR_MAX: Final = 3
 CANDIDATES_MAX: Final = 12
 """The best turns whose threads are read."""
@@ -49,7 +49,7 @@ RECORD: Final = "this dated record of earlier threads, in which later words over
 """The heading of clear threads."""
 
 
-class Bar(NamedTuple):
+class Thresholds(NamedTuple):
     """What a match must reach."""
 
     clear: float
@@ -57,14 +57,14 @@ class Bar(NamedTuple):
     weak: float
     """The score of a weak one, which falls towards a half with its age."""
     weak_lead: float
-    """How many times the score of chance a weak one reaches."""
+    """How many times the baseline a weak one reaches."""
     meaning: float
     """The ``fit`` from which meaning counts at all."""
 
 
-UNPREPARED: Final = Bar(1.0, 1.0, 1.0, CLEAR_FIT)
-UNDER_WAY: Final = Bar(1.8, 2.0, 1.5, CLEAR_MEANING)
-"""The bars for the start of a task, and for later prompts, when the model has its own context."""
+UNPREPARED: Final = Thresholds(1.0, 1.0, 1.0, CLEAR_FIT)
+UNDER_WAY: Final = Thresholds(1.8, 2.0, 1.5, CLEAR_MEANING)
+"""The thresholds for the start of a task, and for later prompts, when the model has its own context."""
 
 
 class Matches(NamedTuple):
@@ -86,17 +86,21 @@ class Finder:
         self.age_days = (latest - turns.days).clip(0)
         """Counted from the latest turn, so that a project that has rested is found as it was left."""
 
-    def matching(self, text: str, bar: Bar) -> Matches:
+    def matching(self, text: str, thresholds: Thresholds) -> Matches:
         """Return the threads that match a text. A routine order matches none."""
-        if not self.turns.count or not any(map(is_telling, self._matcher.terms(text))) or self._reader.is_order(text):
+        if (
+            not self.turns.count
+            or not any(map(is_informative, self._matcher.terms(text)))
+            or self._reader.is_order(text)
+        ):
             return Matches([], iter(()))
         match = self._matcher.match(text)
         by_meaning = self._by_meaning(text, match)
-        is_near = by_meaning >= bar.meaning
+        is_near = by_meaning >= thresholds.meaning
         by_meaning *= is_near
         recent = match.scores * (0.5 + 0.5 ** (1 + self.age_days / HALF_LIFE_DAYS))
-        is_weak = (recent > bar.weak) & (match.scores >= bar.weak_lead * match.chance)
-        is_clear = _is_clear(match, bar.clear) | (by_meaning >= CLEAR_MEANING) | (is_weak & is_near)
+        is_weak = (recent > thresholds.weak) & (match.scores >= thresholds.weak_lead * match.baseline)
+        is_clear = _is_clear(match, thresholds.clear) | (by_meaning >= CLEAR_MEANING) | (is_weak & is_near)
         clear = self._clear(match, is_clear, match.scores + by_meaning)
         taken = {number for thread in clear for number in thread.numbers}
         weak = _best_first(recent + by_meaning, self._may_amend(clear, match) if clear else is_weak | is_near)
@@ -117,7 +121,7 @@ class Finder:
         In a coding session that is the thread of a reply, and the typed words of a prompt unless they are routine.
         """
         slot = self._reader.slot_of(message.id)
-        if not self.turns.count or not self.turns.space.messages_in(np.array([slot])).are_in(Kind.CODING).item():
+        if not self.turns.count or not self.turns.corpus.messages_in(np.array([slot])).are_in(Kind.CODING).item():
             return message
         if (number := self.turns.of_slot(slot)) is None:
             return None
@@ -176,25 +180,29 @@ class Finder:
     def _may_amend(self, clear: list[Thread], match: Match) -> BoolArray:
         """Return a mask of the turns that came after some threads, and match well enough to be worth a line."""
         is_later = self.turns.days > self.turns.days[clear[-1].numbers[-1]]
-        return is_later & (match.scores >= max(LATER_SHARE * match.scores.max(), LATER_LEAD * match.chance, 1e-9))
+        return is_later & (match.scores >= max(LATER_SHARE * match.scores.max(), LATER_LEAD * match.baseline, 1e-9))
 
     def _about_same(self, thread: Thread, asked: Match) -> BoolArray:
         """Return a mask of the turns on a thread's subject. An amendment has the words of a rule, not of a report."""
         match = self._matcher.match(thread.gist())
-        is_far_ahead = match.scores >= CLEAR_LEAD * max(match.chance, CHANCE_MIN)
-        return is_far_ahead & (asked.scores > asked.chance)
+        is_far_ahead = match.scores >= CLEAR_LEAD * max(match.baseline, BASELINE_MIN)
+        return is_far_ahead & (asked.scores > asked.baseline)
 
     def _by_meaning(self, text: str, match: Match) -> FloatArray:
         """Return the ``fit`` by meaning of the nearest turns, and 0 for the others or without an embedding model."""
         turns, fits = self.turns, np.zeros(self.turns.count)
         questions = questions_of(turns.call.state)
-        if questions is None or sum(map(is_telling, match.weights)) < 2 or (vector := questions.vector(text)) is None:
+        if (
+            questions is None
+            or sum(map(is_informative, match.weights)) < 2
+            or (vector := questions.vector(text)) is None
+        ):
             return fits
-        meaning = Meaning(turns.space, vector, questions.name, questions.scale)
+        meaning = Meaning(turns.corpus, vector, questions.name, questions.scale)
         if meaning.scale:
             searched = Searched(("threads", *self._projects), turns.of_row >= 0)
             scores = meaning.scores(rows := meaning.nearest(CANDIDATES_MAX, [searched.mask.take]))
-            nearness = Nearness(turns.call, turns.space, meaning, scores, searched)
+            nearness = Nearness(turns.call, turns.corpus, meaning, scores, searched)
             np.fmax.at(fits, turns.of_row.take(rows), nearness.fits(scores))
         return fits
 
@@ -211,8 +219,8 @@ def whole_threads(threads: list[Thread], bytes_max: int) -> list[Quotation]:
 
 def _is_clear(match: Match, score_min: float) -> BoolArray:
     least = np.where(match.covered >= REPEATED, min(1.0, score_min), score_min)
-    leads = match.scores >= np.maximum(CLEAR_LEAD * match.chance, least)
-    if match.chance:
+    leads = match.scores >= np.maximum(CLEAR_LEAD * match.baseline, least)
+    if match.baseline:
         return leads
     return leads & (match.covered >= np.interp(len(match.scores), list(COVERED_MIN), list(COVERED_MIN.values())))
 

@@ -35,7 +35,7 @@ COMMON_WEIGHT: Final = 0.5
 """The weight of an everyday word, relative to another that is as rare."""
 TERMS_MAX: Final = 150
 RUNNER_UP: Final = 5
-"""The place of the session whose score counts as chance."""
+"""The place of the session whose score counts as the baseline."""
 
 _PARTICLE: Final = re.compile(r"[\u3040-\u30ff]|[\u3040-\u309f]{2}")
 """A kana alone, or two hiragana: in Japanese these are mostly grammar."""
@@ -48,7 +48,7 @@ class Match(NamedTuple):
     """About 1 for a turn that has the one rare word of a text, and more for several."""
     covered: FloatArray
     """The share of the text's weight that the turn has."""
-    chance: float
+    baseline: float
     """The best score of the session in the place ``RUNNER_UP``; 0 if there are fewer."""
     weights: dict[str, float]
     """The weight of each of the text's terms."""
@@ -58,7 +58,7 @@ class Matcher:
     """Matches texts against some turns."""
 
     def __init__(self, turns: Turns) -> None:
-        self._turns, self._version = turns, turns.space.version
+        self._turns, self._version = turns, turns.corpus.version
         self._terms: dict[str, list[str]] = {}
         self._weights: dict[str, float] = {}
 
@@ -70,7 +70,7 @@ class Matcher:
 
     def _analyzed(self, text: str) -> list[str]:
         terms: dict[str, None] = {}
-        for _, own, variants in self._turns.space.reader.settings.analyze.searched(tokens(text)):
+        for _, own, variants in self._turns.corpus.reader.settings.analyze.searched(tokens(text)):
             terms.update(dict.fromkeys(own))
             terms.update(dict.fromkeys(variant for variant in variants if "/" not in variant))  # parts of names
         return [term for term in terms if term not in FILLER_TERMS and not _PARTICLE.fullmatch(term)]
@@ -79,7 +79,7 @@ class Matcher:
         """Return how much each term tells, as a share of what a term in one turn does."""
         terms = list(terms)
         unknown = [term for term in terms if term not in self._weights]
-        for postings in self._turns.space.corpus.postings(unknown):
+        for postings in self._turns.corpus.index.postings(unknown):
             turns = self._turns.of_row.take(postings.rows)
             # The rows of a turn are nearly always together.
             count = len(run_starts(turns.compress(turns >= 0)))
@@ -91,7 +91,7 @@ class Matcher:
         turns = self._turns
         weights = self.weights(self.terms(text)[:TERMS_MAX])
         scores, covered, own_covered = np.zeros((3, turns.count))
-        for postings in turns.space.corpus.postings(list(weights)):
+        for postings in turns.corpus.index.postings(list(weights)):
             check_cancelled()
             own = np.bincount(self._counted.take(postings.rows) + 1, postings.values, turns.count + 1)[1:]
             counts = self._with_following(own)
@@ -102,8 +102,8 @@ class Matcher:
         total = max(1.0, sum(weights.values()))
         scores /= total**0.5
         bests = np.sort(np.maximum.reduceat(scores, run_starts(turns.sessions))) if turns.count else scores
-        chance = float(bests[-RUNNER_UP]) if len(bests) >= RUNNER_UP else 0.0
-        return Match(scores, covered / total, chance, weights)
+        baseline = float(bests[-RUNNER_UP]) if len(bests) >= RUNNER_UP else 0.0
+        return Match(scores, covered / total, baseline, weights)
 
     def _weight(self, term: str, turns_with_term: int) -> float:
         size = self._turns.count + OTHER_TURNS
@@ -134,6 +134,6 @@ class Matcher:
         return total
 
 
-def is_telling(term: str) -> bool:
+def is_informative(term: str) -> bool:
     """Return whether a term can name a topic."""
     return term not in FILLER_TERMS and term not in COMMON_TERMS and not term.isdigit()

@@ -21,7 +21,7 @@ from ..search.hits import Found
 from ..search.lines import Quotation, quoted
 from ..text.secrets import without_secrets
 from .excerpts import PASSAGE_CHARACTERS, asks, last_words, passages, shortened, statements, title
-from .matching import Matcher, is_telling
+from .matching import Matcher, is_informative
 from .reading import Turn, messages_of
 
 TOPIC_CHARACTERS: Final = 160
@@ -135,7 +135,7 @@ class Thread:
             return True
         if turn.is_order or not (before and before.reply and asks(before.reply.content)):
             return False
-        return sum(map(is_telling, self._matcher.terms(last_words(before.reply.content)))) > 1
+        return sum(map(is_informative, self._matcher.terms(last_words(before.reply.content)))) > 1
 
     def _parts(self) -> list[_Part]:
         ending = self._replied[-1] if self._replied else None
@@ -169,7 +169,7 @@ class Thread:
             return False
         if turn.objects and (before.prompt is not self.messages[0] or before.number == self._met):
             return True  # the topic does not tell what it refuses
-        return asks(before.reply.content) or sum(map(is_telling, self._matcher.terms(turn.words))) < 3
+        return asks(before.reply.content) or sum(map(is_informative, self._matcher.terms(turn.words))) < 3
 
     def _finding(self, ending: Turn | None) -> Turn | None:
         """Return the earlier turn whose reply matches better than the last one, unless the user objected to it."""

@@ -18,19 +18,19 @@ from memoradb.storage.view import Direction, Element
 from ..call import Call
 from ..graph.erased import Erased
 from ..model.typed import typed
+from ..recall.corpus import Corpus, Passage
 from ..recall.patterns import objects
 from ..recall.ranking import Hit
-from ..recall.space import Passage, Space
 from ..schema import CURRENT
 from ..search.hits import Found, shown
 from .excerpts import asks
-from .matching import Matcher, is_telling
+from .matching import Matcher, is_informative
 from .turns import DAY_NS, Turns
 
 TURNS_BEFORE, TURNS_AFTER = 10, 60
 """How far a thread is followed from a matching turn, unless the user objects just there."""
 TOPIC_TERMS_MIN: Final = 2
-"""With fewer telling terms, a prompt has no topic of its own."""
+"""With fewer informative terms, a prompt has no topic of its own."""
 ANSWER_SHARED_MIN, SHARED_MIN, RESUMED_MIN = 0.05, 0.2, 0.5
 """The share of its terms' weight that a turn has in common with its thread: if it may answer the last reply, if it
 is any other next turn, and if it follows a digression."""
@@ -79,7 +79,7 @@ class Reader:
 
     def __init__(self, turns: Turns) -> None:
         self.turns, self.matcher = turns, Matcher(turns)
-        self._view, self._erased = turns.space.view, Erased(turns.call)
+        self._view, self._erased = turns.corpus.view, Erased(turns.call)
         self._read: dict[int, Turn] = {}
         self._slots: dict[str, int] = {}
         self._terms: dict[int, tuple[dict[str, float], dict[str, float]]] = {}
@@ -148,11 +148,11 @@ class Reader:
         return max(shares) >= SHARED_MIN and not is_on_other_branch
 
     def _topic(self, number: int) -> tuple[dict[str, float], dict[str, float]]:
-        """Return the weights of the telling terms of a turn's prompt, and of its reply."""
+        """Return the weights of the informative terms of a turn's prompt, and of its reply."""
         if number not in self._terms:
             turn, matcher = self.turn(number), self.matcher
             texts = [message.content[:COMPARED_CHARACTERS] if message else "" for message in (turn.prompt, turn.reply)]
-            of_prompt, of_reply = (matcher.weights(filter(is_telling, matcher.terms(text))) for text in texts)
+            of_prompt, of_reply = (matcher.weights(filter(is_informative, matcher.terms(text))) for text in texts)
             self._terms[number] = of_prompt, of_reply
         return self._terms[number]
 
@@ -166,7 +166,7 @@ class Reader:
         changed: Any = item(Element.NODE, answered, "changed") if reply else None
         is_order = prompt is not None and self.is_order(prompt.content)
         terms = self.matcher.terms(words) if len(words) < ORDER_CHARACTERS else None
-        is_bare = terms is not None and not any(is_telling(term) or term.isdigit() for term in terms)
+        is_bare = terms is not None and not any(is_informative(term) or term.isdigit() for term in terms)
         is_routine = is_order or (prompt is not None and prompt.content.strip() == words and is_bare)
         files = list(map(str, changed)) if isinstance(changed, list) else []
         branch = branch if isinstance(branch, str) else None
@@ -227,7 +227,7 @@ def thread_of(call: Call, memory_id: str) -> list[Found]:
     """Return the whole prompts and replies of a message's thread, in order. Other memories have none."""
     if not (found := call.rows(_NODE, id=memory_id)):
         return []
-    reader = Reader(Turns(call, Space(call, str(found[0][1]), CURRENT)))
+    reader = Reader(Turns(call, Corpus(call, str(found[0][1]), CURRENT)))
     number = reader.number_of(memory_id)
     return [] if number is None else list(messages_of(reader.thread(number)))
 

@@ -14,8 +14,8 @@ from memoradb.storage.view import Element, GraphView
 
 from ..call import Call
 from ..model.conversation import Part
+from ..recall.corpus import Corpus
 from ..recall.filters import Filter, have_lapsed, passing
-from ..recall.space import Space
 
 DAY_NS: Final = 86_400 * 10**9
 
@@ -23,11 +23,11 @@ DAY_NS: Final = 86_400 * 10**9
 class Turns:
     """The turns whose messages pass some filters, by session and in order. Each array has an entry per turn."""
 
-    def __init__(self, call: Call, space: Space, filters: Sequence[Filter] = ()) -> None:
-        self.call, self.space = call, space
-        rows = space.rows_in(space.groups(lambda speaker, role: speaker is not None or role is not None))
-        rows = passing(rows.compress(space.version.columns["part"].take(rows) == 0), list(filters))
-        messages = space.messages(rows.compress(~have_lapsed(space, call, rows)))
+    def __init__(self, call: Call, corpus: Corpus, filters: Sequence[Filter] = ()) -> None:
+        self.call, self.corpus = call, corpus
+        rows = corpus.rows_in(corpus.groups(lambda speaker, role: speaker is not None or role is not None))
+        rows = passing(rows.compress(corpus.version.columns["part"].take(rows) == 0), list(filters))
+        messages = corpus.messages(rows.compress(~have_lapsed(corpus, call, rows)))
         order = messages.in_order()
         order = order.compress((messages.are_in_turns() & ~messages.are_excluded()).take(order))
         slots, sessions = messages.slots.take(order), messages.sessions.take(order)
@@ -47,13 +47,13 @@ class Turns:
         self.replies[turn_of_message[is_reply]] = slots[is_reply]
         self.days = np.zeros(self.count)
         """The time of the last message, in days since 1970."""
-        np.maximum.at(self.days, turn_of_message, _days(space.view, slots))
+        np.maximum.at(self.days, turn_of_message, _days(corpus.view, slots))
 
-        self.of_row = np.full(space.version.count, -1)
+        self.of_row = np.full(corpus.version.count, -1)
         """The turn of each passage in the index, or -1."""
-        places, passages = space.rows_of(slots)
+        places, passages = corpus.rows_of(slots)
         self.of_row[passages] = turn_of_message.take(places)
-        self.in_reply = np.zeros(space.version.count, np.bool_)
+        self.in_reply = np.zeros(corpus.version.count, np.bool_)
         self.in_reply[passages] = is_reply.take(places)
 
     def of_slot(self, slot: int) -> int | None:
@@ -63,7 +63,7 @@ class Turns:
 
     def was_answered(self, turn: int) -> bool:
         """Return whether a turn's prompt had a reply, even if that has been removed since."""
-        return self.space.messages_in(self.prompts[turn : turn + 1]).replies().item() >= 0
+        return self.corpus.messages_in(self.prompts[turn : turn + 1]).replies().item() >= 0
 
     def session_of(self, turn: int) -> range:
         """Return the turns of a turn's session."""

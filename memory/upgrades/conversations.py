@@ -23,7 +23,7 @@ from memoradb.storage.view import Direction, Element, GraphView
 from ..call import Call
 from ..graph.said import inferred_in, with_inferred
 from ..model.conversation import REPLIES, Dialogue, Exclusion, Kind, Part, part_of
-from ..recall.kept import stamp_of
+from ..recall.cache import stamp_of
 from ..recall.messages import Inferred, are_spoken
 from ..recall.turns import ACKNOWLEDGEMENT_MAX
 from ..schema import CAPTURED

@@ -13,13 +13,13 @@ import numpy as np
 from memoradb.core.columns import BoolArray, IntArray
 from memoradb.core.folders import is_absolute, is_within
 
+from ..recall.corpus import Corpus
 from ..recall.sessions import sessions_of
-from ..recall.space import Space
 
 
-def were_captured_in(space: Space, rows: IntArray, projects: Collection[str], folder: str) -> BoolArray:
+def were_captured_in(corpus: Corpus, rows: IntArray, projects: Collection[str], folder: str) -> BoolArray:
     """Return a mask of the passages whose sessions name this folder or one of its projects, or no folder at all."""
-    sessions, noted = sessions_of(space, rows), space.of_all_rows("branch").take(rows)
+    sessions, noted = sessions_of(corpus, rows), corpus.of_all_rows("branch").take(rows)
     folders = {name for name in noted.tolist() if isinstance(name, str) and is_absolute(name)}
     own = {name for name in folders if name in projects or is_within(name, folder)}
 

@@ -24,7 +24,7 @@ from memoradb.storage.view import Element
 
 from ..call import Call
 from ..model.conversation import REPLIES, Kind, Part
-from ..recall.kept import Arrays, Kept
+from ..recall.cache import Arrays, Cache
 from ..text.off_record import is_off_record
 
 FORGOTTEN_MAX: Final = 200
@@ -97,8 +97,8 @@ def forgetting_times(call: Call) -> list[int]:
     whole = call.unguarded
     nodes = np.array([node for (node,) in whole.rows(_RETRACTED)][::-1], np.int64)
     view = whole.context.view
-    kept = whole.state.cache(Arrays).setdefault("forgotten at", Kept(("status",)))
-    times = kept.get(view, view.slots_of_ids(Element.NODE, nodes), partial(_forgotten_at, whole))
+    cached = whole.state.cache(Arrays).setdefault("forgotten at", Cache(("status",)))
+    times = cached.get(view, view.slots_of_ids(Element.NODE, nodes), partial(_forgotten_at, whole))
     return sorted(times.compress(times > 0).tolist())
 
 

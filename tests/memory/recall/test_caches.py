@@ -4,7 +4,7 @@ from types import SimpleNamespace
 from typing import Any
 
 from memoradb.memory.layer import MemoryLayer
-from memoradb.memory.recall.kept import Arrays
+from memoradb.memory.recall.cache import Arrays
 from memoradb.memory.schema import TEXT_INDEX
 from tests.memory.recall.stores import Memory, recall, stored
 

@@ -12,7 +12,7 @@ from memoradb.memory.embed.questions import Questions
 from memoradb.memory.embed.scale import Scale
 from memoradb.memory.embed.upkeep import VectorUpkeep
 from memoradb.memory.model.cues import CUES_MAX
-from memoradb.memory.recall.stand_in import StandIns
+from memoradb.memory.recall.temporary_index import TemporaryIndexes
 from memoradb.memql.options import Options
 from tests.cli.command import memoradb as command
 from tests.memory.sync.stores import Store, settle
@@ -52,7 +52,7 @@ def test_recall_context_and_the_hook_find_a_memory_by_its_cues(db):
     assert (memory.why, memory.fit) == ('says "walnuts"; has the cues "dessert", "recipes"', 1.0)
     assert db.memory.recall("nut")[0].why == 'has the cue "tree nuts"'
     assert db.memory.context("A dessert recipe").ids == reminded(db, "A dessert recipe") == [id]
-    assert has_index(db) and not db.backend.memory_layer().cache(StandIns)
+    assert has_index(db) and not db.backend.memory_layer().cache(TemporaryIndexes)
 
 
 def test_cues_that_a_question_lacks_change_no_score(db):

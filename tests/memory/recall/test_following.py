@@ -12,7 +12,7 @@ import memoradb
 from memoradb.core.caller import OWNER
 from memoradb.memory.call import Call
 from memoradb.memory.layer import MemoryLayer
-from memoradb.memory.recall.space import Space
+from memoradb.memory.recall.corpus import Corpus
 from memoradb.storage.view import GraphView
 from tests.memory.recall.stores import EVERYTHING, recall, stored
 
@@ -65,7 +65,7 @@ def answers(layer: MemoryLayer, view) -> list:
 
 
 def from_scratch(view) -> list:
-    with patch("memoradb.memory.recall.space.TEXT_INDEX", "none"):
+    with patch("memoradb.memory.recall.corpus.TEXT_INDEX", "none"):
         return answers(MemoryLayer(), view)
 
 
@@ -141,7 +141,7 @@ def test_a_recall_in_a_serializable_transaction_is_a_read(is_indexed):
         for noted in (True, False):
             tx = db.begin()
             call: Any = Call(cast(Any, SimpleNamespace(view=view_of(tx), caller=OWNER)), MemoryLayer())
-            Space(call, None, ["active"], noted=noted)
+            Corpus(call, None, ["active"], noted=noted)
             tx.execute("CREATE (:Decision)")
             db.execute("CREATE (:Memory {id: 'x', content: 'a ski trip'})")
             if noted:

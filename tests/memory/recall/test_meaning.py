@@ -15,9 +15,9 @@ from memoradb.memory.embed import questions
 from memoradb.memory.embed.embedder import FunctionEmbedder
 from memoradb.memory.embed.upkeep import VectorUpkeep
 from memoradb.memory.layer import MemoryLayer
-from memoradb.memory.recall.kept import Arrays
+from memoradb.memory.recall.cache import Arrays
+from memoradb.memory.recall.corpus import Corpus
 from memoradb.memory.recall.meaning import Meaning
-from memoradb.memory.recall.space import Space
 from memoradb.memory.schema import CURRENT
 from tests.memory.recall.stores import recall
 
@@ -39,17 +39,17 @@ def db():
         yield db
 
 
-def meaning_of(db: memoradb.Database) -> tuple[Space, Meaning]:
+def meaning_of(db: memoradb.Database) -> tuple[Corpus, Meaning]:
     call: Any = Call(cast(Any, SimpleNamespace(view=db.storage.snapshot(), caller=OWNER)), MemoryLayer())
-    space, vector = Space(call, None, CURRENT), questions.Questions(EMBEDDER).vector("a question")
+    corpus, vector = Corpus(call, None, CURRENT), questions.Questions(EMBEDDER).vector("a question")
     assert vector is not None
-    return space, Meaning(space, vector, EMBEDDER.name, None)
+    return corpus, Meaning(corpus, vector, EMBEDDER.name, None)
 
 
 @pytest.mark.parametrize("excluded", [0, 1, 5, 6, 30, 150, 195])
 def test_the_nearest_pass_the_filter_even_if_it_excludes_the_nearest_of_all(db, excluded):
     space, meaning = meaning_of(db)
-    rows = space.corpus.rows()
+    rows = space.index.rows()
     ranked = rows[np.argsort(-meaning.scores(rows))]
     found = meaning.nearest(10, [lambda rows: ~np.isin(rows, ranked[:excluded])])
     assert found.tolist() == ranked[excluded : excluded + 10].tolist()
@@ -86,4 +86,4 @@ def test_an_index_of_the_former_model_is_not_searched(db):
         {"rows": [[text, other] for (text, _), (_, other) in zip(rows, reversed(rows), strict=True)]},
     )
     space, meaning = meaning_of(db)
-    assert meaning.nearest(3, []).tolist() == np.argsort(-meaning.scores(space.corpus.rows()))[:3].tolist()
+    assert meaning.nearest(3, []).tolist() == np.argsort(-meaning.scores(space.index.rows()))[:3].tolist()

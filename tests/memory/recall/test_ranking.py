@@ -8,9 +8,9 @@ from typing import Any, cast
 import pytest
 
 from memoradb.core.temporal import DateTime
+from memoradb.memory.recall.corpus import Corpus
 from memoradb.memory.recall.later import BEYOND
 from memoradb.memory.recall.ranking import WEIGHTS, Recalled
-from memoradb.memory.recall.space import Space
 from memoradb.memory.schema import SCHEMA, TEXT_INDEX
 from memoradb.storage.text.analyzer import analyzer
 from memoradb.storage.text.passages import passages
@@ -215,8 +215,8 @@ def test_few_passages_are_read_and_the_rest_is_still_within_reach(monkeypatch):
         "CREATE (:Memory {key: i, id: toString(i), content: ['ski', 'dog', 'dog lake'][i % 3]})"
     )
     db.execute("UNWIND range(1, 300) AS i CREATE (:Memory {content: 'mine'})")
-    read, passage = [], Space.passage
-    monkeypatch.setattr(Space, "passage", lambda space, row: read.append(row) or passage(space, row))
+    read, passage = [], Corpus.passage
+    monkeypatch.setattr(Corpus, "passage", lambda space, row: read.append(row) or passage(space, row))
     assert len(recall(db, "ski dog").hits) == len(read) - BEYOND == 10
     assert len(recall(db, "lake").hits) == 10
     assert [hit.slot for hit in recall(db, "ski dog", 5, {"speaker": "bo"}).hits] == [1]

@@ -9,7 +9,7 @@ from msgspec.structs import replace
 import memoradb
 from memoradb.memory.activity.conversations import REPEAT_NS, Conversation
 from memoradb.memory.operations.remind import remind
-from memoradb.memory.reminding.offer import Ground, Offer
+from memoradb.memory.reminding.offer import Offer, Reason
 from memoradb.memory.search.hits import Found
 
 FACTS = {
@@ -97,5 +97,5 @@ def test_an_earlier_memory_is_marked_unless_it_follows_its_later_word(batches, i
     memories = [replace(earlier, followed_by=later.id), later]
     offer = Offer(SimpleNamespace(), Conversation())
     for batch in batches:
-        offer.add(Ground("this", ""), [memories[place] for place in batch], 5, 4_000)
+        offer.add(Reason("this", ""), [memories[place] for place in batch], 5, 4_000)
     assert ("perhaps outdated" in offer.hand_over()[0]) == is_marked

@@ -14,7 +14,7 @@ from memoradb.storage.store.snapshot import Snapshot
 from memoradb.storage.view import GraphView
 
 
-class Arrays(dict[str, "Kept"]):
+class Arrays(dict[str, "Cache"]):
     """The cached arrays of a database, by purpose."""
 
 
@@ -23,7 +23,7 @@ def stamp_of(view: GraphView, keys: tuple[str, ...]) -> object | None:
     return view.property_stamp(keys) if isinstance(view, Snapshot) else None
 
 
-class Kept(Struct):
+class Cache(Struct):
     """The last result of one computation that gives an array entry per node. Racing readers need no lock."""
 
     keys: tuple[str, ...]

@@ -12,11 +12,11 @@ from memoradb.storage.text.fulltext import FulltextIndex
 from memoradb.storage.view import Element, GraphView, IndexDefinition
 
 
-class StandIn:
+class TemporaryIndex:
     """An immutable index of one view. Only the nodes that differ from those of ``other`` are analysed."""
 
     def __init__(
-        self, definition: IndexDefinition, view: GraphView, state: tuple[int, int] | None, other: StandIn | None
+        self, definition: IndexDefinition, view: GraphView, state: tuple[int, int] | None, other: TemporaryIndex | None
     ) -> None:
         self.state = state
         """The view's schema version and position, or None if it has changes. A replaced store may reuse positions."""
@@ -39,5 +39,5 @@ class StandIn:
             self.index.add(np.array(slots), [ListColumn(list(column)) for column in columns], 0)
 
 
-class StandIns(dict[str, StandIn]):
+class TemporaryIndexes(dict[str, TemporaryIndex]):
     """The temporary indexes of the last state that was searched, by the name of the index that it lacks."""

@@ -14,9 +14,9 @@ from memoradb.storage.view import Element
 
 from ..call import Call
 from ..model.conversation import Kind
+from ..recall.corpus import Corpus
 from ..recall.filters import Filter
 from ..recall.sessions import sessions_of
-from ..recall.space import Space
 from ..recall.times import Calendar
 from ..search.lines import Quotation
 from ..selection import session_in
@@ -25,7 +25,7 @@ from ..threads.finding import Finder
 from ..threads.quoting import Thread
 from ..threads.turns import Turns
 from ..upgrading import module_of
-from .offer import Situation
+from .offer import Workspace
 from .prompts import mentions
 
 RECENT_DAYS: Final = 14
@@ -33,29 +33,29 @@ RECENT_DAYS: Final = 14
 _SHARED_BRANCHES: Final = frozenset(("main", "master", "trunk", "develop", "dev", "HEAD"))
 
 
-class Notes:
+class EarlierThreads:
     """The threads of a project, and those that hold everywhere, from other sessions."""
 
-    def __init__(self, call: Call, space: Space, situation: Situation) -> None:
-        self._call, self._space, self._situation = call, space, situation
+    def __init__(self, call: Call, corpus: Corpus, workspace: Workspace) -> None:
+        self._call, self._corpus, self._workspace = call, corpus, workspace
 
     @cached_property
     def finder(self) -> Finder:
         """Made on first use, since a briefing on a shared branch needs none."""
-        call, space, situation = self._call, self._space, self._situation
+        call, corpus, workspace = self._call, self._corpus, self._workspace
         filters: list[Filter] = [self._hold_here]
-        names = [session_in(situation.session, name) for name in ("", *situation.spaces)] if situation.session else []
+        names = [session_in(workspace.session, name) for name in ("", *workspace.spaces)] if workspace.session else []
         if names and (own := call.rows("MATCH (s:Session) WHERE s.id IN $ids RETURN id(s)", ids=names)):
-            slots = [space.view.slot_of_id(Element.NODE, node) for (node,) in own]
-            filters.append(lambda rows: ~np.isin(sessions_of(space, rows), slots))
-        return Finder(Turns(call, space, filters), situation.projects)
+            slots = [corpus.view.slot_of_id(Element.NODE, node) for (node,) in own]
+            filters.append(lambda rows: ~np.isin(sessions_of(corpus, rows), slots))
+        return Finder(Turns(call, corpus, filters), workspace.projects)
 
     def on_branch(self) -> Iterator[Quotation]:
         """Yield where the work on a feature branch stopped, newest first. On a shared branch, all work is mixed."""
-        if not self._situation.is_repository or self._situation.branch in (None, *_SHARED_BRANCHES):
+        if not self._workspace.is_repository or self._workspace.branch in (None, *_SHARED_BRANCHES):
             return iter(())
         is_recent = self.finder.age_days < RECENT_DAYS
-        return _briefly(self.finder.latest(is_recent & (self._branches() == self._situation.branch)))
+        return _briefly(self.finder.latest(is_recent & (self._branches() == self._workspace.branch)))
 
     def latest(self) -> Iterator[Quotation]:
         """Yield where the work in the project stopped, on any branch."""
@@ -73,24 +73,24 @@ class Notes:
 
     def _hold_here(self, rows: IntArray) -> BoolArray:
         """Return a mask of the passages whose threads are offered. What was captured in no project stays there."""
-        space, situation = self._space, self._situation
-        holds = situation.offers(space, rows)
-        if not situation.projects:
+        corpus, workspace = self._corpus, self._workspace
+        holds = workspace.offers(corpus, rows)
+        if not workspace.projects:
             return holds
-        general = (holds & space.in_projects(rows, [None])).nonzero()[0]
-        messages = space.messages(rows.take(general))
+        general = (holds & corpus.in_projects(rows, [None])).nonzero()[0]
+        messages = corpus.messages(rows.take(general))
         captured = general.compress(messages.are_in(Kind.CODING))
         holds[captured] = False
-        if len(captured) and not situation.is_repository:
+        if len(captured) and not workspace.is_repository:
             here = module_of("folders").were_captured_in
-            holds[captured] = here(space, rows.take(captured), situation.projects, situation.branch or "")
+            holds[captured] = here(corpus, rows.take(captured), workspace.projects, workspace.branch or "")
         return holds
 
     def _branches(self) -> NDArray[np.object_]:
         replies = self.finder.turns.replies
         branches = np.full(len(replies), None, np.object_)
-        if "branch" in self._space.view.property_keys():
-            branches[replies >= 0] = self._space.view.property(Element.NODE, replies[replies >= 0], "branch").values()
+        if "branch" in self._corpus.view.property_keys():
+            branches[replies >= 0] = self._corpus.view.property(Element.NODE, replies[replies >= 0], "branch").values()
         return branches
 
 

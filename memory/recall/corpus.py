@@ -20,10 +20,10 @@ from memoradb.storage.view import Element, GraphView, IndexDefinition, IndexKind
 
 from ..graph.spaces import searched
 from ..schema import TEXT_INDEX, TEXT_OPTIONS
-from .kept import Arrays, Kept
+from .cache import Arrays, Cache
 from .mentions import Entities
 from .messages import Messages
-from .stand_in import StandIn, StandIns
+from .temporary_index import TemporaryIndex, TemporaryIndexes
 
 if TYPE_CHECKING:
     from ..call import Call
@@ -53,7 +53,7 @@ class Passage(Struct, frozen=True):
     """Where it starts and ends in the memory's text; empty if it is the whole."""
 
 
-class Space:
+class Corpus:
     """The memories of some spaces that have one of ``statuses``. Others affect neither statistics nor neighbours.
 
     Unless ``noted``, a serializable transaction does not conflict with concurrent changes to what is read here.
@@ -65,7 +65,7 @@ class Space:
         view = call.context.view
         self.view = view.overlay if isinstance(view, Recorder) and not noted else view
         self.names = searched(call, None, name) if isinstance(name, list) else searched(call, name or "")
-        self._call, self.kept = call, call.state.cache(Arrays)
+        self._call, self.caches = call, call.state.cache(Arrays)
         self.has_projects = "project" in self.view.property_keys()
         self.reader = text_reader(self.view, call.state, _INDEX)
         version = self.version = self.reader.version
@@ -76,11 +76,11 @@ class Space:
             _, status, speaker, role = [value if type(value) is str else None for value in version.groups.values[group]]
             if (status or "active") in statuses:
                 self.voices[group] = speaker, role
-        self.corpus = self.reader.corpus(tuple(self.voices))
+        self.index = self.reader.corpus(tuple(self.voices))
 
     def groups(self, test: Callable[[str | None, str | None], bool]) -> BoolArray:
         """Return a mask of the groups whose speaker and role pass a test."""
-        return self.corpus.group_mask([group for group, voice in self.voices.items() if test(*voice)])
+        return self.index.group_mask([group for group, voice in self.voices.items() if test(*voice)])
 
     def said_by(self, speaker: str) -> BoolArray:
         """Return a mask of the groups of a speaker, ignoring case."""
@@ -89,7 +89,7 @@ class Space:
     def have_status(self, rows: IntArray, statuses: Collection[str]) -> BoolArray:
         """Return a mask of the passages with one of these statuses."""
         groups = [group for group in self.voices if (self.version.groups.values[group][1] or "active") in statuses]
-        return self.corpus.group_mask(groups).take(self.group_of(rows))
+        return self.index.group_mask(groups).take(self.group_of(rows))
 
     def group_of(self, rows: IntArray) -> IntArray:
         """Return the group of each passage."""
@@ -97,7 +97,7 @@ class Space:
 
     def rows_in(self, groups: BoolArray) -> IntArray:
         """Return all passages of the groups in a mask."""
-        return self.corpus.rows_with("group", tuple(groups.nonzero()[0].tolist()))
+        return self.index.rows_with("group", tuple(groups.nonzero()[0].tolist()))
 
     def rows_of(self, slots: IntArray) -> tuple[IntArray, IntArray]:
         """Return the searched passages of some nodes: the position of each one's node, and its row."""
@@ -107,7 +107,7 @@ class Space:
         counts = self.version.columns["part"].take(last := last.take(places)) + 1
         rows = (last + 1 - counts.cumsum()).repeat(counts) + np.arange(counts.sum())
         places = places.repeat(counts)
-        if (visible := self.corpus.visible) is None:
+        if (visible := self.index.visible) is None:
             return places, rows
         return places.compress(is_seen := visible.take(rows)), rows.compress(is_seen)
 
@@ -140,7 +140,7 @@ class Space:
         def read(slots: IntArray) -> NDArray[np.object_]:
             return np.fromiter(self.view.property(Element.NODE, slots, key).values(), np.object_, len(slots))
 
-        return self.kept.setdefault(f"all {key}", Kept((key,))).get(self.view, self.version.slots, read)
+        return self.caches.setdefault(f"all {key}", Cache((key,))).get(self.view, self.version.slots, read)
 
     def in_projects(self, rows: IntArray, projects: Collection[str | None]) -> BoolArray:
         """Return a mask of the passages in these projects. None stands for those that hold everywhere."""
@@ -164,7 +164,7 @@ class Space:
 
     def rarity(self, documents: Any, size: int | None = None) -> Any:
         """Return how much a term tells, given how many of all or of ``size`` passages have it; also for an array."""
-        return idf(documents, (self.corpus.size if size is None else size) + OTHER_PASSAGES)
+        return idf(documents, (self.index.size if size is None else size) + OTHER_PASSAGES)
 
 
 def among(rows: IntArray, ascending: IntArray) -> BoolArray:
@@ -191,12 +191,12 @@ def _unwrapped(view: GraphView) -> GraphView:
 
 
 def text_reader(view: GraphView, state: State, index: IndexDefinition) -> TextReader:
-    """Read a full-text index, or a ``StandIn`` if the view lacks it."""
+    """Read a full-text index, or a ``TemporaryIndex`` if the view lacks it."""
     plain = view.overlay if isinstance(view, Recorder) else view
-    stand_ins = state.cache(StandIns)
-    known = stand_ins.get(index.name)
+    temporary = state.cache(TemporaryIndexes)
+    known = temporary.get(index.name)
     if has_text_index(plain, index):
-        stand_ins.pop(index.name, None)
+        temporary.pop(index.name, None)
         return view.text_reader(index.name)
     if isinstance(view, Recorder):
         view.text_scan(index)
@@ -204,5 +204,5 @@ def text_reader(view: GraphView, state: State, index: IndexDefinition) -> TextRe
     assert isinstance(plain, Overlay | Snapshot)
     version = (plain.schema_version, plain.position) if isinstance(plain, Snapshot) else None
     if known is None or version is None or known.state != version:
-        known = stand_ins[index.name] = StandIn(index, plain, version, known)
+        known = temporary[index.name] = TemporaryIndex(index, plain, version, known)
     return known.index.reader(0, plain.text_graph())

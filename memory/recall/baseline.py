@@ -12,9 +12,9 @@ from memoradb.core.columns import BoolArray, FloatArray, IntArray, ragged_positi
 
 from ..embed.index import CURRENT, NEXT
 from ..embed.scale import Scale
-from .kept import stamp_of
+from .cache import stamp_of
+from .corpus import Corpus
 from .meaning import Meaning
-from .space import Space
 
 if TYPE_CHECKING:
     from ..call import Call
@@ -70,44 +70,44 @@ class _Basis(NamedTuple):
     """In a small store, a value that is equal only for the same vectors of the same memories."""
 
 
-def known_share(call: Call, space: Space, searched: Searched | None) -> float:
+def known_share(call: Call, corpus: Corpus, searched: Searched | None) -> float:
     """Return the chance that the store has a word of a new text like its own.
 
     By Good and Turing's estimate, that is the share of its words that another passage has too.
     """
-    rows = space.corpus.rows(searched and searched.mask)[:PASSAGES_MAX]
-    key, version = ("words", *space.names, searched and searched.name), space.version
+    rows = corpus.index.rows(searched and searched.mask)[:PASSAGES_MAX]
+    key, version = ("words", *corpus.names, searched and searched.name), corpus.version
     state = rows.tobytes(), version.slots.take(rows).tobytes(), version.lengths[0].take(rows).tobytes()
-    kept = call.state.cache(_Measured).get(key)
-    if kept is None or kept[0] != state:
-        passages = np.unique(_terms(space, rows), return_counts=True)[1]
-        kept = _keep(call, key, state, 1 - np.count_nonzero(passages == 1) / max(1, passages.sum()))
-    return float(kept[1])
+    cached = call.state.cache(_Measured).get(key)
+    if cached is None or cached[0] != state:
+        passages = np.unique(_terms(corpus, rows), return_counts=True)[1]
+        cached = _keep(call, key, state, 1 - np.count_nonzero(passages == 1) / max(1, passages.sum()))
+    return float(cached[1])
 
 
-def _terms(space: Space, rows: IntArray) -> IntArray:
+def _terms(corpus: Corpus, rows: IntArray) -> IntArray:
     """Return the distinct terms of each of some ascending rows, one after the other."""
     pairs = [np.zeros(0, np.int64)]
-    for segment in space.version.segments:
+    for segment in corpus.version.segments:
         own = rows[rows.searchsorted(segment.first) : rows.searchsorted(segment.stop)]
         offsets, places = ragged_positions(segment.starts, own - segment.first)
         pairs.append(own.repeat(np.diff(offsets)) << 32 | segment.tokens.take(places))
     return distinct(np.concatenate(pairs)) & 0xFFFFFFFF
 
 
-def cosines_by_chance(call: Call, space: Space, meaning: Meaning, searched: Searched | None) -> Cosines:
+def cosines_by_chance(call: Call, corpus: Corpus, meaning: Meaning, searched: Searched | None) -> Cosines:
     """Compare the store with the probes of the model's scale, and with some of its own memories."""
-    rows = space.corpus.rows_with("part", (0,))
+    rows = corpus.index.rows_with("part", (0,))
     rows = rows.compress(searched.mask.take(rows)) if searched else rows
-    key, embedded = (meaning.embedder, *space.names, searched and searched.name), len(rows) * meaning.embedded_share
-    kept = call.state.cache(_Measured).get(key)
-    if kept and embedded > PASSAGES_MAX and abs(embedded - kept[0].embedded) <= GROWTH * embedded:
-        return kept[1]
+    key, embedded = (meaning.embedder, *corpus.names, searched and searched.name), len(rows) * meaning.embedded_share
+    cached = call.state.cache(_Measured).get(key)
+    if cached and embedded > PASSAGES_MAX and abs(embedded - cached[0].embedded) <= GROWTH * embedded:
+        return cached[1]
     rows = _evenly(rows, MEMORIES_MAX)
-    stamp = stamp_of(space.view, (*CURRENT, *NEXT)) if embedded <= PASSAGES_MAX else None
-    basis = _Basis(embedded, meaning.scale, stamp and (stamp, space.version.slots.take(rows).tobytes()))
-    is_same = kept and basis.vectors and kept[0].vectors == basis.vectors and kept[0].scale is basis.scale
-    return _keep(call, key, basis, kept[1] if kept and is_same else _measured(meaning, rows))[1]
+    stamp = stamp_of(corpus.view, (*CURRENT, *NEXT)) if embedded <= PASSAGES_MAX else None
+    basis = _Basis(embedded, meaning.scale, stamp and (stamp, corpus.version.slots.take(rows).tobytes()))
+    is_same = cached and basis.vectors and cached[0].vectors == basis.vectors and cached[0].scale is basis.scale
+    return _keep(call, key, basis, cached[1] if cached and is_same else _measured(meaning, rows))[1]
 
 
 def _measured(meaning: Meaning, rows: IntArray) -> Cosines:
@@ -145,5 +145,5 @@ def _evenly(rows: IntArray, count_max: int) -> IntArray:
 def _keep(call: Call, key: Hashable, state: Any, measured: Any) -> tuple[Any, Any]:
     if len(call.state.cache(_Measured)) >= KEPT_MAX:
         call.state.cache(_Measured).clear()
-    kept = call.state.cache(_Measured)[key] = state, measured
-    return kept
+    cached = call.state.cache(_Measured)[key] = state, measured
+    return cached
