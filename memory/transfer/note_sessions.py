@@ -12,14 +12,14 @@ from collections.abc import Callable, Sequence
 from typing import Any, Final
 
 from ..call import Call
-from ..graph.membership import entries_of, entry_of, short_id
+from ..graph.membership import entries_of, entry_of, is_removed, short_id
 from ..model.headings import is_note
 from .held import held_under
 from .rereading import reread
 
 _MEMBERS: Final = """\
 UNWIND $ids AS id MATCH (:Session {id: id})<-[:IN_SESSION]-(m:Memory) WHERE m.key STARTS WITH 'import:'
-RETURN id, coalesce(m.space, ''), m {.key, .sources, .status}"""
+RETURN id, coalesce(m.space, ''), m {.key, .sources, .status, .removed}"""
 
 
 def separate_notes(call: Call, documents: Sequence[Any], source: str, last_keys: Callable[[str], list[str]]) -> None:
@@ -57,6 +57,8 @@ def separate_notes(call: Call, documents: Sequence[Any], source: str, last_keys:
 
 def _is_foreign(memory: Any, entry: str, last: set[str], keys: set[str]) -> bool:
     """Return whether a memory is only another note's. Those of the first releases do not name their source."""
+    if is_removed(memory) and memory["key"] in keys:  # it returns with this note, whichever source had it
+        return False
     if entries := entries_of(memory):
         return entry not in entries and memory["key"] not in last
     return memory["key"] not in keys and memory["status"] != "ended"

@@ -140,6 +140,11 @@ def test_two_machines_end_with_what_one_import_leaves_in_any_order(store, tmp_pa
 
 
 @pytest.mark.slow
+def test_a_note_that_another_machine_has_removed_keeps_the_name_of_its_session(store, tmp_path):
+    test_two_machines_end_with_what_one_import_leaves_in_any_order(store, tmp_path, [20261238])
+
+
+@pytest.mark.slow
 def test_two_machines_that_both_import_every_format_have_each_memory_once(pair, files, copies):
     for name in SOURCES:
         for machine, folder in zip(pair, (files, copies), strict=True):
