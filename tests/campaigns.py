@@ -2,16 +2,23 @@
 
 ``make test`` and ``make test-all`` take a fixed count of fixed seeds, so their verdict does not depend on the machine.
 ``make soak`` takes new ones from ``MEMORADB_CAMPAIGN_SEED`` on; ``MEMORADB_CAMPAIGN_SCALE`` multiplies their count.
+A test whose cases are not seeds is ``SAMPLED``: the soak takes all of them, and ``make test-all`` a fixed part.
 """
 
 import math
 import os
+from collections.abc import Sequence
+from typing import TypeVar
 
 import pytest
 
 SOAK_SEED = int(os.environ.get("MEMORADB_CAMPAIGN_SEED", "0"))
 SOAK_SCALE = float(os.environ.get("MEMORADB_CAMPAIGN_SCALE", "1"))
 SOAK = pytest.mark.soak
+SAMPLED = SOAK if SOAK_SEED else pytest.mark.slow
+"""The mark of a slow test that takes all of its cases only in the soak."""
+
+Case = TypeVar("Case")
 
 
 def seeds(*, quick: int, long: int = 0, soak: int) -> pytest.MarkDecorator:
@@ -23,3 +30,13 @@ def seeds(*, quick: int, long: int = 0, soak: int) -> pytest.MarkDecorator:
         new = range(SOAK_SEED, SOAK_SEED + max(quick, math.ceil(soak * SOAK_SCALE)))
         tiers = [pytest.param(new, id="soak", marks=SOAK)]
     return pytest.mark.parametrize("seeds", tiers)
+
+
+def count(*, sample: int, soak: int) -> int:
+    """Return how many cases a test with the mark ``SAMPLED`` takes."""
+    return soak if SOAK_SEED else sample
+
+
+def sample(cases: Sequence[Case], *, every: int, start: int = 0) -> Sequence[Case]:
+    """Return the cases that a test with the mark ``SAMPLED`` takes: all in the soak, and otherwise one of ``every``."""
+    return cases if SOAK_SEED else cases[start % every :: every]

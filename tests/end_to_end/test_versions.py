@@ -7,6 +7,7 @@ from pathlib import Path
 
 import pytest
 
+from tests import campaigns
 from tests.end_to_end.checkout import ROOT, clean_environment, run
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(900)]
@@ -38,9 +39,13 @@ OF_THE_LIBRARIES = (
     "tests/storage/text/test_analyzer.py",
 )
 """A file for each library's use. MEMORADB_TEST_VERSIONS names others, such as ``tests`` for all."""
+SAMPLE_OF_THE_LIBRARIES = ("-k", "not (test_depth.py or 14e83bd or 4312983)")
+"""Outside the soak, the lowest versions leave out deep statements, and the data of two releases in the middle."""
 
 
 def interpreter(version: str) -> str | Path:
+    if sys.version.startswith(f"{version}."):
+        return sys.executable  # CI has chosen a faster build than pyenv's
     installed = Path(os.environ.get("PYENV_ROOT", Path.home() / ".pyenv")).glob(f"versions/{version}.*/bin/python")
     return next(installed, None) or shutil.which(f"python{version}") or pytest.skip(f"Python {version} is missing")
 
@@ -48,7 +53,7 @@ def interpreter(version: str) -> str | Path:
 @pytest.mark.parametrize(
     ("version", "resolution", "tests"),
     [
-        ("3.11", "lowest-direct", OF_THE_LIBRARIES),
+        pytest.param("3.11", "lowest-direct", OF_THE_LIBRARIES, marks=campaigns.SAMPLED),
         ("3.12", "highest", OF_THE_INTERPRETER),
         ("3.13", "highest", OF_THE_INTERPRETER),
     ],
@@ -60,6 +65,8 @@ def test_other_versions_pass(version, resolution, tests, tmp_path):
     install = (*UV, "pip", "install", "--python", python, "--only-binary", ":all:", "-r", "pyproject.toml")
     run(*install, "--extra", "arrow", "--extra", "networkx", "--resolution", resolution, cwd=ROOT)
     run(*install, "--extra", "test", "--extra", "documents", cwd=ROOT)  # keeps what is installed
+    if tests is OF_THE_LIBRARIES and not campaigns.SOAK_SEED:
+        tests = (*tests, *SAMPLE_OF_THE_LIBRARIES)
     chosen = os.environ.get("MEMORADB_TEST_VERSIONS", "").split() or tests
     options = ("-q", "--tb=short", "-p", "no:cacheprovider", "--ignore", __file__)
     env = clean_environment() | {"PYTHONPATH": str(ROOT / "src")}

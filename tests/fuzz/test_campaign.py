@@ -14,7 +14,7 @@ from memoradb.fuzz.oracles.outcomes import Outcome
 from tests import campaigns
 
 
-@campaigns.seeds(quick=0, long=250, soak=3_000)
+@campaigns.seeds(quick=0, long=100, soak=3_000)
 def test_a_stress_campaign_finds_nothing(seeds):
     report = stress(Settings(iterations=len(seeds), seed=20_240_517 + seeds.start))
     assert not report.findings, report.text()

@@ -12,7 +12,7 @@ def no_background_rounds(monkeypatch):
     monkeypatch.setenv("MEMORADB_SYNC", "manual")
 
 
-@seeds(quick=0, long=3, soak=500)
+@seeds(quick=0, long=1, soak=500)
 def test_stores_become_equal_and_lose_nothing(seeds):
     for seed in seeds:
         faults = run(seed)

@@ -36,7 +36,7 @@ def failure(scenario: Scenario, open_database: Opener) -> str | None:
     return None
 
 
-def failures(scenarios: list[Scenario], *openers: Opener, timeout_s: float = 30) -> list[str]:
+def failures(scenarios: Sequence[Scenario], *openers: Opener, timeout_s: float = 30) -> list[str]:
     """Run all scenarios not tagged ``@ignore`` with each of the picklable ``openers``, and describe each failure."""
     chosen = [scenario for scenario in scenarios if "@ignore" not in scenario.tags]
     with ThreadPoolExecutor(JOBS) as pool:

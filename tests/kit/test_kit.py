@@ -1,5 +1,6 @@
 """MemoraDB passes every scenario of the openCypher kit, under each option that must not change results.
 
+Outside the soak, the options take turns, so that each scenario runs plainly and under one of them.
 One outline is held to the opposite outcome: ``runner.ACCEPTED``.
 """
 
@@ -7,6 +8,7 @@ from functools import partial
 
 import pytest
 
+from tests import campaigns
 from tests.external import OPENCYPHER_KIT
 from tests.kit.engines import ConfiguredDatabase
 from tests.kit.kit_queries import kit_scenarios
@@ -19,10 +21,16 @@ OPTIONS = ["batch_1", "batch_2", "batch_3", "rules_off", "kernels_off", "kernels
 @pytest.mark.timeout(900)
 @pytest.mark.parametrize(
     "names",
-    [pytest.param(["plain"], marks=pytest.mark.walk), pytest.param(OPTIONS, marks=pytest.mark.slow)],
+    [pytest.param(["plain"], marks=pytest.mark.walk), pytest.param(OPTIONS, marks=campaigns.SAMPLED)],
     ids=["plain", "options"],
 )
 def test_every_scenario_passes_strictly(names):
-    failed = failures(kit_scenarios(), *(partial(ConfiguredDatabase, name) for name in names))
+    openers = [partial(ConfiguredDatabase, name) for name in names]
+    if campaigns.SOAK_SEED:
+        failed = failures(kit_scenarios(), *openers)
+    else:
+        failed = []
+        for turn, opener in enumerate(openers):
+            failed += [f"{line} with {opener}" for line in failures(kit_scenarios()[turn :: len(openers)], opener)]
     assert not failed, "\n".join(failed[:20])
     assert len(kit_scenarios()) > 3_000

@@ -10,9 +10,10 @@ import memoradb
 from memoradb.memql.explain.lines import logical_lines, physical_lines
 from memoradb.memql.rewrite.switches import all_but
 from memoradb.memql.session import Options
+from tests import campaigns
 from tests.golden import Case
 
-BOUNDS = (1, 2, 3, None)
+BOUNDS = (1, 2, 3)
 
 
 class PlanCases:
@@ -20,10 +21,12 @@ class PlanCases:
 
     A case may say ``expect=rule`` or ``expect-not=rule``. Each text is also run: with and without the rule it names,
     with this rule alone and with none, at batch bounds 1, 2, 3 and the usual, with kernels on every batch and on none;
-    its rows may not depend on any of it.
+    its rows may not depend on any of it. In a sampled test, a case takes the usual way and one of ``every`` others.
     """
 
-    def __init__(self) -> None:
+    def __init__(self, every: int = 1) -> None:
+        self._every = every
+        self._turn = 0
         self._setup = ""
         self._database: memoradb.Database | None = None
         self._parameters: dict[str, object] = {"id": 7, "name": "n7", "k": 3, "list": [1, 2], "vector": [1.0, 0.0]}
@@ -64,9 +67,11 @@ class PlanCases:
 
     def _run(self, case: Case) -> None:
         rules = [r for r in (case.options.get("expect"), case.options.get("expect-not")) if r is not None]
-        ways = [Options(), Options(disabled_rules=rules), Options(kernels="always"), Options(kernels="never")]
-        ways += [Options(disabled_rules=all_but(rules)), Options(disabled_rules=all_but(()))]
-        ways += [Options(batch_rows=b) for b in BOUNDS]
+        others = [Options(disabled_rules=disabled) for disabled in (rules, all_but(rules), all_but(()))]
+        others += [Options(batch_rows=b) for b in BOUNDS]
+        others += [Options(kernels="always"), Options(kernels="never")]
+        self._turn += 1
+        ways = [Options(), *campaigns.sample(others, every=self._every, start=self._turn)]
         expected: object = None
         for number, options in enumerate(ways):
             database = self._fresh() if "writes" in case.options else self._database

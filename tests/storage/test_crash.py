@@ -7,6 +7,7 @@ from memoradb.core.errors import DiskFull, ReadOnlyDatabase, StorageError
 from memoradb.storage.disk.vfs_memory import Crashed, Fault, MemoryVfs
 from memoradb.storage.engine import Engine
 from memoradb.storage.opening.check import check
+from tests import campaigns
 from tests.storage.workload import PATH, STEPS, commit, open_engine, run_until_failure, states
 
 
@@ -36,13 +37,13 @@ def test_the_workload_uses_the_whole_disk_interface(expected: list[bytes]) -> No
     assert sum(name.startswith("/db/log/") for name in vfs.files()) >= 3
 
 
-@pytest.mark.slow
+@campaigns.SAMPLED
 @pytest.mark.parametrize("seed", [1, 2, 3])
 def test_after_a_crash_at_any_operation_exactly_the_acknowledged_commits_are_there(
     seed: int, expected: list[bytes]
 ) -> None:
-    # The first seed visits every operation, the others every second one: what survives differs from crash to crash.
-    for n in range(1, operations() + 1) if seed == 1 else range(seed, operations() + 1, 2):
+    # The seed decides what survives a crash. In the sample, the three together visit every operation.
+    for n in campaigns.sample(range(1, operations() + 1), every=3, start=seed):
         vfs = MemoryVfs(1_000 * seed + n)
         vfs.faults.crash_at = n
         done, error = run_until_failure(vfs)

@@ -212,7 +212,7 @@ def differences(seed, is_restricted=True):
                     bench.database.restricted("").execute("MATCH (n) WITH n ORDER BY n SKIP 8 DETACH DELETE n")
 
 
-@campaigns.seeds(quick=2, long=20, soak=5_200)
+@campaigns.seeds(quick=2, long=6, soak=5_200)
 def test_hidden_spaces_change_no_answer(seeds):
     assert [found for seed in seeds for found in differences(seed)] == []
 

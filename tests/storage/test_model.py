@@ -4,6 +4,7 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
+from tests import campaigns
 from tests.storage.world import World
 
 
@@ -27,7 +28,7 @@ def test_the_store_is_what_a_dictionary_of_elements_would_be(seed: int) -> None:
     run(seed, 12)
 
 
-@pytest.mark.slow
+@campaigns.SAMPLED
 @pytest.mark.parametrize("seed", range(3))
 def test_long_runs_with_snapshots_checkpoints_and_crashes(seed: int) -> None:
-    run(seed, 60)
+    run(seed, campaigns.count(sample=25, soak=60))

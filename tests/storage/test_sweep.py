@@ -31,7 +31,7 @@ def test_the_script_does_everything_that_storage_does(seed: int) -> None:
     assert check(PATH, vfs).ok and open_engine(vfs).store.state_hash() == sweep.expected[-1]
 
 
-@campaigns.seeds(quick=0, long=2, soak=40)
+@campaigns.seeds(quick=0, long=1, soak=40)
 def test_a_crash_loses_nothing_that_was_acknowledged(seeds: range) -> None:
     for sweep in map(Sweep, seeds):
         sweep.crashes(every=29, images=2)

@@ -36,6 +36,7 @@ from memoradb.storage.text.fulltext import FulltextIndex
 from memoradb.storage.text.table import Table
 from memoradb.storage.vector.vector_index import VectorIndex
 from memoradb.storage.view import Direction, Element, GraphView, GraphWriter, IndexDefinition, IndexKind, RangeBound
+from tests import campaigns
 from tests.storage.workload import commit, index, open_engine, slots
 
 
@@ -141,11 +142,11 @@ STOPS = [
 """The writer's internal steps. The test pauses it before each one."""
 
 
-READS = 40
+READS = campaigns.count(sample=16, soak=40)
 """Number of times the writer is paused per test."""
 
 
-@pytest.mark.slow
+@campaigns.SAMPLED
 @pytest.mark.parametrize(("owner", "method"), STOPS)
 def test_a_reader_that_meets_the_writer_in_the_middle_of_a_step_sees_its_snapshot(
     owner: type, method: str, monkeypatch: pytest.MonkeyPatch

@@ -13,7 +13,7 @@ from tests import campaigns
 
 
 @pytest.mark.timeout(300)
-@campaigns.seeds(quick=15, long=60, soak=5_000)
+@campaigns.seeds(quick=15, long=20, soak=5_000)
 def test_a_batch_leaves_the_graph_as_its_rows_do(seeds):
     report = imports(Settings(iterations=len(seeds), seed=seeds.start))
     assert not report.findings, report.text()

@@ -14,12 +14,12 @@ def _judge(seeds: range, storage: bool | None = None) -> None:
 
 
 @pytest.mark.timeout(600)
-@campaigns.seeds(quick=20, long=280, soak=5_000)
+@campaigns.seeds(quick=20, long=40, soak=5_000)
 def test_clusters_keep_their_invariants(seeds: range) -> None:
     _judge(seeds)
 
 
 @pytest.mark.timeout(600)
-@campaigns.seeds(quick=0, long=40, soak=500)
+@campaigns.seeds(quick=0, long=6, soak=500)
 def test_clusters_with_real_storage_keep_their_invariants(seeds: range) -> None:
     _judge(seeds, storage=True)

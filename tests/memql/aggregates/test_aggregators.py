@@ -5,7 +5,7 @@ from collections import defaultdict
 
 import numpy as np
 import pytest
-from hypothesis import given
+from hypothesis import given, settings
 from hypothesis import strategies as st
 
 import memoradb
@@ -16,6 +16,7 @@ from memoradb.core.temporal import Date, at_instant
 from memoradb.core.values import INTEGER_MAX, NodeRef, RelationshipRef
 from memoradb.memql.aggregates.factory import aggregator
 from memoradb.memql.aggregates.holistic import deviation
+from tests import campaigns
 
 small = st.one_of(st.none(), st.integers(-9, 9))
 halves = st.one_of(st.none(), st.integers(-9, 9).map(lambda n: n / 2))
@@ -75,11 +76,12 @@ def by_hand(name, distinct, items):
     return out
 
 
-@pytest.mark.slow
+@campaigns.SAMPLED
 @pytest.mark.parametrize("distinct", [False, True])
 @pytest.mark.parametrize("typed", [False, True])
 @pytest.mark.parametrize("weighted", [False, True])
 @pytest.mark.parametrize("name", ["count", "sum", "avg", "min", "max"])
+@settings(max_examples=campaigns.count(sample=30, soak=100))
 @given(data=st.data())
 def test_numbers_by_group(name, distinct, typed, weighted, data):
     items = data.draw(st.one_of(rows(small), rows(halves)))

@@ -12,8 +12,8 @@ from memoradb.memql.apoc import paths
 from memoradb.memql.exec.rows.procedure import ProcedureCall
 from memoradb.memql.kernels import compile as kernels
 from memoradb.memql.procedures.registry import Procedure
+from tests import campaigns
 
-SEEDS = [*range(3), *(pytest.param(seed, marks=pytest.mark.slow) for seed in range(3, 64))]
 GRAPH = (
     "UNWIND $nodes AS n CREATE (:N:$(n.labels) {i: n.i, k: n.k})",
     "UNWIND $links AS l MATCH (a:N {i: l.a}), (b:N {i: l.b}) CREATE (a)-[:$(l.type) {k: l.k}]->(b)",
@@ -96,10 +96,11 @@ def merge_rows(chance, is_node):
     return rows
 
 
-@pytest.mark.parametrize("seed", SEEDS)
+@campaigns.SAMPLED
+@pytest.mark.parametrize("seed", range(64))
 def test_merges_agree_with_single_calls(monkeypatch, seed):
     chance, statements = random.Random(seed), []
-    for _ in range(4):
+    for _ in range(campaigns.count(sample=2, soak=4)):
         is_node, variant = chance.random() < 0.5, chance.choice(["", "", ".eager", "WithStats"])
         matched = chance.choice(["r.matched"] * 4 + ["{v: coalesce(a.v, 0) + 1}"])
         if is_node:
@@ -132,11 +133,12 @@ OPTIONS = {
 }
 
 
-@pytest.mark.parametrize("seed", SEEDS)
+@campaigns.SAMPLED
+@pytest.mark.parametrize("seed", range(64))
 def test_subgraphs_agree_with_single_calls(monkeypatch, seed):
     chance, statements = random.Random(seed), []
     monkeypatch.setattr(paths, "_STEPS_MAX", chance.choice([4, 60, 10_000]))
-    for _ in range(8):
+    for _ in range(campaigns.count(sample=3, soak=8)):
         rows = []
         for _ in range(2):
             config = {key: chance.choice(OPTIONS[key]) for key in chance.sample(sorted(OPTIONS), chance.randrange(5))}
@@ -147,7 +149,7 @@ def test_subgraphs_agree_with_single_calls(monkeypatch, seed):
     check(monkeypatch, seed, statements)
 
 
-@pytest.mark.parametrize("seed", SEEDS[:30])
+@pytest.mark.parametrize("seed", [*range(3), *(pytest.param(seed, marks=pytest.mark.slow) for seed in range(3, 30))])
 def test_degrees_agree_with_single_calls(monkeypatch, seed):
     chance, statements = random.Random(seed), []
     for name in ("degree", "degree.in", "degree.out"):

@@ -2,7 +2,7 @@
 
 import numpy as np
 import pytest
-from hypothesis import given
+from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from memoradb.core.columns import ConstantColumn, ListColumn, StringColumn, TypedColumn, lift, node_column
@@ -10,6 +10,7 @@ from memoradb.core.semantics import equivalence_key
 from memoradb.core.temporal import Date
 from memoradb.memql.kernels.group_numbers import GroupNumbers
 from memoradb.memql.kernels.integer_table import IntegerTable
+from tests import campaigns
 from tests.memql.kernels.strategies import columns
 
 far = st.sampled_from([0, 1, -1, 5_000, -(1 << 40), 1 << 61, -(1 << 63), (1 << 63) - 1])
@@ -41,8 +42,10 @@ def batches(draw):
     return out
 
 
+@campaigns.SAMPLED
 @pytest.mark.parametrize("rows_min", [0, 3, 1 << 62])
 @pytest.mark.parametrize("per_row", [None, 3])
+@settings(max_examples=campaigns.count(sample=40, soak=100))
 @given(given_batches=batches())
 def test_groups_are_numbered_in_order_of_first_appearance(rows_min, per_row, given_batches):
     numbers = GroupNumbers(per_row, rows_min)

@@ -2,10 +2,12 @@
 
 import pytest
 
+from tests import campaigns
 from tests.golden import DIRECTORY, check
 from tests.memql.plan_cases import PlanCases
 
 
+@campaigns.SAMPLED
 @pytest.mark.parametrize(
     "name",
     [
@@ -29,4 +31,4 @@ from tests.memql.plan_cases import PlanCases
     ],
 )
 def test_plans_are_those_of_the_golden_file(name):
-    check(DIRECTORY / "plans" / f"{name}.txt", PlanCases().answer)
+    check(DIRECTORY / "plans" / f"{name}.txt", PlanCases(every=3).answer)

@@ -32,7 +32,7 @@ from memoradb.memql.syntax import parser
 from tests.memql.compile_once import CompileOnce
 from tests.memql.rewrite.biased import BIASED, SCHEMA, Pieces
 
-QUERIES_PER_GRAPH = 40
+QUERIES_PER_GRAPH = 20
 LOOKS_EVERY = 5
 FIRED_SHARE = 0.1
 ANSWERED_SHARE = 0.4

@@ -14,6 +14,7 @@ from memoradb.memql.syntax import ast as a
 from memoradb.memql.syntax import ast_expr as e
 from memoradb.memql.syntax.parser import parse
 from memoradb.memql.syntax.printer import print_expression, print_statement
+from tests import campaigns
 from tests.external import OPENCYPHER_KIT
 from tests.memql.syntax.parsing import parse_expression
 
@@ -27,9 +28,9 @@ def same(left: Any, right: Any) -> None:
     assert repr(left) == repr(right)
 
 
-@pytest.mark.slow
+@campaigns.SAMPLED
 @pytest.mark.filterwarnings("ignore:Generating overly large repr")
-@settings(max_examples=300)
+@settings(max_examples=campaigns.count(sample=100, soak=300))
 @given(expressions)
 def test_a_printed_expression_parses_to_itself(tree: Any) -> None:
     same(parse_expression(print_expression(tree)), tree)

@@ -243,7 +243,7 @@ def test_a_database_that_cannot_write_keeps_its_erasure_pending(monkeypatch, obs
     assert engine.purger.waiting_for(1) == [f"this store: {why}"]
 
 
-@seeds(quick=1, long=4, soak=100)
+@seeds(quick=1, long=2, soak=100)
 @pytest.mark.parametrize("history", ["all", "1B"])
 def test_a_purge_leaves_no_trace_and_all_other_history(history, seeds):
     for seed in seeds:

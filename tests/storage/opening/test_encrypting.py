@@ -33,6 +33,7 @@ from memoradb.storage.opening.check import check
 from memoradb.storage.opening.directory import unlock
 from memoradb.storage.opening.encrypting import encrypt, rekey
 from memoradb.storage.opening.salvage import salvage
+from tests import campaigns
 from tests.cli.command import memoradb as command
 from tests.ports import free_port
 from tests.server.several_databases import several
@@ -201,7 +202,7 @@ def in_memory(vfs, key):
     return open_here(None, opener=opener, key=key)
 
 
-@pytest.mark.slow
+@campaigns.SAMPLED
 @pytest.mark.parametrize(
     ("change", "fault"),
     [("encrypt", Fault.CRASH), ("encrypt", Fault.ENOSPC), ("rekey", Fault.CRASH), ("data key", Fault.CRASH)],
@@ -216,7 +217,8 @@ def test_a_fault_at_any_file_operation_loses_nothing_and_the_command_can_run_aga
         db.execute(WRITE)
         expected = db.storage.snapshot().state_hash().hex()
     convert(counted := start.copy())
-    for number in range(1, counted.operations + 1):
+    # Only `rekey` leaves the data as it is, and so takes few operations.
+    for number in campaigns.sample(range(1, counted.operations + 1), every=1 if change == "rekey" else 3):
         vfs = start.copy()
         vfs.fail_at(number, fault)
         with suppress(Crashed, StorageError):

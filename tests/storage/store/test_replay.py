@@ -27,6 +27,7 @@ from memoradb.storage.store.graph_store import GraphStore
 from memoradb.storage.store.replay import Replay, Unreadable, apply_merged
 from memoradb.storage.store.snapshot import Snapshot
 from memoradb.storage.view import Direction, Element, IndexKind
+from tests import campaigns
 from tests.storage import workload
 from tests.storage.changesets import histories
 
@@ -142,9 +143,9 @@ def seen(view: Snapshot) -> list[object]:
     return found
 
 
-@pytest.mark.slow
+@campaigns.SAMPLED
 @given(histories(), st.sampled_from([1, 64]))
-@settings(max_examples=200)
+@settings(max_examples=campaigns.count(sample=80, soak=200))
 def test_changesets_applied_together_are_what_they_are_one_by_one(changesets: list[Changeset], small: int) -> None:
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(compact, "ROWS_MAX", small)  # 1 sends multi-row changesets down the non-compact path

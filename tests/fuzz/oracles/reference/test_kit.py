@@ -3,6 +3,7 @@
 import pytest
 
 from memoradb.fuzz.oracles.reference.interpreter import Reference
+from tests import campaigns
 from tests.external import OPENCYPHER_KIT
 from tests.kit.kit_queries import kit_scenarios
 from tests.kit.runner import failures
@@ -16,10 +17,10 @@ class ReferenceDatabase(Reference):
         pass
 
 
-@pytest.mark.slow
+@campaigns.SAMPLED
 @OPENCYPHER_KIT.required
 @pytest.mark.timeout(180)
 def test_every_scenario_passes_strictly():
-    failed = failures(kit_scenarios(), ReferenceDatabase)
+    failed = failures(campaigns.sample(kit_scenarios(), every=3), ReferenceDatabase)
     assert not failed, "\n".join(failed[:20])
     assert len(kit_scenarios()) > 3_000

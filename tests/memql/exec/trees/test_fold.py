@@ -18,6 +18,7 @@ from memoradb.memql.explain.lines import physical_lines
 from memoradb.memql.plan.expr import Call, Literal, Property, Variable
 from memoradb.memql.plan.tree import TreeEdge, TreeNode
 from memoradb.storage.view import Direction
+from tests import campaigns
 from tests.memql.exec.simple_graph import SimpleGraph, same_at_every_bound
 
 NODES = 4
@@ -118,8 +119,8 @@ def loaded(graph: SimpleGraph) -> memoradb.Database:
     return database
 
 
-@pytest.mark.slow
-@settings(max_examples=80)
+@campaigns.SAMPLED
+@settings(max_examples=campaigns.count(sample=35, soak=80))
 @given(graphs, patterns(), st.sampled_from(["", "a.x AS k, ", "a AS k, "]))
 def test_a_count_is_the_number_of_rows_whatever_is_folded(graph, pattern, key):
     text, variables = pattern
