@@ -32,12 +32,14 @@ vfs = RealVfs()
 MARKER = "quokkazebra"
 
 
-def in_use():
-    found = {line.split(maxsplit=5)[-1] for line in Path("/proc/self/maps").read_text().splitlines() if " /" in line}
+def in_use(prefix):
+    """Return the files that this process has mapped or open, among those whose path starts with ``prefix``."""
+    mappings = Path("/proc/self/maps").read_text().splitlines()
+    found = {line.split(maxsplit=5)[-1] for line in mappings if prefix in line}
     for number in os.listdir("/proc/self/fd"):
         with suppress(OSError):
             found.add(os.readlink(f"/proc/self/fd/{number}"))
-    return {path for path in found if not os.path.isdir(path)}
+    return {path for path in found if path.startswith(prefix) and not os.path.isdir(path)}
 
 
 @pytest.fixture(autouse=True)
@@ -49,7 +51,7 @@ def refused(monkeypatch, tmp_path):
         def call(*paths, dir_fd=None):
             folder = "" if dir_fd is None else os.readlink(f"/proc/self/fd/{dir_fd}")
             for path in (os.path.realpath(os.path.join(folder, path)) for path in paths):
-                if path.startswith(str(tmp_path)) and any(f"{used}/".startswith(f"{path}/") for used in in_use()):
+                if path.startswith(str(tmp_path)) and any(f"{used}/".startswith(f"{path}/") for used in in_use(path)):
                     found.append(path)
                     raise PermissionError(errno.EACCES, "The file is being used by another process", path)
             return function(*(os.path.join(folder, path) for path in paths))
@@ -258,7 +260,7 @@ def test_encrypting_succeeds_the_first_time(store, tmp_path, monkeypatch):
 
 def test_a_closed_store_can_be_deleted_while_its_results_and_transactions_exist(store):
     with memoradb.open(store) as db:
-        assert any(path.startswith(f"{store}/nodes/property") for path in in_use()), "the graph is not read at once"
+        assert in_use(f"{store}/nodes/property"), "the graph is not read at once"
         results, position = use(db), db.storage.position
         transaction = db.transaction()
         transaction.execute("MATCH (n:N {i: 1}) SET n.text = 'never'")
