@@ -33,10 +33,7 @@ LONG_FILES = (
     "tests/kit/test_kit.py",
     "tests/end_to_end/test_packaging.py",
     "tests/fuzz/test_campaign.py",
-    "tests/fuzz/simulator/test_planted_bugs.py",
     "tests/end_to_end/test_make_run.py",
-    "tests/memql/rewrite/test_each_rule.py",
-    "tests/memql/rewrite/test_each_kernel.py",
     "tests/fuzz/simulator/test_campaign.py",
     "tests/memql/test_campaign.py",
     "tests/memql/optimize/test_scrambled.py",
@@ -49,6 +46,16 @@ LONG_FILES = (
     "tests/storage/test_corruption.py",
     "tests/storage/test_guard.py",
     "tests/server/test_two_stores.py",
+    "tests/server/test_withheld_stores.py",
+    "tests/server/bolt/test_load.py",
+    "tests/server/bolt/test_javascript.py",
+    "tests/server/bolt/test_failover.py",
+    "tests/released/test_sync.py",
+    "tests/cli/test_mcp_side_by_side.py",
+    "tests/window/test_manual.py",
+    "tests/window/test_lifecycle.py",
+    "tests/window/test_provenance.py",
+    "tests/window/test_sources.py",
 )
 """Files that a parallel run starts with, so that the workers finish together."""
 
