@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Annotated, Any, Final, TypedDict
+from typing import Annotated, Any, Final, TypedDict, cast
 
 from msgspec import Struct
 
@@ -68,7 +68,7 @@ def capture(
     keep_secrets: Keep = False,
 ) -> Captured:
     """Store messages with their parts and prompts, correct earlier ones, and note how far the reading is."""
-    messages: list[Any] = [placed(call, item | {"session": session}) for item in items]
+    messages: list[Any] = [placed(call, cast("Message", item | {"session": session})) for item in items]
     stored = store_items(call, messages, with_similar=False) if messages else []
     if messages:
         call.rows(_PROGRESS, session=session, turn=turn, offset=offset)

@@ -34,7 +34,7 @@ _PATCHED: Final = re.compile(r"\*\*\* (?:Add|Update) File: (.+?)(?:\\n|$)", re.M
 
 # What the clients write around the user's words.
 _CLAUDES_REFUSAL: Final = re.compile(
-    r"The user doesn't want to proceed with this tool use\.[^\n]*? the user said:(.*?)"
+    r"The user doesn.t want to proceed with this tool use\.[^\n]*? the user said:(.*?)"
     r"(?:\n\nNote: The user's next message [^\n]*)?",
     re.DOTALL,
 )
@@ -205,18 +205,16 @@ def _is_claudes_refusal(call: Call, record: Any, output: str, may_have_run: bool
 
 
 def _claudes_form(call: Call, form: Any) -> Iterator[Answer]:
-    choices = value_at(form, "answers")
     if value_at(form, "afkTimeoutMs"):  # the client went on without the user
         return
+    choices, annotations = (_mapping(value_at(form, name)) for name in ("answers", "annotations"))
     questions = list_at(form, "questions") or list_at(call.arguments, "questions")
     by_text = {text_at(question, "question"): question for question in questions}
-    annotations = value_at(form, "annotations")
-    for number, (asked, choice) in enumerate(choices.items() if isinstance(choices, dict) else ()):
-        chosen = [text for text in as_parts(choice) if text != _CLAUDES_NO_CHOICE]
-        notes = text_at(annotations.get(asked), "notes") if isinstance(annotations, dict) else ""
+    for number, asked in enumerate(by_text | choices):
+        chosen = [text for text in as_parts(choices.get(asked)) if text != _CLAUDES_NO_CHOICE]
+        notes = text_at(annotations.get(asked), "notes")
         yield _form_answer(call, number, by_text.get(asked, {"question": asked}), [*chosen, notes])
-    asked = "\n".join(by_text)
-    yield Answer(call.id, text_at(form, "response"), asked)  # typed in place of all choices
+    yield Answer(call.id, text_at(form, "response"), "\n".join(by_text))  # typed in place of all choices
 
 
 def _read_codex(call: Call, result: Any) -> Iterator[Answer]:
@@ -231,11 +229,10 @@ def _read_codex(call: Call, result: Any) -> Iterator[Answer]:
         call.has_failed = True
     if call.name != "request_user_input" or text_at(call.fields, "namespace").startswith("mcp"):
         return
-    answers = json_object(output).get("answers")
-    if isinstance(answers, dict):
-        for number, question in enumerate(list_at(json_object(text_at(call.fields, "arguments")), "questions")):
-            chosen = list_at(answers.get(text_at(question, "id")), "answers")
-            yield _form_answer(call, number, question, [text_of(text).removeprefix(_CODEX_NOTE) for text in chosen])
+    answers = _mapping(json_object(output).get("answers"))
+    for number, question in enumerate(list_at(json_object(text_at(call.fields, "arguments")), "questions")):
+        chosen = list_at(answers.get(text_at(question, "id")), "answers")
+        yield _form_answer(call, number, question, [text_of(text).removeprefix(_CODEX_NOTE) for text in chosen])
 
 
 def _read_gemini(call: Call, result: Any) -> Iterator[Answer]:
@@ -281,3 +278,7 @@ def _form_answer(call: Call, number: int, question: Any, given: list[Any]) -> An
         if label in labels and description:
             asked.append(f"{label}: {description}")
     return Answer(f"{call.id} {number}", "\n".join(texts), "\n".join(asked))
+
+
+def _mapping(value: Any) -> dict[str, Any]:
+    return value if isinstance(value, dict) else {}
