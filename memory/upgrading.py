@@ -126,6 +126,14 @@ def record_if_new(call: Call) -> None:
             call.context.writer.put_note(RECORD, list(UPGRADES))
 
 
+def make_due(call: Call, name: str) -> None:
+    """Have the next opening run an upgrade again, after old data has arrived that it cannot take yet."""
+    storage = call.state.engine.storage
+    if storage.may_upgrade():
+        due = {name, *missing(storage)}
+        call.context.writer.put_note(RECORD, [other for other in UPGRADES if other not in due])
+
+
 def clear_record(storage: Engine) -> None:
     """Make all upgrades due again."""
     with storage.begin_maintenance() as transaction:

@@ -16,7 +16,7 @@ from ..model.conversation import Dialogue, Exclusion, Kind, Message, Part, part_
 from ..provenance.deriving import chain
 from ..schema import CAPTURED
 from ..text.off_record import Line, off_record_in
-from ..upgrading import upgrade
+from ..upgrading import make_due, upgrade
 
 TAIL_MAX: Final = 16
 """The stored memories of a session that are read to find the turn that it is in."""
@@ -75,7 +75,12 @@ class Conversations:
             self._plan_chat(session, said)
         for session, messages in self._transcripts.items():
             self._plan_transcript(session, messages)
-        # Such a client marks a turn only after storing it. So its turns are upgraded when the next one begins.
+        if self._undeclared:
+            self._upgrade_earlier_turns()
+
+    def _upgrade_earlier_turns(self) -> None:
+        """An earlier client marks a turn only after storing it. So the turn waits for the next one, or an opening."""
+        make_due(self._call, "conversations")
         for session, first in self._undeclared.items():
             if first is Part.PROMPT and (node := self._writes.id_of(session)) is not None:
                 members: list[Any] = self._call.rows(_MEMBERS, session=node)
