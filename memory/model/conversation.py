@@ -53,7 +53,7 @@ class Part(StrEnum):
     """What the assistant had said when the user interrupted it, or refused its call."""
     NARRATION = "narration"
     """What the assistant said between its tool calls. Only earlier releases stored that."""
-    REMARK = "remark"
+    COMMENT = "comment"
     """What somebody said who is neither the user nor the assistant."""
 
 
@@ -123,17 +123,17 @@ def part_of(speaker: str | None, role: str | None, source: str | None) -> Part |
     """Return the part of an observation in a session. A memory of another type was stored on purpose, and has none.
 
     >>> [str(part_of(*voice)) for voice in (("user", None, None), ("Bo", None, None), ("Bo", "person", "external_api"))]
-    ['prompt', 'remark', 'remark']
+    ['prompt', 'comment', 'comment']
     """
     if speaker is None and role is None:
         return None
     if source in FOREIGN_SOURCES or source in _PROGRAMS:
-        return Part.REMARK
+        return Part.COMMENT
     if role_of(speaker, role) == "assistant":
         return Part.REPLY
     if role is not None or (speaker is not None and speaker.casefold() in _USERS):
         return Part.PROMPT
-    return Part.REMARK
+    return Part.COMMENT
 
 
 def author_of(source: str | None, part: Part | None, kind: Kind | None) -> Author:
@@ -142,7 +142,7 @@ def author_of(source: str | None, part: Part | None, kind: Kind | None) -> Autho
         return Author.USER
     if source in FOREIGN_SOURCES or kind is Kind.CLIPPING:
         return Author.OTHER
-    if part is Part.REMARK and source != "user_input":
+    if part is Part.COMMENT and source != "user_input":
         return Author.OTHER
     if source == "llm_inference" or part in (*REPLIES, Part.NARRATION):
         return Author.ASSISTANT
@@ -173,10 +173,10 @@ class Dialogue(Struct):
             if len(self._speakers) > 1 and self.kind in (None, Kind.CHAT):
                 self.kind = Kind.GROUP
             return None
-        if part is Part.REMARK:
+        if part is Part.COMMENT:
             if speaker not in _NOBODY:
                 self._prompt = None
-                # A chat stays one: there, a remark is something that its user brought in, such as a forwarded mail.
+                # A chat stays one: there, a comment is something that its user brought in, such as a forwarded mail.
                 self.kind = self.kind or Kind.GROUP
             return None
         self.kind = self.kind or Kind.CHAT

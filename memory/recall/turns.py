@@ -167,7 +167,7 @@ class _Texts:
         self._rarity = {term.name: float(corpus.rarity(term.documents)) for term in terms}
         messages = corpus.messages_in(np.array([hit.slot for hit in hits], np.int64))
         is_prompt = messages.are(Part.PROMPT)
-        in_turn = messages.are_in(*DIALOGUES) & messages.are() & ~messages.are(Part.REMARK)
+        in_turn = messages.are_in(*DIALOGUES) & messages.are() & ~messages.are(Part.COMMENT)
         prompts = np.where(is_prompt, messages.slots, messages.prompts())
         replies = np.where(is_prompt, messages.replies(), messages.slots)
         slots = np.where(in_turn, [prompts, replies, messages.of(np.where(in_turn, replies, -1)).follow_ups()], -1)

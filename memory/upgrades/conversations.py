@@ -197,7 +197,7 @@ def _read(view: GraphView, slots: IntArray) -> Iterator[OldMessage]:
             text=text or "",
             speaker=speaker,
             at=at,
-            part=declared or part_of(speaker, role, source) or Part.REMARK,
+            part=declared or part_of(speaker, role, source) or Part.COMMENT,
             prompt=prompt,
             is_marked=declared is not None,
             is_final=branch is not None,

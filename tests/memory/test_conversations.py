@@ -189,7 +189,7 @@ def test_a_chat_between_people_has_no_turns_and_their_words_are_not_the_users(db
     db.memory.store("Off the record, never run pytest.", speaker="Bo", session="s")
     assert [read[1:5] for read in as_read(db)] == [
         ([Part.PROMPT], [Author.USER], False, False),
-        ([Part.REMARK], [Author.OTHER], False, False),
+        ([Part.COMMENT], [Author.OTHER], False, False),
     ]
     assert db.execute("MATCH (s:Session) RETURN s.kind").value() == "group"
 
