@@ -35,7 +35,7 @@ BENCHMARKS := $(patsubst bench/%/run.py,bench-%,$(wildcard bench/*/run.py))
 .PHONY: $(BENCHMARKS) run demo-cluster demo-gossip demo-memory docs test test-all test-changed lint types unit soak \
 	check-release mutants test-graphiti test-clients test-langgraph test-conformance test-assistants test-objects \
 	test-spark test-windows bundle check-wheels test-cognee test-memory-kit test-embed test-model pictures sweep \
-	sweep-storage sweep-sharing clean help
+	sweep-storage sweep-sharing windows-sample clean help
 
 # These tests get an environment of their own, with the packages listed here. RUN is its Python.
 packages.test-cognee := -e '.[cognee,test]' pytest-asyncio
@@ -77,13 +77,15 @@ test: $(VENV)/.test ## Lint, and test the main job with a walk through the other
 	$(BIN)/ruff format --check .
 	$(PYTEST) -m 'walk or not slow' --quick --remember @tests/main.txt
 
-# The type checker uses one processor for over a minute, so it runs beside the tests.
-test-all: WINDOWS_SAMPLE := tests/storage/disk/test_vfs.py tests/storage/erasure/test_emptied_column.py \
+# The other checks keep at most one processor busy, so they run one after another beside the tests.
+test-all: $(VENV)/.all ## Run all that CI runs, apart from what has passed for this tree; MAP=1 records the coverage map
+	@$(MAKE) --no-print-directory -j2 unit lint types windows-sample
+
+windows-sample: SAMPLE := tests/storage/disk/test_vfs.py tests/storage/erasure/test_emptied_column.py \
 	tests/storage/opening/test_directory.py tests/sharing/test_joined.py tests/cli/test_memory_erase.py
-test-all: lint ## Run all that CI runs, apart from what has passed for this tree; MAP=1 records the coverage map
-	@$(MAKE) --no-print-directory -j2 types unit
+windows-sample: ## Run the tests of test-all that need Wine
 	@if [ -n "$$CI" ] || command -v wine >/dev/null; \
-		then $(MAKE) --no-print-directory test-windows ONLY='$(WINDOWS_SAMPLE)'; \
+		then $(MAKE) --no-print-directory test-windows WORKERS=1 ONLY='$(SAMPLE)'; \
 		else echo "The sample of tests for Windows could not run: it needs Wine."; fi
 
 test-changed: $(VENV)/.all ## Run the tests, slow ones too, that cover what has changed since COMMIT
@@ -201,11 +203,12 @@ test-model: $(VENV)/.all ## Distil with a real model, a download of 720 MB; need
 
 # Benchmarks do not gate CI, because timings on a shared machine are too noisy. The table passes variables as options.
 # LOCOMO, BEAM and HOPS are clones of the repositories named in bench/memory/data.py. Data sets not given are skipped.
-# ENTIRE and PACKMIND are clones of those in bench/assistants/sessions.py.
+# ENTIRE and PACKMIND are clones of those in bench/assistants/sessions.py. MIRROR has those in mixed.py there.
 # LDBC and LSQB are clones of those in bench/public/queries.py. STORES is a directory that keeps the filled stores.
 # CLONES holds the flags that `python -m bench beliefs --help` lists, such as `--atise DIR`.
 options.against = '$(COMMIT)' --only '$(ONLY)' --rounds $(ROUNDS)
-options.assistants = --only '$(ONLY)' --locomo '$(LOCOMO)' --beam '$(BEAM)' --entire '$(ENTIRE)' --packmind '$(PACKMIND)'
+options.assistants = --only '$(ONLY)' --locomo '$(LOCOMO)' --beam '$(BEAM)' --entire '$(ENTIRE)' --packmind '$(PACKMIND)' \
+	--mirror '$(MIRROR)'
 options.beliefs = --only '$(ONLY)' --memories $(MEMORIES) $(CLONES)
 options.cluster = --only '$(ONLY)' --scale $(SCALE) --rounds $(ROUNDS)
 options.copies = --only '$(ONLY)' --scale $(SCALE)

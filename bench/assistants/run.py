@@ -26,7 +26,9 @@ PARTS = {
     "terminal": ("The command line's wall time", ()),
     "silence": ("Reminders and silence, without a model", CHATS),
     "answers": ("Recall of answers in captured sessions", SESSIONS),
+    "refusals": ("What users typed on refusing a call", SESSIONS),
     "actions": ("Reminders on the tool calls of real sessions", SESSIONS),
+    "mixed": ("Private imports in the prompts of a repository", ("entire", "mirror")),
     "import": ("Importing a ChatGPT export", ()),
     "embed": ("Recall with the default model", CHATS),
 }
@@ -38,6 +40,7 @@ def main() -> None:
     parser.add_argument("--only", default="", help=f"some of {','.join(PARTS)}")
     for option, repository in CLONES.items():
         parser.add_argument(f"--{option}", help=f"a clone of {repository}")
+    parser.add_argument("--mirror", help="a folder with the clones that mixed.py names")
     parser.add_argument("--kept", help="a folder that keeps the stores of first-hook between runs")
     given = parser.parse_args()
     names = given.only.replace(",", " ").split() or list(PARTS)
