@@ -54,11 +54,11 @@ class StoredMessages:
         return key in self._stored and self._stored[key].is_own
 
     def mark_notice(self, keys: list[str]) -> None:
-        """Exclude a notice of the client. As a remark, it no longer counts as the user's answer to a reply."""
+        """Exclude a notice of the client. As a comment, it no longer counts as the user's answer to a reply."""
         if key := self.key_among(keys):
             self._notices.add(key)
             if self._stored[key].excluded is None:
-                self._correct(key, {"excluded": Exclusion.NOTICE.value, "message": Part.REMARK.value})
+                self._correct(key, {"excluded": Exclusion.NOTICE.value, "message": Part.COMMENT.value})
 
     def mark_rewound(self, keys: list[str]) -> None:
         """Exclude a message that was taken back. Call it after ``confirm``, since it may have been said again."""
