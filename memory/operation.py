@@ -142,8 +142,8 @@ class Operation(Generic[P, R]):
         call = f"CALL memory.{self.name}({given})"
         self.returning = f"{call} YIELD {fields} RETURN {fields}"
         """The call with a ``RETURN``, to which further columns can be appended."""
-        # A write names no columns: during an upgrade it may run on a leader of an earlier release, which has fewer.
-        self.statement = call if writes else self.returning
+        # It names no columns, since a holder, server or leader of an earlier release has fewer.
+        self.statement = call
         """The statement that every interface runs, with parameters from ``statement_parameters``."""
 
     @property

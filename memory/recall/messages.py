@@ -53,7 +53,8 @@ class Messages:
         self._call, self._view, self.slots = call, view, slots
         self.sessions = _neighbours(view, slots, "IN_SESSION", Direction.OUT)
         self._parts = _codes(view, slots, "message", _PARTS)
-        self._kinds = _codes(view, self.sessions, "kind", _KINDS)
+        # An event or a rule has no session, and so a kind of its own.
+        self._kinds = _codes(view, np.where(self.sessions >= 0, self.sessions, slots), "kind", _KINDS)
         self._old: dict[int, Inferred] = {}
         """By their place among ``slots``."""
         unmarked = ((self._parts == 0) & (self.sessions >= 0)).nonzero()[0]

@@ -13,7 +13,6 @@ from ..graph.writes import Node, Writes
 from ..inputs import Item
 from ..model.changing import Edit
 from ..model.conversation import Dialogue, Exclusion, Kind, Message, Part, part_of
-from ..provenance.deriving import chain
 from ..schema import CAPTURED
 from ..text.off_record import Line, off_record_in
 from ..upgrading import make_due, upgrade
@@ -97,6 +96,8 @@ class Conversations:
                 private = {"excluded": Exclusion.PRIVATE.value}
                 edit.set(dict.fromkeys(nodes, private), overrides_lock=True, keeps_version=True)
         if self._unordered:
+            from ..provenance.deriving import chain  # loads NumPy
+
             sessions: list[Any] = list(map(id_of, self._unordered))
             chain(self._call, sessions)
 

@@ -233,7 +233,7 @@ def test_what_the_last_release_stored_is_read_as_if_it_came_today(place, old, wa
         place.db.execute(
             "MATCH (m:Memory) WHERE m.content CONTAINS $name SET m.status = 'archived'", {"name": f"/{name}"}
         )
-    assert not orders(standing(place)) & foreign - {"feed", "masked", "pasted"}  # these have no session
+    assert not orders(standing(place)) & foreign
 
     import_source(place.db, old / "files", me=ME)
     assert kinds(place.db)["mac"] == "notes"

@@ -177,5 +177,6 @@ def test_capture_works_through_a_holder_of_the_release(tmp_path):
         turn.add(message)
     with release_process(LAST_RELEASE, tmp_path), memoradb.open(tmp_path / "old") as joined:
         assert Capture(joined, "s", is_here=False).store([turn]).added == 2
+        assert joined.memory.recall(QUESTION)[0].content == PLAN
     with memoradb.open(tmp_path / "old") as db:
         assert marks(db) == [("coding", "prompt", None, []), ("coding", "reply", None, [QUESTION])]

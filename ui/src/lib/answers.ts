@@ -541,6 +541,11 @@ export interface Answers {
         left_out: number;
       };
       valid_from?: string;
+      follow_up?: {
+        id: string;
+        content: string;
+        passage?: number[];
+      };
     }[];
   };
   recent: {
