@@ -15,6 +15,7 @@ from memoradb.core.values import Value
 from .activity.conversations import Conversation, Conversations
 from .local_time import zone_of
 from .model.visibility import has_withheld
+from .model.withdrawals import Withdrawal
 from .state import State
 
 if TYPE_CHECKING:
@@ -45,6 +46,8 @@ class Call:
         """Why each of them was given, by its id."""
         self.given_bytes = 0
         """The length of the answer, if it is not that of their texts."""
+        self.withdrawals: list[Withdrawal] = []
+        """What it has taken back so far. The messages that repeat those claims follow when the operation ends."""
         self.recorded: dict[str, Any] = {}
         """Inputs as they are to be recorded, where that differs from how they came."""
 

@@ -129,6 +129,11 @@ class MemoryLayer(State):
                 turn = context.now_ns // 1_000, checked.get("session"), checked["prompt"], context.caller.spaces
                 call.state.question_log.begin_turn(*turn)
             answer = operation.function(call, **checked)
+            results = answer if operation.is_list else [answer]
+            if call.withdrawals and not operation.rearranges:
+                from .editing.repeats import follow_withdrawals  # loads NumPy
+
+                follow_withdrawals(call, results)
             if operation.writes:
                 make_cue_index(call)
             if call.given is not None and (client := call.client) and not call.is_by_window:
@@ -137,7 +142,6 @@ class MemoryLayer(State):
                 call.state.question_log.add(asked)
             if call.given is not None and not operation.postpones:  # a briefing says it in its text
                 self._tell_if_outdated(context)
-            results = answer if operation.is_list else [answer]
             if any(secrets) and "masked" in operation.fields:
                 for result, count in zip(results, secrets if operation.is_list else [sum(secrets)], strict=True):
                     result.masked = count or None

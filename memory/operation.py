@@ -23,6 +23,7 @@ from typing import (
     Final,
     Generic,
     ParamSpec,
+    TypeAlias,
     TypeVar,
     cast,
     get_args,
@@ -57,6 +58,9 @@ class Written(msgspec.Struct, kw_only=True):
     """Base of write results. Procedures cannot yield ``transaction``, which is only known after the commit."""
 
     transaction: Annotated[int | None, "The transaction number; pass it to `undo` to revert the change."] = None
+
+
+Repeats: TypeAlias = Annotated[int | None, "Number of messages that repeat what was taken back, and are now marked."]
 
 
 def joined_notes(*notes: str | None) -> str | None:
@@ -109,8 +113,9 @@ class Operation(Generic[P, R]):
         action: Action,
         prepare: Prepare | None = None,
         postpones: bool = False,
+        rearranges: bool = False,
     ) -> None:
-        self.postpones = postpones
+        self.postpones, self.rearranges = postpones, rearranges
         self._prepare = prepare
         self.stages, self.action = stages, action
         self.function = function
@@ -309,6 +314,7 @@ def operation(
     prepare: Prepare | None = None,
     action: Action = Action.READ,
     postpones: bool = False,
+    rearranges: bool = False,
 ) -> Callable[[Callable[Concatenate[Call, P], R]], Operation[P, R]]:
     """Declare a function as an operation.
 
@@ -323,8 +329,9 @@ def operation(
         action: what its caller must be allowed, apart from writing.
         prepare: converts required inputs, by name, before the client sends them.
         postpones: whether it answers with a notice while changes from other machines are being applied.
+        rearranges: whether it changes or removes memories without disputing what they said, as undoing and merging do.
     """
-    return lambda function: Operation(function, writes, rows, stages, action, prepare, postpones)
+    return lambda function: Operation(function, writes, rows, stages, action, prepare, postpones, rearranges)
 
 
 def _parameters(function: Callable[..., Any], hints: Mapping[str, Any]) -> Iterator[Parameter]:

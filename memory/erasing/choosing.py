@@ -13,6 +13,7 @@ from ..graph.membership import source_in
 from ..graph.names import key_of
 from ..model.conversation import REPLIES
 from ..model.visibility import is_admitted
+from ..model.withdrawals import REPEATS, STATED
 from ..schema import RESTS_ON
 from ..text.contact_details import details_in
 from .past import Node, Past
@@ -22,6 +23,7 @@ QUOTE_MIN: Final = 16
 KEY_MIN: Final = 10
 """The fewest characters of a text that a hash does not contain by chance."""
 SELECTED: Final = "selected"
+REPEATS_IT: Final = "repeats it"
 DELETED: Final = "deleted on another machine"
 """Such a node leaves no mark, so its source can be imported again."""
 RENEWABLE: Final = {"Session": ("title",), "Entity": ("aliases",), "ImportedDocument": ("path",)}
@@ -92,9 +94,9 @@ class Choice:
         self.take(())
         self.take_unused()
 
-    def take(self, nodes: Iterable[Node]) -> None:
+    def take(self, nodes: Iterable[Node], why: str = SELECTED) -> None:
         """Add some nodes, and what came of all chosen ones."""
-        self._add(nodes, SELECTED)
+        self._add(nodes, why)
         self._follow(list(self.going))
         self._follow(self._add(self._quoting(), "quotes it"))
         self._add(self._same_wordings(), "the same wording")
@@ -126,6 +128,7 @@ class Choice:
                 ("a summary of it", (one for one in resting if "Summary" in one.labels)),
                 ("distilled from it", (one for one in resting if "distilled" in one.values)),
                 ("the answer to it", node.ends("ANSWERS", outgoing=False)),
+                (REPEATS_IT, node.ends(REPEATS, STATED, outgoing=False)),
                 ("a shared copy", node.ends("COPIED_FROM", outgoing=False)),
                 ("merged into it", merged),
                 ("its version from another machine", (end for *_, end in node.links if _are_versions(node, end))),

@@ -29,6 +29,7 @@ from ..graph.said import VALIDITY
 from ..model.changing import Edit
 from ..model.cues import OF_CUES, with_stale_vectors
 from ..model.visibility import check_visible, is_admitted, text_of
+from ..model.withdrawals import REPEATS, STATED
 from ..schema import BOOKKEEPING, CURRENT, FORGOTTEN, RESTS_ON, MemoryType, Relation
 from ..storing.rejection import retraction
 from ..storing.withholding import POLICY
@@ -52,7 +53,7 @@ _REVIEWED: Final = frozenset(("reviewed", "reviewed_earlier"))
 """Properties that a review sets. They do not keep an earlier change from being undone."""
 _ADDED: Final = OF_CUES | {"distilled_up_to", "sources", "position"}
 """Properties that distilling and imports add without a new version. They do not keep storing from being undone."""
-_LINKS: Final = ("ABOUT", "FROM", "SUPERSEDES", "DECIDED", *RESTS_ON, *map(str.upper, Relation.NAMES))
+_LINKS: Final = ("ABOUT", "FROM", "SUPERSEDES", "DECIDED", REPEATS, STATED, *RESTS_ON, *map(str.upper, Relation.NAMES))
 """Relationship types that operations add to or remove from existing memories."""
 
 _SET_OTHER: Final = "MATCH (n) WHERE id(n) = $node SET n += $values"

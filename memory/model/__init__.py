@@ -5,5 +5,6 @@
 - ``keys`` identifies what was imported, and ``clippings`` tells a saved page from the person's own note.
 - ``status`` works out whether it holds.
 - ``visibility`` says what models may see, and ``lineage`` tells the guard what is hidden along with a memory.
+- ``withdrawals`` says which changes take a claim back, and how the messages that repeat it are marked.
 - ``changing`` is the path of every change: locks, holds, the version, and then what is derived.
 """

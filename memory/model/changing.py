@@ -17,10 +17,12 @@ from ..graph.facts import Topic, settle_again
 from ..graph.validity import Affected, settle_successions
 from ..schema import FORGOTTEN
 from .cues import without_old_cues
+from .withdrawals import withdrawal_by
 
 _STATE: Final = """\
 UNWIND $nodes AS node MATCH (m:Memory) WHERE id(m) = node
-RETURN node, m {.id, .locked, .held, .version, .content, .cues, .cued, .subject, .predicate, .space, .project}"""
+RETURN node, m {.id, .locked, .held, .version, .content, .cues, .cued, .subject, .predicate, .space, .project,
+  .status, .withheld, .hidden}"""
 _SET: Final = "UNWIND $rows AS row MATCH (m:Memory) WHERE id(m) = row.node SET m += row.values"
 _OF_SUCCESSION: Final = frozenset(("status", "at", "valid_from", "valid_to", "ended_by", "locked"))
 """The properties that decide when a memory ends those that it supersedes, and when it is ended."""
@@ -130,6 +132,8 @@ class Edit:
         return dict(rows)
 
     def _note(self, memory: Mapping[str, Any], values: Mapping[str, Any]) -> None:
+        if withdrawal := withdrawal_by(memory, values):
+            self._call.withdrawals.append(withdrawal)
         self.unsettle(topics=[topic_of(memory), topic_of({**memory, **values})])
         id = memory["id"]
         if not isinstance(id, str):  # plain MemQL may have written anything

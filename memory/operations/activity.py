@@ -193,7 +193,7 @@ class UndoneSince(Written):
     ids: Annotated[list[str], "Ids of the affected memories."]
 
 
-@operation(writes=True)
+@operation(writes=True, rearranges=True)
 def undo_since(
     call: Call,
     number: Annotated[int, "The first transaction to undo."],
@@ -211,7 +211,7 @@ def undo_since(
     return _undo_all(call, own, f"That client has no change left to undo since transaction {number}.")
 
 
-@operation(writes=True)
+@operation(writes=True, rearranges=True)
 def undo_span(
     call: Call,
     since: Annotated[Moment, "Undo the changes committed at this time or later."],

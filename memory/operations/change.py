@@ -18,7 +18,7 @@ from ..inputs import Moment
 from ..model.cues import tidied
 from ..model.fields import Use, completed
 from ..model.status import status_of
-from ..operation import Written, joined_notes, operation
+from ..operation import Repeats, Written, joined_notes, operation
 from ..schema import FORGOTTEN, Choice, Forgetting, Grade, MemoryType, Mode, Role, Source
 from ..search.similar import Similar
 from ..storing.keeping_out import note_forgetting
@@ -63,10 +63,9 @@ class Updated(Written):
     status: Annotated[str, "corrected, created (a replacement), conflict (of facts) or pending (approval)."]
     version: Annotated[int, "The memory's new version."]
     ended: Annotated[list[str], "Ids of the memories it superseded."] = field(default_factory=list)
-    note: Annotated[str | None, "Present if the corrected memory is not recalled, or about `metadata` or `cues`."] = (
-        None
-    )
+    note: Annotated[str | None, "About its status, its repetitions, `metadata` or `cues`."] = None
     masked: Masked = None
+    repeats: Repeats = None
 
 
 @operation(writes=True)
@@ -154,7 +153,8 @@ class Forgotten(Written):
     status: Annotated[str, "retracted, archived or hidden; kept_out, with an empty id, for `keep_out`."]
     restored: Annotated[list[str], "Ids of memories that are current again."] = field(default_factory=list)
     same: Annotated[list[Similar], "After `hide`, other memories that may say the same."] = field(default_factory=list)
-    note: Annotated[str | None, "What `keep_out` does, and what it does not."] = None
+    note: Annotated[str | None, "What `keep_out` does, or what became of the messages that repeat it."] = None
+    repeats: Repeats = None
 
 
 @operation(writes=True)
@@ -177,7 +177,7 @@ def forget(
     if ids is None and keep_out is None:
         raise ArgumentError("`memory.forget` needs `ids`, or `keep_out`.")
     forgotten = _forget(call, ids, mode) if ids else []
-    if keep_out or call.is_by_model:
+    if keep_out or (call.is_by_model and mode == "hide"):
         note_forgetting(call, "session" if keep_out == "session" else "turn")
         log, now_us = call.state.question_log, call.context.now_ns // 1_000
         log.withhold([Period(log.turn_start(now_us), now_us + TURN_US)], call.context.caller.spaces)
@@ -202,7 +202,7 @@ class Undone(Written):
     ids: Annotated[list[str], "Ids of the affected memories: changed ones are restored, new ones retracted."]
 
 
-@operation(writes=True)
+@operation(writes=True, rearranges=True)
 def undo(
     call: Call,
     number: Annotated[int, "The `transaction` number returned by the operation to undo."],

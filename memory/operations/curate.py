@@ -25,7 +25,7 @@ class Merged(Written):
     masked: Masked = None
 
 
-@operation(writes=True)
+@operation(writes=True, rearranges=True)
 def merge(
     call: Call,
     ids: Annotated[list[str], "Ids of two or more current memories of one project. The first one remains."],
@@ -61,7 +61,7 @@ class Split(Written):
     ids: Annotated[list[str], "Ids of the memories that now stand alone."]
 
 
-@operation(writes=True)
+@operation(writes=True, rearranges=True)
 def split(
     call: Call,
     id: Annotated[str, "The memory's id."],

@@ -169,7 +169,7 @@ def distilling(call: Call, *, limit: Limit = 10) -> Distilling:
     )
 
 
-@operation(writes=True)
+@operation(writes=True, rearranges=True)
 def undo_run(call: Call, runs: Annotated[list[str] | str, "Ids of the runs."], *, reason: Reason = None) -> UndoneRun:
     """Undo what runs of the language model stored, and revive what that ended. Their messages stay read."""
     from ..distilling.cueing import take_back

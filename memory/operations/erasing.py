@@ -17,6 +17,7 @@ from ..call import Call
 from ..graph.membership import source_in
 from ..inputs import Moment
 from ..model.changing import check_hold
+from ..model.withdrawals import How, Withdrawal
 from ..operation import operation
 from ..search.similar import SAME_SCORE_MIN, similar_to_each
 
@@ -116,6 +117,8 @@ def erase(
     conditions = Conditions(list(ids) if ids else None, about, session, space, project, cast("Any", until))
     nodes = selected(call, choice.past, conditions)
     choice.select(_of_source(call, choice.past, nodes, source, space) if source else nodes)
+    if ids and len(ids) <= _COMPARED_MAX:
+        _take_repetitions(call, choice, nodes)
     memories = choice.memories()
     for node in memories if source else ():
         if choice.going[node] == SELECTED and len({*map(source_in, node.last("sources") or ())}) > 1:
@@ -166,6 +169,21 @@ def erase(
     if not dry_run:
         drop_prompts(call.state.engine.storage.vfs, prompts)
     return Erasure(erasure, len(memories), going, +others, related, notes)
+
+
+def _take_repetitions(call: Call, choice: Choice, selected: list[Node]) -> None:
+    """Add the messages that repeat a selected memory, unless they are locked or on hold."""
+    from ..erasing.choosing import REPEATS_IT  # these load NumPy
+    from ..search.repeats import repetitions
+
+    found: set[int] = set()
+    for node in selected:
+        if node in choice.going and node.last("message") is None:  # a message takes its reply, and no other turn
+            found.update(repetitions(call, Withdrawal(node.last("id"), How.HIDDEN, str(node.last("content")))).linked)
+    if found:
+        messages = (node for node in choice.past.of("Memory") if node.id in found)
+        choice.take([node for node in messages if not (node.last("locked") or node.last("held"))], REPEATS_IT)
+        choice.take_unused()
 
 
 def _alike(call: Call, choice: Choice) -> dict[Node, str]:

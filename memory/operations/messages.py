@@ -26,7 +26,7 @@ def _plain(messages: Any) -> list[dict[str, Any]]:
     return [{"role": role, "name": name, "at": at, "content": text} for role, name, at, text in read_messages(messages)]
 
 
-@operation(writes=True, prepare={"messages": _plain})
+@operation(writes=True, rearranges=True, prepare={"messages": _plain})
 def add(
     call: Call,
     messages: Annotated[Any, "Messages with `content` or `parts`, or one of them. A plain text is the user's."],

@@ -27,7 +27,7 @@ class LeftOut(Struct):
     hidden: Annotated[int, "Number of memories that were hidden."]
 
 
-@operation(writes=True)
+@operation(writes=True, rearranges=True)
 def leave_out(
     call: Call,
     keys: Annotated[list[str], "The keys that the turns' messages have if they are stored."],

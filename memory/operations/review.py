@@ -30,7 +30,7 @@ from ..model.changing import Edit
 from ..model.conversation import FOREIGN_SOURCES
 from ..model.status import has_lapsed, has_status
 from ..model.visibility import no_memory
-from ..operation import Limit, Written, joined_notes, operation
+from ..operation import Limit, Repeats, Written, joined_notes, operation
 from ..reminding import CAPTURED
 from ..schema import CURRENT, IS_MEMORY
 from ..search.similar import TEXT_MAX
@@ -321,6 +321,8 @@ class Decided(Written):
 
     ids: Annotated[list[str], "The given ids."]
     masked: Masked = None
+    note: Annotated[str | None, "What became of the messages that repeat what was taken back."] = None
+    repeats: Repeats = None
 
 
 @operation(writes=True)

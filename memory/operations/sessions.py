@@ -144,7 +144,7 @@ class UndoneSession(Written):
     kept: Annotated[list[str], "Ids of those that stay, being locked, held or repeated by another session."]
 
 
-@operation(writes=True)
+@operation(writes=True, rearranges=True)
 def undo_session(
     call: Call,
     session: Annotated[str, "The session's name."],

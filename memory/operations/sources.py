@@ -71,7 +71,7 @@ def read_source(call: Call, id: SourceId, *, limit: Limit = PAGE_ITEMS, skip: Sk
     return items_of(call, id, skip, limit)
 
 
-@operation(writes=True)
+@operation(writes=True, rearranges=True)
 def remove_source(
     call: Call, id: SourceId, *, reason: Reason = None, dry_run: Annotated[bool, "Only count what would go."] = False
 ) -> RemovedSource:

@@ -46,7 +46,7 @@ class Summarised(Written):
     sources: Annotated[list[str], "Ids of the memories that it quotes."]
 
 
-@operation(writes=True)
+@operation(writes=True, rearranges=True)
 def summarise(
     call: Call,
     *,

@@ -124,7 +124,7 @@ class Adopted(Struct):
     session: Annotated[str | None, "The session of its first memory."]
 
 
-@operation(writes=True)
+@operation(writes=True, rearranges=True)
 def adopt(
     call: Call,
     documents: Annotated[list[Document], "The conversations or notes."],
@@ -162,7 +162,7 @@ def enlist(
     return enlist_keys(call, source, keys, space)
 
 
-@operation(writes=True)
+@operation(writes=True, rearranges=True)
 def finish_source(
     call: Call,
     id: Annotated[str, "The source that was imported."],
@@ -219,7 +219,7 @@ def adopted(call: Call, *, space: Annotated[str | None, "Their space."] = None) 
     return adopted_documents(call, rights.home if space is None and (rights := call.context.caller.spaces) else space)
 
 
-@operation(writes=True)
+@operation(writes=True, rearranges=True)
 def end_documents(
     call: Call,
     ids: Annotated[list[str], "The documents that were deleted."],
@@ -234,7 +234,7 @@ def end_documents(
     return end_deleted(call, ids, keys or (), missing or (), written(call, space))
 
 
-@operation(writes=True)
+@operation(writes=True, rearranges=True)
 def restore(
     call: Call,
     nodes: Annotated[list[Node], "Nodes from `memoradb memory export`."],

@@ -16,7 +16,8 @@ from memoradb.storage.text.links import newest_neighbours
 from memoradb.storage.view import Direction, Element, GraphView
 
 from ..model.conversation import DIALOGUES, REPLIES, Author, Kind, Part, author_of
-from ..schema import Source
+from ..model.withdrawals import REPEATS, STATED
+from ..schema import CURRENT, Source
 from ..upgrading import module_of
 
 if TYPE_CHECKING:
@@ -90,7 +91,32 @@ class Messages:
         return self.are_in(*DIALOGUES) & self.are(Part.PROMPT, *REPLIES) & ~self.are_by(Author.OTHER)
 
     def are_excluded(self) -> BoolArray:
-        """Return a mask of the messages that a model is not given, and of the facts that were distilled from them."""
+        """Return a mask of the memories that a model is not given."""
+        return self._have_exclusion() | (self.taken_back() >= 0)
+
+    def are_current(self) -> BoolArray:
+        """Return a mask of the memories that a model may be given alone, since nothing has overtaken them."""
+        return ~self.are_excluded() & (self.successors() < 0)
+
+    def taken_back(self) -> IntArray:
+        """Return the memory whose corrected or removed claim each message repeats. The caller may not see that one."""
+        return _neighbours(self._whole, self.slots, REPEATS, Direction.OUT)
+
+    def successors(self) -> IntArray:
+        """Return the memory that holds in place of what each message stated. The caller may not see that one."""
+        view = self._whole
+        found = _neighbours(view, self.slots, STATED, Direction.OUT)
+        for place in (found >= 0).nonzero()[0].tolist():
+            found[place] = _latest(view, found.item(place))
+        return found
+
+    @property
+    def _whole(self) -> GraphView:
+        """The view without the guard, behind which a mark would vanish when its memory is hidden."""
+        return self._view if self._call.unguarded is self._call else self._call.unguarded.context.view
+
+    def _have_exclusion(self) -> BoolArray:
+        """Return a mask of the messages with an ``Exclusion``, and of the facts that were distilled from them."""
         excluded = _have(self._view, self.slots, "excluded")
         excluded[[place for place, message in self._old.items() if message.is_private]] = True
         facts = _have(self._view, self.slots, "distilled").nonzero()[0]
@@ -98,7 +124,7 @@ class Messages:
             cited = self._view.expand(self.slots.take(facts), ("BASED_ON",), Direction.OUT)
             is_message = ~_have(self._view, cited.node, "distilled")
             citing = facts.take(cited.source_position.compress(is_message))
-            excluded[citing.compress(self.of(cited.node.compress(is_message)).are_excluded())] = True
+            excluded[citing.compress(self.of(cited.node.compress(is_message))._have_exclusion())] = True
         return excluded
 
     def may_stand(self) -> BoolArray:
@@ -162,9 +188,22 @@ def are_spoken(view: GraphView, slots: IntArray) -> BoolArray:
     return spoken & view.has_label(slots, "Observation") if spoken.any() else spoken
 
 
+def _latest(view: GraphView, slot: int) -> int:
+    """Return the last successor of a memory, or itself if it was corrected; -1 if it holds again as it was."""
+    if view.item(Element.NODE, slot, "status") in CURRENT and view.item(Element.NODE, slot, "revision") is None:
+        return -1
+    seen: set[int] = set()
+    while slot not in seen:  # plain MemQL may have made a circle
+        seen.add(slot)
+        id = view.item(Element.NODE, slot, "ended_by")
+        slot = next(iter(view.index_find("memory_id", id)), slot) if isinstance(id, str) else slot
+    return slot
+
+
 def _neighbours(view: GraphView, slots: IntArray, type: str, direction: Direction) -> IntArray:
     found, exists = np.full(len(slots), -1), slots >= 0
-    found[exists] = newest_neighbours(view, slots.compress(exists), type, direction)
+    if type in view.relationship_types():
+        found[exists] = newest_neighbours(view, slots.compress(exists), type, direction)
     return found
 
 

@@ -57,6 +57,7 @@ from ..embed.choice import questions_of
 from ..graph.projects import present_names
 from ..model.conversation import role_of
 from ..model.visibility import are_admitted
+from ..model.withdrawals import REPEATS
 from ..schema import CLEAR_FIT, CURRENT
 from ..selection import selected_project, spaces_of
 from .baseline import Searched
@@ -71,6 +72,7 @@ from .identifiers import identifiers_in, rows_naming
 from .later import BEYOND, later_first
 from .links import CHOICE, Links
 from .listing import in_listed_order
+from .marks import with_marks
 from .meaning import Meaning, say_only_words
 from .outline import title_of
 from .own_session import outside_own_session
@@ -146,6 +148,9 @@ class Hit(Struct, frozen=True):
     reply: Passage | None = None
     follow_up: Passage | None = None
     """The rest of its turn in a dialogue; see ``turns``."""
+    repeats: str | None = None
+    successor: Passage | None = None
+    """The marks of what was taken back; see ``model.withdrawals``."""
 
 
 class Recalled(Struct, frozen=True):
@@ -164,13 +169,14 @@ def recall(
     lap: Lap | None = None,
     *,
     as_turns: bool = False,
+    only_current: bool = False,
 ) -> Recalled:
     """Return the ``k`` selected memories most relevant to a question, best first. Ties go to the newer memory.
 
     Apart from ``space``, ``statuses`` and ``current_project``, the selection does not affect scores, except that no
     link passes through a memory of another ``project`` or with other ``metadata``, which may be somebody else's.
     Without a question, the order is that of ``listing``. With ``as_turns``, messages come with their ``turns``.
-    A model gets none that is excluded.
+    A model gets none that is excluded, and ``only_current`` leaves out those that were overtaken too.
     """
     statuses = {*(selection.get("statuses") or CURRENT)}
     searched = {*statuses, *CURRENT} if "ended" in statuses else statuses
@@ -187,8 +193,8 @@ def recall(
         filters.append(lambda rows: are_admitted(corpus.view, corpus.version.slots.take(rows)))
     if searched != statuses:
         filters.append(lambda rows: corpus.have_status(rows, statuses) | have_lapsed(corpus, call, rows))
-    if call.is_by_model and "Session" in corpus.view.labels():
-        filters.append(lambda rows: ~corpus.messages(rows).are_excluded())
+    is_lookup = question is None or bool(selection.get("statuses"))
+    filters += _message_filters(call, corpus, only_current, is_lookup)
     turns = coding_turns(corpus) if as_turns else None
     if turns and selection.get("session") is None:
         here = selection.get("current_project") or ()
@@ -200,7 +206,7 @@ def recall(
         rows = in_listed_order(corpus, [*wanted, *quotable], projects)
         hits = _listed(call, corpus, rows[: 2 * k])  # a turn has two messages
         hits = turns.gathered(hits, k, (), quotable, narrowing) if turns else hits[:k]
-        return Recalled(1.0, with_quotes(corpus, hits, (), quotable) if as_turns else hits)
+        return Recalled(1.0, with_marks(call, corpus, with_quotes(corpus, hits, (), quotable)) if as_turns else hits)
     cites = "distilled" in corpus.view.property_keys()
     ranking = Ranking(call, corpus, question, lap, projects=projects, cites=cites, turns=turns)
     if ranking.meaning is None and not ranking.asked.is_about_date and question.strip():
@@ -213,7 +219,22 @@ def recall(
         found = replace(wider, fit=max(found.fit, wider.fit))
     hits = turns.gathered(found.hits, count, ranking.terms, quotable, narrowing) if turns else found.hits
     hits = later_first(call, corpus, hits, k, question, [*narrowing, *quotable])
-    return replace(found, hits=with_quotes(corpus, hits, ranking.terms, quotable) if as_turns else hits)
+    if as_turns:
+        hits = with_marks(call, corpus, with_quotes(corpus, hits, ranking.terms, quotable))
+    return replace(found, hits=hits)
+
+
+def _message_filters(call: Call, corpus: Corpus, only_current: bool, is_lookup: bool) -> list[Filter]:
+    """Return the filter for marked messages. A person reads them in the window, in a list and among given statuses."""
+    if "Session" not in corpus.view.labels():
+        return []
+    if only_current:
+        return [lambda rows: corpus.messages(rows).are_current()]
+    if call.is_by_model:
+        return [lambda rows: ~corpus.messages(rows).are_excluded()]
+    if REPEATS not in corpus.view.relationship_types() or is_lookup or call.is_by_window:
+        return []
+    return [lambda rows: corpus.messages(rows).taken_back() < 0]  # a program passes its results on to a model
 
 
 def _listed(call: Call, corpus: Corpus, rows: IntArray) -> list[Hit]:

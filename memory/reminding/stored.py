@@ -100,7 +100,7 @@ def _offered(corpus: Corpus, workspace: Workspace) -> Searched | None:
     every = corpus.index.rows()
     rows = every.compress(workspace.offers(corpus, every))
     messages = corpus.messages(rows)
-    rows = rows.compress(~(messages.are_in(Kind.CODING) | messages.are_excluded()))  # the first come as threads
+    rows = rows.compress(~messages.are_in(Kind.CODING) & messages.are_current())  # the first come as threads
     if len(rows) == len(every) and not corpus.has_projects:
         return None
     offered = np.zeros(corpus.version.count, np.bool_)

@@ -63,7 +63,7 @@ def context_of(call: Call, task: str, words_max: int, fit_min: float | None, sel
         questions = questions_of(call.state)
         fit_min = _FIT_MIN_WITH_MODEL if questions and questions.scale else KNOWN_FIT
     count = min(_MEMORIES_MAX, words_max // _WORDS_MIN)
-    bearing = find(call, task, count, selection, fit_min=fit_min)
+    bearing = find(call, task, count, selection, fit_min=fit_min, only_current=True)
     here = selection.get("current_project") or ([selection["project"]] if selection.get("project") else None)
     spaces = spaces_of(call, selection)
     here = None if here is None else present_names(call, here, spaces)

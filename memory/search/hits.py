@@ -84,6 +84,8 @@ class Found(msgspec.Struct):
     section: Annotated[Section | None, "The list or section around it, unless a better result has that."] = None
     valid_from: Annotated[DateTime | None, "When it begins to hold, if that is still to come."] = None
     follow_up: Annotated[Quote | None, "For a prompt, the user's answer to the `reply`."] = None
+    repeats: Annotated[str | None, "Id of the memory whose corrected or removed claim this message repeats."] = None
+    successor: Annotated[Quote | None, "What holds now in place of something that this turn says."] = None
 
 
 _SHOWN: Final = (*named(Use.RECALL), "status", "refers_to", "valid_from")
@@ -104,6 +106,7 @@ def find(
     fit_min: float = 0.0,
     skip: int = 0,
     as_turns: bool = False,
+    only_current: bool = False,
 ) -> list[Found]:
     """Return the selected memories most relevant to a question, best first; none if the fit is below ``fit_min``."""
     # Imported lazily: this loads NumPy, which code that only reads the declarations does not need.
@@ -111,7 +114,7 @@ def find(
 
     check_period(selection)
     lap = call.context.profile and call.context.profile.stopwatch()
-    recalled = recall(call, question, skip + count, selection, lap, as_turns=as_turns)
+    recalled = recall(call, question, skip + count, selection, lap, as_turns=as_turns, only_current=only_current)
     found = shown(call, recalled.fit, recalled.hits[skip:]) if recalled.fit >= fit_min else []
     if lap:
         lap("ReadMemories", len(found))
@@ -188,6 +191,8 @@ def shown(call: Call, fit: float, hits: list[Hit]) -> list[Found]:
                 in_reply_to=_quote(hit.in_reply_to),
                 reply=_quote(hit.reply),
                 follow_up=_quote(hit.follow_up),
+                repeats=hit.repeats,
+                successor=_quote(hit.successor),
                 **values,
             )
         )

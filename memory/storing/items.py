@@ -37,7 +37,8 @@ from ..model.changing import Edit, check_lock
 from ..model.cues import tidied
 from ..model.fields import Use
 from ..model.visibility import IS_ADMITTED, WAITING, no_memory, text_of
-from ..operation import Written, joined_notes
+from ..model.withdrawals import How, Withdrawal
+from ..operation import Repeats, Written, joined_notes
 from ..provenance.sources import accept_sources, basis_of, record_origin
 from ..schema import CURRENT, MEDIUM, RESTS_ON, make_schema, possible_values
 from ..search.similar import SIMILAR_MAX, WRITER_WAIT_SECONDS, Similar, similar_to_each
@@ -52,6 +53,7 @@ UNWIND $keys AS key MATCH (m:Memory {{key: key}})
 WHERE {IS_ADMITTED} OR m.status <> 'archived'
 RETURN key, m.space, m.project, m.id, m.status, m.content, m.ended_by, m.valid_to, m.locked"""
 _SOURCE: Final = "MATCH (m:Memory {id: $id}) RETURN m.source, m.trust"
+_TEXTS: Final = "UNWIND $ids AS id MATCH (m:Memory {id: id}) RETURN id, m.content"
 _SPACE: Final = "MATCH (m:Memory {id: $id}) RETURN m.space"
 _TOPICS: Final = """\
 UNWIND $ids AS id MATCH (m:Memory {id: id}) WHERE m.predicate IS NOT NULL
@@ -86,6 +88,7 @@ class Stored(Written):
     )
     masked: Masked = None
     note: Annotated[str | None, "A problem with `metadata` or `cues`, or that `similar` did without the model."] = None
+    repeats: Repeats = None
 
 
 @collection_deferred()  # the planned writes would survive young collections, and so bring on full ones
@@ -242,6 +245,7 @@ class _Storing:
     def write(self) -> None:
         """Apply the planned writes."""
         self._conversations.plan()
+        self._note_replaced()
         hold(self._call, self._changed)
         self._writes.write()
         self._conversations.finish()
@@ -252,6 +256,14 @@ class _Storing:
             edit.unsettle(successions=self._irregular, trusts=self._gained, topics=topics)
             if self._gained:
                 accept_sources(self._call, self._gained)
+
+    def _note_replaced(self) -> None:
+        """Note the stored memories that new ones have ended."""
+        ends = {id: holds["ended_by"] for id, holds in self._changed.items() if holds.get("ended_by") in self._new}
+        rows: list[Any] = self._call.rows(_TEXTS, ids=list(ends)) if ends else []
+        for id, text in rows:
+            successor = self._new[str(ends[id])]
+            self._call.withdrawals.append(Withdrawal(id, How.REPLACED, str(text), successor["content"]))
 
     def store(self, item: Item, key: str) -> Stored:
         """Plan the writes for one item, given its key, and return its result."""

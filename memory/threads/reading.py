@@ -182,7 +182,7 @@ class Reader:
         return shown(self.turns.call, 1.0, [hit])[0]
 
     def _is_beside_gap(self, number: int) -> bool:
-        """Return whether a message beside a reply was hidden, retracted or erased.
+        """Return whether a message beside a reply was hidden, retracted or erased, or the next one is marked.
 
         The reply may repeat the one before it, and the one after it may have refused it.
         """
@@ -192,6 +192,9 @@ class Reader:
             neighbour = newest_neighbours(whole, reply, "NEXT", direction).item(0)
             if neighbour >= 0 and (whole.item(Element.NODE, neighbour, "status") or "active") not in CURRENT:
                 return True
+        following = turns.corpus.messages_in(newest_neighbours(whole, reply, "NEXT", Direction.OUT))
+        if following.taken_back().item() >= 0 or following.successors().item() >= 0:
+            return True
         at, space = (self._view.item(Element.NODE, reply.item(0), key) for key in ("at", "space"))
         if not self._erased or not isinstance(at, DateTime):
             return False

@@ -135,7 +135,7 @@ TEAM_TOOLS: Final = (
 """The tools of ``--tools team``, for a caller that may have several spaces."""
 
 _LISTS: Final = {"memories", "similar", "same"}
-_QUOTES: Final = {"in_reply_to", "reply", "follow_up"}
+_QUOTES: Final = {"in_reply_to", "reply", "follow_up", "successor"}
 _IN_SECTION: Final = {"content", "is_excerpt", "outdated_by", "refers_to"}
 _SHOWN: Final = {
     *_LISTS,

@@ -130,9 +130,12 @@ def show_memories(memories: Sequence[Found | Remembered], space: str | None, exe
             ("In reply to", getattr(memory, "in_reply_to", None)),
             ("Reply", getattr(memory, "reply", None)),
             ("Then", getattr(memory, "follow_up", None)),
+            ("Now", getattr(memory, "successor", None)),
         ):
             if quote:
                 text += f"\n{label}: {' '.join(quote.content.split())}{' ...' * bool(quote.passage)}"
+        if repeated := getattr(memory, "repeats", None):
+            text += f"\nNot given to assistants: it repeats what was taken back of {repeated}."
         if memory.cues and not hasattr(memory, "why"):  # among matches, they would outweigh the texts
             text += f"\nCues: {memory.cues}"
         place = database and f"database {database}", other, project, session, page

@@ -1,0 +1,269 @@
+"""Find the messages that repeat a claim which is being taken back.
+
+The candidates follow from structure: the sessions of the memory and of its evidence, and those that ran when it was
+stored or given. Only among these do words decide. A rare value, such as a port, is enough by itself. A common one, such
+as 2, counts only in a turn that has much of the claim's other words too.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable
+from difflib import SequenceMatcher
+from typing import Any, Final, NamedTuple
+
+import numpy as np
+
+from memoradb.core.arrays import distinct
+from memoradb.core.columns import BoolArray, FloatArray, IntArray
+from memoradb.core.temporal import DateTime, at_instant
+from memoradb.storage.text.tokens import tokens
+from memoradb.storage.view import Direction, Element
+
+from ..activity.conversations import TURN_NS_MAX
+from ..call import Call
+from ..ids import first_id_at, time_of_id
+from ..model.conversation import Part
+from ..model.typed import SENTENCE_END
+from ..model.withdrawals import How, Withdrawal
+from ..recall.corpus import OTHER_PASSAGES, Corpus, among
+from ..recall.everyday import COMMON_TERMS, FILLER_TERMS
+from ..recall.patterns import objects
+from ..schema import CAPTURED, CURRENT, RESTS_ON
+from ..selection import session_in
+from .similar import SAME_SCORE_MIN, TEXT_MAX, similar_to_each
+
+NEAREST: Final = 16
+"""The messages on each side of a moment whose sessions may have run then."""
+MOMENTS_MAX: Final = 10
+"""The latest questions without a session whose time is used to find one."""
+COVERED_MIN: Final = 0.5
+"""The share of a claim's words, by rarity, from which a turn is about it."""
+RARE_SHARE: Final = 0.01
+"""The share of all passages up to which a value is rare."""
+_VALUE_MIN: Final = 3
+"""The fewest letters or digits of a value that is not met by chance. In Chinese and Japanese, two are a word."""
+_TYPO_RATIO: Final = 0.8
+"""From this likeness, two words are one with a letter mended: "databse" has 0.93, and "monday" for "sunday" 0.67."""
+
+_ORIGINS: Final = f"""\
+MATCH (m:Memory {{id: $id}})
+RETURN id(m), m.space, m.project, [(m)-[:IN_SESSION]->(s) | s.id] + [(m)-[:FROM]->(e:Episode) | e.session]
+  + [(m)-[:{"|".join(RESTS_ON)}]->()-[:IN_SESSION]->(s) | s.id], [(m)-[:FROM]->(e:Episode) | e.id]"""
+_NEAR: Final = f"""\
+MATCH (m:Memory) WHERE $since <= m.{{key}} < $until AND m.message IS NOT NULL AND coalesce(m.space, '') = $space
+WITH m ORDER BY m.{{key}} {{order}} LIMIT {NEAREST} MATCH (m)-[:IN_SESSION]->(s) RETURN DISTINCT id(s)"""
+_NAMED: Final = "UNWIND $names AS name MATCH (s:Session {id: name}) RETURN id(s)"
+
+
+class _Values(NamedTuple):
+    """The terms that a text has and another lacks."""
+
+    terms: list[str]
+    are_marked: bool
+    """Whether they are numbers or names. Any one of those is a value, but other words only together."""
+
+
+class Repetitions(NamedTuple):
+    """The nodes of the current messages that have what a memory said."""
+
+    linked: list[int]
+    """Those among the candidates."""
+    elsewhere: list[int]
+    """Those of other sessions that have its rare old value, in a turn on its subject."""
+
+
+def repetitions(call: Call, withdrawal: Withdrawal) -> Repetitions:
+    """Search for the messages that repeat a claim, other than the memory itself."""
+    origins: list[Any] = call.rows(_ORIGINS, id=withdrawal.id) if "Session" in call.context.view.labels() else []
+    if not origins:
+        return Repetitions([], [])
+    node, space, project, names, episodes = origins[0]
+    space = space if isinstance(space, str) else ""
+    corpus = Corpus(call, space, CURRENT, noted=False)
+    if not any(speaker or role for speaker, role in corpus.voices.values()):
+        return Repetitions([], [])
+    view, claim = corpus.view, _Claim(call, corpus, withdrawal)
+    sessions = np.array(_sessions(call, withdrawal.id, space, names, episodes), np.int64)
+    members = view.expand(view.slots_of_ids(Element.NODE, sessions), ("IN_SESSION",), Direction.IN).node
+    linked = claim.repeated_in(members)
+    elsewhere = np.setdiff1d(claim.repeated_anywhere(project if isinstance(project, str) else None), members)
+    each = (view.ids(Element.NODE, slots).tolist() for slots in (linked, elsewhere))
+    return Repetitions(*([other for other in nodes if other != node] for nodes in each))
+
+
+def _sessions(call: Call, id: str, space: str, names: list[Any], episodes: list[Any]) -> list[int]:
+    """Return the nodes of the sessions in which a memory may have been said."""
+    stored = (time_of_id(own) for own in (id, *episodes[-MOMENTS_MAX:]) if isinstance(own, str))
+    moments = [at.utc_ns() for at in stored if at is not None]
+    unnamed: list[int] = []
+    for asked in call.state.question_log.newest(memory=id):
+        if isinstance(session := asked.inputs.get("session"), str) and asked.operation in ("remind", "briefing"):
+            # A subagent's session is named after that of its parent.
+            names += (session_in(f"{CAPTURED}:{name}", space) for name in {session, session.rpartition("/")[0]})
+        else:  # a tool call names no session
+            unnamed.append(asked.time_us * 1_000)
+    found = {node for (node,) in call.rows(_NAMED, names=sorted({name for name in names if isinstance(name, str)}))}
+    for time_ns in (*moments, *unnamed[:MOMENTS_MAX]):
+        found.update(_running_at(call, space, time_ns))
+    return sorted(node for node in found if isinstance(node, int))
+
+
+def _running_at(call: Call, space: str, time_ns: int) -> Iterable[Any]:
+    """Yield the sessions of the messages that were said or stored just before or after a moment."""
+    times = max(0, time_ns - TURN_NS_MAX), time_ns, time_ns + TURN_NS_MAX
+    bounds: dict[str, list[str] | list[DateTime]] = {
+        "at": [at_instant(time, 0) for time in times],
+        "id": list(map(first_id_at, times)),
+    }
+    for key, (since, moment, until) in bounds.items():
+        for order, start, end in (("DESC", since, moment), ("ASC", moment, until)):
+            rows = call.rows(_NEAR.format(key=key, order=order), since=start, until=end, space=space)
+            yield from (node for (node,) in rows)
+
+
+class _Claim:
+    """Compares what a memory said with the passages of messages."""
+
+    def __init__(self, call: Call, corpus: Corpus, withdrawal: Withdrawal) -> None:
+        self._call, self._corpus, self._how = call, corpus, withdrawal.how
+        self._text, new_text = withdrawal.text[:TEXT_MAX], withdrawal.new_text[:TEXT_MAX]
+        self._is_removed = not new_text
+        self._old, self._new = self._values(self._text, new_text), self._values(new_text, self._text)
+        terms = self._terms(f"{self._text}\n{new_text}")
+        self._postings = dict(zip(terms, corpus.index.postings(terms), strict=True))
+
+    def repeated_in(self, slots: IntArray) -> IntArray:
+        """Return the messages among some memories that repeat it."""
+        rows = self._corpus.rows_of(slots.compress(self._corpus.messages_in(slots).are()))[1]
+        rows = self._with_claim(rows) if self._is_removed else self._with_old_value(rows, needs_subject=False)
+        return self._slots(rows)
+
+    def repeated_anywhere(self, project: str | None) -> IntArray:
+        """Return the messages of its project that have a rare old value, in a turn on its subject."""
+        rare = (
+            [] if self._is_removed else [self._postings[term].rows for term in self._old.terms if self._is_rare(term)]
+        )
+        rows = self._corpus.index.among(distinct(np.concatenate([np.zeros(0, np.int64), *rare])))
+        rows = rows.compress(self._corpus.messages(rows).are())
+        if project is not None:
+            rows = rows.compress(self._corpus.hold_in(rows, [project]))
+        return self._slots(self._with_old_value(rows, needs_subject=True))
+
+    def _with_old_value(self, rows: IntArray, *, needs_subject: bool) -> IntArray:
+        """Return the passages that have what a correction took out, and not what it put in."""
+        old = self._old
+        if _is_typo(old, self._new):
+            return rows[:0]
+        rows = rows.compress(self._have_any(rows, old.terms))
+        is_found = self._covered(rows, with_turn=True) >= COVERED_MIN
+        if not needs_subject and (rare := list(filter(self._is_rare, old.terms))):
+            is_found |= self._have_any(rows, rare) if old.are_marked else self._have_all(rows, old.terms)
+        rows = rows.compress(is_found)
+
+        # With the new value, a message corrects the claim or compares the two. A common one counts only nearby.
+        rare = list(filter(self._is_rare, self._new.terms))
+        places, whole = self._corpus.rows_of(self._corpus.version.slots.take(rows))
+        has_new = self._have_any(rows, self._new.terms)
+        has_new[places.compress(self._have_any(whole, rare))] = True
+        return rows.compress(~has_new)
+
+    def _with_claim(self, rows: IntArray) -> IntArray:
+        """Return the passages that say what a removed memory said."""
+        terms = self._terms(self._text)
+        if numbers := list(filter(_has_digit, terms)):
+            rows = rows.compress(self._have_all(rows, numbers))
+            if not any(map(self._is_rare, numbers)):
+                rows = rows.compress(self._covered(rows, with_turn=True) >= COVERED_MIN)
+        else:
+            rows = rows.compress(self._covered(rows, with_turn=False) >= COVERED_MIN)
+            # Likeness misses a short claim within a long passage. One word is no claim.
+            rows = rows.compress(self._are_similar(rows) | (self._have_all(rows, terms) & (len(terms) > 1)))
+        if self._how is How.HIDDEN:
+            return rows
+        return rows.compress([not self._corrects(row, numbers) for row in rows.tolist()])
+
+    def _are_similar(self, rows: IntArray) -> BoolArray:
+        if not len(rows):
+            return np.zeros(0, np.bool_)
+        (similar,) = similar_to_each(
+            self._call, [(self._text, len(rows) + NEAREST)], self._corpus.names, explains=False
+        )
+        ids = {other.id for other in similar if other.score >= SAME_SCORE_MIN}
+        return np.array([id in ids for id in self._corpus.property(rows, "id").values()], np.bool_)
+
+    def _corrects(self, row: int, numbers: Collection[str]) -> bool:
+        """Return whether a passage may have the right value: the user objects in it, or it sets another number."""
+        passage = self._corpus.passage(row)
+        if passage is None:
+            return False
+        if not numbers:
+            is_prompt = self._corpus.messages(np.array([row])).are(Part.PROMPT).item()
+            return is_prompt and objects(passage.text) and not objects(self._text)
+        lengths = set(map(len, numbers))
+        for sentence in SENTENCE_END.split(passage.text):
+            terms = set(self._terms(sentence))
+            rivals = (term for term in terms.difference(numbers) if _has_digit(term) and len(term) in lengths)
+            if not terms.isdisjoint(numbers) and not any(rivals):
+                return False
+        return True
+
+    def _values(self, text: str, other: str) -> _Values:
+        """Return the numbers and names that only ``text`` has, or else all such words."""
+        shared = set(self._terms(other))
+        own = [term for term in self._terms(text) if term not in shared]
+        names = {term for word in tokens(text)[1:] if word[0].isupper() for term in self._terms(word)}
+        marked = [term for term in own if _has_digit(term)] or [term for term in own if term in names]
+        return _Values(marked or own, bool(marked))
+
+    def _terms(self, text: str) -> list[str]:
+        """Return a text's distinct terms. Scripts without spaces are compared by pairs of characters alone."""
+        terms = self._corpus.reader.settings.analyze.phrase(text)
+        return [term for term in dict.fromkeys(terms) if len(term) > 1 or term.isascii()]
+
+    def _slots(self, rows: IntArray) -> IntArray:
+        return distinct(self._corpus.version.slots.take(rows).astype(np.int64))
+
+    def _have_any(self, rows: IntArray, terms: Iterable[str]) -> BoolArray:
+        found = np.zeros(len(rows), np.bool_)
+        for term in terms:
+            found |= among(rows, self._postings[term].rows)
+        return found
+
+    def _have_all(self, rows: IntArray, terms: Iterable[str]) -> BoolArray:
+        found = np.ones(len(rows), np.bool_)
+        for term in terms:
+            found &= among(rows, self._postings[term].rows)
+        return found
+
+    def _is_rare(self, term: str) -> bool:
+        if term in COMMON_TERMS or term in FILLER_TERMS or (term.isascii() and len(term) < _VALUE_MIN):
+            return False
+        return self._postings[term].documents <= RARE_SHARE * (self._corpus.index.size + OTHER_PASSAGES)
+
+    def _covered(self, rows: IntArray, *, with_turn: bool) -> FloatArray:
+        """Return the share of the claim in each passage; ``with_turn``, together with the start of the other side."""
+        corpus, others = self._corpus, rows.copy()
+        if with_turn:
+            messages = corpus.messages(rows)
+            partners = np.where(messages.are(Part.PROMPT), messages.replies(), messages.prompts())
+            answered = (partners >= 0).nonzero()[0]
+            places, passages = corpus.rows_of(partners.take(answered))
+            is_first = corpus.version.columns["part"].take(passages) == 0
+            others[answered.take(places.compress(is_first))] = passages.compress(is_first)
+        covered, total = np.zeros(len(rows)), 0.0
+        for term in self._terms(self._text):
+            weight = float(corpus.rarity(self._postings[term].documents))
+            covered += weight * (self._have_any(rows, [term]) | self._have_any(others, [term]))
+            total += weight
+        return covered / (total or 1.0)
+
+
+def _has_digit(term: str) -> bool:
+    return any(map(str.isdigit, term))
+
+
+def _is_typo(old: _Values, new: _Values) -> bool:
+    """Return whether a correction only mends the spelling of a word, which leaves the claim as it was."""
+    if old.are_marked or len(old.terms) != 1 or len(new.terms) != 1:
+        return False
+    return SequenceMatcher(None, old.terms[0], new.terms[0]).ratio() >= _TYPO_RATIO
