@@ -1,6 +1,7 @@
-"""Tell which turns of a conversation are off the record: those with private text, and those that forget something.
+"""Tell which turns of a conversation are off the record: those with private text, and those that remove unwanted text.
 
-Such a turn is left out whole, since a reply repeats what was private, and a confirmation what was forgotten.
+Such a turn is left out whole, since a reply repeats what was private, and a confirmation what was unwanted. A turn that
+removes something as wrong or outdated stays, since it has the right value. If a call does not say why, it is left out.
 """
 
 from __future__ import annotations
@@ -8,6 +9,7 @@ from __future__ import annotations
 import json
 import re
 from collections.abc import Iterator, Mapping, Sequence
+from contextlib import suppress
 from typing import Any, Final, Literal, NamedTuple, TypeAlias
 
 from .redacting import has_private
@@ -43,11 +45,25 @@ _TOOL: Final = re.compile(r"(?:forget_memory|(?<![a-z])delete_(?:entities|observ
 """Each client puts the server's name before a tool's in its own way."""
 _TOOL_FIELDS: Final = ("tool_name", "toolName", "ToolName")
 """Where a client that has one tool for all MCP calls names the tool."""
+_INPUT_FIELDS: Final = ("arguments", "Arguments", "args", "input")
+"""Where such a client has the tool's inputs."""
 _COMMAND_FIELDS: Final = ("command", "commands", "cmd", "CommandLine", "code")
 _COMMAND: Final = re.compile(
     r"""\bmemoradb(?:\.exe)?['",\s]+(?:memory['",\s]+)?(?:forget|hide|erase|remove(?!-source))\b(?!\s+--help)"""
     r"""|forget_memory\s*\("""
 )
+_UNTRUE_MODES: Final = ("retract", "archive")
+_UNTRUE: Final = re.compile(
+    r"""(?:[^;&|\n()#]{0,2000}?(?:
+      --why['",=\s]+(?:wrong|outdated)
+      |(?:--mode|\bmode['"]?\s*[:=])['",=\s]*(?:retract|archive)
+      |\bwrong['"]?\s*[:=]\s*[Tt]rue
+    )|(?:['",\s]+\d\w*)+['",\s]+(?:retract|archive)  # after the ids
+    )\b""",
+    re.VERBOSE,
+)
+"""Matches after ``_COMMAND``, if the same command or call says that what it removes is not true."""
+_UNWANTED: Final = re.compile(r"\b(?:hide|erase|do-not-keep|keep[_-]out)\b")
 _WHOLE_SESSION: Final = re.compile(r"""keep[_-]out[\\'"\s:=,]+session\b""")
 
 
@@ -65,25 +81,46 @@ def is_off_record(text: str, is_by_user: bool) -> bool:
 
 
 def kept_out_by(tool: str, arguments: Any) -> Extent | None:
-    """Return what a tool call keeps out, if it forgets by an MCP tool, in a shell or in a script.
+    """Return what a tool call keeps out, if it removes unwanted text by an MCP tool, in a shell or in a script.
 
     ``arguments`` is a mapping, its JSON, or a script.
 
     >>> kept_out_by("mcp__memoradb__forget_memory", {"keep_out": "session"}), kept_out_by("Bash", "memoradb forget 1")
     ('session', 'turn')
+    >>> kept_out_by("forget_memory", {"ids": ["1"], "wrong": True})
     """
-    if isinstance(arguments, str) and arguments.startswith("{"):
-        try:
-            arguments = json.loads(arguments)
-        except (ValueError, RecursionError):
-            arguments = {"command": arguments}
-    fields = arguments if isinstance(arguments, Mapping) else {"command": arguments}
+    fields = _fields_of(arguments)
     names = [tool, *(fields.get(name) for name in _TOOL_FIELDS)]
     commands = [str(fields[name]) for name in _COMMAND_FIELDS if fields.get(name)]
     is_tool = any(isinstance(name, str) and _TOOL.search(name) for name in names)
-    if not is_tool and not any(_COMMAND.search(command) for command in commands):
+    if not (is_tool and not _says_untrue(fields)) and not any(map(_removes_unwanted, commands)):
         return None
-    return "session" if _WHOLE_SESSION.search(str(arguments)) else "turn"
+    return "session" if _WHOLE_SESSION.search(str(fields)) else "turn"
+
+
+def _fields_of(arguments: Any) -> Mapping[str, Any]:
+    if isinstance(arguments, str) and arguments.startswith("{"):
+        with suppress(ValueError, RecursionError):
+            arguments = json.loads(arguments)
+    return arguments if isinstance(arguments, Mapping) else {"command": arguments}
+
+
+def _says_untrue(fields: Mapping[str, Any]) -> bool:
+    """Return whether the inputs of a forgetting tool say that the memory is wrong or outdated, and no more."""
+    inputs = next((_fields_of(fields[name]) for name in _INPUT_FIELDS if name in fields), fields)
+    if inputs.get("keep_out"):
+        return False
+    if inputs.get("mode") is None:
+        return inputs.get("wrong") is True
+    return inputs["mode"] in _UNTRUE_MODES and inputs.get("wrong") is not False
+
+
+def _removes_unwanted(command: str) -> bool:
+    """Return whether a shell line or a script has a removal that is not plainly one of something untrue."""
+    ends = [removal.end() for removal in _COMMAND.finditer(command)]
+    if ends and _UNWANTED.search(command):
+        return True
+    return not all(_UNTRUE.match(command, end) for end in ends)
 
 
 def mark_for(extent: Extent | None) -> str:

@@ -67,7 +67,7 @@ def test_the_last_text_of_an_interrupted_turn_is_kept_once_a_prompt_follows(db):
         call("memory_delete_entities"),
         call("Bash", command="memoradb memory erase 1"),
         call("Bash", command="memoradb memory remove 1 --why do-not-keep"),
-        call("Bash", command="memoradb remove 1 --why wrong"),
+        call("Bash", command="memoradb remove 1"),
         {"payload": {"type": "function_call", "name": "shell", "arguments": '{"cmd": "memoradb memory hide 1"}'}},
     ],
 )
