@@ -51,11 +51,14 @@ runpy.run_module("{NAME}", run_name="__main__")
 '''
 
 
-def hooks(matchers: dict[str, str], units_per_second: int = 1, without_shell: bool = False) -> dict[str, Any]:
+def hooks(
+    client: str, matchers: dict[str, str], units_per_second: int = 1, without_shell: bool = False
+) -> dict[str, Any]:
     """Return a hooks file in the form that Claude Code, Codex and Gemini CLI share."""
-    hook = {"type": "command", **HOOK, "timeout": HOOK["timeout"] * units_per_second}
+    words = ["memory", "hook", "--client", client]
+    hook = {"type": "command", "command": " ".join([NAME, *words]), "timeout": HOOK["timeout"] * units_per_second}
     if without_shell:
-        hook |= {"command": NAME, "args": ["memory", "hook"]}
+        hook |= {"command": NAME, "args": words}
     groups = {event: {"matcher": matcher} if matcher else {} for event, matcher in matchers.items()}
     return {"hooks": {event: [group | {"hooks": [hook]}] for event, group in groups.items()}}
 
@@ -90,11 +93,13 @@ MANIFESTS = {
     f"plugins/{NAME}/.claude-plugin/plugin.json": PLUGIN,
     f"plugins/{NAME}/.codex-plugin/plugin.json": {**PLUGIN, "mcpServers": "./.mcp.json", "hooks": "./hooks/codex.json"},
     f"plugins/{NAME}/.mcp.json": SERVERS,
-    f"plugins/{NAME}/hooks/hooks.json": hooks(PROMPT_EVENTS | ACTION_EVENTS["claude-code"], without_shell=True),
-    f"plugins/{NAME}/hooks/codex.json": hooks(PROMPT_EVENTS | ACTION_EVENTS["codex"]),
+    f"plugins/{NAME}/hooks/hooks.json": hooks(
+        "claude-code", PROMPT_EVENTS | ACTION_EVENTS["claude-code"], without_shell=True
+    ),
+    f"plugins/{NAME}/hooks/codex.json": hooks("codex", PROMPT_EVENTS | ACTION_EVENTS["codex"]),
     "plugins/gemini/gemini-extension.json": ABOUT | SERVERS,
     "plugins/gemini/hooks/hooks.json": hooks(
-        {"BeforeAgent": "", "PreCompress": "manual"} | ACTION_EVENTS["gemini"], 1000
+        "gemini", {"BeforeAgent": "", "PreCompress": "manual"} | ACTION_EVENTS["gemini"], 1000
     ),
     ".cursor-plugin/marketplace.json": marketplace("cursor"),
     "plugins/cursor/.cursor-plugin/plugin.json": PLUGIN,

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import hmac
 from collections.abc import Awaitable, Callable
 from typing import TYPE_CHECKING, Any, Final
 
@@ -119,10 +120,11 @@ class Endpoint:
         if (checkpointer := self.core.database.storage.checkpointer) is not None:
             checkpointer.expect_takeover()
 
-    def window_key(self) -> str:
-        """Return the secret in the link to the store's window, or an empty string if there is none."""
+    def is_window_key(self, secret: str) -> bool:
+        """Return whether a secret is the one in the link to the store's window."""
         directory = self.system.key_directory
-        return read_key(directory) if directory else ""
+        key = read_key(directory) if directory else ""
+        return bool(key) and hmac.compare_digest(key.encode(), secret.encode(errors="replace"))
 
     def note_activity(self) -> None:
         """Ask long statements to stand back for a request, even one that needs no session."""

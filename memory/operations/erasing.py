@@ -94,12 +94,15 @@ def erase(
     A memory must satisfy all given conditions. Without `space`, `ids`, `text` and `source` apply to all spaces, and the
     others to the default one. The files are purged in the background; `db.awaitErasures` waits for that.
     """
+    from memoradb.storage.erasure.receipts import files_note
+
     from ..erasing.choosing import SELECTED, Choice  # loads NumPy
     from ..erasing.leftovers import in_other_spaces, mentioning, of_other_programs
     from ..erasing.past import Past
     from ..erasing.removing import remove, remove_questions
     from ..erasing.selecting import Conditions, names_of, selected
     from ..erasing.waiting import chosen_prompts
+    from ..transfer.instruction_files import Files, still_in, without_words
 
     words = [one for one in (text, about, session, project, source) if one is not None]
     if not (ids or words or until or space) or (ids is not None and not ids) or not all(one.strip() for one in words):
@@ -150,6 +153,12 @@ def erase(
     if text or names:
         notes += of_other_programs(call, [text] if text else names, space)
     notes += _of_other_machines(call, is_by_text=bool(text))
+    contents = [content for node in memories for content in node.texts("content")]
+    files = Files(call).having([about, *contents] if about else contents, text)
+    if not dry_run:  # the log keeps the answer
+        files = without_words(files, filter(None, (text, about)))
+    if note := still_in(files):
+        notes.append(note)
     is_whole_space = not (ids or words or until)  # a user who said nothing yet can still close their account
     if not (dry_run or gone or others.total() or is_whole_space):
         raise ArgumentError("Nothing matches the selection, so nothing was erased.", hint=" ".join(notes[1:]) or None)
@@ -166,6 +175,8 @@ def erase(
     erasure = remove(call, choice, reason) if gone and not dry_run else None
     if others.total() and not (gone or dry_run):
         erasure = remove_questions(call, choice, reason)
+    if erasure and files:
+        call.context.writer.put_note(*files_note(erasure, files))
     if not dry_run:
         drop_prompts(call.state.engine.storage.vfs, prompts)
     return Erasure(erasure, len(memories), going, +others, related, notes)

@@ -5,5 +5,7 @@
 - ``note_sessions`` keeps notes of one name apart, and ``kinds`` records whether they are notes or clippings.
 - ``erased`` keeps out the items that were erased.
 - ``enlisting`` ties them to their source, and ``sources`` lists, reads and removes that.
+- ``instruction_files`` compares memories with the assistants' own files. ``assistant_homes`` finds those, and
+  ``loaded_files`` knows which of them each client loads.
 - ``reference_graph`` maps the graph of MCP's reference memory server to memories.
 """

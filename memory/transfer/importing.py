@@ -28,6 +28,7 @@ from ..graph.projects import placed
 from ..graph.spaces import around, stored, written
 from ..inputs import Item
 from ..model.changing import Edit
+from ..model.conversation import Kind
 from ..operations.transfer import Adopted, Imported, Origin
 from ..schema import CURRENT, FORGOTTEN, TRUST
 from ..storing.items import store_items
@@ -56,6 +57,7 @@ _TEXTS: Final = """\
 UNWIND $keys AS key MATCH (m:Memory {key: key}) WHERE m.status IN $forgotten OR m.checked_at IS NOT NULL
 RETURN key, m.content"""
 _IN_SPACE: Final = "MATCH (d:ImportedDocument) WHERE coalesce(d.space, '') = coalesce($space, '') AND size(d.keys) > 0"
+_LISTED: Final = f"{_IN_SPACE} RETURN d.id, d.keys"
 _ADOPTED: Final = f"""\
 {_IN_SPACE} WITH d, d.keys[0] AS key
 OPTIONAL MATCH (m:Memory {{key: key}})-[:IN_SESSION]->(s:Session) RETURN d.id, d.path, max(s.id)"""
@@ -88,6 +90,7 @@ def adopt_documents(call: Call, documents: Sequence[Any], source: Origin | None)
     forgotten = sum(is_forgotten for key, is_forgotten in left_out.items() if key in items and key not in held)
     items = {key: item for key, item in items.items() if key not in left_out or _is_settled(held.get(key))}
     dropped = (revisions.dropped | revisions.former.keys()) - staying.keys() - left_out.keys()
+    dropped -= _in_other_files(call, accepted, revisions.dropped)
 
     edits = (item for one in accepted if one["revised"] and not one["id"] for item in one["items"])
     if rows := [[*key_of(item), item["content"]] for item in edits if key_of(item) in held]:
@@ -149,6 +152,19 @@ def adopt_documents(call: Call, documents: Sequence[Any], source: Origin | None)
     return counts
 
 
+def _in_other_files(call: Call, documents: Sequence[Any], keys: set[Key]) -> set[Key]:
+    """Return those of the keys that an instruction file has dropped, but another still has."""
+    if not any(document.get("kind") == Kind.INSTRUCTIONS for document in documents):
+        return set()
+    read, listed = {document["id"] for document in documents}, set[Key]()
+    for space in {space for _, space in keys}:
+        rows: list[Any] = call.rows(_LISTED, space=space)
+        for id, others in rows:
+            if id not in read:
+                listed.update((key, space) for key in others)
+    return keys & listed
+
+
 def _origin(file: str | None, sources: Sequence[str], is_readmitted: bool) -> dict[str, Any]:
     """Return the properties that say where a new memory came from."""
     values = {"imported_from": file, "sources": list(sources), "readmitted": is_readmitted}
@@ -198,7 +214,7 @@ def end_deleted(call: Call, ids: list[str], keys: Iterable[str], missing: Iterab
     rows: list[Any] = call.rows(_DOCUMENTS, ids=ids)
     recorded = {node: one["keys"] for _, one, node in rows if one["keys"] and one.get("space", "") == (space or "")}
     own, gone = {key for some in recorded.values() for key in some}, {*ids, *missing}
-    for id, others in call.rows(f"{_IN_SPACE} RETURN d.id, d.keys", space=space) if own else ():
+    for id, others in call.rows(_LISTED, space=space) if own else ():
         own.difference_update(() if id in gone else others)
     wanted = {(key, space or None) for key in (*own, *keys)}
     found = held_under(call, wanted).values()

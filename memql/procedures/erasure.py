@@ -117,6 +117,7 @@ def erasures(context: Context) -> Rows:
         needed, keepers = receipts.outstanding(reopened, one.number)
         waiting = past.purger.waiting_for(needed, known) + register.keeping(keepers)
         ids = (Element.NODE, one.nodes), (Element.RELATIONSHIP, one.relationships)
+        files = receipts.files(past.snapshot().notes, one.number) if context.caller.may_see_files else []
         yield {
             "erasure": one.number,
             "time": time_of(one.time_us),
@@ -125,7 +126,7 @@ def erasures(context: Context) -> Rows:
             "elements": [element_id(element, id, past.uuid) for element, some in ids for id in some.tolist()],
             "state": "pending" if waiting else "purged",
             "waiting_for": [*waiting],
-            "given_up": [*register.given_up(known, needed)],
+            "given_up": [*register.given_up(known, needed), *(f"file {path}" for path in files)],
         }
 
 

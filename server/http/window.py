@@ -72,8 +72,7 @@ def opens(endpoint: Endpoint, secret: str) -> bool:
             return endpoint.authority.identify(secret) is not None
         except AuthenticationError:
             return False
-    key = endpoint.window_key()
-    return bool(key) and hmac.compare_digest(key.encode(), secret.encode())
+    return endpoint.is_window_key(secret)
 
 
 class WindowHandler(Handler):

@@ -16,6 +16,7 @@ from memoradb.core.values import Value
 from ..view import ERASURES
 
 _PREFIX: Final = "erasure."
+_FILES: Final = "erasure_files."
 _REOPENED: Final = "reopened erasures"
 
 
@@ -72,6 +73,16 @@ def recorded_in(notes: Iterable[tuple[str, Any]]) -> list[Erasure]:
 def _decode(number: int, note: Any) -> Erasure:
     time_us, principal, reason, nodes, relationships = note
     return Erasure(number, time_us, principal, reason, np.frombuffer(nodes, "<i8"), np.frombuffer(relationships, "<i8"))
+
+
+def files_note(number: int, paths: list[str]) -> tuple[str, Value]:
+    """Return the name and value of the note that ``files`` reads."""
+    return f"{_FILES}{number}", [*paths]
+
+
+def files(notes: Mapping[str, Any], number: int) -> list[str]:
+    """Return the files of other programs that still had what an erasure took."""
+    return notes.get(f"{_FILES}{number}", [])
 
 
 def reopened(notes: Mapping[str, Any]) -> list[Reopened]:

@@ -15,6 +15,7 @@ from typing import Final
 import click
 
 import memoradb
+from memoradb.assistants.hook import following
 from memoradb.assistants.install import NAME, files
 from memoradb.assistants.install.clients import Client, clients
 from memoradb.assistants.install.language import proposed_model
@@ -23,6 +24,7 @@ from memoradb.core.errors import AuthenticationError, MemoraDBError
 from memoradb.core.extras import extra_hint
 from memoradb.core.printable import printable
 from memoradb.exchange import history
+from memoradb.memory.transfer.assistant_homes import Homes
 from memoradb.server.client.assistant import Remote
 from memoradb.server.hook.events import Scope
 from memoradb.sharing.store import VARIABLE, own_store
@@ -51,6 +53,7 @@ def run(
     remote: Remote | None = None,
     spaces: tuple[str, ...] = (),
     read_spaces: tuple[str, ...] = (),
+    follow: bool | None = None,
 ) -> bool:
     """Install into the named clients, or all that are present. Return whether every step succeeded."""
     if remote and not remove:
@@ -62,11 +65,17 @@ def run(
     launch = Launch(this_program(), [*where, *bound], capturing if capture else [])
     chosen = _choose(names, launch, remove)
     done, is_complete = _edit(chosen, launch, remove, yes, dry_run)
+    if remove and not dry_run and not any(client.is_installed for client in clients(launch).values()):
+        following.withdraw_all()
     if not (remove or dry_run):
         if not remote:
             _set_zone(data and launch.options[1])
         if (imports or (done and imports is None)) and (spaces or not read_spaces):
             is_complete &= _offer_import(data and launch.options[1], scope, imports, yes, remote, *spaces[:1])
+        if spaces or not read_spaces:
+            store = launch.options[1] if data else own_store()
+            consent = following.Consent(store, remote, spaces[0] if spaces else "", scope)
+            is_complete &= _offer_following(consent, follow, yes, is_new=bool(done))
         if (model or done) and not remote:
             is_complete &= _offer_model(data and launch.options[1], model, yes)
         if done:
@@ -160,6 +169,32 @@ def _offer_import(
         )
     except SystemExit as end:  # the report has said what was skipped
         return end.code != 1
+    return True
+
+
+def _offer_following(consent: following.Consent, follow: bool | None, yes: bool, is_new: bool) -> bool:
+    """Follow the assistants' own files if the user wants that, or has agreed before. Return False if reading fails."""
+    if follow is None and not consent.is_given:
+        if not (homes := [files.shown(home) for home in Homes.here() if home.is_dir()]):
+            return True
+        if yes or not sys.stdin.isatty():
+            if is_new:
+                click.echo("To share what one assistant saves in its own memory files with the others, pass --follow.")
+            return True
+        click.echo(printable(f"Assistants keep instructions and memories of their own in {', '.join(homes)}."))
+        follow = click.confirm("Read those files whenever they change, so that all assistants know them?")
+    if follow is False:
+        consent.withdraw()
+        return True
+    try:
+        consent.give()
+        report = following.follow(consent.listed)
+    except (MemoraDBError, OSError) as error:
+        click.echo(printable(f"The assistants' memory files were not read: {error}"), err=True)
+        return False
+    for what, remark in report.failed.items():
+        click.echo(printable(f"Not read: {what} ({', '.join(remark.examples)})."), err=True)
+    click.echo("The assistants' memory files are followed, and never edited. --no-follow stops that.")
     return True
 
 

@@ -382,6 +382,12 @@ def mcp(
     help="Import the assistants' earlier sessions and memory files. The default is to ask, or with --yes not to.",
 )
 @click.option(
+    "--follow/--no-follow",
+    default=None,
+    help="Read the memory files in the assistants' home folders whenever they change. The default is to ask, or with "
+    "--yes to change nothing.",
+)
+@click.option(
     "--model",
     type=click.Choice(["english", "multilingual", "none"]),
     help="Download a model (90 or 480 MB) to recall by meaning too. The default is to ask, or with --yes not to.",

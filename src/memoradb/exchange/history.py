@@ -9,6 +9,8 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any, Final
 
+from memoradb.memory.transfer.assistant_homes import Homes, slug_of
+
 from .records import value_at
 
 _INSTRUCTIONS: Final = ("CLAUDE.md", "CLAUDE.local.md", "AGENTS.md", "AGENTS.override.md", "GEMINI.md")
@@ -26,23 +28,14 @@ _SESSION_MARKS: Final = (
 
 def found() -> list[Path]:
     """Return the files and folders to import from this home folder: memory files first, then sessions."""
-    claude, codex, gemini = _homes()
+    claude, codex, gemini = Homes.here()
     folders = [claude / "projects", codex / "sessions", codex / "archived_sessions", *gemini.glob("tmp/*/memory")]
     return [*personal_files(), *(one for one in folders if any(one.rglob("*.jsonl")) or any(one.rglob("*.md")))]
 
 
 def personal_files() -> list[Path]:
     """Return the memory files that assistants read in every folder."""
-    claude, codex, gemini = _homes()
-    files = [claude / "CLAUDE.md", *sorted(claude.glob("rules/**/*.md")), gemini / "GEMINI.md"]
-    files += [codex / name for name in ("AGENTS.md", "AGENTS.override.md", "memories/memory_summary.md")]
-    return list(filter(os.path.isfile, files))
-
-
-def _homes() -> tuple[Path, Path, Path]:
-    defaults = {"CLAUDE_CONFIG_DIR": "~/.claude", "CODEX_HOME": "~/.codex", "GEMINI_CLI_HOME": "~"}
-    claude, codex, gemini = (Path(os.path.expanduser(os.environ.get(name) or at)) for name, at in defaults.items())
-    return claude, codex, gemini / ".gemini"
+    return list(filter(os.path.isfile, Homes.here().personal_places()))
 
 
 def is_working_file(path: str) -> bool:
@@ -77,7 +70,7 @@ def folder_of(path: Path, worked_in: Iterable[str], is_here: bool = True) -> str
         return "" if path.name in _INSTRUCTIONS else None
     directory = path.parent.parent
     if path.parent.name == "memory" and re.fullmatch(_SLUG, directory.name):
-        known = (folder for folder in worked_in if _slug(folder) == directory.name)
+        known = (folder for folder in worked_in if slug_of(folder) == directory.name)
         root = f"{directory.name[0]}:\\" if directory.name[0] != "-" else "/"
         return _unslugged(root, directory.name) or next(known, directory.name.replace("-", "/"))
     if path.parent.name == "memory":
@@ -88,16 +81,12 @@ def folder_of(path: Path, worked_in: Iterable[str], is_here: bool = True) -> str
     return None
 
 
-def _slug(folder: str) -> str:
-    return re.sub("[^A-Za-z0-9]", "-", folder)
-
-
 def _unslugged(folder: str, slug: str) -> str | None:
     """Return the folder at or below ``folder`` that has this slug."""
-    if _slug(folder) == slug:
+    if slug_of(folder) == slug:
         return folder
     with suppress(OSError):
         for path in (os.path.join(folder, name) for name in sorted(os.listdir(folder))):
-            if f"{slug}-".startswith(f"{_slug(path)}-") and os.path.isdir(path) and (below := _unslugged(path, slug)):
+            if f"{slug}-".startswith(f"{slug_of(path)}-") and os.path.isdir(path) and (below := _unslugged(path, slug)):
                 return below
     return None

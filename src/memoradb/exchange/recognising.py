@@ -105,7 +105,7 @@ class PathReader:
         self._read_bytes, self._total_bytes = 0, 1
         reading.mem0_users.paths.append(path)
         self._worked_in: set[str] = set()
-        self.files = files_of(path, stack, reading.report)
+        self.files = [file for file in files_of(path, stack, reading.report) if reading.has_file(file.origin)]
         if shown := reading.uploaded_as:
             root = str(path.resolve())
             self.files = [replace(file, origin=shown + file.origin.removeprefix(root)) for file in self.files]

@@ -26,6 +26,8 @@ from memoradb.sharing.leaving import asked_to_leave
 from memoradb.sharing.ready import get_ready
 from memoradb.sharing.upgrade import is_upgraded
 
+from .watching import FOLLOW
+
 IDLE_SECONDS: Final = 1_800
 """Time without a statement after which the holder ends."""
 FIRST_HOOK_SECONDS: Final = 3.0
@@ -33,10 +35,15 @@ FIRST_HOOK_SECONDS: Final = 3.0
 
 
 def main(store: str) -> None:
-    """Capture the event on standard input, if any, and hold the store."""
+    """Capture the event on standard input, or read the followed files if it asks for that. Then hold the store."""
     PROGRAM.set("memoradb memory hook")
-    event = parse(sys.stdin.buffer.read())
-    if event.has_said and event.is_prompt:  # without opening the store, so that the reply cannot overtake it
+    given = sys.stdin.buffer.read()
+    event = parse(given)
+    if given.startswith(FOLLOW):
+        from .following import follow
+
+        follow(os.fsdecode(given.removeprefix(FOLLOW)))
+    elif event.has_said and event.is_prompt:  # without opening the store, so that the reply cannot overtake it
         from .waiting import Waiting
 
         Waiting(event, store).begin(event)

@@ -10,6 +10,8 @@ from memoradb.server.hook import DELIVERY_MS, NOTHING_SAID, OPTIONS, PRINT, REMO
 from memoradb.sharing.knock import knock
 from memoradb.sharing.store import directory, is_switched_off, own_store
 
+from .watching import FOLLOW, claim_change, watch_list
+
 ANSWER_SECONDS = 1.2
 """How long to wait for the holder. Claude Code allows 1.5 seconds at the end of a session."""
 POLL_SECONDS = 0.03
@@ -66,7 +68,11 @@ def run(data: str | None, capture: bool, options: list[tuple[str, str]]) -> None
             if "--url" in dict(options):
                 data, options = _for_server(options)
             event = b"".join(OPTIONS + os.fsencode("=".join(option)) for option in options) + OPTIONS * 2 + event
-            _answer(os.path.abspath(os.path.expanduser(directory(data))), event, capture, deadline)
+            store = os.path.abspath(os.path.expanduser(directory(data)))
+            _answer(store, event, capture, deadline)
+            space = next((value for name, value in options if name == SPACES[0]), "")
+            if claim_change(listed := watch_list(store, dict(options).get("--url", ""), space)):
+                start_background(store, FOLLOW + os.fsencode(listed))
     except Exception:
         if os.environ.get("MEMORADB_HOOK_DEBUG"):
             raise

@@ -41,6 +41,8 @@ class Reading(Struct):
     """The project of whatever does not tell its own."""
     has_folder: Callable[[str], bool] = lambda _: True
     """Whether to import the sessions and memory files of a folder."""
+    has_file: Callable[[str], bool] = lambda _: True
+    """Whether to read the file with this absolute path."""
     report: Report = field(default_factory=Report)
     place: str = ""
     """The file and record being read."""

@@ -1,0 +1,290 @@
+"""Compare memories with the assistants' instruction and memory files, as those are on the disk now.
+
+The files are only ever read, and only for a caller who could read them too. Nothing of them is stored or returned, but
+their paths.
+"""
+
+from __future__ import annotations
+
+import codecs
+import os
+import re
+import stat
+from collections.abc import Iterable, Sequence
+from functools import cached_property
+from pathlib import Path
+from typing import Any, Final, NamedTuple
+from unicodedata import normalize
+from urllib.parse import unquote
+
+from memoradb.core.own_store import own_store
+
+from ..call import Call
+from ..graph.membership import IS_UNTOUCHED
+from ..model.headings import SEPARATOR
+from ..recall.cache import stamp_of
+from ..text.redacting import without_private
+from .assistant_homes import Homes
+from .loaded_files import Loader
+
+FILE_BYTES_MAX: Final = 4 << 20
+"""A larger file is not compared, since a prompt waits for that."""
+SEARCHED_MAX: Final = 100
+"""The most texts of one change that are looked for in all files. Others are only in those that they came from."""
+
+_DOCUMENTS: Final = """\
+MATCH (d:ImportedDocument) WHERE d.path ENDS WITH '.md' AND size(d.keys) > 0
+  AND any(name IN ['CLAUDE', 'AGENTS', 'GEMINI', 'memory', 'rules'] WHERE d.path CONTAINS name)
+RETURN d.path, coalesce(d.space, ''), d.keys"""
+"""The names only spare the lookup of other notes. What tells a line from a note is that it has no session."""
+_LINES: Final = f"""\
+UNWIND $rows AS row UNWIND row[2] AS key MATCH (m:Memory {{key: key}})
+WHERE coalesce(m.space, '') = row[1] AND NOT EXISTS {{ (m)-[:IN_SESSION]->() }}
+RETURN id(m), m.content, {IS_UNTOUCHED} AND NOT EXISTS {{ (m)-[:SUPERSEDES]->() }}, collect(row[0])"""
+_READ_PROPERTIES: Final = ("content", "key", "checked_at", "revision", "locked", "held")
+_COMMENT: Final = re.compile(r"<!--.*?-->", re.DOTALL)
+_BULLET: Final = re.compile(r"^(?:(?:[-*+]|\d{1,3}[.)]) )+")
+_SECRET: Final = "[secret]"
+_CLIENT: Final = re.compile(r"claude-code|[a-z]*")
+"""The start of a caller's name, as in ``codex hook`` and ``codex-mcp-client``."""
+
+
+class _Line(NamedTuple):
+    """A memory that was imported from instruction files."""
+
+    node: int
+    content: str
+    is_untouched: bool
+    paths: list[str]
+
+
+class _Text:
+    """What a file says."""
+
+    def __init__(self, raw: str) -> None:
+        self.raw = raw
+        self._answers: dict[str, bool] = {}
+
+    @cached_property
+    def _lines(self) -> set[str]:
+        return set(_lines_of(self._visible))
+
+    @cached_property
+    def _visible(self) -> str:
+        return _COMMENT.sub("", without_private(self.raw))
+
+    @cached_property
+    def _flat(self) -> str:
+        return _flat(self._visible)
+
+    def has(self, content: str) -> bool:
+        """Return whether it has each line of an imported memory. The first may be the headings above the others."""
+        if content not in self._answers:  # each prompt asks again
+            self._answers[content] = self._has_lines(_lines_of(content))
+        return self._answers[content]
+
+    def _has_lines(self, lines: list[str]) -> bool:
+        if not (lines and all(map(self._has_line, lines[1:]))):
+            return False
+        headings = re.split(f"{SEPARATOR}|, ", lines[0])
+        return self._has_line(lines[0]) or (len(lines) > 1 and all(map(self._has_around_secrets, headings)))
+
+    def _has_line(self, line: str) -> bool:
+        return line in self._lines or (_SECRET in line and self._has_around_secrets(line))
+
+    def _has_around_secrets(self, text: str) -> bool:
+        return all(piece in self._flat for piece in text.split(_SECRET))
+
+    @cached_property
+    def folded(self) -> str:
+        """All of it, without differences of case and spacing."""
+        return _flat(self.raw).casefold()
+
+    def says(self, content: str) -> bool:
+        """Return whether it has the text of any memory, also within a line or below other headings."""
+        lines = _lines_of(content)
+        if self._has_lines(lines) or self._has_lines(lines[1:]):
+            return True
+        words = _flat(content).casefold().rstrip(".。")
+        if not words or words not in self.folded:
+            return False
+        return re.search(rf"(?<![a-z0-9]){re.escape(words)}(?![a-z0-9])", self.folded) is not None
+
+
+def _flat(text: str) -> str:
+    return " ".join(normalize("NFC", text).split())
+
+
+def _lines_of(text: str) -> list[str]:
+    lines = (_BULLET.sub("", _flat(line)) for line in text.rstrip("\0\x1a").splitlines())
+    return list(filter(None, lines))
+
+
+class _Known:
+    """The files and the imported lines as they were last read."""
+
+    def __init__(self) -> None:
+        self._files: dict[str, tuple[object, _Text | None]] = {}
+        self._lines: tuple[object, list[_Line]] = (None, [])
+        self.loaded: dict[str, _Text] = {}
+        """What each client has loaded last."""
+
+    def lines(self, call: Call) -> list[_Line]:
+        """Return the memories that came from instruction files."""
+        view = call.context.view
+        documents: list[Any] = call.rows(_DOCUMENTS) if "ImportedDocument" in view.labels() else []
+        if not documents:
+            return []
+        stamp, (version, lines) = stamp_of(view, _READ_PROPERTIES), self._lines
+        if stamp is None or version != (stamp, documents):
+            rows: list[Any] = call.rows(_LINES, rows=list(map(list, documents)))
+            lines = []
+            for node, content, is_untouched, quoted in rows:
+                paths = [unquote(path, errors="surrogateescape") for path in quoted]
+                lines.append(_Line(node, str(content), is_untouched, paths))
+            self._lines = (stamp, documents), lines
+        return lines
+
+    def text(self, path: str) -> _Text | None:
+        """Return what a file says, which is nothing if it was deleted, or None if that cannot be told."""
+        if path.startswith("/upload/"):  # the window's name for a file that is not on this machine
+            return None
+        try:
+            status = os.stat(path)
+        except FileNotFoundError:
+            return _Text("") if os.path.isdir(_owner_of(path)) else None
+        except (OSError, ValueError):
+            return None
+        stamp = status.st_mtime_ns, status.st_ctime_ns, status.st_size
+        known = self._files.get(path)
+        if known is None or known[0] != stamp:
+            is_readable = stat.S_ISREG(status.st_mode) and status.st_size <= FILE_BYTES_MAX
+            known = self._files[path] = stamp, _read(path) if is_readable else None
+        return known[1]
+
+    def raw(self, path: Path) -> str:
+        """Return the characters of a file, or none if it cannot be read."""
+        text = self.text(str(path))
+        return text.raw if text else ""
+
+
+def _owner_of(path: str) -> str:
+    """Return the folder without which a missing file was not deleted, but moved or unmounted with its repository."""
+    return re.split(r"[/\\]\.claude[/\\]rules[/\\]|[/\\][^/\\]*$", path, maxsplit=1)[0]
+
+
+def _read(path: str) -> _Text | None:
+    try:
+        data = Path(path).read_bytes()
+        is_wide = data.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE))
+        text = data.decode("utf-16" if is_wide else "utf-8-sig").rstrip("\0")
+    except (OSError, UnicodeError):  # only its import knew another encoding
+        return None
+    return None if "\0" in text else _Text(text)
+
+
+def not_to_offer(call: Call, projects: Sequence[str] | str | None, is_subagent: bool) -> list[int]:
+    """Return the nodes of the imported lines that their files no longer have, or that the client loads itself."""
+    known = call.state.cache(_Known)
+    if not (call.context.caller.may_see_files and (lines := known.lines(call))):
+        return []
+    loaded = _loaded(call, known, [projects] if isinstance(projects, str) else projects or (), is_subagent)
+    texts = {path: known.text(path) for path in _paths_of(lines)}
+    nodes: list[int] = []
+    for line in lines:
+        # What a person has corrected or confirmed no longer depends on its file.
+        is_stale = line.is_untouched and not any(_may_have(texts[path], line.content) for path in line.paths)
+        if is_stale or loaded.has(line.content):
+            nodes.append(line.node)
+    return nodes
+
+
+def _may_have(text: _Text | None, content: str) -> bool:
+    return text is None or text.has(content)
+
+
+def _paths_of(lines: Iterable[_Line]) -> set[str]:
+    return {path for line in lines for path in line.paths}
+
+
+def _loaded(call: Call, known: _Known, projects: Iterable[str], is_subagent: bool) -> _Text:
+    """Return all that the calling client loads itself."""
+    (client, *_) = _CLIENT.findall((call.client or "").lower())
+    root = next((Path(name) for name in projects if os.path.isabs(name)), None)
+    raw = "\n".join(Loader(Homes.here(), root, known.raw).texts(client, is_subagent))
+    text = known.loaded.get(client)
+    if text is None or text.raw != raw:
+        text = known.loaded[client] = _Text(raw)
+    return text
+
+
+class Files:
+    """The files that may still have what one call takes back. Each is read once, and only if it is asked about.
+
+    Those are the imported instruction files. The assistants' other files count too, if the store is theirs.
+    """
+
+    def __init__(self, call: Call) -> None:
+        self._call, self._known = call, call.state.cache(_Known)
+
+    @cached_property
+    def _origins(self) -> dict[str, list[str]]:
+        """The files that each imported text came from."""
+        origins: dict[str, list[str]] = {}
+        for line in self._known.lines(self._call):
+            origins.setdefault(line.content, []).extend(line.paths)
+        return origins
+
+    @cached_property
+    def _texts(self) -> dict[str, _Text]:
+        homes, paths = Homes.here(), set[str]().union(*self._origins.values())
+        folders = tuple(os.path.join(os.path.realpath(home), "") for home in homes)
+        if _is_own_store(self._call) or any(path.startswith(folders) for path in paths):
+            paths.update(map(os.path.realpath, homes.files()))
+        return {path: text for path in paths if (text := self._known.text(path))}
+
+    def having(self, contents: Sequence[str], words: str | None = None) -> list[str]:
+        """Return the paths of those that have the text of one of some memories, or these words."""
+        if not (self._call.context.caller.may_see_files and (contents or words)):
+            return []
+        found: set[str] = set()
+        for content in contents[SEARCHED_MAX:]:
+            origins = self._texts.keys() & self._origins.get(content, ())
+            found.update(path for path in origins if self._texts[path].has(content))
+        wanted = _flat(words or "").casefold()
+        for path, text in self._texts.items():
+            self._call.context.check()
+            if (wanted and wanted in text.folded) or any(map(text.says, contents[:SEARCHED_MAX])):
+                found.add(path)
+        return sorted(path.encode(errors="replace").decode() for path in found)
+
+    def note_on(self, contents: Sequence[str]) -> str | None:
+        """Return what a reply says of those that have the texts of these memories."""
+        return still_in(self.having(contents))
+
+
+def _is_own_store(call: Call) -> bool:
+    path = call.state.engine.storage.path
+    has_home = os.path.isabs(os.path.expanduser("~"))
+    return path is not None and has_home and os.path.realpath(path) == os.path.realpath(own_store())
+
+
+def still_in(paths: Sequence[str]) -> str | None:
+    """Return the sentence that names the files which have a text that was taken back."""
+    if not paths:
+        return None
+    return f"The text is still in {', '.join(paths)}. Assistants read it there until it is taken out."
+
+
+def without_words(paths: Iterable[str], words: Iterable[str]) -> list[str]:
+    """Return paths that a receipt may keep. A name that has an erased word, as a memory file's may, becomes ``*``."""
+    erased = [_letters(word) for word in words]
+    kept: list[str] = []
+    for path in paths:
+        names = ["*" if any(word and word in _letters(name) for word in erased) else name for name in Path(path).parts]
+        kept.append(str(Path(*names)))
+    return kept
+
+
+def _letters(text: str) -> str:
+    return re.sub(r"[\W_]", "", _flat(text).casefold())

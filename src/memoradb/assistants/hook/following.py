@@ -1,0 +1,120 @@
+"""The user's consent to following the assistants' own files, and the reading of those that have changed.
+
+The consent is a file beside the watch list, and only ``memoradb install`` writes it.
+"""
+
+from __future__ import annotations
+
+import os
+import tempfile
+from pathlib import Path
+
+import msgspec
+
+import memoradb
+from memoradb.exchange.report import Report
+from memoradb.memory.transfer.assistant_homes import VARIABLES, Homes
+from memoradb.server.client.assistant import Remote
+from memoradb.server.hook.events import Scope
+
+from .watching import stamp, stamps_in, watch_list
+
+
+class Consent(msgspec.Struct):
+    """Where the files go, and from which folders."""
+
+    store: str
+    remote: Remote | None
+    space: str
+    scope: Scope
+    variables: dict[str, str] = msgspec.field(default_factory=lambda: {n: os.environ.get(n, "") for n in VARIABLES})
+    """Where the assistants' folders are. One client does not pass on the variable of another."""
+
+    @property
+    def listed(self) -> str:
+        """The path of its watch list."""
+        return watch_list(self.store, self.remote.url if self.remote else "", self.space)
+
+    @property
+    def is_given(self) -> bool:
+        """Whether the user has agreed for this store and space."""
+        return os.path.exists(_consent_beside(self.listed))
+
+    def give(self) -> None:
+        """Record it. All files count as changed, since other folders may be chosen now."""
+        _write(_consent_beside(self.listed), msgspec.json.encode(self))
+        known = dict.fromkeys((*stamps_in(self.listed), str(Homes.here().claude)), "unread")
+        _write_stamps(self.listed, known)
+
+    def withdraw(self) -> None:
+        """Stop following. What was read stays."""
+        _forget(self.listed)
+
+
+def withdraw_all() -> None:
+    """Stop following, for every store."""
+    for path in Path(watch_list("", "", "")).parent.glob("*.json"):
+        _forget(str(path.with_suffix("")))
+
+
+def follow(listed: str) -> Report:
+    """Read the files that have changed since a watch list was written, and write it anew."""
+    from memoradb.exchange.following import deleted_before, read_changed
+    from memoradb.exchange.formats.documents import Reading
+
+    try:
+        consent = msgspec.json.decode(Path(_consent_beside(listed)).read_bytes(), type=Consent)
+    except (FileNotFoundError, msgspec.DecodeError):
+        _forget(listed)
+        return Report()
+    os.environ.update({name: at for name, at in consent.variables.items() if os.environ.get(name, "") != at})
+    homes, before = Homes.here(), stamps_in(listed)
+    # Stamps come before listing and reading, so that what is written meanwhile counts as a change.
+    now = _stamps_of_places(homes)
+    files: set[str] = set()
+    for file in homes.files():
+        files.add(real := os.path.realpath(file))
+        now[str(file)] = now[real] = stamp(real)
+    changed = {path for path in files if now[path] != before.get(path)}
+    gone = {path for path in before.keys() - files if path.endswith(".md") and before[path] not in ("", now.get(path))}
+    reading = Reading(space=consent.space or None, has_folder=consent.scope.has)
+    if changed or gone:
+        remote = consent.remote
+        with remote.connect(os.environ.get("MEMORADB_TOKEN")) if remote else memoradb.open(consent.store) as database:
+            if remote is None:  # a server may have such files from another machine
+                gone |= deleted_before(database, reading.space)
+            read_changed(database, reading, changed, gone)
+    _write_stamps(listed, now)
+    return reading.report
+
+
+def _stamps_of_places(homes: Homes) -> dict[str, str]:
+    """Stamp the places at which a new file would appear."""
+    rules = homes.claude / "rules"
+    stamps = {str(folder): stamp(str(folder)) for folder in (homes.claude / "projects", homes.gemini / "tmp", rules)}
+    for place in (*rules.glob("**/"), *homes.memory_folders(), *homes.personal_places()):
+        stamps[str(place)] = stamp(str(place))
+    return stamps
+
+
+def _consent_beside(listed: str) -> str:
+    return f"{listed}.json"
+
+
+def _forget(listed: str) -> None:
+    for path in (_consent_beside(listed), listed):
+        Path(path).unlink(missing_ok=True)
+
+
+def _write_stamps(listed: str, stamps: dict[str, str]) -> None:
+    _write(listed, os.fsencode("\0".join(f"{path}\0{known}" for path, known in stamps.items())))
+
+
+def _write(path: str, content: bytes) -> None:
+    folder = Path(path).parent
+    for directory in (folder.parent, folder):
+        directory.mkdir(0o700, parents=True, exist_ok=True)
+    descriptor, temporary = tempfile.mkstemp(dir=folder)
+    with open(descriptor, "wb") as file:
+        file.write(content)
+    os.replace(temporary, path)
