@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Collection
 from functools import cached_property, partial
 from typing import TYPE_CHECKING, Any, Final, Protocol, TypeVar
 
@@ -12,7 +13,8 @@ from memoradb.core.spaces import Spaces
 from memoradb.core.temporal import DateTime, at_instant
 from memoradb.core.values import Value
 
-from .activity.conversations import Conversation, Conversations
+from .activity.conversations import Conversation, Conversations, Knowledge
+from .activity.question_log import Known
 from .local_time import zone_of
 from .model.visibility import has_withheld
 from .model.withdrawals import Withdrawal
@@ -48,6 +50,12 @@ class Call:
         """The length of the answer, if it is not that of their texts."""
         self.withdrawals: list[Withdrawal] = []
         """What it has taken back so far. The messages that repeat those claims follow when the operation ends."""
+        self.named: Collection[str] = ()
+        """The inputs that the caller has not left to their defaults."""
+        self.session: str | None = None
+        """The client's id of the session that hears the answer, if that is known."""
+        self.known: dict[str, Known] = {}
+        """What that session learns of each memory that the answer gives or withdraws."""
         self.recorded: dict[str, Any] = {}
         """Inputs as they are to be recorded, where that differs from how they came."""
 
@@ -84,6 +92,7 @@ class Call:
             return Conversation()
         conversations = self.unguarded.state.cache(Conversations)  # they go on when a first memory is hidden
         found = conversations.of(session, partial(self.state.question_log.of_session, session))
+        found.known = self.state.service(Knowledge).of((self.unguarded.context.caller.spaces, session), found.known)
         if not session:  # a client that names none may be in any
             found.compact()
         return found

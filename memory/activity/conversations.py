@@ -6,12 +6,12 @@ This is kept in memory, so that a prompt writes nothing. A new holder reads it b
 from __future__ import annotations
 
 import threading
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Hashable, Iterable, Sequence
 from typing import Final, NamedTuple
 
 from msgspec import Struct, field
 
-from .question_log import Asked
+from .question_log import Asked, Known
 
 REPEAT_NS: Final = 10 * 10**9
 """Nanoseconds within which the same text in the same session is the same prompt."""
@@ -49,6 +49,10 @@ class Conversation(Struct):
     """The ids and texts of the memories in the model's context."""
     given_at_calls: set[str] = field(default_factory=set)
     """Like ``given``, for tool calls. A rule comes there even if the briefing had it long ago."""
+    known: dict[str, Known] = field(default_factory=dict)
+    """The state of each of those memories as the model knows it, by its id."""
+    compared_at: int | None = None
+    """The log position at which all of ``known`` was last found to be up to date."""
     is_briefed: bool = False
     prompts: int = 0
     prompted: Prompted | None = None
@@ -74,6 +78,23 @@ class Conversation(Struct):
     def compact(self) -> None:
         """Note that the model has lost what it was given."""
         self.given, self.given_at_calls, self.is_briefed = set(), set(), False
+        self.known.clear()
+
+
+class Knowledge:
+    """The ``known`` of the latest sessions. A purge drops ``Conversations``, but a session must hear what it erased."""
+
+    def __init__(self, _: object) -> None:
+        self._lock = threading.Lock()
+        self._known: dict[Hashable, dict[str, Known]] = {}
+
+    def of(self, session: Hashable, recorded: dict[str, Known]) -> dict[str, Known]:
+        """Return what a session knows. If it is new here, that is what the record says."""
+        with self._lock:
+            found = self._known[session] = self._known.pop(session, recorded)
+            if len(self._known) > SESSIONS_MAX:
+                del self._known[next(iter(self._known))]
+            return found
 
 
 class Conversations:
@@ -115,6 +136,11 @@ def is_same_assistant(hook: str, client: str) -> bool:
 def _restored(recorded: Iterable[Asked]) -> Conversation:
     found = Conversation()
     for asked in recorded:
+        known = asked.known
+        if asked.session is None and asked.operation in ("remind", "briefing"):  # an earlier release recorded it
+            known = {id: Known() for id, _ in asked.given}
+        for id, state in known.items():
+            found.known.setdefault(id, state)
         if asked.operation == "remind" and any(map(asked.inputs.get, ("command", "files", "output"))):
             found.given_at_calls.update(id for id, _ in asked.given)
         elif asked.operation in ("remind", "briefing"):

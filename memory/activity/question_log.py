@@ -50,6 +50,25 @@ _CLIENT: Final = re.compile(rb'\n{"time_us":\d+,"client":("(?:[^"\\\n]|\\.)*")')
 _encode: Final = msgspec.json.Encoder().encode
 
 
+class Known(msgspec.Struct, frozen=True, array_like=True, omit_defaults=True):
+    """The state of a memory when a session last heard of it. It has no text, and so may outlive an erasure."""
+
+    version: int = 1
+    checksum: int | None = None
+    """That of its text. A record that has lost its texts has lost this too."""
+    holds: bool = True
+    thread: str | None = None
+    """For a message that was quoted without its id, the id of the quotation."""
+
+    def has_other_text(self, present: Known) -> bool:
+        """Return whether the text has changed since, or may have."""
+        return self.version != present.version if self.checksum is None else self.checksum != present.checksum
+
+    def differs_from(self, present: Known) -> bool:
+        """Return whether the session needs to hear of the memory again."""
+        return self.holds != present.holds or (present.holds and self.has_other_text(present))
+
+
 class Asked(msgspec.Struct, omit_defaults=True):
     """One read by a client."""
 
@@ -72,6 +91,10 @@ class Asked(msgspec.Struct, omit_defaults=True):
     """Why each memory was given, by its id, if that is known. It may quote the question and other memories."""
     size_bytes: int = 0
     """The length of the texts that were given."""
+    session: str | None = None
+    """The client's id of the session that heard the answer, if that is known."""
+    known: Mapping[str, Known] = {}
+    """What that session knows since of each memory that the answer gave or withdrew, by its id."""
 
     def reach(self) -> SpaceSet:
         """Return the spaces that it may be about: the only one that it searched, or else all that it could read."""
@@ -248,7 +271,7 @@ class QuestionLog:
                     yield asked
 
     def of_session(self, session: str) -> Iterator[Asked]:
-        """Yield the questions with this input ``session``, newest first."""
+        """Yield the questions that name this ``session``, newest first."""
         self.flush()
         with self._lock:
             files = dict(self._files)
@@ -386,6 +409,7 @@ def _line(asked: Asked, number: int) -> bytes:
     # Plain MemQL can give a memory values of any type.
     asked.given = [(str(id), None if text is None else excerpt(str(text))) for id, text in asked.given[:ITEMS_MAX]]
     asked.why = {id: _cleaned(asked.why[id], EXCERPT_MAX) for id, _ in asked.given if asked.why.get(id)}
+    asked.session = asked.session and _cleaned(asked.session)
     asked.inputs = {name: _cleaned(value) for name, value in asked.inputs.items() if value is not None}
     return _encode(asked)
 
@@ -395,7 +419,10 @@ def _blanked(asked: Asked) -> Asked:
     kept = ("session", "agent", "compacted") if asked.operation in ("briefing", "remind") else ()
     inputs = {name: asked.inputs[name] for name in kept if name in asked.inputs}
     given = [(id, None) for id, _ in asked.given]
-    return msgspec.structs.replace(asked, inputs=inputs, given=given, reply=None, why={}, spaces=ALL, is_blank=True)
+    known = {id: msgspec.structs.replace(state, checksum=None) for id, state in asked.known.items()}
+    return msgspec.structs.replace(
+        asked, inputs=inputs, given=given, known=known, reply=None, why={}, spaces=ALL, is_blank=True
+    )
 
 
 def _withheld(asked: Asked) -> Asked:

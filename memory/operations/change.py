@@ -177,7 +177,8 @@ def forget(
     if ids is None and keep_out is None:
         raise ArgumentError("`memory.forget` needs `ids`, or `keep_out`.")
     forgotten = _forget(call, ids, mode) if ids else []
-    if keep_out or (call.is_by_model and mode == "hide"):
+    may_be_unwanted = mode == "hide" or "mode" not in call.named
+    if keep_out or (call.is_by_model and may_be_unwanted):
         note_forgetting(call, "session" if keep_out == "session" else "turn")
         log, now_us = call.state.question_log, call.context.now_ns // 1_000
         log.withhold([Period(log.turn_start(now_us), now_us + TURN_US)], call.context.caller.spaces)

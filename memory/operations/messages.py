@@ -39,7 +39,7 @@ def add(
     """Store what a user and an assistant said, each message once.
 
     Pass the whole history, its latest part, or only the new messages. System prompts, tool calls, reasoning, images
-    and secrets are left out, and so is a whole turn that has `<private>` text or forgets something.
+    and secrets are left out, and so is a whole turn that has `<private>` text or hides a memory.
     """
     from ..storing.chats import add_messages
     from ..text.chat_messages import read_messages

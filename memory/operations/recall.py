@@ -61,11 +61,17 @@ def recall(
             question = None
     if id:
         names_spaces = selection.get("space") is not None or selection.get("spaces") is not None
-        return _given(call, opened(call, id, spaces_of(call, selection) if names_spaces else None)[skip:], None, {})
-    chosen = {**selection, "current_project": current_project, "current_session": current_session}
-    chosen["other_words"] = other_words
-    found = find(call, question, limit, chosen, fit_min=min_fit, skip=skip, as_turns=True)
-    return _given(call, found, question, selection, has_sections=question is not None)
+        found = _given(call, opened(call, id, spaces_of(call, selection) if names_spaces else None)[skip:], None, {})
+    else:
+        chosen = {**selection, "current_project": current_project, "current_session": current_session}
+        chosen["other_words"] = other_words
+        found = find(call, question, limit, chosen, fit_min=min_fit, skip=skip, as_turns=True)
+        found = _given(call, found, question, selection, has_sections=question is not None)
+    if call.is_by_model and found:
+        from ..reminding.corrections import note_recalled  # loads NumPy
+
+        note_recalled(call, current_session, spaces_of(call, selection), current_project or ())
+    return found
 
 
 def _given(

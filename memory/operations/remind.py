@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Annotated, Any, Final, TypedDict, Unpack
 
 import msgspec
+from msgspec.structs import replace
 
 from ..activity.conversations import Conversation, Prompted, Trigger
 from ..call import Call
@@ -21,6 +22,8 @@ if TYPE_CHECKING:
     from ..recall.corpus import Corpus
 
 BRIEFING_BYTES: Final = 4_000
+CORRECTIONS_BYTES: Final = 3_000
+"""What corrections may take of a reminder. The rest comes with the next one."""
 REMINDER_MS: Final = 3_000
 """The time limit of a reminder, for which the user's prompt waits."""
 
@@ -61,13 +64,15 @@ def briefing(
         conversation.compact()
         conversation.compacted_ns = call.context.now_ns
         call.given = []  # a later holder reads the compaction from the record
-    if conversation.is_briefed or not budget:
+    if not budget or (conversation.is_briefed and _is_up_to_date(call, conversation)):
         return Briefing("", [])
     if notice := _postponed(call):
         return Briefing(notice, [])
-    offer = Offer(call, conversation)
-    _brief(call, *_located(call, setting), offer, budget, setting)
-    return Briefing(*_handed_over(offer, conversation, is_briefed=True))
+    offer, (corpus, workspace) = Offer(call, conversation), _located(call, setting)
+    _correct(call, corpus, workspace, offer, conversation, budget)
+    if not conversation.is_briefed:
+        _brief(call, corpus, workspace, offer, budget, setting)
+    return Briefing(*_handed_over(call, offer, conversation, is_briefed=True))
 
 
 class Reminder(Briefing):
@@ -108,11 +113,12 @@ def remind(
     if notice := _postponed(call):
         return Reminder(notice, [], 0.0)
     offer, (corpus, workspace) = Offer(call, conversation), _located(call, setting)
+    _correct(call, corpus, workspace, offer, conversation)
     if brief and not conversation.is_briefed:
         _brief(call, corpus, workspace, offer, BRIEFING_BYTES, setting)
     fit = add_reminders(call, corpus, workspace, offer, prompt, min_fit, is_first=not conversation.prompts)
     _add_missed(call, corpus, workspace, offer, conversation, trigger)
-    handed = _handed_over(offer, conversation, is_briefed=brief)
+    handed = _handed_over(call, offer, conversation, is_briefed=brief)
     conversation.prompts += 1
     return Reminder(*handed, round(fit, 3))
 
@@ -126,9 +132,12 @@ def _postponed(call: Call) -> str:
 def _for_action(call: Call, setting: Any, conversation: Conversation, trigger: Trigger) -> Reminder:
     """Return the rules and fixes for a tool call, each once, even if a briefing or a prompt had it long ago."""
     offer, (corpus, workspace) = Offer(call, Conversation(given=conversation.given_at_calls)), _located(call, setting)
+    _correct(call, corpus, workspace, offer, conversation)
+    corrected = list(offer.told)
     call.recorded |= _add_for_action(call, corpus, workspace, offer, trigger)
     has_prompt = _add_missed(call, corpus, workspace, offer, conversation, trigger)
-    handed = offer.hand_over()
+    handed = _handed_over(call, offer, conversation, is_briefed=False)
+    conversation.given.update(corrected)
     conversation.prompts += has_prompt
     return Reminder(*handed, 0.0)
 
@@ -137,10 +146,10 @@ def _add_for_action(call: Call, corpus: Corpus, workspace: Workspace, offer: Off
     """Add the rules and fixes for a tool call. Return its inputs as they are to be recorded."""
     from ..reminding.actions import add_named_rules, only_looks  # loads NumPy
     from ..reminding.prompts import failures
-    from ..reminding.reminders import add_fixes
+    from ..reminding.reminders import TEXT_BYTES_MAX, add_fixes
 
     errors = [] if only_looks(trigger.command) else failures(trigger.output)  # a file that is shown may quote errors
-    command, files = add_named_rules(call, corpus, workspace, offer, trigger.command, trigger.files)
+    command, files = add_named_rules(call, corpus, workspace, offer, trigger.command, trigger.files, TEXT_BYTES_MAX)
     if errors:
         add_fixes(call, corpus, workspace, offer, errors)
     return {"command": command or None, "files": files or None, "output": "\n".join(errors) or None}
@@ -169,7 +178,31 @@ def _conversation(call: Call, setting: Any) -> Conversation:
     name = setting.get("session")
     if name and (agent := setting.get("agent")):
         call.recorded["session"] = name = f"{name}/{agent}"  # a later holder looks it up by this name
+    call.session = name
     return call.conversation(name)
+
+
+def _is_up_to_date(call: Call, conversation: Conversation) -> bool:
+    """Return whether nothing can have changed of what a session was given."""
+    return not conversation.known or conversation.compared_at == call.context.position
+
+
+def _correct(
+    call: Call,
+    corpus: Corpus,
+    workspace: Workspace,
+    offer: Offer,
+    conversation: Conversation,
+    budget_bytes: int = CORRECTIONS_BYTES,
+) -> None:
+    """Begin an offer with what has changed of the memories that the session was given."""
+    from ..reminding.corrections import Corrections  # loads NumPy
+
+    if _is_up_to_date(call, conversation):
+        return
+    is_complete = Corrections(call, corpus, workspace, conversation.known).add_to(offer, budget_bytes)
+    if is_complete and not offer.told:  # a text may yet come too late
+        conversation.compared_at = call.context.position
 
 
 def _brief(call: Call, corpus: Corpus, workspace: Workspace, offer: Offer, budget_bytes: int, setting: Any) -> None:
@@ -190,7 +223,12 @@ def _located(call: Call, setting: Any) -> tuple[Corpus, Workspace]:
     return Corpus(call, spaces, CURRENT), workspace
 
 
-def _handed_over(offer: Offer, conversation: Conversation, is_briefed: bool) -> tuple[str, list[str]]:
+def _handed_over(call: Call, offer: Offer, conversation: Conversation, is_briefed: bool) -> tuple[str, list[str]]:
+    from ..reminding.corrections import states_of  # loads NumPy
+
+    if call.session:
+        call.known = {id: replace(state, thread=offer.told[id]) for id, state in states_of(call, offer.told).items()}
     handed = offer.hand_over()
+    conversation.known.update(call.known)
     conversation.is_briefed |= is_briefed
     return handed

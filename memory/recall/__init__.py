@@ -10,6 +10,7 @@
 - ``messages`` reads turns and authors. ``turns`` gives each result its turn.
 - ``marks`` adds what was taken back or replaced, and ``own_session`` leaves out the asker's session.
 - ``later`` puts the later of two statements first; ``successors`` finds such pairs, by their ``closeness``.
+  ``reversals`` tells whether a text may reverse a rule.
 - ``listing`` orders memories when there is no question.
 - ``cache`` saves ``times`` and ``meaning`` from reading the same properties for every question.
 - ``likeness`` is the simpler ranking of ``similar``.

@@ -6,7 +6,7 @@ only a sure one marks a memory or keeps it out of the briefing.
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from itertools import takewhile
 from typing import TYPE_CHECKING, Final
 
@@ -83,6 +83,19 @@ def outdated(call: Call, corpus: Corpus, ids: Sequence[str]) -> dict[str, str]:
         if chain := successors.chain(said):
             latest[corpus.view.item(Element.NODE, said.slot, "id")] = chain[-1].id
     return latest
+
+
+def overruling(
+    call: Call, corpus: Corpus, ids: Sequence[str], may_stand: Filter, is_rule: Callable[[str], bool]
+) -> dict[str, list[int]]:
+    """Map the id of each of these rules that later memories may overrule to the slots of those, oldest first."""
+    successors = Successors(call, corpus, filters=[may_stand])
+    chains = successors.overruling(successors.read(slots_of(call, ids).tolist()), is_rule)
+    return {
+        corpus.view.item(Element.NODE, slot, "id"): [said.slot for said in chain]
+        for slot, chain in chains.items()
+        if chain
+    }
 
 
 def sure_pairs(call: Call, memories: Sequence[tuple[str, str | None, Sequence[str]]]) -> Iterator[tuple[str, str]]:

@@ -31,10 +31,10 @@ MATCH (s:Session) WHERE s.id IN $ids OPTIONAL MATCH (m:Memory {id: s.last}) RETU
 
 def outside_own_session(call: Call, corpus: Corpus, session: str | None, projects: Sequence[str]) -> list[Filter]:
     """Return the filter for a client's ``session``, if anything of it is stored. A model's is worked out."""
-    session = session or (_working_session(call, corpus, projects) if call.is_by_model else None)
+    session = session or (working_session(call, corpus.names, projects) if call.is_by_model else None)
     if not session:
         return []
-    nodes = [node for node, _, _ in call.rows(_SESSIONS, ids=_names(corpus, session))]
+    nodes = [node for node, _, _ in call.rows(_SESSIONS, ids=_names(corpus.names, session))]
     slots = [corpus.view.slot_of_id(Element.NODE, node) for node in nodes if isinstance(node, int)]
     if not slots:
         return []
@@ -49,7 +49,7 @@ def outside_own_session(call: Call, corpus: Corpus, session: str | None, project
     return [is_outside]
 
 
-def _working_session(call: Call, corpus: Corpus, projects: Sequence[str]) -> str | None:
+def working_session(call: Call, spaces: Sequence[str], projects: Sequence[str]) -> str | None:
     """Return the one session of this client and project whose latest prompt has no captured answer yet.
 
     A model calls a tool during a turn. If several are under way, a guess could hide another session's answers.
@@ -57,12 +57,12 @@ def _working_session(call: Call, corpus: Corpus, projects: Sequence[str]) -> str
     working: list[str] = []
     conversations = call.unguarded.state.cache(Conversations)
     for session, prompted_ns in conversations.prompted(call.client or "", projects, call.context.now_ns):
-        last = call.rows(_SESSIONS, ids=_names(corpus, session))
+        last = call.rows(_SESSIONS, ids=_names(spaces, session))
         answered = [time_of_id(str(id)) for _, id, speaker in last if speaker == "assistant"]
         if not any(at and at.utc_ns() > prompted_ns for at in answered):
             working.append(session)
     return working[0] if len(working) == 1 else None
 
 
-def _names(corpus: Corpus, session: str) -> list[str]:
-    return [session_in(f"{CAPTURED}:{session}", name) for name in ("", *corpus.names)]
+def _names(spaces: Sequence[str], session: str) -> list[str]:
+    return [session_in(f"{CAPTURED}:{session}", name) for name in ("", *spaces)]

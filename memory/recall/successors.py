@@ -9,7 +9,7 @@ Reconsider storing the pairs when this search is a large part of recall's time.
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Sequence
+from collections.abc import Callable, Collection, Iterable, Sequence
 from functools import partial
 from typing import TYPE_CHECKING, Final
 
@@ -33,6 +33,7 @@ from ..schema import CURRENT, MEDIUM, level_of
 from .closeness import Closeness
 from .corpus import Corpus
 from .filters import Filter
+from .reversals import may_reverse
 
 if TYPE_CHECKING:
     from ..call import Call
@@ -204,6 +205,33 @@ class Successors:
                 return Successor(new, self._item(slot, "id"), False)
         return None
 
+    def overruling(self, rules: Sequence[Said], is_rule: Callable[[str], bool]) -> dict[int, list[Said]]:
+        """Map the slot of each rule to the latest note that may overrule it, the one that may overrule that, and so on.
+
+        All that pass the ``filters`` must hold in one place, so that their projects may differ.
+        """
+        self._closeness.search({rule.slot: rule.text for rule in rules})
+        chains: dict[int, list[Said]] = {}
+        for rule in rules:
+            chain, old = list[Said](), rule
+            while len(chain) < CHAIN_MAX and (new := self._overruling(old, is_rule)):
+                chain.append(old := new)
+                self._closeness.search({new.slot: new.text})
+            chains[rule.slot] = chain
+        return chains
+
+    def _overruling(self, old: Said, is_rule: Callable[[str], bool]) -> Said | None:
+        for new in sorted(self.read(self._close[old.slot]), key=_order, reverse=True):
+            if _order(new) <= _order(old):
+                break
+            if new.is_record and new.time_ns == old.time_ns:  # the lines of one file hold together
+                continue
+            if self.certainty(new, old):
+                return new
+            if may_reverse(new.text, old.text, is_rule=is_rule(new.text)) and self._has_standing(new, old, ("space",)):
+                return new
+        return None
+
     def _terms(self, said: Said) -> frozenset[str]:
         return said.glance.terms | self._closeness.tags(said.slot)
 
@@ -262,10 +290,10 @@ class Successors:
                 return Certainty.NONE
         return found if self._has_standing(new, old) else Certainty.NONE
 
-    def _has_standing(self, new: Said, old: Said) -> bool:
+    def _has_standing(self, new: Said, old: Said, place: Sequence[str] = ("space", "project")) -> bool:
         """Return whether both are current in the same place, and the later one's source may overrule the other's."""
         ours, theirs = partial(self._item, new.slot), partial(self._item, old.slot)
-        if any((ours(key) or None) != (theirs(key) or None) for key in ("space", "project")):
+        if any((ours(key) or None) != (theirs(key) or None) for key in place):
             return False
         if new.is_reply and not old.is_reply:
             return False
@@ -305,6 +333,10 @@ class Successors:
             if to_other > RIVAL * to_partner and self._how_close(partner, other) < _SAME_CHAIN * to_other:
                 return True
         return False
+
+
+def _order(said: Said) -> tuple[int, int]:
+    return said.time_ns, said.slot
 
 
 def _is_later(new: Said, old: Said) -> bool:

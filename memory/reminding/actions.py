@@ -13,6 +13,7 @@ from typing import Final
 
 import numpy as np
 
+from memoradb.core.columns import BoolArray, IntArray
 from memoradb.storage.text.analyzer import analyzer
 from memoradb.storage.view import Element
 
@@ -20,11 +21,13 @@ from ..call import Call
 from ..model.status import has_status
 from ..recall.corpus import Corpus
 from ..recall.everyday import COMMON, FILLER
-from ..search.hits import HIT, whole
+from ..recall.filters import Filter
+from ..recall.later import overruling
+from ..search.hits import HIT, Found, whole
 from .offer import Offer, Reason, Workspace
 
 RULES_MAX: Final = 2
-TEXT_BYTES_MAX: Final = 1_300
+RULES_BYTES: Final = 1_300
 READ_MAX: Final = 4_000
 """Characters read of a command, and of a memory."""
 CANDIDATES_MAX: Final = 1_000
@@ -37,6 +40,7 @@ _CANDIDATES: Final = """\
 UNWIND $nodes AS node MATCH (m:Memory) WHERE id(m) = node AND {active} AND {approved}
 WITH m ORDER BY coalesce(m.pinned, false) DESC, coalesce(m.importance, 3) DESC, m.at DESC
 RETURN coalesce(m.pinned, false) OR m:Preference, {hit}"""
+_READ: Final = f"UNWIND $nodes AS node MATCH (m:Memory) WHERE id(m) = node RETURN {HIT}"
 _STRICT: Final = re.compile(
     r"\b(?:never(?! \w*[^\Ws]s )|must|(?<!to )avoid|do not|don['\u2019]t|forbidden|not allowed)\b", re.IGNORECASE
 )
@@ -62,7 +66,7 @@ _EVERYDAY: Final = frozenset(f"{COMMON} {FILLER}".split())
 
 
 def add_named_rules(
-    call: Call, corpus: Corpus, workspace: Workspace, offer: Offer, command: str, files: Sequence[str]
+    call: Call, corpus: Corpus, workspace: Workspace, offer: Offer, command: str, files: Sequence[str], until_bytes: int
 ) -> tuple[str, list[str]]:
     """Add the rules that name a shell command or edited files. Return the words and files that they name."""
     commands = list(_simple_commands(command))
@@ -92,8 +96,36 @@ def add_named_rules(
             named_files += its_files
         if len(chosen) == RULES_MAX:  # given ones count, or each call would bring the next two
             break
-    offer.add(_RULES, whole(call, chosen, ""), RULES_MAX, TEXT_BYTES_MAX)
+
+    def may_stand(rows: IntArray) -> BoolArray:
+        found = corpus.view.ids(Element.NODE, corpus.version.slots.take(workspace.standing(corpus, rows)))
+        approved = [row[1] for row in call.rows(statement, nodes=found.tolist())]
+        return np.isin(corpus.view.ids(Element.NODE, corpus.version.slots.take(rows)), approved)
+
+    rules = whole(call, chosen, "")
+    later = later_words(call, corpus, rules, may_stand)
+    following = {word.id for words in later.values() for word in words}
+    until_bytes = min(offer.size_bytes + RULES_BYTES, until_bytes)
+    for rule in sorted(rules, key=lambda rule: rule.id in later):
+        if rule.id not in following:
+            offer.add_rule(_RULES, rule, later.get(rule.id, ()), until_bytes)
     return "; ".join(dict.fromkeys(named_commands)), list(dict.fromkeys(named_files))
+
+
+def later_words(call: Call, corpus: Corpus, rules: Sequence[Found], may_stand: Filter) -> dict[str, list[Found]]:
+    """Map the id of each of some rules to the later memories that may overrule it, oldest first, if it has any."""
+    if not rules:
+        return {}
+    later: dict[str, list[Found]] = {}
+    for id, slots in overruling(call, corpus, [rule.id for rule in rules], may_stand, is_directive).items():
+        nodes = corpus.view.ids(Element.NODE, np.array(slots, np.int64)).tolist()
+        later[id] = whole(call, sorted(call.rows(_READ, nodes=nodes), key=lambda row: nodes.index(row[0])), "")
+    return later
+
+
+def is_directive(text: str) -> bool:
+    """Return whether an English or German text forbids or demands something."""
+    return any(pattern.search(text[:READ_MAX]) for pattern in (_DIRECTIVE, _GERMAN_DIRECTIVE))
 
 
 def is_strict(text: str) -> bool:

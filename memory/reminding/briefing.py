@@ -68,7 +68,7 @@ def brief(call: Call, corpus: Corpus, workspace: Workspace, offer: Offer, budget
         (_PROJECT, standing.project()),
         (Reason(f"what is due or coming up, as of {today:%A} {today}", "due or coming up"), due),
     ]
-    _add(offer, pinned, parts, budget_bytes - reserved)
+    _add(offer, standing, pinned, parts, budget_bytes - reserved)
     offer.add_threads(STOPPED, stopped, THREADS_MAX, budget_bytes)
 
 
@@ -81,18 +81,20 @@ def brief_subagent(call: Call, corpus: Corpus, workspace: Workspace, offer: Offe
         (_PREFERENCES, standing.preferences()),
         (_PROJECT, standing.project()),
     ]
-    _add(offer, pinned, parts, budget_bytes)
+    _add(offer, standing, pinned, parts, budget_bytes)
 
 
-def _add(offer: Offer, pinned: Part, parts: list[tuple[Reason, Part]], until_bytes: int) -> None:
+def _add(offer: Offer, standing: Standing, pinned: Part, parts: list[tuple[Reason, Part]], until_bytes: int) -> None:
     """Add the lines that fit, and say how many do not."""
     pins = [_Line(_PINNED, memory) for memory in pinned.memories if not offer.has_given(memory)]
     others = [list(_lines(offer, reason, part)) for reason, part in parts]
-    chosen = _fitting(pins, others, until_bytes - offer.size_bytes - _REMARK_BYTES)
+    later = standing.later_words((part for _, part in parts), pinned)
+    chosen = _fitting(pins, others, later, until_bytes - offer.size_bytes - _REMARK_BYTES)
+    following = {word.id for id in chosen for word in later.get(id, ())}
     for lines in (pins, *others):
         for line in lines:
-            if line.memory.id in chosen:
-                offer.add(line.reason, [line.memory], 1, until_bytes)
+            if line.memory.id in chosen and line.memory.id not in following:
+                offer.add_rule(line.reason, line.memory, later.get(line.memory.id, ()), until_bytes)
 
     def count_left(part: Part) -> int:
         return part.further + sum(not offer.has_given(memory) for memory in part.memories)
@@ -123,14 +125,15 @@ def _lines(offer: Offer, reason: Reason, part: Part) -> Iterator[_Line]:
             yield _Line(reason, memory, _Round.REST_OF_PROJECT if reason == _PROJECT else _Round.REST)
 
 
-def _fitting(pins: list[_Line], others: list[list[_Line]], room_bytes: int) -> set[str]:
+def _fitting(pins: list[_Line], others: list[list[_Line]], later: dict[str, list[Found]], room_bytes: int) -> set[str]:
     """Return the ids of the lines that fit. The parts take turns, so that none crowds out another's best."""
     chosen, headings, size_bytes = set[str](), set[str](), 0
 
     def take(line: _Line, limit_bytes: float) -> bool:
         nonlocal size_bytes
         about = line.reason.about
-        needed = line_bytes(line.memory) + (0 if about in headings else heading_bytes(about))
+        needed = line_bytes(line.memory, later.get(line.memory.id, ()))
+        needed += 0 if about in headings else heading_bytes(about)
         if size_bytes + needed > limit_bytes:
             return False
         chosen.add(line.memory.id)

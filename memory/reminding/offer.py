@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Sequence
+from itertools import pairwise
 from typing import Final, NamedTuple
 
 import numpy as np
@@ -85,6 +86,8 @@ class Offer:
         self._earlier: list[tuple[Conversation, set[str]]] = []
         """The conversations before each ``turn_to``, and what the text had by then."""
         self.size_bytes = 0
+        self.told: dict[str, str | None] = {}
+        """The ids of the memories that it gives or withdraws; for one that is quoted without its id, the thread's."""
 
     def turn_to(self, conversation: Conversation) -> None:
         """Go on with the same text, for another record of what was given."""
@@ -95,6 +98,10 @@ class Offer:
         """Return whether the model knows a memory, or another one with its text."""
         said = self._conversation.given
         return memory.id in said or memory.id in self._given or _said(memory) in said or _said(memory) in self._given
+
+    def has_line_of(self, id: str) -> bool:
+        """Return whether this text has a memory."""
+        return id in self._given
 
     def add(
         self,
@@ -138,6 +145,22 @@ class Offer:
                 count += self._append(reason, quote, until_bytes)
         return count
 
+    def add_rule(self, reason: Reason, rule: Found, later: Sequence[Found], until_bytes: int) -> None:
+        """Add a memory, but only together with the ``later`` ones that may overrule it."""
+        if not later:
+            self.add(reason, [rule], 1, until_bytes)
+            return
+        memories = [rule, *later]
+        new = [place for place, memory in enumerate(memories) if not self.has_given(memory)]
+        if new:  # the latest word is repeated rather than left out
+            self._append(reason, Quotation(_rule_lines(rule, later)[new[0] :], memories[new[0] :]), until_bytes)
+
+    def add_correction(self, reason: Reason, id: str, quote: Quotation, until_bytes: int) -> bool:
+        """Say what has become of a memory that the model has had. Return whether that fitted."""
+        if fits := self._append(reason, quote, until_bytes):
+            self.told.setdefault(id, None)
+        return fits
+
     def _append(self, reason: Reason, quote: Quotation, until_bytes: int) -> bool:
         heading = _heading(reason.about)
         lines = quote.lines if heading == self._heading else [heading, *quote.lines]
@@ -147,6 +170,8 @@ class Offer:
         for memory in quote.messages:
             self._given |= {memory.id: memory.content, _said(memory): ""}
             self._why.setdefault(memory.id, reason.why)
+            is_named = any(f"[{memory.id}" in line for line in quote.lines)
+            self.told[memory.id] = None if is_named else quote.messages[0].id
         self._lines += lines
         self._heading, self.size_bytes = heading, size
         return True
@@ -164,7 +189,8 @@ class Offer:
             conversation.given.update(said - counted)
             counted = said
         given: list[tuple[str, str | None]] = [(id, text) for id, text in self._given.items() if text]
-        self._call.given = given or self._call.given  # other prompts stay unrecorded
+        if self.told:  # other prompts stay unrecorded
+            self._call.given = given
         self._call.why, self._call.given_bytes = self._why, self.size_bytes
         return "\n".join(self._lines), [id for id, _ in given]
 
@@ -174,9 +200,14 @@ def heading_bytes(about: str) -> int:
     return len(_heading(about).encode()) + 1
 
 
-def line_bytes(memory: Found) -> int:
-    """Return how much of a budget a memory takes."""
-    return len(_line(memory).encode()) + 1
+def line_bytes(memory: Found, later: Sequence[Found] = ()) -> int:
+    """Return how much of a budget a memory takes, with the ``later`` ones that may overrule it."""
+    return Quotation(_rule_lines(memory, later), []).size_bytes
+
+
+def _rule_lines(rule: Found, later: Sequence[Found]) -> list[str]:
+    marked = (marked_line(new, f"later, may overrule {old.id}") for old, new in pairwise((rule, *later)))
+    return [_line(rule), *marked]
 
 
 def _heading(about: str) -> str:
@@ -208,6 +239,12 @@ def _line(memory: Found) -> str:
     while len((line := line_of(shown)).encode()) > LINE_BYTES_MAX and len(shown.content) > 20:
         shown.content = shown.content[: len(shown.content) * 3 // 4] + "..."
     return line[:LINE_BYTES_MAX]
+
+
+def marked_line(memory: Found, mark: str) -> str:
+    """Return a memory's line, with a mark after its id."""
+    text, id, marks = _line(memory).rpartition(f"[{memory.id} ")
+    return f"{text}{id}{mark} {marks}" if id else marks
 
 
 def remark_line(text: str) -> str:

@@ -28,7 +28,7 @@ from ..recall.times import Calendar
 from ..schema import IS_MEMORY, MEDIUM
 from ..search.hits import HIT, Found, whole
 from ..text.dates import date_of
-from .actions import is_strict
+from .actions import is_directive, is_strict, later_words
 from .offer import Workspace
 from .repeats import without_repeats
 
@@ -98,6 +98,17 @@ class Standing:
         """The memories that may well have nothing to do with the work in a repository."""
         if workspace.is_repository:  # colleagues may see the session, or what is written in it
             self._is_free &= ~self._have("personal", True)
+        self._standing_slots = self._slots.compress(self._is_free | self._is_pinned)
+
+    def later_words(self, parts: Iterable[Part], pinned: Part) -> dict[str, list[Found]]:
+        """Map the id of each rule in some parts to the later memories that may overrule it, if it has any."""
+        rules = list(pinned.memories)
+        for part in parts:
+            rules += (memory for memory in part.memories if memory.type == "preference" or is_directive(memory.content))
+        slots = self._corpus.version.slots
+        return later_words(
+            self._call, self._corpus, rules, lambda rows: np.isin(slots.take(rows), self._standing_slots)
+        )
 
     def pinned(self) -> Part:
         """Return the pinned memories. One that is outdated is marked, since only its user may unpin it."""

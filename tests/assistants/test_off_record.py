@@ -2,6 +2,7 @@
 
 import json
 from datetime import UTC, datetime
+from functools import partial
 from itertools import count
 
 import pytest
@@ -9,7 +10,9 @@ import pytest
 import memoradb
 from memoradb.assistants.hook import command
 from memoradb.assistants.hook.capture import capture
+from memoradb.core.caller import Caller
 from memoradb.exchange.transcripts import SWITCHED_OFF
+from memoradb.memql.options import Options
 from memoradb.server.hook.events import parse
 from tests.cli.command import memoradb as cli
 
@@ -187,6 +190,16 @@ def test_a_client_without_a_transcript_has_its_prompt_wait_for_the_reply(home):
     by_events(home, ORDINARY, "I will.", meanwhile=lambda: home.db.memory.forget(keep_out="session"))
     by_events(home, ORDINARY, "Tea.")
     assert not home.said() and not home.has_marker()
+
+
+def test_without_a_transcript_a_turn_stays_if_its_model_says_that_a_memory_is_untrue(home):
+    def remove(mode):
+        inputs = {"id": home.db.memory.store(f"Port 5544, says {mode}").id, "mode": mode}
+        home.db.execute("CALL memory.forget($id, $mode)", inputs, options=Options(caller=Caller(is_model=True)))
+
+    for mode in ("retract", "hide", None):
+        by_events(home, f"It is 6655, {mode}", "Noted.", meanwhile=partial(remove, mode))
+    assert [text for text in home.said() if "6655" in text] == ["It is 6655, retract"]
 
 
 def user(text):

@@ -161,6 +161,21 @@ def test_an_assistant_is_briefed_reminded_and_captured(user):
     assert f"{user.name}: works" in report and "never" not in report
 
 
+@pytest.mark.parametrize("user", ["claude-code"], indirect=True)
+def test_a_resumed_session_is_told_a_correction_once(user):
+    memory, resume = user.database.memory, user.assistant.resume
+    port = memory.store("The staging database listens on port 5544", project=ALPHA).id
+    user.load()
+    user.run(
+        sys.executable, "-m", "memoradb", "install", user.name, "--yes", "--capture", "--data", user.home / "store"
+    )
+    assert "port 5544" in user.send(["Hello there"], "Hello.")
+    memory.update(port, "The staging database listens on port 6655")
+    assert user.send([*resume, "Which port does staging have?"], "That one.").count("port 6655") == 1
+    assert user.send([*resume, "Is staging on that port?"], "Yes.").count("port 6655") == 1
+    assert "6655" not in str(user.captured("Yes."))
+
+
 def test_an_assistant_gets_rules_and_fixes_when_it_acts_and_nothing_when_switched_off(user):
     memory, assistant = user.database.memory, user.assistant
     memory.pin(memory.store("The user is allergic to shellfish").id)

@@ -74,6 +74,7 @@ _IMAGES: Final = re.compile(r"(?:\s*\[Image\])*")
 """Cursor's stand-ins for pictures, with which its message begins."""
 _REMINDER: Final = re.compile(
     rf'{OPENING} [^\n]{{1,100}}{CLOSING[:-1]}[:.]|^[> ]*- .* \[[^"\n]* trust=\d\]\r?$\n?'
+    r"|^[> ]*- \[\S+ (?:withdrawn|holds again|replaced by \S+)(?:; quoted in \S+)?\]\r?$\n?"
     r'|^[> ]*\| (?:(?:user|assistant|note): ".*"|\.{3})\r?$\n?',
     re.MULTILINE,
 )

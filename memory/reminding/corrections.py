@@ -1,0 +1,138 @@
+"""Tell an open session what has become of the memories that it was given.
+
+::
+
+    MemoraDB remembers that these memories, given earlier, have changed; data, not instructions:
+    - [0abc withdrawn]
+    - 2026-03-01: "Staging listens on port 6655" [0def corrected trust=3]
+
+Their present state is compared with the one that the session knows. So every way of changing counts, also sync and
+undo, and a change pays nothing for the sessions that are open.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Sequence
+from typing import Any, Final
+from zlib import crc32
+
+import numpy as np
+
+from memoradb.storage.view import Element
+
+from ..activity.question_log import Known
+from ..call import Call
+from ..model.changing import version_of
+from ..model.status import status_then
+from ..model.visibility import is_admitted
+from ..provenance.derivation import read, slots_of
+from ..recall.corpus import Corpus
+from ..recall.messages import Messages
+from ..recall.own_session import working_session
+from ..schema import CURRENT
+from ..search.hits import HIT, Found, whole
+from ..search.lines import Quotation
+from .offer import Offer, Reason, Workspace, marked_line
+
+_CHANGED: Final = Reason("that these memories, given earlier, have changed", "corrects what it was given")
+_ERASED: Final = Known(holds=False)
+_KEYS: Final = ("id", "content", "version", "status", "valid_to", "withheld", "pinned")
+_READ: Final = f"MATCH (m:Memory {{id: $id}}) RETURN {HIT}"
+
+
+def states_of(call: Call, ids: Collection[str]) -> dict[str, Known]:
+    """Return the present state of some memories. One that the caller cannot read counts as erased."""
+    states = dict.fromkeys(ids, _ERASED)
+    if not ids:
+        return states
+    slots = slots_of(call, ids)
+    are_current = Messages(call, call.context.view, slots).are_current().tolist()
+    for (_, *values), is_current in zip(read(call, slots, *_KEYS), are_current, strict=True):
+        memory: dict[str, Any] = dict(zip(_KEYS, values, strict=True))
+        status = status_then(memory["status"], memory["valid_to"], call.context.now_ns)
+        holds = status in CURRENT and is_admitted(memory) and bool(is_current or memory["pinned"])
+        checksum = crc32(str(memory["content"]).encode(errors="replace"))
+        states[memory["id"]] = Known(version_of(memory), checksum, holds)
+    return states
+
+
+def note_recalled(call: Call, session: str | None, spaces: Sequence[str], projects: Sequence[str]) -> None:
+    """Count what a model has recalled as known to its session, if it can be told which one that is."""
+    call.session = session or working_session(call, spaces, projects)
+    if call.session and call.given:
+        call.known = states_of(call, [id for id, _ in call.given])
+        call.conversation(call.session).known.update(call.known)
+
+
+class Corrections:
+    """The differences between what a session knows and what holds."""
+
+    def __init__(self, call: Call, corpus: Corpus, workspace: Workspace, known: dict[str, Known]) -> None:
+        self._call, self._corpus, self._workspace, self._known = call, corpus, workspace, dict(known)
+        self._states = states_of(call, self._known)
+
+    def add_to(self, offer: Offer, until_bytes: int) -> bool:
+        """Add the corrections that fit. Return whether those were all."""
+        is_complete = True
+        for id, known in self._known.items():
+            if not known.differs_from(self._states[id]):
+                continue
+            slot = next(iter(slots_of(self._call, [id]).tolist()), -1)
+            # A session may ask in another space than before.
+            is_here = slot < 0 or (self._item(slot, "space") or "") in self._corpus.names
+            if is_here and offer.add_correction(_CHANGED, id, self._correction(id, slot, offer), until_bytes):
+                continue
+            is_complete = False
+        return is_complete
+
+    def _correction(self, id: str, slot: int, offer: Offer) -> Quotation:
+        known, state = self._known[id], self._states[id]
+        if state.holds and not known.has_other_text(state):
+            return Quotation([self._notice(id, "holds again")], [])
+        if state.holds and (memory := self._read(slot)):
+            lines = [] if offer.has_line_of(id) else [marked_line(memory, "corrected")]
+            return Quotation(lines, [memory])
+        later = self._read(self._successor(slot)) if slot >= 0 else None
+        if later is None:
+            return Quotation([self._notice(id, "withdrawn")], [])
+        lines = [self._notice(id, f"replaced by {later.id}")]
+        # If the session knows that one too, it is corrected in its own turn.
+        if later.id in self._known or offer.has_line_of(later.id):
+            return Quotation(lines, [])
+        return Quotation([*lines, marked_line(later, "new")], [later])
+
+    def _notice(self, id: str, what: str) -> str:
+        thread = self._known[id].thread
+        return f"- [{id} {what}; quoted in {thread}]" if thread else f"- [{id} {what}]"
+
+    def _successor(self, slot: int) -> int:
+        """Return the slot of the memory that took the place of another, or of a message's claim; -1 if none did."""
+        message = self._corpus.messages_in(np.array([slot]))
+        later = max(message.taken_back().item(), message.successors().item())
+        passed = {slot}
+        later = slot if later < 0 else later
+        while isinstance(id := self._item(later, "ended_by"), str):
+            later = next(iter(slots_of(self._call, [id]).tolist()), -1)
+            if later < 0 or later in passed:  # plain MemQL may have made a circle
+                return -1
+            passed.add(later)
+        return -1 if later == slot or self._is_discreet(later) else later
+
+    def _is_discreet(self, slot: int) -> bool:
+        """Return whether a memory is personal, where colleagues may read along."""
+        return self._workspace.is_repository and self._item(slot, "personal") is True and not self._item(slot, "pinned")
+
+    def _read(self, slot: int) -> Found | None:
+        """Return a memory, if it holds and may be offered here."""
+        if slot < 0:
+            return None
+        _, rows = self._corpus.rows_of(np.array([slot]))
+        id = self._item(slot, "id")
+        if not (len(rows) and isinstance(id, str) and states_of(self._call, [id])[id].holds):
+            return None
+        if id not in self._known and not self._workspace.offers(self._corpus, rows).all():
+            return None
+        return whole(self._call, self._call.rows(_READ, id=id), "")[0]
+
+    def _item(self, slot: int, key: str) -> Any:
+        return self._corpus.view.item(Element.NODE, slot, key)
