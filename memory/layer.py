@@ -116,6 +116,7 @@ class MemoryLayer(State):
             options = given.pop(OPTIONS, None)
             inputs = _joined(given, options)
             call = Call(context, self) if operation.writes else Call(context, self).guarded
+            call.named = [name for name, value in inputs.items() if value is not None]
             secrets: list[int] = []
             reading = READING.set(call)
             try:
@@ -132,13 +133,15 @@ class MemoryLayer(State):
             results = answer if operation.is_list else [answer]
             if call.withdrawals and not operation.rearranges:
                 from .editing.repeats import follow_withdrawals  # loads NumPy
+                from .transfer.instruction_files import Files
 
-                follow_withdrawals(call, results)
+                follow_withdrawals(call, results, Files(call).note_on)
             if operation.writes:
                 make_cue_index(call)
             if call.given is not None and (client := call.client) and not call.is_by_window:
                 asked = Asked(context.now_ns // 1_000, client, operation.name, {**inputs, **call.recorded}, call.given)
                 asked.why, asked.size_bytes = call.why, call.given_bytes
+                asked.session, asked.known = call.session, call.known
                 call.state.question_log.add(asked)
             if call.given is not None and not operation.postpones:  # a briefing says it in its text
                 self._tell_if_outdated(context)

@@ -5,7 +5,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from typing import Any, Final
 
 from msgspec import Struct
@@ -36,8 +36,11 @@ class Followed(Struct):
     """The number of those that stay as they are, because they are locked or on hold."""
 
 
-def follow_withdrawals(call: Call, results: Sequence[Any]) -> None:
-    """Mark the repetitions of what a call has taken back, and say so in those of its results that name the memory."""
+def follow_withdrawals(call: Call, results: Sequence[Any], note_on: Callable[[list[str]], str | None]) -> None:
+    """Mark the repetitions of what a call has taken back, and say so in those of its results that name the memory.
+
+    ``note_on`` says where else such texts are.
+    """
     followed: dict[str, Followed] = {}
     for withdrawal in list(call.withdrawals):  # hiding a message is one too, but needs no search of its own
         if withdrawal.how is How.REVIVED:
@@ -45,11 +48,13 @@ def follow_withdrawals(call: Call, results: Sequence[Any]) -> None:
         else:
             _mark(call, withdrawal, followed.setdefault(withdrawal.id, Followed()))
     marked = {id for messages in followed.values() for id in messages.marked}
+    texts = {gone.id: gone.text for gone in reversed(call.withdrawals) if gone.how is not How.REVIVED}
     for result in (result for result in results if hasattr(result, "repeats")):
         named = [getattr(result, "id", None), *getattr(result, "ids", ()), *getattr(result, "ended", ())]
         own = [followed[id] for id in dict.fromkeys(named) if id in followed]
         result.repeats = len({id for messages in own for id in messages.marked}) or None
         result.note = joined_notes(result.note, _note(result.repeats, sum(messages.protected for messages in own)))
+        result.note = joined_notes(result.note, note_on([texts[id] for id in named if id in texts]))
         if hasattr(result, "same"):
             result.same = [other for other in result.same if other.id not in marked]
 
