@@ -216,10 +216,12 @@ def _brief(call: Call, corpus: Corpus, workspace: Workspace, offer: Offer, budge
 
 def _located(call: Call, setting: Any) -> tuple[Corpus, Workspace]:
     from ..recall.corpus import Corpus  # loads NumPy
+    from ..transfer.instruction_files import not_to_offer
 
     spaces = spaces_of(call, setting)
     projects, session = present_names(call, setting["current_project"], spaces), setting["session"]
-    workspace = Workspace(spaces, projects, setting["branch"], session and f"{CAPTURED}:{session}")
+    left_out = not_to_offer(call, setting["current_project"], is_subagent=bool(setting.get("agent")))
+    workspace = Workspace(spaces, projects, setting["branch"], session and f"{CAPTURED}:{session}", left_out)
     return Corpus(call, spaces, CURRENT), workspace
 
 

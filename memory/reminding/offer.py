@@ -12,6 +12,7 @@ from msgspec.structs import replace
 from memoradb.core.cancellation import check_cancelled
 from memoradb.core.columns import BoolArray, IntArray
 from memoradb.core.repository import Place
+from memoradb.storage.view import Element
 
 from ..activity.conversations import Conversation
 from ..call import Call
@@ -37,6 +38,8 @@ class Workspace(NamedTuple):
     """Outside a repository, the folder."""
     session: str | None
     """The name under which its own session is captured."""
+    left_out: Sequence[int] = ()
+    """The nodes of the imported lines that the client loads itself, or that their files have lost."""
 
     @property
     def is_repository(self) -> bool:
@@ -50,6 +53,9 @@ class Workspace(NamedTuple):
             general = (corpus.in_projects(rows, [None]) if corpus.has_projects else holds).nonzero()[0]
             archive = general.compress(corpus.messages(rows.take(general)).are_archive())
             holds[archive] = _are_pinned(corpus, rows.take(archive))
+        if self.left_out:
+            slots = corpus.view.slots_of_ids(Element.NODE, np.array(self.left_out, np.int64))
+            holds &= ~np.isin(corpus.version.slots.take(rows), slots)
         return holds
 
     def standing(self, corpus: Corpus, rows: IntArray) -> IntArray:

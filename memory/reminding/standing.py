@@ -68,7 +68,7 @@ class Part(NamedTuple):
     spare: Collection[str] = ()
     """The ids of those that get only the room that all others leave."""
     imported: Collection[str] = ()
-    """The ids of those from an assistant's own files. They fill no room that is left, as it reads those anyway."""
+    """The ids of those from an assistant's own files. They fill no room that is left, as such files are long."""
 
 
 class Standing:
