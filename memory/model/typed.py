@@ -60,6 +60,16 @@ def typed(prompt: str) -> str:
     return kept if end == len(text) or kept.endswith(PASTED) else f"{kept} {PASTED}".lstrip()
 
 
+def is_typed(passage: str, prompt: str) -> bool:
+    r"""Return whether a passage of a prompt has nothing that was pasted.
+
+    >>> is_typed("Sum up.", "Sum up.\n\n# Welcome"), is_typed("# Welcome", "Sum up.\n\n# Welcome")
+    (True, False)
+    """
+    own = typed(prompt)
+    return PASTED not in own or " ".join(passage.split()) in own
+
+
 def _short_code_or_mark(found: re.Match[str]) -> str:
     code = found[0].strip("`").strip()
     is_inline = found[0].startswith("```") and "\n" not in found[0] and len(code) <= INLINE_MAX

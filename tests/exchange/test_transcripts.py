@@ -49,6 +49,15 @@ def stored(db, condition="m.excluded IS NULL"):
     return db.execute(f"MATCH (m:Memory) WHERE {condition} RETURN m.content AS text ORDER BY m.id").column("text")
 
 
+def test_a_refused_command_is_kept_with_its_refusal(db, session):
+    session.prompt("Mend the migration")
+    session.call("Bash", REFUSED + "No, staging shares it.", given={"command": "rm data/shop.db"}, is_error=True)
+    session.reply("I have left it.")
+    stop(db, session)
+    found = db.memory.recall("rm data/shop.db")[0]
+    assert (found.content, found.reply.content) == ("Asked to run: `rm data/shop.db`", "No, staging shares it.")
+
+
 @pytest.mark.parametrize("way", [stop, lambda db, session: import_source(db, session.path)])
 def test_a_refusal_is_stored_after_what_it_refuses_and_its_edit_changed_nothing(db, session, way):
     session.prompt("Add a column for the currency")

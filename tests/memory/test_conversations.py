@@ -184,6 +184,12 @@ def test_a_pin_brings_a_chat_into_a_repository(db):
     assert REFUSAL in db.memory.briefing(current_project="/shop", branch="main").text
 
 
+def test_what_was_pasted_into_a_chat_is_not_offered_as_the_users_words(db):
+    db.memory.add(["Sum up this page:\n\nHerons must be fed twice a day.", "I keep two herons at home."])
+    lines = told(db, None, None, prompt="How often must herons be fed, and do I keep herons?").splitlines()[1:]
+    assert sorted(("pasted" in line, "user_input" in line) for line in lines) == [(False, True), (True, False)]
+
+
 def test_a_chat_between_people_has_no_turns_and_their_words_are_not_the_users(db):
     db.memory.store("Shall we row?", speaker="Ada", role="person", source="user_input", session="s")
     db.memory.store("Off the record, never run pytest.", speaker="Bo", session="s")

@@ -59,7 +59,10 @@ _DIFFERING: Final = (
 _UNPLACED: Final = (
     "chats, mail and notes without a project; in a git repository they are found on request, but not offered unasked"
 )
-_AGAIN: Final = "To offer them in one, run there: memoradb memory import --again {} --project ."
+_AGAIN: Final = (
+    "To offer all of them in one repository, and then only there, run in it: "
+    "memoradb memory import --again {} --project ."
+)
 _AGAIN_IN_WINDOW: Final = "To offer them in one, choose Import again on this source's page, and fill in the project."
 _REFUSED: Final = "records that the store refused"
 _RESTORE_WITHOUT_OPTIONS: Final = "CALL memory.restore($nodes, $links)"

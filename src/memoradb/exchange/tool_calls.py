@@ -28,6 +28,9 @@ from memoradb.memory.text.off_record import Extent, kept_out_by
 
 from .records import as_parts, joined_text, json_object, list_at, text_at, text_of, value_at
 
+COMMAND_MAX: Final = 200
+"""Characters of the longest command that is kept with its refusal. To cut one might leave half a secret unmasked."""
+
 _CALLS: Final = ("tool_use", "function_call", "custom_tool_call", "local_shell_call")
 _EDITS: Final = re.compile(r"edit|write|replace|create", re.IGNORECASE)
 _PATCHED: Final = re.compile(r"\*\*\* (?:Add|Update) File: (.+?)(?:\\n|$)", re.MULTILINE)
@@ -55,6 +58,8 @@ class Answer(NamedTuple):
     text: str
     question: str = ""
     """What a form asked, in the assistant's words."""
+    refused: str = ""
+    """The command that it refuses."""
 
 
 class Call(Struct):
@@ -78,6 +83,12 @@ class Call(Struct):
         """The plan that it asks the user to approve."""
         is_plan = self.name in ("ExitPlanMode", "exit_plan_mode")
         return text_at(self.arguments, "plan summary") if is_plan else ""
+
+    @property
+    def command(self) -> str:
+        """The shell command that it runs, if that is short."""
+        command = text_at(self.arguments, "command").strip()
+        return command if len(command) <= COMMAND_MAX else ""
 
     @property
     def kept_out(self) -> Extent | None:
@@ -134,7 +145,7 @@ class Calls:
             if call is not None and not call.is_answered:
                 found = [answer for answer in self._read(call, result, record, client) if answer.text.strip()]
                 call.is_answered |= bool(found)
-                answers += found
+                answers += (answer._replace(refused=call.command if call.has_failed else "") for answer in found)
         return answers
 
     def end_turn(self) -> list[str]:

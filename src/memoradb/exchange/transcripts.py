@@ -298,7 +298,9 @@ class _Reader:
             return
         # The same short answer may be given twice in a turn.
         scope = f"{self._turn.id} {answer.id}" if self._turn.id else ""
-        self._add("assistant", [own_words(answer.question, "", is_by_user=False)], at, scope, is_of_call=True)
+        # "No, never do that" says nothing without its command, which the assistant seldom spells out before.
+        question = answer.question or (answer.refused and f"Asked to run: `{answer.refused}`")
+        self._add("assistant", [own_words(question, "", is_by_user=False)], at, scope, is_of_call=True)
         self._add("user", [own_words(answer.text, "")], at, scope, is_of_call=True)
         self._turn.is_answered = False
 
