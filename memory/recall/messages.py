@@ -133,7 +133,7 @@ class Messages:
         Other people's text may not, since that would make injected text permanent. Neither may a message, which may
         be an old order, unless it was made a preference or a decision, or a person has approved it outside a turn.
         """
-        view, is_message = self._view, self.are()
+        view, is_message = self._view, self._are_recorded()
         is_promoted = view.has_label(self.slots, "Preference") | view.has_label(self.slots, "Decision")
         is_approved = _codes(view, self.slots, "source", (None, "human_curation")) != 0
         is_message &= ~(is_promoted | (is_approved & ~self.are_in(*DIALOGUES)))
@@ -142,7 +142,11 @@ class Messages:
     def are_archive(self) -> BoolArray:
         """Return a mask of chats, mail and notes. Without a project, a repository gets them only on request."""
         is_attached = self.are_in(Kind.CHAT, Kind.GROUP) & self.are_by(Author.OTHER)
-        return self.are() | self.are_in(Kind.NOTES, Kind.CLIPPING) | is_attached
+        return self._are_recorded() | self.are_in(Kind.NOTES, Kind.CLIPPING) | is_attached
+
+    def _are_recorded(self) -> BoolArray:
+        """Return a mask of the captured, added and imported messages. One without a source was stored on purpose."""
+        return self.are() & (_have(self._view, self.slots, "source") | self.are_in(Kind.CODING))
 
     def prompts(self) -> IntArray:
         """Return the prompt that each reply answers."""
