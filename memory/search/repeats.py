@@ -1,13 +1,16 @@
 """Find the messages that repeat a claim which is being taken back.
 
 The candidates follow from structure: the sessions of the memory and of its evidence, and those that ran when it was
-stored or given. Only among these do words decide. A rare value, such as a port, is enough by itself. A common one, such
-as 2, counts only in a turn that has much of the claim's other words too.
+stored or given. Only among these do words decide. The old value is enough in the evidence itself, and elsewhere if it
+is a rare number, such as a port. Any other counts only in a sentence on the claim's subject: on real sessions, half of
+the marks were wrong if a passage was enough.
 """
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable
+import re
+from collections import Counter
+from collections.abc import Collection, Iterable, Iterator
 from difflib import SequenceMatcher
 from typing import Any, Final, NamedTuple
 
@@ -16,7 +19,7 @@ import numpy as np
 from memoradb.core.arrays import distinct
 from memoradb.core.columns import BoolArray, FloatArray, IntArray
 from memoradb.core.temporal import DateTime, at_instant
-from memoradb.storage.text.tokens import tokens
+from memoradb.storage.text.tokens import identifier_parts, tokens
 from memoradb.storage.view import Direction, Element
 
 from ..activity.conversations import TURN_NS_MAX
@@ -28,6 +31,7 @@ from ..model.withdrawals import How, Withdrawal
 from ..recall.corpus import OTHER_PASSAGES, Corpus, among
 from ..recall.everyday import COMMON_TERMS, FILLER_TERMS
 from ..recall.patterns import objects
+from ..recall.turns import ACKNOWLEDGEMENT_MAX
 from ..schema import CAPTURED, CURRENT, RESTS_ON
 from ..selection import session_in
 from .similar import SAME_SCORE_MIN, TEXT_MAX, similar_to_each
@@ -36,10 +40,12 @@ NEAREST: Final = 16
 """The messages on each side of a moment whose sessions may have run then."""
 MOMENTS_MAX: Final = 10
 """The latest questions without a session whose time is used to find one."""
-COVERED_MIN: Final = 0.5
-"""The share of a claim's words, by rarity, from which a turn is about it."""
-RARE_SHARE: Final = 0.01
-"""The share of all passages up to which a value is rare."""
+COVERED_MIN: Final = 0.6
+"""The share of a claim's words, by rarity, from which a sentence is about it."""
+RARE_SHARE, RARE_WORD_MAX = 0.01, 10
+"""The share of all passages up to which a number is rare, and their count for a word, which has other uses."""
+_NUMBER_MIN: Final = 4
+"""The fewest characters of a number that stands for a claim by itself: half of the marks for "100" were wrong."""
 _VALUE_MIN: Final = 3
 """The fewest letters or digits of a value that is not met by chance. In Chinese and Japanese, two are a word."""
 _TYPO_RATIO: Final = 0.8
@@ -48,7 +54,8 @@ _TYPO_RATIO: Final = 0.8
 _ORIGINS: Final = f"""\
 MATCH (m:Memory {{id: $id}})
 RETURN id(m), m.space, m.project, [(m)-[:IN_SESSION]->(s) | s.id] + [(m)-[:FROM]->(e:Episode) | e.session]
-  + [(m)-[:{"|".join(RESTS_ON)}]->()-[:IN_SESSION]->(s) | s.id], [(m)-[:FROM]->(e:Episode) | e.id]"""
+  + [(m)-[:{"|".join(RESTS_ON)}]->()-[:IN_SESSION]->(s) | s.id], [(m)-[:FROM]->(e:Episode) | e.id],
+  [(m)-[:{"|".join(RESTS_ON)}]->(source) | id(source)]"""
 _NEAR: Final = f"""\
 MATCH (m:Memory) WHERE $since <= m.{{key}} < $until AND m.message IS NOT NULL AND coalesce(m.space, '') = $space
 WITH m ORDER BY m.{{key}} {{order}} LIMIT {NEAREST} MATCH (m)-[:IN_SESSION]->(s) RETURN DISTINCT id(s)"""
@@ -77,7 +84,7 @@ def repetitions(call: Call, withdrawal: Withdrawal) -> Repetitions:
     origins: list[Any] = call.rows(_ORIGINS, id=withdrawal.id) if "Session" in call.context.view.labels() else []
     if not origins:
         return Repetitions([], [])
-    node, space, project, names, episodes = origins[0]
+    node, space, project, names, episodes, evidence = origins[0]
     space = space if isinstance(space, str) else ""
     corpus = Corpus(call, space, CURRENT, noted=False)
     if not any(speaker or role for speaker, role in corpus.voices.values()):
@@ -85,7 +92,7 @@ def repetitions(call: Call, withdrawal: Withdrawal) -> Repetitions:
     view, claim = corpus.view, _Claim(call, corpus, withdrawal)
     sessions = np.array(_sessions(call, withdrawal.id, space, names, episodes), np.int64)
     members = view.expand(view.slots_of_ids(Element.NODE, sessions), ("IN_SESSION",), Direction.IN).node
-    linked = claim.repeated_in(members)
+    linked = claim.repeated_in(members, view.slots_of_ids(Element.NODE, np.array(evidence, np.int64)))
     elsewhere = np.setdiff1d(claim.repeated_anywhere(project if isinstance(project, str) else None), members)
     each = (view.ids(Element.NODE, slots).tolist() for slots in (linked, elsewhere))
     return Repetitions(*([other for other in nodes if other != node] for nodes in each))
@@ -129,13 +136,16 @@ class _Claim:
         self._text, new_text = withdrawal.text[:TEXT_MAX], withdrawal.new_text[:TEXT_MAX]
         self._is_removed = not new_text
         self._old, self._new = self._values(self._text, new_text), self._values(new_text, self._text)
-        terms = self._terms(f"{self._text}\n{new_text}")
+        self._compounds = _compounds(self._text) - _compounds(new_text)
+        """A value that is a part of such a word is met only in that: Entire-Session is not about every session."""
+        terms = [*self._terms(f"{self._text}\n{new_text}"), *self._old.terms, *self._new.terms]
         self._postings = dict(zip(terms, corpus.index.postings(terms), strict=True))
+        self._weights = {term: float(corpus.rarity(postings.documents)) for term, postings in self._postings.items()}
 
-    def repeated_in(self, slots: IntArray) -> IntArray:
-        """Return the messages among some memories that repeat it."""
+    def repeated_in(self, slots: IntArray, evidence: IntArray) -> IntArray:
+        """Return the messages among some memories that repeat it. ``evidence`` is known to be on its subject."""
         rows = self._corpus.rows_of(slots.compress(self._corpus.messages_in(slots).are()))[1]
-        rows = self._with_claim(rows) if self._is_removed else self._with_old_value(rows, needs_subject=False)
+        rows = self._with_claim(rows) if self._is_removed else self._with_old_value(rows, evidence)
         return self._slots(rows)
 
     def repeated_anywhere(self, project: str | None) -> IntArray:
@@ -147,37 +157,54 @@ class _Claim:
         rows = rows.compress(self._corpus.messages(rows).are())
         if project is not None:
             rows = rows.compress(self._corpus.hold_in(rows, [project]))
-        return self._slots(self._with_old_value(rows, needs_subject=True))
+        return self._slots(self._with_old_value(rows, None))
 
-    def _with_old_value(self, rows: IntArray, *, needs_subject: bool) -> IntArray:
-        """Return the passages that have what a correction took out, and not what it put in."""
+    def _with_old_value(self, rows: IntArray, evidence: IntArray | None) -> IntArray:
+        """Return the passages that have what a correction took out, and not what it put in.
+
+        Without ``evidence`` nothing links them to the claim, so that each has to name its subject.
+        """
         old = self._old
-        if _is_typo(old, self._new):
+        if not old.terms or _is_typo(old, self._new):
             return rows[:0]
-        rows = rows.compress(self._have_any(rows, old.terms))
-        is_found = self._covered(rows, with_turn=True) >= COVERED_MIN
-        if not needs_subject and (rare := list(filter(self._is_rare, old.terms))):
-            is_found |= self._have_any(rows, rare) if old.are_marked else self._have_all(rows, old.terms)
+        rows = rows.compress((self._have_any if old.are_marked else self._have_all)(rows, old.terms))
+        if self._compounds and set(old.terms) <= set(self._terms(" ".join(self._compounds))):
+            rows = rows.compress(np.array([self._has_compound(row) for row in rows.tolist()], np.bool_))
+        is_found = np.zeros(len(rows), np.bool_)
+        if evidence is not None:
+            rare = list(filter(self._is_rare, old.terms))
+            is_found |= np.isin(self._corpus.version.slots.take(rows), evidence)
+            is_found |= self._have_any(rows, filter(_is_long_number, rare))
+            # A long report may well use the same name for something else.
+            is_found |= self._have_any(rows, rare) & self._is_short(rows)
+        is_found[~is_found] = self._are_on_subject(rows.compress(~is_found), old.terms)
         rows = rows.compress(is_found)
+        return rows.compress(~self._have_new_value(rows))
 
-        # With the new value, a message corrects the claim or compares the two. A common one counts only nearby.
-        rare = list(filter(self._is_rare, self._new.terms))
+    def _have_new_value(self, rows: IntArray) -> BoolArray:
+        """Return a mask of the passages whose message corrects the claim, or compares both values."""
+        found, old, new = np.zeros(len(rows), np.bool_), self._old.terms, self._new.terms
+        for place in self._have_any(rows, new).nonzero()[0].tolist():  # a common value counts only beside the old one
+            with_old = (terms for terms in self._sentences(rows.item(place)) if not terms.isdisjoint(old))
+            found[place] = any(not terms.isdisjoint(new) for terms in with_old) or self._is_short(rows.item(place))
         places, whole = self._corpus.rows_of(self._corpus.version.slots.take(rows))
-        has_new = self._have_any(rows, self._new.terms)
-        has_new[places.compress(self._have_any(whole, rare))] = True
-        return rows.compress(~has_new)
+        found[places.compress(self._have_any(whole, filter(self._is_rare, new)))] = True
+        return found
 
     def _with_claim(self, rows: IntArray) -> IntArray:
         """Return the passages that say what a removed memory said."""
         terms = self._terms(self._text)
         if numbers := list(filter(_has_digit, terms)):
             rows = rows.compress(self._have_all(rows, numbers))
-            if not any(map(self._is_rare, numbers)):
-                rows = rows.compress(self._covered(rows, with_turn=True) >= COVERED_MIN)
+            rare = list(filter(self._is_rare, numbers))
+            if not any(map(_is_long_number, rare)):
+                rows = rows.compress(self._are_on_subject(rows, numbers) | (self._is_short(rows) & bool(rare)))
         else:
-            rows = rows.compress(self._covered(rows, with_turn=False) >= COVERED_MIN)
+            rows = rows.compress(self._covered(rows, terms) >= COVERED_MIN)
             # Likeness misses a short claim within a long passage. One word is no claim.
-            rows = rows.compress(self._are_similar(rows) | (self._have_all(rows, terms) & (len(terms) > 1)))
+            is_found = self._have_all(rows, terms) & (len(terms) > 1)
+            is_found[is_found] = [self._has_in_one_sentence(row, terms) for row in rows.compress(is_found).tolist()]
+            rows = rows.compress(is_found | self._are_similar(rows))
         if self._how is How.HIDDEN:
             return rows
         return rows.compress([not self._corrects(row, numbers) for row in rows.tolist()])
@@ -200,8 +227,7 @@ class _Claim:
             is_prompt = self._corpus.messages(np.array([row])).are(Part.PROMPT).item()
             return is_prompt and objects(passage.text) and not objects(self._text)
         lengths = set(map(len, numbers))
-        for sentence in SENTENCE_END.split(passage.text):
-            terms = set(self._terms(sentence))
+        for terms in self._sentences(row):
             rivals = (term for term in terms.difference(numbers) if _has_digit(term) and len(term) in lengths)
             if not terms.isdisjoint(numbers) and not any(rivals):
                 return False
@@ -209,11 +235,16 @@ class _Claim:
 
     def _values(self, text: str, other: str) -> _Values:
         """Return the numbers and names that only ``text`` has, or else all such words."""
-        shared = set(self._terms(other))
-        own = [term for term in self._terms(text) if term not in shared]
-        names = {term for word in tokens(text)[1:] if word[0].isupper() for term in self._terms(word)}
+        # Words are counted, since a value may also be a word of the subject.
+        own = list(Counter(self._words(text)) - Counter(self._words(other)))
+        names = {term for word in tokens(text)[1:] if word[0].isupper() for term in self._words(word)}
         marked = [term for term in own if _has_digit(term)] or [term for term in own if term in names]
         return _Values(marked or own, bool(marked))
+
+    def _words(self, text: str) -> Iterator[str]:
+        """Yield the term of each word, without the parts of a name such as SessionEnd."""
+        for word in tokens(text):
+            yield from self._terms(word)[: 1 if word.isascii() else None]
 
     def _terms(self, text: str) -> list[str]:
         """Return a text's distinct terms. Scripts without spaces are compared by pairs of characters alone."""
@@ -238,28 +269,85 @@ class _Claim:
     def _is_rare(self, term: str) -> bool:
         if term in COMMON_TERMS or term in FILLER_TERMS or (term.isascii() and len(term) < _VALUE_MIN):
             return False
-        return self._postings[term].documents <= RARE_SHARE * (self._corpus.index.size + OTHER_PASSAGES)
+        most = RARE_SHARE * (self._corpus.index.size + OTHER_PASSAGES) if _has_digit(term) else RARE_WORD_MAX
+        return self._postings[term].documents <= most
 
-    def _covered(self, rows: IntArray, *, with_turn: bool) -> FloatArray:
-        """Return the share of the claim in each passage; ``with_turn``, together with the start of the other side."""
-        corpus, others = self._corpus, rows.copy()
-        if with_turn:
-            messages = corpus.messages(rows)
-            partners = np.where(messages.are(Part.PROMPT), messages.replies(), messages.prompts())
-            answered = (partners >= 0).nonzero()[0]
-            places, passages = corpus.rows_of(partners.take(answered))
-            is_first = corpus.version.columns["part"].take(passages) == 0
-            others[answered.take(places.compress(is_first))] = passages.compress(is_first)
-        covered, total = np.zeros(len(rows)), 0.0
-        for term in self._terms(self._text):
-            weight = float(corpus.rarity(self._postings[term].documents))
-            covered += weight * (self._have_any(rows, [term]) | self._have_any(others, [term]))
-            total += weight
-        return covered / (total or 1.0)
+    def _are_on_subject(self, rows: IntArray, values: list[str]) -> BoolArray:
+        """Return a mask of the passages with a sentence that has a value and much of the claim's other words.
+
+        A short reply, such as "It is 2", may take those from its prompt.
+        """
+        words = (word for word in tokens(self._text) if set(self._words(word)) <= set(values))
+        # SessionEnd says nothing of a session.
+        parts = {*values, *self._terms(" ".join(part for word in words for part in identifier_parts(word)))}
+        subject = [term for term in self._terms(self._text) if term not in parts]
+        others = self._prompts_of_short(rows)
+        is_found = self._covered(rows, subject) + self._covered(others, subject) >= COVERED_MIN
+        for place in is_found.nonzero()[0].tolist():
+            row, other = rows.item(place), others.item(place)
+            lent = set[str]().union(*self._sentences(other)) if other != row else set[str]()
+            with_value = (terms | lent for terms in self._sentences(row) if not terms.isdisjoint(values))
+            is_found[place] = any(self._share(terms, subject) >= COVERED_MIN for terms in with_value)
+        return is_found
+
+    def _is_short(self, rows: Any) -> Any:
+        """Return whether a passage, or each of an array, ends too early in its message to say much by itself."""
+        return self._corpus.version.columns["stop"][rows] < ACKNOWLEDGEMENT_MAX
+
+    def _prompts_of_short(self, rows: IntArray) -> IntArray:
+        """Return the first passage of each short reply's prompt, and for other passages themselves."""
+        corpus, columns, others = self._corpus, self._corpus.version.columns, rows.copy()
+        prompts = corpus.messages(rows).prompts()
+        borrowing = ((prompts >= 0) & self._is_short(rows)).nonzero()[0]
+        places, passages = corpus.rows_of(prompts.take(borrowing))
+        is_first = columns["part"].take(passages) == 0
+        others[borrowing.take(places.compress(is_first))] = passages.compress(is_first)
+        return others
+
+    def _has_compound(self, row: int) -> bool:
+        passage = self._corpus.passage(row)
+        text = passage.text.casefold() if passage else ""
+        return any(re.search(rf"(?<![a-z\d]){re.escape(word)}(?![a-z\d])", text) for word in self._compounds)
+
+    def _has_in_one_sentence(self, row: int, terms: list[str]) -> bool:
+        return any(sentence.issuperset(terms) for sentence in self._sentences(row))
+
+    def _sentences(self, row: int) -> Iterator[set[str]]:
+        """Yield the terms of each sentence or line of a passage."""
+        passage = self._corpus.passage(row)
+        for line in passage.text.splitlines() if passage else ():
+            for sentence in SENTENCE_END.split(line):
+                yield set(self._corpus.reader.settings.analyze(sentence))
+
+    def _share(self, said: Collection[str], terms: list[str]) -> float:
+        return sum(self._weights[term] for term in terms if term in said) / self._total(terms)
+
+    def _covered(self, rows: IntArray, terms: list[str]) -> FloatArray:
+        """Return the share of some terms that each passage has."""
+        covered = np.zeros(len(rows))
+        for term in terms:
+            covered += self._weights[term] * self._have_any(rows, [term])
+        return covered / self._total(terms)
+
+    def _total(self, terms: list[str]) -> float:
+        return sum(self._weights[term] for term in terms) or 1.0
+
+
+def _compounds(text: str) -> set[str]:
+    """Return the paths, flags, versions and other words of several parts.
+
+    >>> sorted(_compounds("Pass --no-cache to v2.3, in src/app."))
+    ['no-cache', 'src/app', 'v2.3']
+    """
+    return set(re.findall(r"(?<![a-z\d])[a-z\d]++(?:[-_./][a-z\d]++)+", text.casefold()))
 
 
 def _has_digit(term: str) -> bool:
     return any(map(str.isdigit, term))
+
+
+def _is_long_number(term: str) -> bool:
+    return len(term) >= _NUMBER_MIN and _has_digit(term)
 
 
 def _is_typo(old: _Values, new: _Values) -> bool:

@@ -212,3 +212,14 @@ def test_rows_begin_where_they_differ_or_have_what_is_searched(db, window):
     expect(page.locator(".rows .said")).to_have_text([f"{start}ask first", re.compile("^… .* always run the tests$")])
     page.get_by_role("searchbox").fill("ask")
     expect(page.locator(".rows .said")).to_have_text([re.compile("^… .* always ask first$")])
+
+
+def test_a_correction_tells_of_the_messages_that_repeat_it_and_they_show_their_mark(db, window):
+    id = db.memory.store(FERRY).id
+    (message,) = db.memory.add(FERRY).ids
+    page = window(f"memories/{id}")
+    page.get_by_role("button", name="Correct").click()
+    page.locator("textarea").fill(FERRY.replace("21:40", "20:10"))
+    page.keyboard.press("Control+Enter")
+    expect(page.get_by_role("status")).to_contain_text("Messages that repeat what it said (1)")
+    expect(window(f"memories/{message}").get_by_text("This repeats what was taken back")).to_be_visible()

@@ -16,8 +16,6 @@
   import { askStore, store, type About } from './lib/store.svelte';
   import Erase from './views/memories/Erase.svelte';
   import Remove from './views/memories/Remove.svelte';
-  import Repeats from './views/memories/Repeats.svelte';
-  import { repeats } from './views/memories/repeats.svelte';
   import { removing } from './views/memories/removing.svelte';
   import Add from './views/start/Add.svelte';
   import Connect from './views/start/Connect.svelte';
@@ -83,7 +81,6 @@
 </div>
 <Toast />
 {#if removing.asked}<Remove />{/if}
-{#if repeats.shown}<Repeats />{/if}
 <Erase />
 {#if Open}<Open />{/if}
 <Help bind:this={help} />

@@ -70,6 +70,8 @@ def _forget(database: HasMemory, ids: tuple[str, ...], mode: str, reason: str | 
         say(f"{memory.id}  removed: {status_word(memory.status)}")
         if memory.restored:
             say(f"In use again, since it had replaced them: {', '.join(memory.restored)}")
+        if memory.note:
+            say(memory.note)
     others = {other.id: other for memory in removed for other in memory.same}
     if mode != "hide" and len(ids) == 1:  # hiding has searched for them already
         others = {other.id: other for other in database.memory.similar(ids[0]) if other.score >= SAME_SCORE_MIN}

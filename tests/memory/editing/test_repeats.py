@@ -150,8 +150,14 @@ def test_erasing_by_id_selects_the_repetitions_also_of_an_earlier_version(db):
             ["Book a flight", "Booked, to Paris."],
             ["Booked, to Paris."],
         ),
+        (
+            "Commits have the trailer Shop-Session",
+            "Commits have the trailer Shop-Run",
+            ["Does each session give its commits a trailer?", "Yes, its commits have the trailer Shop-Session."],
+            ["Yes, its commits have the trailer Shop-Session."],
+        ),
     ],
-    ids=["a typing error", "a common number", "a common word", "a name"],
+    ids=["a typing error", "a common number", "a common word", "a name", "a part of a word"],
 )
 def test_only_a_value_counts_and_a_common_one_only_on_its_subject(db, old, new, texts, expected):
     id = db.memory.store(old).id

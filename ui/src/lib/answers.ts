@@ -74,6 +74,8 @@ export interface Answers {
     transaction?: number;
     ids?: string[];
     masked?: number;
+    note?: string;
+    repeats?: number;
   };
   askAgain: {
     memories: {
@@ -153,6 +155,8 @@ export interface Answers {
     transaction?: number;
     ids?: string[];
     masked?: number;
+    note?: string;
+    repeats?: number;
   };
   declare: {
     transaction?: number;
@@ -266,6 +270,7 @@ export interface Answers {
         trust?: number;
       }[];
       note?: string;
+      repeats?: number;
     }[];
   };
   get: {
@@ -406,6 +411,8 @@ export interface Answers {
     transaction?: number;
     ids?: string[];
     masked?: number;
+    note?: string;
+    repeats?: number;
   };
   lifecycle: {
     strength: number;
@@ -546,6 +553,12 @@ export interface Answers {
         content: string;
         passage?: number[];
       };
+      repeats?: string;
+      successor?: {
+        id: string;
+        content: string;
+        passage?: number[];
+      };
     }[];
   };
   recent: {
@@ -656,6 +669,7 @@ export interface Answers {
       }[];
       masked?: number;
       note?: string;
+      repeats?: number;
     }[];
   };
   similar: {
@@ -753,6 +767,7 @@ export interface Answers {
     }[];
     masked?: number;
     note?: string;
+    repeats?: number;
   };
   storeAll: {
     memories: {
@@ -770,6 +785,7 @@ export interface Answers {
       }[];
       masked?: number;
       note?: string;
+      repeats?: number;
     }[];
   };
   summarise: {
@@ -852,6 +868,7 @@ export interface Answers {
     ended?: string[];
     note?: string;
     masked?: number;
+    repeats?: number;
   };
   why: {
     memories: {

@@ -25,6 +25,10 @@ export function say(text: string, transaction?: number, action?: Action): void {
   timer = setTimeout(() => (toast.text = ''), action ? 3 * TOAST_MS : TOAST_MS);
 }
 
+type Row = { transaction?: number; note?: string };
+/** Their `note` tells what became of the messages and files that repeat a memory. */
+const TAKING_BACK: Operation[] = ['update', 'forget', 'decide', 'approve'];
+
 /** Run an operation that writes, and show `summary` with Undo. If it fails, call `onfailure` and return undefined. */
 export async function change<Name extends Operation>(
   operation: Name,
@@ -35,10 +39,12 @@ export async function change<Name extends Operation>(
   try {
     const answer = await call(operation, inputs);
     // An operation that returns a list has the number in each row.
-    const rows = [answer, ...Object.values(answer).flat()] as ({ transaction?: number } | undefined)[];
+    const rows = [answer, ...Object.values(answer).flat()] as (Row | undefined)[];
     const transaction = rows.find((row) => row?.transaction)?.transaction;
     if (transaction) done.push(transaction);
-    say(typeof summary === 'string' ? summary : await summary(answer), transaction);
+    const text = typeof summary === 'string' ? summary : await summary(answer);
+    const notes = TAKING_BACK.includes(operation) ? new Set(rows.map((row) => row?.note)) : [];
+    say([text, ...notes].filter(Boolean).join(' '), transaction);
     return answer;
   } catch (error) {
     onfailure(error as Failure);

@@ -4,7 +4,6 @@
   import Diff from '../../lib/Diff.svelte';
   import { drafts, setText, type Draft } from './drafts.svelte';
   import { affected, isCurrent, type Inspected } from './memory';
-  import { mentionRepeats } from './repeats.svelte';
 
   let { found, draft = $bindable() }: { found: Inspected; draft: Draft } = $props();
   const stored = $derived({ text: found.text, object: found.details?.object });
@@ -32,11 +31,7 @@
     const { memory } = found;
     const summary = async () => `Corrected.${await affected(memory)}`;
     isSaving = true;
-    const before = { ...memory, content: found.text };
-    if (await change('update', inputs, summary, (failure) => (error = failure.message))) {
-      delete drafts[id];
-      mentionRepeats(before, content);
-    }
+    if (await change('update', inputs, summary, (failure) => (error = failure.message))) delete drafts[id];
     isSaving = false;
   }
 

@@ -59,6 +59,7 @@
   const own = $derived(ownText({ ...memory, content: text }));
   const details = $derived(found?.details ?? {});
   const rival = $derived(found?.neighbours?.find((one) => one.relation === 'contradicts' && isCurrent(one.memory)));
+  const repeated = $derived(found?.neighbours?.find((one) => one.relation === 'repeats' && !one.incoming));
   const draft = $derived(drafts[id]);
   let wantsEdit = $state(false);
   let isMoving = $state(false);
@@ -142,6 +143,12 @@
           <b>{stateWords(memory)}.</b> Assistants are not given this any more.
           {#if details.ended_by}<a href={address('memories', details.ended_by, route.params)}>Another memory</a> took its
             place.{/if}
+        </p>
+      {:else if repeated}
+        <p class="note">
+          <b>This repeats what was taken back</b> of
+          <a href={address('memories', repeated.memory.id, route.params)}>another memory</a>. Assistants are not given
+          it.
         </p>
       {:else if rival && (memory.status === 'conflict' || rival.memory.status === 'conflict')}
         <p class="note waiting">

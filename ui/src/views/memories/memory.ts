@@ -3,7 +3,6 @@
 import { call, type Answer, type Item, type Operation } from '../../lib/api';
 import { change, say } from '../../lib/changes.svelte';
 import { count } from '../../lib/words';
-import { mentionRepeats } from './repeats.svelte';
 
 export type Listed = Item<Answer<'browse'>['memories']>;
 
@@ -113,11 +112,9 @@ const REMOVED = {
 } as const;
 export type Mode = keyof typeof REMOVED;
 /** Views call `askToRemove`, which asks for the mode. */
-export async function remove(memories: Known[], mode: Mode) {
+export function remove(memories: Known[], mode: Mode) {
   const [done, effect] = REMOVED[mode];
-  const answer = await unlessLocked('forget', memories, { mode }, done, effect);
-  if (answer && memories.length === 1) mentionRepeats(memories[0]);
-  return answer;
+  return unlessLocked('forget', memories, { mode }, done, effect);
 }
 export const revive = (memories: Known[]) => unlessLocked('revive', memories, {}, 'Revived');
 /** The first one remains. */
