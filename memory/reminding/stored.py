@@ -102,7 +102,7 @@ class Stored:
 
 
 def _offered(corpus: Corpus, workspace: Workspace) -> Searched | None:
-    if not (corpus.has_projects or "Session" in corpus.view.labels()):
+    if not (corpus.has_projects or workspace.left_out or "Session" in corpus.view.labels()):
         return None
     every = corpus.index.rows()
     rows = every.compress(workspace.offers(corpus, every))
@@ -112,7 +112,7 @@ def _offered(corpus: Corpus, workspace: Workspace) -> Searched | None:
         return None
     offered = np.zeros(corpus.version.count, np.bool_)
     offered[rows] = True
-    return Searched(("stored", workspace.is_repository, *workspace.projects), offered)
+    return Searched(("stored", workspace.is_repository, len(workspace.left_out), *workspace.projects), offered)
 
 
 def _topic(asked: Question) -> Question:

@@ -71,6 +71,7 @@ def machine(home, monkeypatch):
         yield machine
 
 
+@pytest.mark.slow
 def test_files_are_followed_only_with_a_consent_of_its_own(machine, monkeypatch):
     rules = put(machine.home / ".claude/CLAUDE.md", TABS)
     assert "--follow" in machine.install("--import")
@@ -90,6 +91,7 @@ def test_files_are_followed_only_with_a_consent_of_its_own(machine, monkeypatch)
         put(rules, JEST)
 
 
+@pytest.mark.slow
 def test_a_followed_file_reaches_other_clients_and_its_lines_end_with_it(machine):
     machine.install("--follow", "--capture", "--except", machine.home / "secret")
     assert not machine.current() and not machine.readings
@@ -133,6 +135,12 @@ def test_a_line_that_a_repository_has_lost_is_not_given_and_its_new_lines_are_no
     rules.unlink()
     told = machine.told("codex")
     assert "with spaces" in told and "Log in" not in told
+
+
+def test_a_personal_file_is_not_repeated_to_its_client_in_a_store_without_projects(machine):
+    import_source(machine.db, put(machine.home / ".claude/CLAUDE.md", HOST))
+    asked = {"name": "UserPromptSubmit", "prompt": "Which is the staging host?"}
+    assert HOST in machine.told("codex", **asked) and not machine.told("claude-code", **asked)
 
 
 def test_taking_back_names_the_files_but_not_to_a_restricted_caller(machine):

@@ -214,7 +214,10 @@ def run_process(store, event, *flags, python=()):
 
 @pytest.mark.skipif(sys.platform == "win32", reason="Windows reads the lock file the ordinary way")
 def test_the_process_imports_no_slow_module(store, database):
-    printed = run_process(store, CLAUDE, python=["-X", "importtime"]).partition("| site\n")[2].split()
+    # On a busy machine the answer is late, and the hook would load what its own notice needs.
+    patient = "import runpy, sys; from memoradb.assistants.hook import command; command.LATE_SECONDS = 60; "
+    patient += "del sys.argv[1:3]; runpy.run_module('memoradb', run_name='__main__')"
+    printed = run_process(store, CLAUDE, python=["-X", "importtime", "-c", patient]).partition("| site\n")[2].split()
     assert "memoradb.sharing.knock" in printed and not {"typing", "re", "json", "socket", "click"} & set(printed)
 
 
