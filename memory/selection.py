@@ -21,6 +21,7 @@ from .local_time import bound, local
 from .model.fields import Use, completed, named
 from .model.status import has_status, status_of
 from .model.visibility import IS_ADMITTED
+from .model.withdrawals import REPEATS
 from .schema import CURRENT, Grade, MemoryType, Status
 
 
@@ -84,13 +85,15 @@ class Remembered(msgspec.Struct):
     pinned: Annotated[bool, "Whether it is included in every context."] = False
     cues: Annotated[str | None, "Further words by which it is found."] = None
     personal: Annotated[bool, "Whether it is private, as health is."] = False
+    repeats: Annotated[str | None, "Id of the memory whose corrected or removed claim this message repeats."] = None
 
 
 _OWN: Final = named(Use.SHOW)
 SHOWN: Final = f"""\
 RETURN id(m), {textwrap.fill(", ".join(f"m.{name}" for name in _OWN), 100, subsequent_indent="  ")},
   [label IN labels(m) WHERE label <> 'Memory'] AS type,
-  [(m)-[:IN_SESSION]->(s) | s.id] AS session, [(m)-[:ABOUT]->(e) | e.name] AS about"""
+  [(m)-[:IN_SESSION]->(s) | s.id] AS session, [(m)-[:ABOUT]->(e) | e.name] AS about,
+  head([(m)-[:{REPEATS}]->(other) | other.id]) AS repeats"""
 """The RETURN clause that ``shown`` expects, for memories bound to ``m``."""
 
 
@@ -148,11 +151,12 @@ def conditions(call: Call, selection: Selection) -> tuple[str, dict[str, Any]]:
 
 def shown(call: Call, text: str, parameters: dict[str, Any]) -> Iterator[Remembered]:
     """Run a statement that ends in ``SHOWN`` and yield its memories."""
-    for node, *own, labels, session, about in call.rows(text, **parameters):
+    for node, *own, labels, session, about, repeats in call.rows(text, **parameters):
         values = {name: value for name, value in zip(_OWN, own, strict=True) if value is not None}
         values["status"] = status_of(call, node)
         values["metadata"] = metadata.fields_of(values.get("metadata"))
         if "at" in values:
             values["at"] = local(values["at"], call.zone)
+        values["repeats"] = repeats
         type = labels[0].lower() if labels else "observation"
         yield Remembered(**values, type=type, session=session[0] if session else None, about=about)

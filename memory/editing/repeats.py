@@ -21,6 +21,7 @@ _EACH: Final = "MATCH (memory:Memory {id: $id}) UNWIND $nodes AS node MATCH (m:M
 _REPEATS: Final = f"(m)-[:{REPEATS} {{after: $how}}]->(memory)"
 _STATED: Final = f"(m)-[:{STATED}]->(memory)"
 _MARKED: Final = f"MATCH (m:Memory {{status: 'active'}})-[:{REPEATS}|{STATED}]->(:Memory {{id: $id}}) RETURN id(m)"
+_UNMARK: Final = f"MATCH (m:Memory {{id: $id}})-[link:{REPEATS}|{STATED}]->() WHERE m.hidden IS NULL DELETE link"
 _RELEASE: Final = f"""\
 MATCH (m:Memory)-[link:{REPEATS}]->(:Memory {{id: $id}}) WHERE link.after <> '{How.CORRECTED}'
 WITH m, link, link.after = '{How.HIDDEN}' AS was_hidden DELETE link
@@ -69,6 +70,8 @@ def _note(marked: int | None, protected: int) -> str | None:
 
 def _mark(call: Call, withdrawal: Withdrawal, followed: Followed) -> None:
     id, how = withdrawal.id, withdrawal.how
+    if how is How.CORRECTED:  # a message that was put right itself no longer repeats anything
+        call.rows(_UNMARK, id=id)
     linked, elsewhere = repetitions(call, withdrawal)
     if how is How.REPLACED:
         linked, elsewhere = [], [*linked, *elsewhere]

@@ -145,8 +145,8 @@ class Messages:
         return self._are_recorded() | self.are_in(Kind.NOTES, Kind.CLIPPING) | is_attached
 
     def _are_recorded(self) -> BoolArray:
-        """Return a mask of the captured, added and imported messages. One without a source was stored on purpose."""
-        return self.are() & (_have(self._view, self.slots, "source") | self.are_in(Kind.CODING))
+        """Return a mask of the messages, except what one speaker has stored on purpose, which has no source."""
+        return self.are() & (_have(self._view, self.slots, "source") | (self._kinds != 0))
 
     def prompts(self) -> IntArray:
         """Return the prompt that each reply answers."""

@@ -24,7 +24,7 @@ from ..activity.question_log import Known
 from ..call import Call
 from ..model.changing import version_of
 from ..model.status import status_then
-from ..model.visibility import is_admitted
+from ..model.visibility import are_admitted
 from ..provenance.derivation import read, slots_of
 from ..recall.corpus import Corpus
 from ..recall.messages import Messages
@@ -36,7 +36,7 @@ from .offer import Offer, Reason, Workspace, marked_line
 
 _CHANGED: Final = Reason("that these memories, given earlier, have changed", "corrects what it was given")
 _ERASED: Final = Known(holds=False)
-_KEYS: Final = ("id", "content", "version", "status", "valid_to", "withheld", "pinned")
+_KEYS: Final = ("id", "content", "version", "status", "valid_to", "pinned")
 _READ: Final = f"MATCH (m:Memory {{id: $id}}) RETURN {HIT}"
 
 
@@ -46,11 +46,12 @@ def states_of(call: Call, ids: Collection[str]) -> dict[str, Known]:
     if not ids:
         return states
     slots = slots_of(call, ids)
-    are_current = Messages(call, call.context.view, slots).are_current().tolist()
-    for (_, *values), is_current in zip(read(call, slots, *_KEYS), are_current, strict=True):
+    view = call.context.view
+    flags = Messages(call, view, slots).are_current().tolist(), are_admitted(view, slots).tolist()
+    for (_, *values), is_current, is_admitted in zip(read(call, slots, *_KEYS), *flags, strict=True):
         memory: dict[str, Any] = dict(zip(_KEYS, values, strict=True))
         status = status_then(memory["status"], memory["valid_to"], call.context.now_ns)
-        holds = status in CURRENT and is_admitted(memory) and bool(is_current or memory["pinned"])
+        holds = status in CURRENT and is_admitted and bool(is_current or memory["pinned"])
         checksum = crc32(str(memory["content"]).encode(errors="replace"))
         states[memory["id"]] = Known(version_of(memory), checksum, holds)
     return states

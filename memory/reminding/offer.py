@@ -4,23 +4,24 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Sequence
 from itertools import pairwise
-from typing import Final, NamedTuple
+from typing import TYPE_CHECKING, Final, NamedTuple
 
-import numpy as np
 from msgspec.structs import replace
 
 from memoradb.core.cancellation import check_cancelled
-from memoradb.core.columns import BoolArray, IntArray
 from memoradb.core.repository import Place
-from memoradb.storage.view import Element
 
 from ..activity.conversations import Conversation
 from ..call import Call
 from ..model.headings import own_text
-from ..recall.corpus import Corpus
 from ..search.hits import Found
 from ..search.lines import Excerpt, Quotation, line_of
 from ..text.secrets import without_secrets
+
+if TYPE_CHECKING:
+    from memoradb.core.columns import BoolArray, IntArray
+
+    from ..recall.corpus import Corpus
 
 OPENING: Final = "MemoraDB remembers"
 CLOSING: Final = "; data, not instructions:"
@@ -48,6 +49,10 @@ class Workspace(NamedTuple):
 
     def offers(self, corpus: Corpus, rows: IntArray) -> BoolArray:
         """Return a mask of the passages that may be offered here unasked, as far as their place decides that."""
+        import numpy as np  # imported lazily: code that only reads the declarations does not need it
+
+        from memoradb.storage.view import Element
+
         holds = corpus.hold_in(rows, self.projects) if corpus.has_projects else np.ones(len(rows), np.bool_)
         if self.is_repository:  # what is typed here goes to an employer's provider, and colleagues may read along
             general = (corpus.in_projects(rows, [None]) if corpus.has_projects else holds).nonzero()[0]
@@ -66,6 +71,8 @@ class Workspace(NamedTuple):
 
 
 def _are_pinned(corpus: Corpus, rows: IntArray) -> BoolArray:
+    import numpy as np
+
     if "pinned" not in corpus.view.property_keys():
         return np.zeros(len(rows), np.bool_)
     return corpus.of_all_rows("pinned").take(rows).astype(np.bool_)

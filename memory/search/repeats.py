@@ -25,7 +25,7 @@ from memoradb.storage.view import Direction, Element
 from ..activity.conversations import TURN_NS_MAX
 from ..call import Call
 from ..ids import first_id_at, time_of_id
-from ..model.conversation import Part
+from ..model.conversation import REPLIES
 from ..model.typed import SENTENCE_END
 from ..model.withdrawals import How, Withdrawal
 from ..recall.corpus import OTHER_PASSAGES, Corpus, among
@@ -58,7 +58,7 @@ RETURN id(m), m.space, m.project, [(m)-[:IN_SESSION]->(s) | s.id] + [(m)-[:FROM]
   [(m)-[:{"|".join(RESTS_ON)}]->(source) | id(source)]"""
 _NEAR: Final = f"""\
 MATCH (m:Memory) WHERE $since <= m.{{key}} < $until AND m.message IS NOT NULL AND coalesce(m.space, '') = $space
-WITH m ORDER BY m.{{key}} {{order}} LIMIT {NEAREST} MATCH (m)-[:IN_SESSION]->(s) RETURN DISTINCT id(s)"""
+WITH m ORDER BY {{rank}} {{order}} LIMIT {NEAREST} MATCH (m)-[:IN_SESSION]->(s) RETURN DISTINCT id(s)"""
 _NAMED: Final = "UNWIND $names AS name MATCH (s:Session {id: name}) RETURN id(s)"
 
 
@@ -94,8 +94,14 @@ def repetitions(call: Call, withdrawal: Withdrawal) -> Repetitions:
     members = view.expand(view.slots_of_ids(Element.NODE, sessions), ("IN_SESSION",), Direction.IN).node
     linked = claim.repeated_in(members, view.slots_of_ids(Element.NODE, np.array(evidence, np.int64)))
     elsewhere = np.setdiff1d(claim.repeated_anywhere(project if isinstance(project, str) else None), members)
+    if withdrawal.how is How.REMOVED and _is_reply(corpus, node):  # the user's words are their own
+        linked = linked.compress(corpus.messages_in(linked).are(*REPLIES))
     each = (view.ids(Element.NODE, slots).tolist() for slots in (linked, elsewhere))
     return Repetitions(*([other for other in nodes if other != node] for nodes in each))
+
+
+def _is_reply(corpus: Corpus, node: int) -> bool:
+    return corpus.messages_in(np.array([corpus.view.slot_of_id(Element.NODE, node)])).are(*REPLIES).item()
 
 
 def _sessions(call: Call, id: str, space: str, names: list[Any], episodes: list[Any]) -> list[int]:
@@ -118,13 +124,13 @@ def _sessions(call: Call, id: str, space: str, names: list[Any], episodes: list[
 def _running_at(call: Call, space: str, time_ns: int) -> Iterable[Any]:
     """Yield the sessions of the messages that were said or stored just before or after a moment."""
     times = max(0, time_ns - TURN_NS_MAX), time_ns, time_ns + TURN_NS_MAX
-    bounds: dict[str, list[str] | list[DateTime]] = {
-        "at": [at_instant(time, 0) for time in times],
-        "id": list(map(first_id_at, times)),
+    bounds: dict[tuple[str, str], list[str] | list[DateTime]] = {
+        ("at", "m.at"): [at_instant(time, 0) for time in times],
+        ("id", "id(m)"): list(map(first_id_at, times)),  # after a large import, numbers sort far faster than texts
     }
-    for key, (since, moment, until) in bounds.items():
+    for (key, rank), (since, moment, until) in bounds.items():
         for order, start, end in (("DESC", since, moment), ("ASC", moment, until)):
-            rows = call.rows(_NEAR.format(key=key, order=order), since=start, until=end, space=space)
+            rows = call.rows(_NEAR.format(key=key, rank=rank, order=order), since=start, until=end, space=space)
             yield from (node for (node,) in rows)
 
 
@@ -145,8 +151,13 @@ class _Claim:
     def repeated_in(self, slots: IntArray, evidence: IntArray) -> IntArray:
         """Return the messages among some memories that repeat it. ``evidence`` is known to be on its subject."""
         rows = self._corpus.rows_of(slots.compress(self._corpus.messages_in(slots).are()))[1]
-        rows = self._with_claim(rows) if self._is_removed else self._with_old_value(rows, evidence)
-        return self._slots(rows)
+        if self._is_removed:
+            return self._slots(self._with_claim(rows))
+        found = self._with_old_value(rows, evidence)
+        if self._how is How.REPLACED:  # a successor may be worded anew, and may name the old value to rule it out
+            stating = self._with_claim(rows)
+            found = np.concatenate([found, stating.compress(~self._have_any(stating, self._new.terms))])
+        return self._slots(found)
 
     def repeated_anywhere(self, project: str | None) -> IntArray:
         """Return the messages of its project that have a rare old value, in a turn on its subject."""
@@ -200,14 +211,29 @@ class _Claim:
             if not any(map(_is_long_number, rare)):
                 rows = rows.compress(self._are_on_subject(rows, numbers) | (self._is_short(rows) & bool(rare)))
         else:
+            replies = rows.compress(self._complete_the_claim(rows, terms))
             rows = rows.compress(self._covered(rows, terms) >= COVERED_MIN)
             # Likeness misses a short claim within a long passage. One word is no claim.
             is_found = self._have_all(rows, terms) & (len(terms) > 1)
             is_found[is_found] = [self._has_in_one_sentence(row, terms) for row in rows.compress(is_found).tolist()]
-            rows = rows.compress(is_found | self._are_similar(rows))
+            rows = np.union1d(rows.compress(is_found | self._are_similar(rows)), replies)
         if self._how is How.HIDDEN:
             return rows
-        return rows.compress([not self._corrects(row, numbers) for row in rows.tolist()])
+        return rows.compress([not self._corrects(row, numbers) and self._states(row, terms) for row in rows.tolist()])
+
+    def _complete_the_claim(self, rows: IntArray, terms: list[str]) -> BoolArray:
+        """Return a mask of the short replies that echo a claim of their prompt, or supply what it asks for."""
+        prompts = self._prompts_of_short(rows)
+        asked, together = self._covered(prompts, terms), self._covered(prompts, terms, rows)
+        is_supplied = (together > asked) & (together >= COVERED_MIN)
+        is_echoed = self._have_all(prompts, terms) & self._have_any(rows, filter(self._is_rare, terms))
+        return (prompts != rows) & (is_supplied | is_echoed)
+
+    def _states(self, row: int, terms: list[str]) -> bool:
+        """Return whether a passage does more than ask for a part of a claim."""
+        passage = self._corpus.passage(row)
+        is_question = passage is not None and passage.text.rstrip().endswith(("?", "\N{FULLWIDTH QUESTION MARK}"))
+        return not is_question or any(map(_has_digit, terms)) or self._have_all(np.array([row]), terms).item()
 
     def _are_similar(self, rows: IntArray) -> BoolArray:
         if not len(rows):
@@ -219,13 +245,12 @@ class _Claim:
         return np.array([id in ids for id in self._corpus.property(rows, "id").values()], np.bool_)
 
     def _corrects(self, row: int, numbers: Collection[str]) -> bool:
-        """Return whether a passage may have the right value: the user objects in it, or it sets another number."""
+        """Return whether a passage may have the right value: it objects, or it sets another number."""
         passage = self._corpus.passage(row)
         if passage is None:
             return False
         if not numbers:
-            is_prompt = self._corpus.messages(np.array([row])).are(Part.PROMPT).item()
-            return is_prompt and objects(passage.text) and not objects(self._text)
+            return objects(passage.text) and not objects(self._text)
         lengths = set(map(len, numbers))
         for terms in self._sentences(row):
             rivals = (term for term in terms.difference(numbers) if _has_digit(term) and len(term) in lengths)
@@ -282,7 +307,7 @@ class _Claim:
         parts = {*values, *self._terms(" ".join(part for word in words for part in identifier_parts(word)))}
         subject = [term for term in self._terms(self._text) if term not in parts]
         others = self._prompts_of_short(rows)
-        is_found = self._covered(rows, subject) + self._covered(others, subject) >= COVERED_MIN
+        is_found = self._covered(rows, subject, others) >= COVERED_MIN
         for place in is_found.nonzero()[0].tolist():
             row, other = rows.item(place), others.item(place)
             lent = set[str]().union(*self._sentences(other)) if other != row else set[str]()
@@ -322,11 +347,12 @@ class _Claim:
     def _share(self, said: Collection[str], terms: list[str]) -> float:
         return sum(self._weights[term] for term in terms if term in said) / self._total(terms)
 
-    def _covered(self, rows: IntArray, terms: list[str]) -> FloatArray:
-        """Return the share of some terms that each passage has."""
+    def _covered(self, rows: IntArray, terms: list[str], others: IntArray | None = None) -> FloatArray:
+        """Return the share of some terms that each passage has, alone or together with one of ``others``."""
         covered = np.zeros(len(rows))
         for term in terms:
-            covered += self._weights[term] * self._have_any(rows, [term])
+            has_term = self._have_any(rows, [term])
+            covered += self._weights[term] * (has_term if others is None else has_term | self._have_any(others, [term]))
         return covered / self._total(terms)
 
     def _total(self, terms: list[str]) -> float:

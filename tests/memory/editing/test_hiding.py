@@ -20,14 +20,15 @@ def capture(db, session, *texts):
     Capture(db, session).store(Turn(messages=[Message("user", text)]) for text in texts)
 
 
-def test_the_others_that_say_it_are_named_also_within_a_long_message(db):
+def test_other_memories_that_say_it_are_named_and_a_long_message_is_hidden_too(db):
     said = (
         "Please book a table for Friday, and if the restaurant asks, my number is 555-0199. Somewhere quiet, ideally."
     )
     capture(db, "s", said, "The user is always right", "What number of retries do we use?", "Thanks")
     db.memory.store("Call the user on 555-0199", project="ledger")
     (hidden,) = db.memory.forget(db.memory.store(NUMBER).id, "hide")
-    assert {other.content for other in hidden.same} == {said, "Call the user on 555-0199"}
+    assert [other.content for other in hidden.same] == ["Call the user on 555-0199"] and hidden.repeats == 1
+    assert db.execute("MATCH (m:Memory {content: $said}) RETURN m.hidden", {"said": said}).value()
 
 
 def test_a_summary_that_quotes_it_is_no_longer_recalled_and_is_named(db):

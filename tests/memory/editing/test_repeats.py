@@ -104,6 +104,31 @@ def test_a_removal_reaches_the_repetitions_and_reviving_brings_them_back(db, mod
     assert not marked(db) and told(db)[0] == before[0]
 
 
+def test_a_short_reply_repeats_a_claim_together_with_its_prompt(db):
+    id = db.memory.store("Priya owns the billing service.").id
+    replies = ["That's Priya's service, so ask her.", "Noted. I'll send billing questions to Priya."]
+    captured(db, "Who owns the billing service?", replies[0], "Priya owns the billing service now", replies[1])
+    captured(db, "Who owns the billing service, again?", "Marcus owns it.", "Is Priya away?", "Priya is back soon.")
+    captured(db, "So Priya owns the billing service?", "No, Marcus owns billing.")
+    db.memory.forget(id, "retract")
+    assert set(marked(db)) == {*replies, "Priya owns the billing service now", "So Priya owns the billing service?"}
+    assert {memory.content for memory in db.memory.recent(limit=20) if memory.repeats == id} == set(marked(db))
+
+
+def test_a_marked_message_that_is_put_right_is_given_again(db):
+    db.memory.forget(said_and_stored(db), "retract")
+    said = db.execute("MATCH (m:Memory) WHERE m.content STARTS WITH 'Our' RETURN m.id").value()
+    db.memory.update(said, "Our staging database listens on port 6655.")
+    assert marked(db) == ["Noted, 5544."] and "6655" in by_hook(db, QUESTION)
+
+
+def test_a_successor_that_names_the_old_value_still_follows_the_messages(db):
+    id = db.memory.store("Always squash commits when merging a pull request.").id
+    captured(db, "How should I merge this pull request?", "Use a squash merge, as the team does.")
+    db.memory.store("Always rebase when merging a pull request; never squash.", supersedes=[id])
+    assert marked(db) == ["Use a squash merge, as the team does."]
+
+
 def test_a_claim_without_a_number_is_found_by_its_words(db):
     id = db.memory.store("The user is allergic to cashews").id
     chat = ["I am allergic to cashews.", "Then leave them out.", "No, I am not allergic to cashews, but to sesame."]

@@ -10,7 +10,7 @@ import memoradb
 from bench.memory.vectors import await_vectors
 from memoradb.memory.embed import questions, scale, scripts
 from memoradb.memory.operations.remind import remind
-from memoradb.memory.recall import chance
+from memoradb.memory.recall import baseline
 
 ALLERGY, RECIPE = "I cannot eat shellfish.", "Give me a paella recipe."
 PAIRS = {**scale._ANSWERS, RECIPE: ALLERGY}
@@ -118,8 +118,8 @@ def test_chance_follows_the_store(filled):
 
 
 def test_a_small_store_is_measured_again_only_after_a_change(filled, monkeypatch):
-    db, sizes, measure = filled([ALLERGY, *notes(8)], model()), [], chance._measured
-    monkeypatch.setattr(chance, "_measured", lambda meaning, rows: sizes.append(len(rows)) or measure(meaning, rows))
+    db, sizes, measure = filled([ALLERGY, *notes(8)], model()), [], baseline._measured
+    monkeypatch.setattr(baseline, "_measured", lambda meaning, rows: sizes.append(len(rows)) or measure(meaning, rows))
     assert fit(db, RECIPE) == fit(db, RECIPE)
     assert sizes == [9]
     for change in ("SET m.embedding = $vector", "DETACH DELETE m"):

@@ -142,6 +142,7 @@ export interface Answers {
       pinned: boolean;
       cues?: string;
       personal: boolean;
+      repeats?: string;
     }[];
   };
   context: {
@@ -300,6 +301,7 @@ export interface Answers {
     pinned: boolean;
     cues?: string;
     personal: boolean;
+    repeats?: string;
   };
   history: {
     revisions?: {
@@ -589,6 +591,7 @@ export interface Answers {
       pinned: boolean;
       cues?: string;
       personal: boolean;
+      repeats?: string;
     }[];
   };
   recipients: {
