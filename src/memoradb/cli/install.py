@@ -178,7 +178,7 @@ def _offer_following(consent: following.Consent, follow: bool | None, yes: bool,
         if not (homes := [files.shown(home) for home in Homes.here() if home.is_dir()]):
             return True
         if yes or not sys.stdin.isatty():
-            if is_new:
+            if is_new and Homes.here().files():
                 click.echo("To share what one assistant saves in its own memory files with the others, pass --follow.")
             return True
         click.echo(printable(f"Assistants keep instructions and memories of their own in {', '.join(homes)}."))
