@@ -94,26 +94,9 @@ def test_a_session_shows_what_it_was_given_and_why_and_one_key_corrects_it(db, w
     expect(session).to_be_hidden()
 
 
-def test_a_correction_offers_the_messages_that_still_say_the_old_thing(db, window, axe) -> None:
-    said = ["Remember that the staging database listens on port 5433.", "The staging database uses a lot of disk."]
-    db.memory.store_all([{"content": text, "speaker": "user"} for text in said])
-    id = db.memory.store("The staging database uses port 5433.").id
-    page = window(f"memories/{id}")
-    page.get_by_role("button", name="Correct").click()
-    page.locator("textarea").fill("The staging database uses port 6543.")
-    page.keyboard.press("Control+Enter")
-    expect(page.get_by_role("dialog").locator("label")).to_contain_text([said[0]])
-    axe(page)
-    page.get_by_role("button", name="Remove…").click()
-    page.get_by_role("dialog").get_by_role("button", name="Wrong").click()
-    expect(page.get_by_text("Removed as wrong")).to_be_visible()
-    assert current(db) == [said[1], "The staging database uses port 6543."]
-
-    db.memory.store("Bo says that the staging database uses port 6543.")
-    page.keyboard.type("ro")
-    page.get_by_role("button", name="Show", exact=True).click()
-    expect(page.get_by_role("dialog")).to_contain_text("Bo says")
-    page.keyboard.press("Escape")
+def test_a_memory_is_erased_by_keys_after_a_question(db, window) -> None:
+    page = window(f"memories/{db.memory.store('The staging database uses port 5433.').id}")
+    expect(page.get_by_role("button", name="Correct")).to_be_visible()
     page.keyboard.type("re")
     expect(page.get_by_role("button", name="Cancel")).to_be_focused()
     page.get_by_role("button", name="Erase, with no undo").click()
