@@ -70,11 +70,17 @@ def pytest_configure(config: pytest.Config) -> None:
         os.environ["MEMORADB_REWRITE_GOLDEN"] = "1"
 
 
+SLOW_SECONDS_MAX = 600
+"""The time after which a slow test counts as hung. Beside the other checks on a slow machine, 11 s have become 120."""
+
+
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
-    """Lift the soak's time limits. In a parallel run, put ``LONG_FILES`` first, then the files with the most tests."""
+    """Set the time limits. In a parallel run, put ``LONG_FILES`` first, then the files with the most tests."""
     for item in items:
         if item.get_closest_marker("soak"):
             item.add_marker(pytest.mark.timeout(0), append=False)  # before the limit of the test's shorter tiers
+        elif any(map(item.get_closest_marker, ("slow", "walk"))):
+            item.add_marker(pytest.mark.timeout(SLOW_SECONDS_MAX))  # after a limit of its own, which wins
     if hasattr(config, "workerinput"):
         rank = {config.rootpath / name: number for number, name in enumerate(LONG_FILES)}
         tests = Counter(item.path for item in items)

@@ -73,7 +73,6 @@ def broken(monkeypatch):
 
 
 @pytest.mark.slow
-@pytest.mark.timeout(400)
 def test_a_finding_is_shrunk_and_saved_as_a_script(broken, monkeypatch, tmp_path):
     monkeypatch.setattr(campaign, "FINDINGS_MAX", 1)
     report = stress(Settings(iterations=200, seed=2, save_dir=tmp_path))

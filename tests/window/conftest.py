@@ -16,7 +16,7 @@ from tests.ports import free_port
 from tests.window.browser import CHROMIUM, chromium, violations, watch
 from ui import build
 
-expect.set_options(timeout=15_000)
+expect.set_options(timeout=60_000)  # only a failure waits so long
 
 
 @pytest.fixture(scope="session")

@@ -8,7 +8,6 @@ from memoradb.fuzz.processes.fleet import KINDS, campaign
 from tests.campaigns import seeds
 
 
-@pytest.mark.timeout(300)  # two faults take most of the usual limit
 @seeds(quick=0, long=2, soak=2 * len(KINDS))
 def test_no_write_is_lost_or_doubled_and_no_read_is_stale(tmp_path, seeds):
     if reason := sandbox.obstacle():

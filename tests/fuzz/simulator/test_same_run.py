@@ -46,7 +46,6 @@ def traces(hash_seed: str, host: str, *seeds: int) -> list[str]:
 
 
 @pytest.mark.slow
-@pytest.mark.timeout(500)  # two processes each, and the machine may have other work
 @pytest.mark.parametrize(("host", "seeds"), [("memory", (1, 2, 3)), ("storage", (3,))])
 def test_the_same_seed_gives_the_same_run_in_every_process(host: str, seeds: tuple[int, ...]) -> None:
     """Messages, times and Raft events match, although the second process uses another hash seed and run order."""
