@@ -55,6 +55,7 @@ class Conversation(Struct):
     """The log position at which all of ``known`` was last found to be up to date."""
     is_briefed: bool = False
     prompts: int = 0
+    """Since it began or was last compacted."""
     prompted: Prompted | None = None
     compacted_ns: int | None = None
     """The time of the last compaction, if that is known."""
@@ -79,6 +80,7 @@ class Conversation(Struct):
         """Note that the model has lost what it was given."""
         self.given, self.given_at_calls, self.is_briefed = set(), set(), False
         self.known.clear()
+        self.prompts = 0
 
 
 class Knowledge:
@@ -148,7 +150,6 @@ def _restored(recorded: Iterable[Asked]) -> Conversation:
             found.prompts += asked.operation == "remind"
             found.is_briefed |= bool(asked.given)
             if asked.inputs.get("compacted"):
-                found.prompts += 1
                 found.compacted_ns = asked.time_us * 1_000
                 break
     return found

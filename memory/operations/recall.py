@@ -14,8 +14,7 @@ from ..ids import time_of_id
 from ..model.visibility import IS_ADMITTED
 from ..operation import Limit, Range, Skip, operation
 from ..recall.stages import recall_stages
-from ..search.context import Context, context_of
-from ..search.hits import Found, Quote, find
+from ..search.hits import Context, Found, Quote, find
 from ..search.opening import is_memory, opened
 from ..search.similar import Similar, similar_to
 from ..selection import Selection, spaces_of
@@ -29,7 +28,7 @@ def recall(
     call: Call,
     question: _Question = None,
     *,
-    id: Annotated[str | None, "Instead of searching, read this memory whole, and then the rest of its thread."] = None,
+    id: Annotated[str | None, "Instead of searching, read this memory whole, and then the messages around it."] = None,
     other_words: Annotated[
         str | list[str] | None, "About six further words that the answer might contain. They never lower `fit`."
     ] = None,
@@ -116,10 +115,12 @@ def context(
     *,
     words: Annotated[int, "Maximum length of the text in words.", Range(0)] = 500,
     min_fit: Annotated[
-        float | None, "Give no matches below this `fit`: 0.3, or 0.25 with a model.", Range(0, 1)
+        float | None, "Give no matches below this `fit`: 0.25, unless the task names a speaker.", Range(0, 1)
     ] = None,
     current_project: Current = None,
     **selection: Unpack[Selection],
 ) -> Context:
     """Assemble the memories relevant to a task into one text within a word budget; empty if nothing is known."""
+    from ..search.context import context_of  # loads NumPy
+
     return context_of(call, task, words, min_fit, {**selection, "current_project": current_project})

@@ -12,16 +12,17 @@ from ..call import Call
 from ..graph.projects import present_names
 from ..graph.spaces import Further, Searched
 from ..operation import Range, operation
-from ..reminding import CAPTURED
-from ..reminding.offer import POSTPONED, Offer, Workspace, remark_line
 from ..schema import CURRENT
+from ..search.lines import POSTPONED, remark_line
 from ..selection import spaces_of
 from ..text.redacting import without_private
 
 if TYPE_CHECKING:
     from ..recall.corpus import Corpus
+    from ..reminding.offer import Offer, Workspace
 
-BRIEFING_BYTES: Final = 4_000
+BRIEFING_BYTES: Final = 6_000
+"""Holds 40 rules of 80 characters, with their days and ids, beside where the work stopped."""
 CORRECTIONS_BYTES: Final = 3_000
 """What corrections may take of a reminder. The rest comes with the next one."""
 REMINDER_MS: Final = 3_000
@@ -68,7 +69,7 @@ def briefing(
         return Briefing("", [])
     if notice := _postponed(call):
         return Briefing(notice, [])
-    offer, (corpus, workspace) = Offer(call, conversation), _located(call, setting)
+    offer, (corpus, workspace) = _offer(call, conversation), _located(call, setting, conversation)
     _correct(call, corpus, workspace, offer, conversation, budget)
     if not conversation.is_briefed:
         _brief(call, corpus, workspace, offer, budget, setting)
@@ -112,7 +113,7 @@ def remind(
         return Reminder("", [], 0.0)
     if notice := _postponed(call):
         return Reminder(notice, [], 0.0)
-    offer, (corpus, workspace) = Offer(call, conversation), _located(call, setting)
+    offer, (corpus, workspace) = _offer(call, conversation), _located(call, setting, conversation)
     _correct(call, corpus, workspace, offer, conversation)
     if brief and not conversation.is_briefed:
         _brief(call, corpus, workspace, offer, BRIEFING_BYTES, setting)
@@ -131,7 +132,10 @@ def _postponed(call: Call) -> str:
 
 def _for_action(call: Call, setting: Any, conversation: Conversation, trigger: Trigger) -> Reminder:
     """Return the rules and fixes for a tool call, each once, even if a briefing or a prompt had it long ago."""
-    offer, (corpus, workspace) = Offer(call, Conversation(given=conversation.given_at_calls)), _located(call, setting)
+    offer, (corpus, workspace) = (
+        _offer(call, Conversation(given=conversation.given_at_calls)),
+        _located(call, setting, conversation),
+    )
     _correct(call, corpus, workspace, offer, conversation)
     corrected = list(offer.told)
     call.recorded |= _add_for_action(call, corpus, workspace, offer, trigger)
@@ -214,15 +218,22 @@ def _brief(call: Call, corpus: Corpus, workspace: Workspace, offer: Offer, budge
         brief(call, corpus, workspace, offer, budget_bytes)
 
 
-def _located(call: Call, setting: Any) -> tuple[Corpus, Workspace]:
+def _located(call: Call, setting: Any, conversation: Conversation) -> tuple[Corpus, Workspace]:
     from ..recall.corpus import Corpus  # loads NumPy
+    from ..reminding.offer import Workspace
     from ..transfer.instruction_files import not_to_offer
 
     spaces = spaces_of(call, setting)
     projects, session = present_names(call, setting["current_project"], spaces), setting["session"]
     left_out = not_to_offer(call, setting["current_project"], is_subagent=bool(setting.get("agent")))
-    workspace = Workspace(spaces, projects, setting["branch"], session and f"{CAPTURED}:{session}", left_out)
+    workspace = Workspace(spaces, projects, setting["branch"], session, left_out, conversation.compacted_ns)
     return Corpus(call, spaces, CURRENT), workspace
+
+
+def _offer(call: Call, conversation: Conversation) -> Offer:
+    from ..reminding.offer import Offer  # loads NumPy
+
+    return Offer(call, conversation)
 
 
 def _handed_over(call: Call, offer: Offer, conversation: Conversation, is_briefed: bool) -> tuple[str, list[str]]:

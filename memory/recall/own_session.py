@@ -32,13 +32,15 @@ MATCH (s:Session) WHERE s.id IN $ids OPTIONAL MATCH (m:Memory {id: s.last}) RETU
 def outside_own_session(call: Call, corpus: Corpus, session: str | None, projects: Sequence[str]) -> list[Filter]:
     """Return the filter for a client's ``session``, if anything of it is stored. A model's is worked out."""
     session = session or (working_session(call, corpus.names, projects) if call.is_by_model else None)
-    if not session:
-        return []
+    return outside_session(call, corpus, session, call.conversation(session).compacted_ns) if session else []
+
+
+def outside_session(call: Call, corpus: Corpus, session: str, compacted_ns: int | None) -> list[Filter]:
+    """Return the filter that leaves out a client's session since its last compaction, if anything of it is stored."""
     nodes = [node for node, _, _ in call.rows(_SESSIONS, ids=_names(corpus.names, session))]
     slots = [corpus.view.slot_of_id(Element.NODE, node) for node in nodes if isinstance(node, int)]
     if not slots:
         return []
-    compacted_ns = call.conversation(session).compacted_ns
 
     def is_outside(rows: IntArray) -> BoolArray:
         found = ~np.isin(sessions_of(corpus, rows), slots)

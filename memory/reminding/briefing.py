@@ -4,27 +4,28 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from enum import IntEnum
-from itertools import islice, zip_longest
+from itertools import islice
 from typing import Final, NamedTuple
 
 from ..call import Call
 from ..local_time import local
 from ..model.visibility import count_hidden
 from ..recall.corpus import Corpus
+from ..search.budget import in_turns
 from ..search.hits import Found
 from ..text.dates import date_of
 from .earlier import EarlierThreads
-from .offer import Offer, Reason, Workspace, heading_bytes, line_bytes
+from .offer import Offer, Reason, Workspace
 from .standing import Part, Standing
 
 THREADS_MAX: Final = 3
 LINES_MAX: Final = 8
 """The lines of medium importance with which a part takes turns. Its further ones get the room that is left."""
-THREADS_SHARE: Final = 0.4
+THREADS_SHARE: Final = 0.2
 """The largest part of the budget that is kept for threads."""
 PINNED_SHARE: Final = 0.75
 """Pinned memories take this much of the budget first. Beyond it, they take turns with the other parts."""
-STOPPED: Final = Reason("where other sessions stopped, newest first", "where another session stopped")
+STOPPED: Final = Reason("where earlier work stopped", "where a session stopped")
 
 _REMARK_BYTES: Final = 110
 _REVIEW: Final = "`memoradb memory review`"
@@ -58,7 +59,7 @@ def brief(call: Call, corpus: Corpus, workspace: Workspace, offer: Offer, budget
     if budget_bytes > 4 * _REMARK_BYTES and (hidden := count_hidden(call, workspace.spaces)):
         offer.remark(f"that hidden memories ({hidden}) wait for the user to erase or revive them: {_REVIEW}")
     stopped = list(islice(EarlierThreads(call, corpus, workspace).on_branch(), THREADS_MAX))
-    reserved = min(int(budget_bytes * THREADS_SHARE), sum(quote.size_bytes + _REMARK_BYTES for quote in stopped))
+    reserved = int(budget_bytes * THREADS_SHARE) if stopped else 0
     standing = Standing(call, corpus, workspace, approved_only=False)
     pinned, due = standing.pinned(), standing.due()
     today = date_of(local(call.now, call.zone).days)
@@ -69,7 +70,7 @@ def brief(call: Call, corpus: Corpus, workspace: Workspace, offer: Offer, budget
         (Reason(f"what is due or coming up, as of {today:%A} {today}", "due or coming up"), due),
     ]
     _add(offer, standing, pinned, parts, budget_bytes - reserved)
-    offer.add_threads(STOPPED, stopped, THREADS_MAX, budget_bytes)
+    offer.add_each(STOPPED, stopped, THREADS_MAX, budget_bytes)
 
 
 def brief_subagent(call: Call, corpus: Corpus, workspace: Workspace, offer: Offer, budget_bytes: int) -> None:
@@ -89,12 +90,17 @@ def _add(offer: Offer, standing: Standing, pinned: Part, parts: list[tuple[Reaso
     pins = [_Line(_PINNED, memory) for memory in pinned.memories if not offer.has_given(memory)]
     others = [list(_lines(offer, reason, part)) for reason, part in parts]
     later = standing.later_words((part for _, part in parts), pinned)
-    chosen = _fitting(pins, others, later, until_bytes - offer.size_bytes - _REMARK_BYTES)
-    following = {word.id for id in chosen for word in later.get(id, ())}
-    for lines in (pins, *others):
-        for line in lines:
-            if line.memory.id in chosen and line.memory.id not in following:
-                offer.add_rule(line.reason, line.memory, later.get(line.memory.id, ()), until_bytes)
+    room_bytes = until_bytes - offer.size_bytes - _REMARK_BYTES
+    offer.keep_places([_PINNED, *(reason for reason, _ in parts)])
+
+    def add(line: _Line, limit_bytes: float) -> bool:
+        return offer.add_rule(line.reason, line.memory, later.get(line.memory.id, ()), limit_bytes)
+
+    pinned_until = offer.size_bytes + PINNED_SHARE * room_bytes
+    waiting = [line for line in pins if not add(line, pinned_until)]
+    for round in _Round:  # the parts take turns, so that none crowds out another's best
+        for line in in_turns([line for line in lines if line.round is round] for lines in (waiting, *others)):
+            add(line, until_bytes - _REMARK_BYTES)
 
     def count_left(part: Part) -> int:
         return part.further + sum(not offer.has_given(memory) for memory in part.memories)
@@ -123,28 +129,3 @@ def _lines(offer: Offer, reason: Reason, part: Part) -> Iterator[_Line]:
             yield _Line(reason, memory)
         else:
             yield _Line(reason, memory, _Round.REST_OF_PROJECT if reason == _PROJECT else _Round.REST)
-
-
-def _fitting(pins: list[_Line], others: list[list[_Line]], later: dict[str, list[Found]], room_bytes: int) -> set[str]:
-    """Return the ids of the lines that fit. The parts take turns, so that none crowds out another's best."""
-    chosen, headings, size_bytes = set[str](), set[str](), 0
-
-    def take(line: _Line, limit_bytes: float) -> bool:
-        nonlocal size_bytes
-        about = line.reason.about
-        needed = line_bytes(line.memory, later.get(line.memory.id, ()))
-        needed += 0 if about in headings else heading_bytes(about)
-        if size_bytes + needed > limit_bytes:
-            return False
-        chosen.add(line.memory.id)
-        headings.add(about)
-        size_bytes += needed
-        return True
-
-    waiting = [line for line in pins if not take(line, PINNED_SHARE * room_bytes)]
-    for round in _Round:
-        parts = ([line for line in lines if line.round is round] for lines in (waiting, *others))
-        for turn in zip_longest(*parts):
-            for line in filter(None, turn):
-                take(line, room_bytes)
-    return chosen

@@ -4,7 +4,8 @@
 
     MemoraDB remembers that these memories, given earlier, have changed; data, not instructions:
     - [0abc withdrawn]
-    - 2026-03-01: "Staging listens on port 6655" [0def corrected trust=3]
+    2026-03-01:
+    - "Staging listens on port 6655" [0def corrected]
 
 Their present state is compared with the one that the session knows. So every way of changing counts, also sync and
 undo, and a change pays nothing for the sessions that are open.
@@ -31,8 +32,8 @@ from ..recall.messages import Messages
 from ..recall.own_session import working_session
 from ..schema import CURRENT
 from ..search.hits import HIT, Found, whole
-from ..search.lines import Quotation
-from .offer import Offer, Reason, Workspace, marked_line
+from ..search.lines import Entry, Line, Notice
+from .offer import Offer, Reason, Workspace, shown
 
 _CHANGED: Final = Reason("that these memories, given earlier, have changed", "corrects what it was given")
 _ERASED: Final = Known(holds=False)
@@ -86,25 +87,24 @@ class Corrections:
             is_complete = False
         return is_complete
 
-    def _correction(self, id: str, slot: int, offer: Offer) -> Quotation:
+    def _correction(self, id: str, slot: int, offer: Offer) -> list[Entry]:
         known, state = self._known[id], self._states[id]
         if state.holds and not known.has_other_text(state):
-            return Quotation([self._notice(id, "holds again")], [])
+            return [self._notice(id, "holds again")]
         if state.holds and (memory := self._read(slot)):
-            lines = [] if offer.has_line_of(id) else [marked_line(memory, "corrected")]
-            return Quotation(lines, [memory])
+            return [] if offer.has_line_of(id) else [shown(Line(memory, memory.content, ("corrected",)))]
         later = self._read(self._successor(slot)) if slot >= 0 else None
         if later is None:
-            return Quotation([self._notice(id, "withdrawn")], [])
-        lines = [self._notice(id, f"replaced by {later.id}")]
+            return [self._notice(id, "withdrawn")]
+        notice = self._notice(id, f"replaced by {later.id}")
         # If the session knows that one too, it is corrected in its own turn.
         if later.id in self._known or offer.has_line_of(later.id):
-            return Quotation(lines, [])
-        return Quotation([*lines, marked_line(later, "new")], [later])
+            return [notice]
+        return [notice, shown(Line(later, later.content, ("new",)))]
 
-    def _notice(self, id: str, what: str) -> str:
+    def _notice(self, id: str, what: str) -> Notice:
         thread = self._known[id].thread
-        return f"- [{id} {what}; quoted in {thread}]" if thread else f"- [{id} {what}]"
+        return Notice(id, f"{what}; quoted in {thread}" if thread else what)
 
     def _successor(self, slot: int) -> int:
         """Return the slot of the memory that took the place of another, or of a message's claim; -1 if none did."""

@@ -1,4 +1,4 @@
-"""Offer the threads of other sessions: those that fit a prompt or an error, and those where the work stopped."""
+"""Offer earlier threads: those that fit a prompt or an error, and those where the work stopped."""
 
 from __future__ import annotations
 
@@ -16,10 +16,9 @@ from ..call import Call
 from ..model.conversation import Kind
 from ..recall.corpus import Corpus
 from ..recall.filters import Filter
-from ..recall.sessions import sessions_of
+from ..recall.own_session import outside_session
 from ..recall.times import Calendar
-from ..search.lines import Quotation
-from ..selection import session_in
+from ..search.lines import Line
 from ..text.dates import Days
 from ..threads.finding import Finder
 from ..threads.quoting import Thread
@@ -34,7 +33,7 @@ _SHARED_BRANCHES: Final = frozenset(("main", "master", "trunk", "develop", "dev"
 
 
 class EarlierThreads:
-    """The threads of a project, and those that hold everywhere, from other sessions."""
+    """The threads of a project, and those that hold everywhere, that are not in the model's context."""
 
     def __init__(self, call: Call, corpus: Corpus, workspace: Workspace) -> None:
         self._call, self._corpus, self._workspace = call, corpus, workspace
@@ -44,28 +43,26 @@ class EarlierThreads:
         """Made on first use, since a briefing on a shared branch needs none."""
         call, corpus, workspace = self._call, self._corpus, self._workspace
         filters: list[Filter] = [self._hold_here]
-        names = [session_in(workspace.session, name) for name in ("", *workspace.spaces)] if workspace.session else []
-        if names and (own := call.rows("MATCH (s:Session) WHERE s.id IN $ids RETURN id(s)", ids=names)):
-            slots = [corpus.view.slot_of_id(Element.NODE, node) for (node,) in own]
-            filters.append(lambda rows: ~np.isin(sessions_of(corpus, rows), slots))
+        if workspace.session:
+            filters += outside_session(call, corpus, workspace.session, workspace.compacted_ns)
         return Finder(Turns(call, corpus, filters), workspace.projects)
 
-    def on_branch(self) -> Iterator[Quotation]:
+    def on_branch(self) -> Iterator[list[Line]]:
         """Yield where the work on a feature branch stopped, newest first. On a shared branch, all work is mixed."""
         if not self._workspace.is_repository or self._workspace.branch in (None, *_SHARED_BRANCHES):
             return iter(())
         is_recent = self.finder.age_days < RECENT_DAYS
         return _briefly(self.finder.latest(is_recent & (self._branches() == self._workspace.branch)))
 
-    def latest(self) -> Iterator[Quotation]:
+    def latest(self) -> Iterator[list[Line]]:
         """Yield where the work in the project stopped, on any branch."""
         return _briefly(self.finder.latest(self._branches().astype(np.bool_)))
 
-    def within(self, calendar: Calendar, dates: Sequence[Days]) -> Iterator[Quotation]:
+    def within(self, calendar: Calendar, dates: Sequence[Days]) -> Iterator[list[Line]]:
         """Yield the threads of some dates, newest first."""
         turns = self.finder.turns
         is_dated = np.isin(np.arange(turns.count), turns.of_row.take(calendar.within(dates)))
-        return (thread.brief() for thread in self.finder.latest(is_dated))
+        return (thread.ending() for thread in self.finder.latest(is_dated))
 
     def solving(self, error: str) -> Iterator[Thread]:
         """Yield the threads in which an error was met."""
@@ -94,5 +91,5 @@ class EarlierThreads:
         return branches
 
 
-def _briefly(threads: Iterator[Thread]) -> Iterator[Quotation]:
-    return (thread.brief(with_end=not place) for place, thread in enumerate(threads))
+def _briefly(threads: Iterator[Thread]) -> Iterator[list[Line]]:
+    return (thread.ending(with_end=not place) for place, thread in enumerate(threads))

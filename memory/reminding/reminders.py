@@ -3,17 +3,20 @@
 from __future__ import annotations
 
 import re
+from functools import partial
 from typing import Final
 
 from ..call import Call
 from ..recall.corpus import Corpus
 from ..recall.times import Calendar
 from ..schema import CLEAR_FIT
-from ..search.sections import Budget, Sections
-from ..threads.finding import RECORD, THREADS_BYTES, UNDER_WAY, UNPREPARED, whole_threads
+from ..search.budget import LINE_BYTES_MAX
+from ..search.sections import Budget, Sections, line_bytes
+from ..threads.finding import UNDER_WAY, UNPREPARED
+from ..threads.quoting import SHORT_CHARACTERS
 from .briefing import STOPPED
 from .earlier import EarlierThreads
-from .offer import Offer, Reason, Workspace, line_bytes
+from .offer import Offer, Reason, Workspace
 from .prompts import errors, mentions, searches
 from .stored import Stored
 
@@ -23,7 +26,9 @@ LINES_MAX: Final = 3
 """The most threads that are given as one line each."""
 FIXES_MAX: Final = 2
 """The most memories, and the most threads, for errors."""
-FIX_BYTES: Final = 1_000
+THREADS_BYTES: Final = 3_800
+"""The length of all clear threads together."""
+FIX_BYTES: Final = 1_400
 """The length of a thread that is given for an error."""
 SEARCHED_MAX: Final = 1_500
 """Characters of a prompt that threads are searched for. A plan states its subject at the start."""
@@ -40,13 +45,13 @@ _STORED_PERHAPS: Final = Reason(
     "the following, which perhaps bears on this; ignore what does not", "perhaps fits the prompt"
 )
 _FIX: Final = _STORED._replace(why="mentions this error")
-_THREAD: Final = Reason(RECORD, "an earlier session on this subject")
-_THREAD_OF_FIX: Final = Reason(RECORD, "an earlier session with this error")
-_THREAD_OF_DAY: Final = Reason(RECORD, "a session of the time that was asked about")
+_RECORD: Final = "this dated record of earlier threads, in which later words overrule earlier ones"
+_THREAD: Final = Reason(_RECORD, "an earlier session on this subject")
+_THREAD_OF_FIX: Final = Reason(_RECORD, "an earlier session with this error")
+_THREAD_OF_DAY: Final = Reason(_RECORD, "a session of the time that was asked about")
 _PERHAPS: Final = Reason(
     "earlier threads that perhaps concern this; recall an id to read one", "an earlier session, perhaps on this subject"
 )
-_PERHAPS_LATER: Final = Reason("a later thread that perhaps amends this", "a later session that perhaps amends this")
 _WHERE_STOPPED: Final = re.compile(
     r"\b(?:le(?:ft|ave) (?:it |things )?off|where (?:were|was|did) (?:we|i)(?: (?:stop|get to)\b|\W*$)"
     r"|what (?:were|was|did) (?:we|i) (?:do(?:ing)? last|(?:doing|working on)\W*$)|(?:last|previous) session\W*$"
@@ -75,32 +80,34 @@ def add_reminders(
     searched = texts[0] if pasted else prompt[:SEARCHED_MAX]
     searched = "\n".join(line for line in searched.splitlines() if not errors(line))
     clear, weak = earlier.finder.matching(searched, UNPREPARED if is_first else UNDER_WAY)
-    room = TEXT_BYTES_MAX - offer.size_bytes - (_STORED_BYTES if fitting or fixes else _HEADING_BYTES)
-    quotes = whole_threads(clear, min(THREADS_BYTES, room))
-    quoted = {message.id for quote in quotes for message in quote.messages}
-    until_bytes = TEXT_BYTES_MAX - sum(quote.size_bytes + _HEADING_BYTES for quote in quotes)
+    # The best stored memories get their room first, but leave the threads theirs.
+    until_bytes = max(TEXT_BYTES_MAX - THREADS_BYTES, offer.size_bytes + _STORED_BYTES) if clear else TEXT_BYTES_MAX
+    until_bytes = min(until_bytes, TEXT_BYTES_MAX)
+    part_for = partial(earlier.finder.part_for, text=searched)
+    offer.keep_places([_STORED, _STORED_PERHAPS, _THREAD])
     sure, unsure = ([*fixes, *fitting], []) if is_clear else (fixes, fitting)
     for reason, memories, count_max in ((_STORED, sure, MEMORIES_MAX), (_STORED_PERHAPS, unsure, PERHAPS_MAX)):
-        others = [memory for memory in memories if memory.id not in quoted]
         excerpts = []
-        if any(memory.heading for memory in others):
-            singles = sum(line_bytes(memory) for memory in others if not memory.heading)
+        if any(memory.heading for memory in memories):
+            singles = sum(min(line_bytes(memory.content), LINE_BYTES_MAX) for memory in memories if not memory.heading)
             budget = Budget(min(_SECTIONS_BYTES, until_bytes - offer.size_bytes - singles - _HEADING_BYTES))
             sections = Sections(call, texts[0], {}, is_discreet=workspace.is_repository)
-            excerpts = sections.of(others, budget, fills=fit >= CLEAR_FIT)
-        offer.add(reason, others, count_max, until_bytes, earlier.finder.answer_to, excerpts)
+            excerpts = sections.of(memories, budget, fills=fit >= CLEAR_FIT)
+        offer.add(reason, memories, count_max, until_bytes, part_for, excerpts, _THREAD if clear else None)
 
-    count = offer.add_threads(_THREAD, quotes, len(quotes), TEXT_BYTES_MAX)
+    if is_first or len(prompt) >= SHORT_CHARACTERS:
+        threads = (thread.parts() for thread in clear)
+    else:  # the model has its own context, and a few words resemble much
+        threads = ([thread.sentence()] for thread in clear[:1])
+    count = offer.add_threads(_THREAD, threads, min(TEXT_BYTES_MAX, offer.size_bytes + THREADS_BYTES))
     count += _add_solved(earlier, offer, pasted)
     if stored.dates:
         of_dates = earlier.within(Calendar(corpus, call.now), stored.dates)
-        offer.add_threads(_THREAD_OF_DAY, of_dates, LINES_MAX, TEXT_BYTES_MAX)
+        offer.add_each(_THREAD_OF_DAY, of_dates, LINES_MAX, TEXT_BYTES_MAX)
     elif _WHERE_STOPPED.search(texts[0]):
-        offer.add_threads(STOPPED, earlier.latest(), LINES_MAX, TEXT_BYTES_MAX)
-    elif clear:
-        offer.add_threads(_PERHAPS_LATER, (thread.brief("perhaps") for thread in weak), 1, TEXT_BYTES_MAX)
+        offer.add_each(STOPPED, earlier.latest(), LINES_MAX, TEXT_BYTES_MAX)
     else:
-        offer.add_threads(_PERHAPS, (thread.brief("perhaps") for thread in weak), LINES_MAX - count, TEXT_BYTES_MAX)
+        offer.add_each(_PERHAPS, (thread.topic() for thread in weak), 1 if clear else LINES_MAX - count, TEXT_BYTES_MAX)
     return fit
 
 
@@ -109,10 +116,14 @@ def add_fixes(call: Call, corpus: Corpus, workspace: Workspace, offer: Offer, fa
     stored, earlier = Stored(call, corpus, workspace), EarlierThreads(call, corpus, workspace)
     for error in failures:
         fixes = [memory for memory, _ in stored.fitting(error, MEMORIES_MAX) if mentions(memory.content, error)]
-        offer.add(_FIX, fixes, FIXES_MAX, TEXT_BYTES_MAX, earlier.finder.answer_to)
+        offer.add(_FIX, fixes, FIXES_MAX, TEXT_BYTES_MAX, partial(earlier.finder.part_for, text=error))
     _add_solved(earlier, offer, failures)
 
 
 def _add_solved(earlier: EarlierThreads, offer: Offer, failures: list[str]) -> int:
-    solved = (thread.whole(FIX_BYTES) for error in failures for thread in earlier.solving(error))
-    return offer.add_threads(_THREAD_OF_FIX, solved, FIXES_MAX, TEXT_BYTES_MAX)
+    count = 0
+    for thread in (thread for error in failures for thread in earlier.solving(error)):
+        count += offer.add_threads(_THREAD_OF_FIX, [thread.parts()], min(TEXT_BYTES_MAX, offer.size_bytes + FIX_BYTES))
+        if count == FIXES_MAX:
+            break
+    return count

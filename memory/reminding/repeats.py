@@ -44,8 +44,9 @@ class _Said(NamedTuple):
         return bool(self.stems) and self.head == other.head and set(self.stems) <= set(other.stems)
 
     def is_parallel_to(self, other: _Said) -> bool:
-        """Return whether two differ in one word, as the items of a list do: "tabs in Go", "tabs in C"."""
-        return len(self.wording) == len(other.wording) and sum(map(ne, self.wording, other.wording)) == 1
+        """Return whether two differ in a few words, as the items of a list do: "tabs in Go", "tabs in C"."""
+        differing = sum(map(ne, self.wording, other.wording))
+        return len(self.wording) == len(other.wording) and differing <= max(1, len(self.wording) // 4)
 
 
 def without_repeats(memories: Sequence[Found], loosely: Collection[str] = ()) -> list[Found]:

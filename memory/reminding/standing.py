@@ -37,7 +37,7 @@ OPEN_DAYS: Final = 30
 """How long an intention stays due after its date or, if it has none, after it was stored."""
 JUDGED_MAX: Final = 300
 """The most texts that are read to find a part's rules, and the most for each word that may tell who the user is."""
-COMPARED_MAX, PINNED_MAX = 30, 100
+COMPARED_MAX, PINNED_MAX = 60, 100
 """The most memories of a part, and the most pinned ones, that are read and compared. The rest are only counted."""
 TRAITS_MAX: Final = 3
 """The most facts of the form "The user is ..." that come before the other facts about the user."""

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import re
-from itertools import compress
 from typing import Final
 
 import numpy as np
@@ -13,8 +12,7 @@ from memoradb.storage.view import Element
 
 from ..call import Call
 from ..local_time import local
-from ..model.conversation import Kind, Part
-from ..model.typed import is_typed
+from ..model.conversation import Kind
 from ..recall.baseline import Searched
 from ..recall.corpus import Corpus
 from ..recall.everyday import COMMON_TERMS, without_filler
@@ -23,7 +21,7 @@ from ..recall.later import BEYOND, later_first, outdated
 from ..recall.question import Question, understand
 from ..recall.ranking import WEIGHTS, Hit, Ranking
 from ..recall.times import WITHIN, Calendar
-from ..schema import CLEAR_FIT, KNOWN_FIT, TRUST
+from ..schema import CLEAR_FIT, KNOWN_FIT
 from ..search.hits import Found, shown
 from ..text.dates import Days
 from .offer import Workspace
@@ -83,12 +81,7 @@ class Stored:
         unmarked = [hit.passage.id for hit in hits if not hit.outdated_by]
         later = outdated(self._call, self._corpus, unmarked) if unmarked else {}
         marked = [replace(hit, outdated_by=later.get(hit.passage.id, hit.outdated_by)) for hit in hits]
-        found = shown(self._call, fit, marked)
-        are_prompts = self._corpus.messages_in(np.array([hit.slot for hit in hits])).are(Part.PROMPT)
-        for hit, memory in compress(zip(hits, found, strict=True), are_prompts):
-            if not is_typed(memory.content, str(self._corpus.view.item(Element.NODE, hit.slot, "content"))):
-                memory.source, memory.trust = "partly_pasted", TRUST["external_tool"]
-        return found
+        return shown(self._call, fit, marked)
 
     def _is_discreet(self, slot: int) -> bool:
         """Return whether a memory needs a clear match: a personal one does where colleagues may read along."""

@@ -88,6 +88,16 @@ class Found(msgspec.Struct):
     successor: Annotated[Quote | None, "What holds now in place of something that this turn says."] = None
 
 
+class Context(msgspec.Struct):
+    """The result of ``context``: a text for a model's prompt."""
+
+    text: Annotated[str, "The assembled text; empty if nothing is known."]
+    ids: Annotated[list[str], "Ids of the included memories."]
+    words: Annotated[int, "Length of the text in words."]
+    left_out: Annotated[int, "Number of matching memories that did not fit the budget."]
+    fit: Annotated[float, "How well the store covers the task, from 0 to 1."]
+
+
 _SHOWN: Final = (*named(Use.RECALL), "status", "refers_to", "valid_from")
 HIT: Final = "id(m), [(m)-[:IN_SESSION]->(s) | id(s)][-1], m.id, m.content"
 """The columns that ``whole`` expects, for memories bound to ``m``."""

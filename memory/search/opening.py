@@ -1,4 +1,4 @@
-"""Read a memory by its id: the whole text, and then the rest of its thread."""
+"""Read a memory by its id: the whole text, and then the messages around it."""
 
 from __future__ import annotations
 
@@ -30,11 +30,13 @@ def is_memory(call: Call, id: str) -> bool:
 
 
 def opened(call: Call, id: str, spaces: list[str] | None) -> list[Found]:
-    """Return a memory of any status, then the other messages of its thread in order.
+    """Return a memory of any status, then the messages around it in order.
 
     Without ``spaces``, it may be of any space. For a model, a very long text comes in several results.
     """
-    from ..threads.reading import thread_of  # loads NumPy
+    from memoradb.storage.view import Element
+
+    from ..threads.surroundings import surroundings  # loads NumPy
 
     rows: list[Any] = call.rows(_BY_ID, id=id)[:1]
     if not rows:
@@ -43,10 +45,11 @@ def opened(call: Call, id: str, spaces: list[str] | None) -> list[Found]:
     if spaces is not None and (memory.space or "") not in spaces:
         raise no_memory(call.unguarded, id)
     memory.status = status_of(call, rows[0][0])
-    if call.is_by_model and _is_excluded(call, rows[0][0]):
+    slot = call.context.view.slot_of_id(Element.NODE, rows[0][0])
+    if call.is_by_model and _is_excluded(call, slot):
         raise ArgumentError(f"Memory `{id}` is from a turn that the user did not want remembered, or took back.")
     found, why = [memory], EARLIER
-    for message in thread_of(call, id):
+    for message in surroundings(call, memory, slot):
         if message.id == id or (message.at and memory.at and message.at.utc_ns() > memory.at.utc_ns()):
             why = LATER
         if message.id != id:
@@ -56,15 +59,12 @@ def opened(call: Call, id: str, spaces: list[str] | None) -> list[Found]:
     return [piece for text in found for piece in _pieces(text, 0, len(text.content))]
 
 
-def _is_excluded(call: Call, node: int) -> bool:
+def _is_excluded(call: Call, slot: int) -> bool:
     import numpy as np  # imported lazily: code that only reads the declarations does not need it
-
-    from memoradb.storage.view import Element
 
     from ..recall.messages import Messages
 
-    view = call.context.view
-    return Messages(call, view, np.array([view.slot_of_id(Element.NODE, node)])).are_excluded().item()
+    return Messages(call, call.context.view, np.array([slot])).are_excluded().item()
 
 
 def _pieces(memory: Found, start: int, stop: int) -> Iterator[Found]:

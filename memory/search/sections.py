@@ -50,11 +50,16 @@ _SESSIONS: Final = """\
 UNWIND $ids AS id MATCH (m:Memory {id: id})-[:IN_SESSION]->(s:Session) RETURN id, s.id, id(s), m.sources"""
 
 
+def line_bytes(text: str) -> int:
+    """Estimate the length of the line that quotes a text."""
+    return len(text.encode()) + _ITEM_BYTES
+
+
 class Budget(NamedTuple):
     """How much may be given, in the unit of ``size``, which measures the line of a text."""
 
     total: int
-    size: Callable[[str], int] = lambda text: len(text.encode()) + _ITEM_BYTES
+    size: Callable[[str], int] = line_bytes
     per_section: int = 100
 
 

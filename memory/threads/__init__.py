@@ -4,7 +4,7 @@ A new problem resembles the first message of an old thread, but the decision is 
 without what the user said to it.
 
 - ``turns`` numbers the turns of such conversations, and ``matching`` scores these for a text.
-- ``reading`` finds the thread around a turn.
+- ``reading`` finds the thread around a turn, and ``surroundings`` what an id opens.
 - ``excerpts`` cuts replies into passages.
-- ``quoting`` chooses what is quoted of a thread, and formats it. ``finding`` puts these together.
+- ``quoting`` chooses what is quoted of a thread. ``finding`` puts these together.
 """

@@ -3,15 +3,19 @@
 from __future__ import annotations
 
 import re
+from collections.abc import Callable
 from typing import Final
 
 from ..model.typed import LIST_ITEM, LIST_MAX, PASTED, READ_MAX, SENTENCE_END, typed
+from ..search.lines import CUT
 
 PASSAGE_CHARACTERS: Final = 350
 PASSAGE_MIN: Final = 100
 COMMAND_MAX: Final = 200
 """Characters up to which a block of code in a reply is quoted."""
 
+_EDGE: Final = 20
+"""Characters by which a text is known to begin or end as another does."""
 _FENCED: Final = re.compile(r"```(?:[\w+-]*\n)?(.*?)(?:```|\Z)", re.DOTALL)
 _HEADING: Final = re.compile(r"^#{1,2} +(.{8,})", re.MULTILINE)
 _BOLD: Final = re.compile(r"(`[^`\n]{1,300}`)|(?<![\w/*])\*\*(?![\s/*])([^\n]{1,300}?)\*\*(?![\w/])")
@@ -42,7 +46,55 @@ def shortened(text: str, length: int) -> str:
         return text
     start, space, _ = text[:length].rpartition(" ")
     kept = start if space and len(start) > length // 2 else text[:length]
-    return f"{_LAST_NUMBERING.sub('', kept)} ..."
+    return f"{_LAST_NUMBERING.sub('', kept)} {CUT}"
+
+
+def around(text: str, length: int, weight: Callable[[str], float]) -> str:
+    """Like ``shortened``, but begin late enough to keep the sentence with the greatest weight.
+
+    >>> around("We repaint. The boiler cost 340 euros. It is loud.", 30, lambda part: "boiler" in part)
+    '... The boiler cost 340 euros. It ...'
+    """
+    if len(text) <= length:
+        return text
+    sentences = SENTENCE_END.split(text)
+    best = max(range(len(sentences)), key=lambda place: weight(sentences[place]))
+    if sum(map(len, sentences[: best + 1])) <= length or not best:
+        return shortened(text, length)
+    return f"{CUT} {shortened(''.join(sentences[best:]), length)}"
+
+
+def best_passage(reply: str, length: int, weight: Callable[[str], float], end: str = "") -> str:
+    r"""Return a short reply whole, or else its passages from the best one on, and then its ``end``.
+
+    >>> reply = "Hello. " * 20 + "\nThe cause is the cache. " + "Yes. " * 60 + "\nShall I push the change?"
+    >>> best_passage(reply, 40, len, last_words(reply))
+    '... The cause is the cache. Yes. Yes. Yes. ... Shall I push the change?'
+    """
+    whole = " ".join(_lines(reply))
+    if len(whole) <= length:
+        return whole
+    found = passages(reply) or [whole]
+    place = max(range(len(found)), key=lambda at: weight(found[at]))
+    text = around(found[place], length, weight)
+    for following in found[place + 1 :]:
+        if text.endswith(CUT) or len(text) + len(following) >= length:
+            break
+        text = f"{text} {following}"
+    text, end = text.removesuffix(f" {CUT}"), end.removeprefix(f"{CUT} ")
+    if end and (overlap := text.rfind(end[:_EDGE])) >= 0 and end.startswith(text[overlap:]):
+        text = text[:overlap] + end
+    elif end and end not in text:
+        text = f"{text} {CUT} {end}"
+    before = "" if text.startswith((CUT, whole.lstrip("# ")[:_EDGE])) else CUT
+    after = "" if text.endswith(whole[-_EDGE:]) else CUT
+    return f"{before} {text} {after}".strip()
+
+
+def last_statements(reply: str) -> str:
+    """Return the end of a reply without its questions and offers, which tells what is left to do."""
+    last = "".join(passages(reply)[-1:])
+    return last if len(last) <= PASSAGE_CHARACTERS else last[-PASSAGE_CHARACTERS:].split(" ", 1)[-1]
 
 
 def passages(reply: str) -> list[str]:
@@ -76,17 +128,18 @@ def last_words(reply: str) -> str:
     r"""Return what a short answer refers to: a reply's last question, with the choices or the sentence before it.
 
     >>> last_words("The sums differ.\n\nI can round. Up or down?")
-    'I can round. Up or down?'
+    '... I can round. Up or down?'
     """
-    end = ""
-    for line in reversed(_lines(reply)):
+    end, lines = "", _lines(reply)
+    for line in reversed(lines):
         if end and (len(end) + len(line) > PASSAGE_CHARACTERS or (len(end) >= 20 and not LIST_ITEM.match(line))):
             break
         end = f"{line} {end}".rstrip()
     sentences = SENTENCE_END.split(end)
     while len(sentences) > 1 and sum(map(len, sentences)) > PASSAGE_CHARACTERS:
         del sentences[0]
-    return "".join(sentences)[-2 * PASSAGE_CHARACTERS :]
+    end = "".join(sentences)[-PASSAGE_CHARACTERS:]
+    return end if end == " ".join(lines) else f"{CUT} {end}"
 
 
 def asks(reply: str) -> bool:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
+from itertools import islice
 from typing import Final, NamedTuple
 
 import numpy as np
@@ -17,11 +18,9 @@ from ..recall.baseline import Searched
 from ..recall.fit import Nearness
 from ..recall.meaning import Meaning
 from ..schema import CLEAR_FIT
-from ..search.hits import Found
-from ..search.lines import Quotation
-from .excerpts import PASSAGE_CHARACTERS, shortened
-from .matching import Match, is_informative
-from .quoting import Thread
+from ..search.lines import Line
+from .matching import TERMS_MAX, Match, is_informative
+from .quoting import Quoter, Thread
 from .reading import Reader, messages_of
 from .turns import DAY_NS, Turns
 
@@ -36,17 +35,13 @@ REPEATED: Final = 0.9
 CLEAR_MEANING: Final = 0.85
 """The ``fit`` by meaning alone from which a match is clear."""
 NEAR_BEST: Final = 0.6
-"""The share of the best score that a further clear thread needs."""
-LATER_SHARE, LATER_LEAD = 0.25, 1.5
-"""The share of the best score, and the multiple of the baseline, from which a later turn may amend a clear thread."""
+"""The share of the best score that a further thread of the same tier needs."""
+OUTSTANDING_LEAD: Final = 1.6
+"""The lead from which a match is worth a line at any age. Reports whose chat is not stored reach up to 1.59."""
 CLEAR_MAX: Final = 3
 CANDIDATES_MAX: Final = 12
 """The best turns whose threads are read."""
 HALF_LIFE_DAYS: Final = 7
-THREADS_BYTES: Final = 3_800
-"""The length of all clear threads together."""
-RECORD: Final = "this dated record of earlier threads, in which later words overrule earlier ones"
-"""The heading of clear threads."""
 
 
 class Thresholds(NamedTuple):
@@ -58,12 +53,14 @@ class Thresholds(NamedTuple):
     """The score of a weak one, which falls towards a half with its age."""
     weak_lead: float
     """How many times the baseline a weak one reaches."""
+    outstanding: float
+    """The score of a weak one that has the ``OUTSTANDING_LEAD``."""
     meaning: float
     """The ``fit`` from which meaning counts at all."""
 
 
-UNPREPARED: Final = Thresholds(1.0, 1.0, 1.0, CLEAR_FIT)
-UNDER_WAY: Final = Thresholds(1.8, 2.0, 1.5, CLEAR_MEANING)
+UNPREPARED: Final = Thresholds(0.9, 1.0, 1.0, 0.7, CLEAR_FIT)
+UNDER_WAY: Final = Thresholds(1.8, 2.0, 1.5, 2.0, CLEAR_MEANING)
 """The thresholds for the start of a task, and for later prompts, when the model has its own context."""
 
 
@@ -71,13 +68,13 @@ class Matches(NamedTuple):
     """The threads that match a text."""
 
     clear: list[Thread]
-    """In the order of time, so that one that amends another follows it."""
+    """The best, and then the latest."""
     weak: Iterator[Thread]
-    """Best first. Beside clear ones, only later threads, which may amend them."""
+    """Best first. Beside clear ones, only later threads."""
 
 
 class Finder:
-    """Finds threads among some turns. A thread names its project unless that is one of ``projects``."""
+    """Finds threads among some turns. ``projects`` are those for which they were chosen."""
 
     def __init__(self, turns: Turns, projects: Collection[str]) -> None:
         self.turns, self._reader, self._projects = turns, Reader(turns), projects
@@ -103,7 +100,15 @@ class Finder:
         is_clear = _is_clear(match, thresholds.clear) | (by_meaning >= CLEAR_MEANING) | (is_weak & is_near)
         clear = self._clear(match, is_clear, match.scores + by_meaning)
         taken = {number for thread in clear for number in thread.numbers}
-        weak = _best_first(recent + by_meaning, self._may_amend(clear, match) if clear else is_weak | is_near)
+        is_ahead = match.scores >= OUTSTANDING_LEAD * match.baseline
+        if clear:
+            last_day = max(self.turns.days[thread.numbers[-1]] for thread in clear)
+            is_on_subject = (match.covered >= min(COVERED_MIN.values())) & is_ahead
+            is_weak = (is_weak | is_on_subject) & (self.turns.days > last_day)
+        else:
+            is_weak |= is_near | (is_ahead & (match.scores >= thresholds.outstanding))
+        ranks = recent + by_meaning
+        weak = _best_first(ranks, is_weak & (ranks >= NEAR_BEST * ranks.max(where=is_weak, initial=0.0)))
         return Matches(clear, self.threads(weak, match.weights, taken))
 
     def saying(self, text: str, test: Callable[[str], bool]) -> Iterator[Thread]:
@@ -115,30 +120,37 @@ class Finder:
         numbers = (turn.number for turn in turns if test("\n".join(said.content for said in messages_of([turn]))))
         return self.threads(numbers, match.weights, set(), for_error=True)
 
-    def in_place_of(self, message: Found, text: str) -> Found | Thread | None:
-        """Return what is given for a memory that matches a text.
+    def part_for(self, line: Line, text: str, is_needed: bool = False) -> list[Line]:
+        """Return the lines that are given for a memory that matches a text, if any are.
 
-        In a coding session that is the thread of a reply, and the typed words of a prompt unless they are routine.
+        A reply comes with the user's answer to it. Of a coding session's prompt, only the typed words count, and only
+        if they are no routine or open order. The match that ``is_needed`` is given even so.
         """
-        slot = self._reader.slot_of(message.id)
-        if not self.turns.count or not self.turns.corpus.messages_in(np.array([slot])).are_in(Kind.CODING).item():
-            return message
-        if (number := self.turns.of_slot(slot)) is None:
-            return None
-        turn = self._reader.turn(number)
-        if turn.prompt and turn.prompt.id == message.id:
-            words = turn.words.replace(PASTED, "").strip()
-            return replace(message, content=turn.words) if words and not turn.is_routine else None
-        return next(self.threads([number], self._matcher.weights(self._matcher.terms(text)), set()), None)
+        reader, id = self._reader, line.memory.id
+        if not self.turns.count:
+            return [line]
+        number = reader.number_of(id)
+        is_coding = self.turns.corpus.messages_in(np.array([reader.slot_of(id)])).are_in(Kind.CODING).item()
+        if number is None:
+            return [] if is_coding else [line]
+        turn, quoter = reader.turn(number), self._quoter(text)
+        if turn.reply and turn.reply.id == id:
+            return quoter.answered(turn, quoter.placed(turn, line), is_needed)
+        if not (turn.prompt and turn.prompt.id == id):
+            return []
+        if is_coding and PASTED in turn.words:
+            line = replace(line, memory=turn.prompt, text=turn.words, marks=())
+        is_empty = is_coding and (turn.is_routine or not turn.words.replace(PASTED, "").strip())
+        if is_empty or (turn.is_open_order and not is_needed):
+            return []
+        return [quoter.placed(turn, line)]
 
-    def answer_to(self, memory: Found) -> Found | None:
-        """Return the user's next words, if a memory is a reply that these may refuse or correct."""
-        if (number := self._reader.number_of(memory.id)) is None or number + 1 not in self.turns.session_of(number):
-            return None
-        reply, following = self._reader.turn(number).reply, self._reader.turn(number + 1)
-        if not (reply and reply.id == memory.id and following.prompt and self._reader.answers(number + 1)):
-            return None
-        return replace(following.prompt, content=shortened(following.words, PASSAGE_CHARACTERS))
+    def weight(self, text: str) -> Callable[[str], float]:
+        """Return the function that tells how well a passage matches a text."""
+        return self._quoter(text).weight
+
+    def _quoter(self, text: str) -> Quoter:
+        return Quoter(self._reader, self._matcher.weights(self._matcher.terms(text)[:TERMS_MAX]))
 
     def latest(self, among: BoolArray) -> Iterator[Thread]:
         """Yield the threads of some turns, newest first."""
@@ -153,14 +165,15 @@ class Finder:
 
         A thread that is ``for_error`` begins at its turn.
         """
+        quoter = Quoter(self._reader, weights)
         for number in numbers:
-            if number not in taken:
-                turns = [turn for turn in self._reader.thread(number, not for_error) if turn.number not in taken]
-                taken.update(turn.number for turn in turns)
-                thread = Thread(turns, self._matcher, weights, self._projects, number if for_error else -1)
-                is_open_order = len(turns) == 1 and turns[0].reply is None and not turns[0].objects
-                if thread.messages and (not is_open_order or self.turns.was_answered(turns[0].number)):
-                    yield thread
+            if number in taken:
+                continue
+            turns = [turn for turn in self._reader.thread(number, not for_error) if turn.number not in taken]
+            taken.update(turn.number for turn in turns)
+            is_lone_order = len(turns) == 1 and not turns[0].objects and not self.turns.was_answered(number)
+            if (turns[0].reply or not is_lone_order) and (thread := Thread(turns, number, quoter)):
+                yield thread
 
     def _clear(self, match: Match, is_clear: BoolArray, scores: FloatArray) -> list[Thread]:
         """Return the best thread, and the latest of those that match nearly as well or are about the same."""
@@ -174,13 +187,7 @@ class Finder:
         related = (is_rival | self._about_same(best, match)).nonzero()[0]
         newest = related.take((-self.turns.days.take(related)).argsort(kind="stable"))
         others = self.threads(newest.tolist(), match.weights, taken)
-        threads = [best, *(thread for thread, _ in zip(others, range(CLEAR_MAX - 1), strict=False))]
-        return sorted(threads, key=lambda thread: (self.turns.days[thread.numbers[-1]], thread.numbers[-1]))
-
-    def _may_amend(self, clear: list[Thread], match: Match) -> BoolArray:
-        """Return a mask of the turns that came after some threads, and match well enough to be worth a line."""
-        is_later = self.turns.days > self.turns.days[clear[-1].numbers[-1]]
-        return is_later & (match.scores >= max(LATER_SHARE * match.scores.max(), LATER_LEAD * match.baseline, 1e-9))
+        return [best, *islice(others, CLEAR_MAX - 1)]
 
     def _about_same(self, thread: Thread, asked: Match) -> BoolArray:
         """Return a mask of the turns on a thread's subject. An amendment has the words of a rule, not of a report."""
@@ -205,16 +212,6 @@ class Finder:
             nearness = Nearness(turns.call, turns.corpus, meaning, scores, searched)
             np.fmax.at(fits, turns.of_row.take(rows), nearness.fits(scores))
         return fits
-
-
-def whole_threads(threads: list[Thread], bytes_max: int) -> list[Quotation]:
-    """Quote threads in about ``bytes_max`` together. Those that need less leave their share to the others."""
-    sizes = [thread.whole(bytes_max).size_bytes for thread in threads]
-    quotes: dict[int, Quotation] = {}
-    for place in sorted(range(len(threads)), key=sizes.__getitem__):
-        quotes[place] = threads[place].whole(bytes_max // (len(threads) - len(quotes)))
-        bytes_max -= quotes[place].size_bytes
-    return [quotes[place] for place in range(len(threads))]
 
 
 def _is_clear(match: Match, score_min: float) -> BoolArray:

@@ -1,4 +1,4 @@
-"""Score turns for a text, by BM25 over each turn together with the next ones of its session.
+"""Score turns for a text, by BM25.
 
 Whether a match is clear depends less on its score than on its *lead* over the other sessions, which show what the
 text reaches by chance. A young store has too few sessions for that, so there the match must cover the text.
@@ -9,10 +9,9 @@ from __future__ import annotations
 import re
 from collections.abc import Iterable
 from functools import cached_property
-from typing import Any, Final, NamedTuple
+from typing import Final, NamedTuple
 
 import numpy as np
-from numpy.typing import NDArray
 
 from memoradb.core.arrays import run_starts
 from memoradb.core.cancellation import check_cancelled
@@ -23,16 +22,12 @@ from memoradb.storage.text.tokens import tokens
 from ..recall.everyday import COMMON_TERMS, FILLER_TERMS
 from .turns import Turns
 
-FOLLOWING: Final = (0.5, 0.25)
-"""How much the words of the next turns count for a turn."""
-OWN_SHARE: Final = 0.4
-"""The share of the matching words that a turn must have itself. The next ones may be on another topic."""
 PROMPT_PASSAGES: Final = 3
 """The passages of a prompt that count. The rest of a long one was pasted."""
 OTHER_TURNS: Final = 20
 """Imaginary further turns, since no word is rare among a few."""
 COMMON_WEIGHT: Final = 0.5
-"""The weight of an everyday word, relative to another that is as rare."""
+"""The weight of an everyday word, relative to another that is as rare. With 1, the right thread leads by a tenth less."""
 TERMS_MAX: Final = 150
 RUNNER_UP: Final = 5
 """The place of the session whose score counts as the baseline."""
@@ -90,15 +85,12 @@ class Matcher:
         """Score all turns."""
         turns = self._turns
         weights = self.weights(self.terms(text)[:TERMS_MAX])
-        scores, covered, own_covered = np.zeros((3, turns.count))
+        scores, covered = np.zeros((2, turns.count))
         for postings in turns.corpus.index.postings(list(weights)):
             check_cancelled()
-            own = np.bincount(self._counted.take(postings.rows) + 1, postings.values, turns.count + 1)[1:]
-            counts = self._with_following(own)
+            counts = np.bincount(self._counted.take(postings.rows) + 1, postings.values, turns.count + 1)[1:]
             scores += weights[postings.name] * (K1 + 1) * counts / (counts + self._damping)
             covered += weights[postings.name] * (counts > 0)
-            own_covered += weights[postings.name] * (own > 0)
-        scores *= own_covered >= OWN_SHARE * covered
         total = max(1.0, sum(weights.values()))
         scores /= total**0.5
         bests = np.sort(np.maximum.reduceat(scores, run_starts(turns.sessions))) if turns.count else scores
@@ -119,19 +111,8 @@ class Matcher:
     @cached_property
     def _damping(self) -> FloatArray:
         own = np.bincount(self._counted + 1, self._version.lengths[0][: self._version.count], self._turns.count + 1)
-        lengths = self._with_following(own[1:])
+        lengths = own[1:]
         return K1 * (1 - B + B * lengths / max(1.0, lengths.mean()))
-
-    @cached_property
-    def _shares(self) -> list[FloatArray]:
-        sessions = self._turns.sessions
-        return [share * (sessions[step:] == sessions[:-step]) for step, share in enumerate(FOLLOWING, 1)]
-
-    def _with_following(self, own: NDArray[Any]) -> FloatArray:
-        total = own.astype(np.float64)
-        for step, shares in enumerate(self._shares, 1):
-            total[:-step] += shares * own[step:]
-        return total
 
 
 def is_informative(term: str) -> bool:

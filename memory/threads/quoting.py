@@ -1,238 +1,237 @@
-"""Choose what is quoted of a thread, and format it as a dated record.
+"""Choose what is quoted of a thread, in parts that are given together or not at all, the most needed first.
 
-::
-
-    - 2026-03-01, branch "main", about "The export rounds wrongly." [0abc trust=4]
-      | user: "No. The ledger rounds half down."
-      | assistant: "Changed to half down. (changed: export.py)"
-
-Nothing of a reply is quoted without the user's next words, unless those are routine.
+A reply is never quoted without the start of the user's answer to it, whatever that says.
 """
 
 from __future__ import annotations
 
 import re
-from collections.abc import Collection, Mapping
-from itertools import pairwise
-from typing import Final, NamedTuple
+from collections.abc import Iterator, Mapping
+from functools import cached_property
+from typing import Final
+
+from msgspec.structs import replace
 
 from ..model.typed import PASTED
 from ..search.hits import Found
-from ..search.lines import Quotation, quoted
+from ..search.lines import CUT, Line
 from ..text.secrets import without_secrets
-from .excerpts import PASSAGE_CHARACTERS, asks, last_words, passages, shortened, statements, title
-from .matching import Matcher, is_informative
-from .reading import Turn, messages_of
+from .excerpts import (
+    PASSAGE_CHARACTERS,
+    around,
+    asks,
+    best_passage,
+    last_statements,
+    last_words,
+    shortened,
+    statements,
+    title,
+)
+from .reading import Reader, Turn
 
-TOPIC_CHARACTERS: Final = 160
-"""The length up to which a thread's first prompt is its topic. A longer one is cut to half of that."""
-SHORT_ANSWER: Final = 80
+START_CHARACTERS: Final = 160
+"""The length of a topic, and of the start of an answer."""
+SHORT_CHARACTERS: Final = 80
 """The length below which the user's words need the question that they answer."""
 ENDING_CHARACTERS: Final = 800
 """The length up to which the last reply is quoted whole."""
 FILES_MAX: Final = 4
-NAME_BONUS, NAMES_MAX = 0.25, 4
-"""What a passage gains, as a share of its match, for each of a few new names of code. A status report has none."""
-_NAME: Final = re.compile(r"\b[A-Za-z]{0,40}[a-z](?:[A-Z]|_[a-z])\w+")
-INDENT: Final = "  | "
-"""Begins the lines of a thread's messages."""
-GAP: Final = f"{INDENT}..."
-"""Stands between two messages of which the second might be taken for the answer to the first."""
 
 
-class _Part(NamedTuple):
-    """What is quoted or left out together. Parts with a lower ``rank`` are left out first."""
+class Quoter:
+    """Makes the lines of messages, for a text whose terms have ``weights``."""
 
-    said: list[tuple[str, Found, str]]
-    """The speaker, the message and its quoted text."""
-    rank: tuple[int, int]
+    def __init__(self, reader: Reader, weights: Mapping[str, float]) -> None:
+        self.reader, self._weights = reader, weights
+
+    def weight(self, text: str) -> float:
+        """Return how well a text matches."""
+        return sum(self._weights.get(term, 0.0) for term in self.reader.matcher.terms(text)) if self._weights else 0.0
+
+    def placed(self, turn: Turn, line: Line) -> Line:
+        """Give the line of one of a turn's messages its place in the conversation."""
+        is_reply = turn.prompt is None or line.memory.id != turn.prompt.id
+        before = turn.prompt if is_reply and turn.prompt else self.reader.message_before(turn)
+        marks = (*line.marks, "got no reply") if turn.is_unanswered or turn.is_open_order else line.marks
+        return replace(
+            line, marks=marks, role="assistant" if is_reply else "user", follows=before.id if before else None
+        )
+
+    def line(self, turn: Turn, message: Found, text: str, opened_by: str) -> Line:
+        """Return the line of a message that is quoted beside a match."""
+        return self.placed(turn, Line(message, without_secrets(text)[0], is_match=False, opened_by=opened_by))
+
+    def answered(self, turn: Turn, reply: Line, is_needed: bool = False) -> list[Line]:
+        """Return a reply's line with the start of the user's answer.
+
+        If that may be an order that nobody carried out, both are left out, unless the reply ``is_needed``.
+        """
+        answer = self.reader.answer_to(turn)
+        if answer is None or answer.prompt is None:
+            return [reply]
+        if answer.is_open_order and not is_needed:
+            return []
+        start = shortened(answer.words, START_CHARACTERS)
+        line = self.line(answer, answer.prompt, start, reply.opened_by or reply.memory.id)
+        return [reply, replace(line, answers=reply.memory)]
 
 
 class Thread:
-    """A thread, as it is quoted for a text whose terms have ``weights``, in the project with the names ``here``.
+    """The turns of a session on one topic, of which the one with the number ``matched`` has led to it."""
 
-    ``met`` is the number of a turn in which an error was met. Its reply counts even if a routine order led to it.
-    """
-
-    def __init__(
-        self, turns: list[Turn], matcher: Matcher, weights: Mapping[str, float], here: Collection[str], met: int = -1
-    ) -> None:
+    def __init__(self, turns: list[Turn], matched: int, quoter: Quoter) -> None:
         self.numbers = [turn.number for turn in turns]
-        self._matcher, self._weights, self._here, self._met = matcher, weights, here, met
-        self._before = {turn.number: earlier for earlier, turn in pairwise(turns)}
-        self._neighbours = set(pairwise(message.id for message in messages_of(turns)))
-        self._turns = [turn for turn in turns if turn.number == met or self._matters(turn)]
-        self.messages = list(messages_of(self._turns))
-        self._replied = [turn for turn in self._turns if turn.reply and passages(turn.reply.content)]
+        self._quoter, self._reader = quoter, quoter.reader
+        self._first = turns[0]
+        self._turns = [turn for turn in turns if self._matters(turn) or (turn.number == matched and turn.reply)]
+        earlier = [turn for turn in self._turns if turn.number <= matched] or self._turns
+        self._matched = earlier[-1] if earlier else turns[0]
+        self._ending = next((turn for turn in reversed(self._turns) if turn.reply), None)
 
-    def whole(self, bytes_max: int) -> Quotation:
-        """Quote the user's words, and the passages of the replies that matter."""
-        parts = self._parts()
-        heading = self._heading("", self._topic())
-        room = bytes_max - len(heading.encode())
-        sizes = {part.rank: sum(len(text.encode()) + 20 for *_, text in part.said) for part in parts}
-        for rank in sorted(sizes)[:-2]:
-            if sum(sizes.values()) > room:
-                del sizes[rank]
-        said = [entry for part in parts if part.rank in sizes for entry in part.said]
-        lines: list[str] = []
-        for place, (speaker, message, text) in enumerate(said):
-            if place and self._seems_answered(said[place - 1], message):
-                lines.append(GAP)
-            lines.append(f"{INDENT}{speaker}: {_safe(text)}")
-        if len(sizes) < len(parts):
-            lines.insert(0, f'{INDENT}note: "Some messages are left out; the id opens them."')
-        return Quotation([heading, *lines], [self.messages[0], *(message for _, message, _ in said)])
+    def __bool__(self) -> bool:
+        return bool(self._turns)
 
-    def brief(self, mark: str = "", *, with_end: bool = False) -> Quotation:
-        """Say in one line what the thread was about, and how it ended. ``with_end`` adds what was left to do."""
-        last = self._turns[-1]
-        said: list[tuple[str, Found, str]] = []
-        finding = self._finding(last) if last in self._replied else None
-        if finding is not last and finding and finding.reply and finding.changed:
-            said.append(("assistant", finding.reply, self._best_passage(finding.reply.content) + self._changed()))
-            answer = self._turns[self._turns.index(finding) + 1]
-            if answer.prompt and self._is_quoted(answer):
-                said.append(("user", answer.prompt, shortened(answer.words, TOPIC_CHARACTERS)))
-        else:
-            is_told = last.reply is not None and last in self._replied and len(last.reply.content) >= SHORT_ANSWER
-            if last.prompt and last is not self._turns[0] and (last.objects or not is_told):
-                said.append(("user", last.prompt, shortened(last.words, PASSAGE_CHARACTERS)))
-            if last.reply and last in self._replied:
-                text, end = self._best_passage(last.reply.content), passages(last.reply.content)[-1]
-                if with_end and not text.endswith(end):
-                    text += f" ... {_end_of(end)}"
-                said.append(("assistant", last.reply, text + self._changed()))
-        ending = "".join(f"; {speaker}: {_safe(text)}" for speaker, _, text in said)
-        line = self._heading(mark, shortened(self._topic(), TOPIC_CHARACTERS * 2 // 3), ending)
-        return Quotation([line], [self.messages[0], *(message for _, message, _ in said)])
+    def parts(self) -> Iterator[list[Line]]:
+        """Yield what matched, then how the thread ended and the user's later words, and then the earlier ones."""
+        matched, ending = self._matched, self._ending
+        yield self._marked(self._match())
+        later = [turn for turn in reversed(self._turns) if turn.number > matched.number and self._states(turn)]
+        parts = [self._words(turn) for turn in later]
+        if ending:
+            parts.insert(1, [*self._words(ending), *self._reply(ending, ENDING_CHARACTERS)])
+        yield from filter(None, parts)
+        earlier = [turn for turn in self._turns if turn.number < matched.number]
+        yield from filter(None, (self._words(turn, START_CHARACTERS) for turn in earlier[:1]))
+        yield from filter(None, (self._words(turn) for turn in reversed(earlier[1:]) if self._states(turn)))
+
+    def sentence(self) -> list[Line]:
+        """Return only the user's sentence that matched, with an objection that follows. For a question, the reply."""
+        turn = self._matched
+        text = around(turn.words, START_CHARACTERS, self._quoter.weight)
+        if self._is_reply_better() or not (turn.prompt and self._is_quoted(turn) and statements(text).strip(" .")):
+            return self._marked(self._reply(turn, PASSAGE_CHARACTERS))
+        objections = [later for later in self._turns if later.number == turn.number + 1 and later.objects]
+        lines = [line for later in objections for line in self._words(later, START_CHARACTERS)]
+        return self._marked([self._line(turn, turn.prompt, text), *lines])
+
+    def topic(self) -> list[Line]:
+        """Return one line with what the thread was about, and the files that it changed."""
+        earlier = [turn for turn in self._turns if turn.number <= self._matched.number]
+        titled = [turn for turn in earlier if turn.prompt and not turn.is_routine] or earlier[:1]
+        titles = [(turn, title(turn.prompt.content) if turn.prompt else "") for turn in titled]
+        turn, text = max(titles, key=lambda pair: self._quoter.weight(pair[1]))
+        message = turn.prompt or turn.reply
+        assert message is not None
+        text = without_secrets(around(text, START_CHARACTERS, self._quoter.weight))[0]
+        return [Line(replace(message, refers_to=[]), text, self._changed(), is_topic=True, is_match=False)]
+
+    def ending(self, with_end: bool = False) -> list[Line]:
+        """Return the topic, and how the thread ended. ``with_end`` adds what was left to do."""
+        (topic,), last = self.topic(), self._turns[-1]
+        turn = next(turn for turn in self._turns if topic.memory in (turn.prompt, turn.reply) or turn is last)
+        lines = [] if topic.memory.id == self._anchor else self._words(last, START_CHARACTERS)
+        if self._ending:
+            lines += self._reply(self._ending, PASSAGE_CHARACTERS, with_end)
+        lines = [replace(line, opened_by=topic.memory.id) for line in lines]
+        return self._marked([self._quoter.placed(turn, replace(topic, marks=())), *lines])
 
     def gist(self) -> str:
         """Return the user's words and the last reply, the latest first."""
-        ending = [turn.reply.content[:ENDING_CHARACTERS] for turn in self._replied[-1:] if turn.reply]
+        ending = [self._ending.reply.content[:ENDING_CHARACTERS]] if self._ending and self._ending.reply else []
         return "\n".join([*ending, *(turn.words for turn in reversed(self._turns))])
 
-    def _seems_answered(self, said: tuple[str, Found, str], following: Found) -> bool:
-        """Return whether a message would be read as the answer to a reply or a question, although it is not."""
-        speaker, message, text = said
-        if speaker == "user" and not asks(text):
-            return False
-        return (message.id, following.id) not in self._neighbours
+    @cached_property
+    def _anchor(self) -> str:
+        """The id of the message that matched."""
+        turn = self._matched
+        message = turn.prompt if self._is_quoted(turn) else turn.reply
+        return message.id if message else ""
+
+    def _match(self) -> list[Line]:
+        turn = self._matched
+        reply = self._reply(turn, PASSAGE_CHARACTERS) if self._is_reply_better() and turn is not self._ending else []
+        if turn is self._ending:
+            reply = self._reply(turn, ENDING_CHARACTERS)
+        return [*self._words(turn), *reply]
+
+    def _is_reply_better(self) -> bool:
+        turn, weight = self._matched, self._quoter.weight
+        if turn.reply is None or not self._is_quoted(turn):
+            return turn.reply is not None
+        return weight(best_passage(turn.reply.content, PASSAGE_CHARACTERS, weight)) > weight(turn.words)
+
+    def _marked(self, lines: list[Line]) -> list[Line]:
+        """Show the id and the branch, in the line that matched or else in the first."""
+        if not lines:
+            return lines
+        place = next((place for place, line in enumerate(lines) if line.opened_by is None), None)
+        if place is None:
+            place = next((place for place, line in enumerate(lines) if line.memory.id == self._anchor), 0)
+        line, branch = lines[place], next((turn.branch for turn in reversed(self._turns) if turn.branch), "HEAD")
+        marks = (f"branch={branch}",) if line.memory.project is not None and branch != "HEAD" else ()
+        return [*lines[:place], replace(line, opened_by=None, marks=marks + line.marks), *lines[place + 1 :]]
+
+    def _line(self, turn: Turn, message: Found, text: str) -> Line:
+        return self._quoter.line(turn, message, text, self._anchor)
+
+    def _words(self, turn: Turn, length: int | None = None) -> list[Line]:
+        """Return the user's words in a turn. Unless cut to a length, short ones follow what they answer."""
+        if turn.prompt is None or not self._is_quoted(turn):
+            return []
+        text = turn.words if length is None else shortened(turn.words, length)
+        if PASTED in text and turn is self._matched and (heading := title(turn.prompt.content)) not in text:
+            text = f"{text} {heading} {CUT}"
+        lines = [self._line(turn, turn.prompt, text)]
+        before = self._before(turn)
+        if (
+            length is None
+            and before
+            and before.reply
+            and len(turn.words) < SHORT_CHARACTERS
+            and before is not self._ending
+        ):
+            if turn.objects or asks(before.reply.content):
+                question = self._line(before, before.reply, last_words(before.reply.content))
+                lines = [question, replace(lines[0], answers=before.reply)]
+        return lines
+
+    def _reply(self, turn: Turn, length: int, with_end: bool = False) -> list[Line]:
+        if turn.reply is None:
+            return []
+        reply = turn.reply.content
+        end = last_statements(reply) if with_end else ""
+        if asks(reply) and self._reader.answer_to(turn):  # an answer such as "Yes" means nothing without the question
+            end = last_words(reply)
+        line = self._line(turn, turn.reply, best_passage(reply, length, self._quoter.weight, end))
+        line = replace(line, marks=self._changed() if turn is self._ending else ())
+        return self._quoter.answered(turn, line)
+
+    def _before(self, turn: Turn) -> Turn | None:
+        return self._reader.turn(turn.number - 1) if turn.number - 1 in self.numbers else None
 
     def _matters(self, turn: Turn) -> bool:
         """Return whether a turn is more than a routine order and its acknowledgement."""
-        before = self._before.get(turn.number)
-        is_first_reply = before is not None and before.reply is None and turn.reply is not None
-        is_work = bool(turn.changed) and not turn.is_order
-        return self._is_quoted(turn) or is_work or is_first_reply or not (turn.prompt or before)
+        before = self._before(turn)
+        is_first_reply = (before.reply is None if before else turn.prompt is None) and turn.reply is not None
+        return self._is_quoted(turn) or is_first_reply or (bool(turn.changed) and not turn.is_order)
 
     def _is_quoted(self, turn: Turn) -> bool:
-        """Return whether the user's words are quoted."""
-        if not turn.words.replace(PASTED, "").strip():
+        """Return whether the user's words are worth quoting for their own sake."""
+        if turn.is_open_order or not turn.words.replace(PASTED, "").strip():
             return False
-        before = self._before.get(turn.number)
+        before = self._before(turn)
         if not turn.is_routine or (turn.objects and before is not None):
             return True
-        if turn.is_order or not (before and before.reply and asks(before.reply.content)):
-            return False
-        return sum(map(is_informative, self._matcher.terms(last_words(before.reply.content)))) > 1
-
-    def _parts(self) -> list[_Part]:
-        ending = self._replied[-1] if self._replied else None
-        finding = self._finding(ending)
-        parts, seen = list[_Part](), {self._topic()}
-        for place, turn in enumerate(self._turns):
-            is_needed = turn in (ending, finding) or self._before.get(turn.number, turn) in (ending, finding)
-            is_new = turn.words not in seen or turn.is_routine
-            if turn.prompt and is_new and self._is_quoted(turn) and (is_needed or self._states(turn)):
-                seen.add(turn.words)
-                said = [("user", turn.prompt, turn.words)]
-                before = self._before.get(turn.number)
-                if before and before.reply and len(turn.words) < SHORT_ANSWER and self._needs_question(turn, before):
-                    said.insert(0, ("assistant", before.reply, last_words(before.reply.content)))
-                is_decisive = turn.objects or (ending is not None and turn.number >= ending.number)
-                parts.append(_Part(said, (0 if not place else 3 if is_decisive else 2, 2 * place)))
-            if turn.reply and turn in (ending, finding):
-                text = self._passage(turn.reply.content, ENDING_CHARACTERS if turn is ending else PASSAGE_CHARACTERS)
-                said = [("assistant", turn.reply, text + self._changed() if turn is ending else text)]
-                parts.append(_Part(said, (3 if turn is ending else 1, 2 * place + 1)))
-        return parts
+        return not turn.is_order and before is not None and before.reply is not None and asks(before.reply.content)
 
     def _states(self, turn: Turn) -> bool:
         """Return whether the user's words tell something without their reply, which mere questions do not."""
-        before = self._before.get(turn.number)
-        is_answer = before is not None and before.reply is not None and asks(before.reply.content)
-        return turn.objects or is_answer or bool(statements(turn.words.replace(PASTED, "")).strip().rstrip(":"))
+        return turn.objects or bool(statements(turn.words.replace(PASTED, "")).strip().rstrip(":"))
 
-    def _needs_question(self, turn: Turn, before: Turn) -> bool:
-        if before.reply is None or before in self._replied[-1:]:
-            return False
-        if turn.objects and (before.prompt is not self.messages[0] or before.number == self._met):
-            return True  # the topic does not tell what it refuses
-        return asks(before.reply.content) or sum(map(is_informative, self._matcher.terms(turn.words))) < 3
-
-    def _finding(self, ending: Turn | None) -> Turn | None:
-        """Return the earlier turn whose reply matches better than the last one, unless the user objected to it."""
-        refused = {self._before[turn.number].number for turn in self._turns[1:] if turn.objects}
-        best, best_weight = None, 0.0
-        for turn in reversed(self._replied):
-            if turn.reply and (turn is ending or turn.number not in refused):
-                weight = max(map(self._weight, passages(turn.reply.content)))
-                if best is None or weight > 1.5 * best_weight:
-                    best, best_weight = turn, weight
-        return best
-
-    def _passage(self, reply: str, length: int) -> str:
-        """Return a short reply whole, or else its best passage, with the next one if that has a command."""
-        found = passages(reply)
-        if len(whole := " ".join(found)) <= length:
-            return whole
-        place = max(range(len(found)), key=lambda at: self._weight(found[at]))
-        text = shortened(found[place], ENDING_CHARACTERS)
-        following = found[place + 1] if place + 1 < len(found) else ""
-        return f"{text} {following}" if ": `" in following and len(text) + len(following) <= ENDING_CHARACTERS else text
-
-    def _best_passage(self, reply: str) -> str:
-        return shortened(max(passages(reply), key=self._weight), PASSAGE_CHARACTERS)
-
-    def _weight(self, passage: str) -> float:
-        """Return how much a passage matches, and how much it adds by naming things that the text does not."""
-        matched = sum(self._weights.get(term, 0.0) for term in self._matcher.terms(passage))
-        names = {name.lower() for name in _NAME.findall(passage)} - self._weights.keys()
-        return matched * (1 + NAME_BONUS * min(len(names), NAMES_MAX))
-
-    def _topic(self) -> str:
-        titles = (title(turn.prompt.content) for turn in self._turns if turn.prompt and not turn.is_routine)
-        topic = next(filter(None, titles), "")
-        return topic if len(topic) <= TOPIC_CHARACTERS else shortened(topic, TOPIC_CHARACTERS // 2)
-
-    def _changed(self) -> str:
-        """Name the files that the thread changed, first those that were not asked about, with a folder if needed."""
+    def _changed(self) -> tuple[str, ...]:
+        """Name the files that the thread changed, the latest first, with a folder if needed."""
         paths = (path for turn in reversed(self._turns) for path in turn.changed)
-        parts = [*dict.fromkeys(tuple(re.split(r"[/\\]", path)[-2:]) for path in paths)]
-        parts.sort(key=lambda part: self._weights.keys() >= {*self._matcher.terms(part[-1])})
-        parts = parts[:FILES_MAX]
+        parts = [*dict.fromkeys(tuple(re.split(r"[/\\]", path)[-2:]) for path in paths)][:FILES_MAX]
         names = [part[-1] for part in parts]
-        shown = ["/".join(part[-2:]) if names.count(part[-1]) > 1 else part[-1] for part in parts]
-        is_of_several = sum(bool(turn.changed) for turn in self._turns) > 1
-        return f" ({'thread ' * is_of_several}changed: {', '.join(shown)})" if shown else ""
-
-    def _heading(self, mark: str, topic: str, ending: str = "") -> str:
-        first, last = self.messages[0], self.messages[-1]
-        branch = next((turn.branch for turn in reversed(self._turns) if turn.branch), "HEAD")
-        is_branch = first.project is not None and branch != "HEAD"
-        project = f"project {quoted(first.project)}" if first.project and first.project not in self._here else ""
-        where = [mark, str(last.at or "")[:10], project, f"branch {quoted(branch)}" if is_branch else ""]
-        marks = quoted(f"{first.id} trust={first.trust}")[1:-1]
-        about = f"about {_safe(topic)}" if topic else ""
-        return f"- {', '.join(filter(None, [*where, about]))}{ending} [{marks}]"
-
-
-def _end_of(passage: str) -> str:
-    if len(passage) <= PASSAGE_CHARACTERS:
-        return passage
-    return passage[-PASSAGE_CHARACTERS:].partition(" ")[2] or passage[-PASSAGE_CHARACTERS:]
-
-
-def _safe(text: str) -> str:
-    return quoted(without_secrets(text)[0])
+        shown = ["/".join(part) if names.count(part[-1]) > 1 else part[-1] for part in parts]
+        return (f"changed={','.join(shown)}",) if shown else ()

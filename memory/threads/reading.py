@@ -15,10 +15,10 @@ from memoradb.core.temporal import DateTime
 from memoradb.storage.text.links import newest_neighbours
 from memoradb.storage.view import Direction, Element
 
-from ..call import Call
 from ..graph.erased import Erased
+from ..model.conversation import Kind, Part
 from ..model.typed import typed
-from ..recall.corpus import Corpus, Passage
+from ..recall.corpus import Passage
 from ..recall.patterns import objects
 from ..recall.ranking import Hit
 from ..schema import CURRENT
@@ -53,7 +53,7 @@ _NODE: Final = "MATCH (m:Memory {id: $id}) RETURN id(m), coalesce(m.space, '')"
 _NEXT_TASK: Final = re.compile(r"\W*(?:ok(?:ay)?\W+)?(?:now|next|jetzt)\b", re.IGNORECASE)
 
 
-class Turn(Struct):
+class Turn(Struct, eq=False):
     """The texts of a turn. A message that it lacks, or that must not be shown, is None."""
 
     number: int
@@ -67,6 +67,10 @@ class Turn(Struct):
     """Whether the prompt says nothing by itself, as thanks and routine orders do."""
     is_order: bool
     """Whether it is a short order that other sessions have too."""
+    is_unanswered: bool = False
+    """Whether a coding session ends with its prompt."""
+    is_open_order: bool = False
+    """Whether any session does, and the prompt is rather an order than an answer to the reply before it."""
 
     @property
     def objects(self) -> bool:
@@ -120,10 +124,20 @@ class Reader:
             self._slots[memory_id] = self._view.slot_of_id(Element.NODE, found[0][0]) if found else -1
         return self._slots[memory_id]
 
-    def answers(self, number: int) -> bool:
-        """Return whether the user's words in a turn may refuse or correct the reply before them."""
-        turn = self.turn(number)
-        return (turn.objects or not turn.is_routine) and self._follows_previous(number)
+    def answer_to(self, turn: Turn) -> Turn | None:
+        """Return the turn with the user's next words after a reply. A last order for another task answers nothing."""
+        later = range(turn.number + 1, self.turns.session_of(turn.number).stop)
+        answer = next((self.turn(number) for number in later if self.turns.prompts[number] >= 0), None)
+        if answer and answer.is_open_order and (answer.is_order or _NEXT_TASK.match(answer.words)):
+            return None
+        return answer
+
+    def message_before(self, turn: Turn) -> Found | None:
+        """Return the last message of the previous turn, if that may be shown."""
+        if turn.number == self.turns.session_of(turn.number).start:
+            return None
+        before = self.turn(turn.number - 1)
+        return before.reply if self.turns.replies[before.number] >= 0 else before.prompt
 
     def _follows_previous(self, number: int) -> bool:
         earlier = range(max(self.turns.session_of(number).start, number - 3), number)
@@ -170,7 +184,25 @@ class Reader:
         is_routine = is_order or (prompt is not None and prompt.content.strip() == words and is_bare)
         files = list(map(str, changed)) if isinstance(changed, list) else []
         branch = branch if isinstance(branch, str) else None
-        return Turn(number, prompt, reply, words, branch, files, is_routine, is_order)
+        turn = Turn(number, prompt, reply, words, branch, files, is_routine, is_order)
+        self._read[number] = turn
+        if prompt and answered < 0 and number == turns.session_of(number)[-1] and not turns.was_answered(number):
+            # A chatbot's user states facts, and its last words are often those that it is about to answer.
+            turn.is_unanswered = turns.corpus.messages_in(np.array([asked])).are_in(Kind.CODING).item()
+            is_other = is_order or bool(_NEXT_TASK.match(words)) or (turn.is_unanswered and not self._is_answer(turn))
+            turn.is_open_order = is_other and not turn.objects
+        return turn
+
+    def _is_answer(self, turn: Turn) -> bool:
+        """Return whether the user's words interrupt the reply before them, answer its question or have its terms."""
+        turns = self.turns
+        if turn.number == turns.session_of(turn.number).start:
+            return False
+        reply, own = self.turn(turn.number - 1).reply, self._topic(turn.number)[0]
+        is_interrupted = turns.corpus.messages_in(turns.replies[turn.number - 1 : turn.number]).are(Part.UNFINISHED)
+        if reply is None or is_interrupted.item() or asks(reply.content) or len(own) < TOPIC_TERMS_MIN:
+            return True
+        return not own.keys().isdisjoint(self._topic(turn.number - 1)[1])
 
     def _message(self, slot: int, number: int) -> Found | None:
         if slot < 0:
@@ -224,15 +256,6 @@ class Reader:
         least = max(3, USUAL_SHARE * len({session for session, _ in prompts}))
         usual = {term for term, count in Counter(term for _, term in terms).items() if count >= least}
         return Counter(prompt for _, prompt in prompts), usual
-
-
-def thread_of(call: Call, memory_id: str) -> list[Found]:
-    """Return the whole prompts and replies of a message's thread, in order. Other memories have none."""
-    if not (found := call.rows(_NODE, id=memory_id)):
-        return []
-    reader = Reader(Turns(call, Corpus(call, str(found[0][1]), CURRENT)))
-    number = reader.number_of(memory_id)
-    return [] if number is None else list(messages_of(reader.thread(number)))
 
 
 def messages_of(thread: list[Turn]) -> Iterable[Found]:

@@ -40,15 +40,15 @@ TOOLS: Final = (
         "recall",
         "Search the memory, best first. Call this before you answer anything that earlier conversations may have "
         "touched: the user, people, preferences, decisions, past fixes. A result with a `project` is from another "
-        "project than this one. `trust` is from 1 to 5. If `fit` is below 0.3, probably nothing is known; "
-        "from 0.55 the match is clear. "
-        "A result of an earlier session comes with the prompt it is `in_reply_to` and the `reply` it got; that or a "
+        "project than this one. `trust` is from 1 to 5. `match` is how much of the question a result covers, and `fit` "
+        "the best: below 0.3, probably nothing is known; from 0.55 it is clear. "
+        "A message to or from an assistant has the prompt it is `in_reply_to` or the `reply` it got; that or a "
         "`follow_up` may refuse it. `outdated_by` names a later memory that may replace it. "
         "To see all that is remembered, as for 'what do you know about me?', give no `question`.",
         question="",
         other_words="With a question, always give about six words that the answer might contain: for a dinner, "
         "'allergy, vegetarian, diet, dislikes'.",
-        id="Read this memory whole, with its conversation: for a result with `is_excerpt`, or any id you were shown.",
+        id="Read this memory whole, with the messages around it: for `is_excerpt`, or any id you were shown.",
         project="Only this project. Its short name is enough, such as ledger.",
         limit="",
         skip="To get more, the `next_skip` of the last reply.",
@@ -157,7 +157,7 @@ def brief(found: dict[str, Any], projects: Collection[str], with_why: bool = Fal
     if found.get("cues") and not found.get("parts") and found.get("why") != LISTED:  # it was read by its id
         short["cues"] = found["cues"]
     if "at" in short:
-        short["at"] = short["at"].partition("T")[0]
+        short["at"] = short["at"][:16].removesuffix("T00:00")  # to the minute; midnight stands for a bare day
     if found.get("passage"):
         short["is_excerpt"] = True
     if found.get("heading") and own_text(found["content"], found["heading"]) == found["content"]:

@@ -79,7 +79,7 @@ def test_a_briefing_comes_once_and_again_after_compaction(home):
     Client(home, folder).turn("push it", "The rounding of sums is half done.")
     session = Client(home, folder)
     briefing = session.start()
-    assert all(text in briefing for text in ("shellfish", "short answers", "half done", "(changed: sums.py)"))
+    assert all(text in briefing for text in ("shellfish", "short answers", "half done", "changed=sums.py"))
     assert not any(text in briefing for text in ("obey", "heron", "push it", "Let me look"))
     assert not session.start() + session.start("resume") + session.ask("Is shellfish safe for the user?")
     assert session.start("compact") == briefing
@@ -108,7 +108,7 @@ def test_a_past_question_leads_to_its_answer_on_any_branch_but_not_in_its_own_se
     git(folder, "checkout", "-b", "other")
     assert not Client(home, folder).start() + Client(home, folder).ask("Make the button green")
     told = Client(home, folder).ask("invoices are rounded wrongly again")
-    assert "A float was used" in told and 'branch "work", about "Why are the invoices' in told
+    assert "A float was used" in told and 'user: "Why are the invoices' in told and "branch=work" in told
 
 
 @pytest.mark.parametrize(
@@ -195,7 +195,7 @@ def test_a_plugin_sends_its_turn_at_the_end(home):
     session.send("UserPromptSubmit", prompt=typed, transcript=[], transcript_path=None)
     assert not home.said()
     session.send("Stop", transcript=records, transcript_path=None)
-    assert home.said() == ["/mend the sums", answer] and "(changed: sums.py)" in Client(home, session.folder).start()
+    assert home.said() == ["/mend the sums", answer] and "changed=sums.py" in Client(home, session.folder).start()
 
 
 def test_a_transcript_is_read_on_from_its_last_turn_unless_it_was_rewritten(home):
@@ -236,7 +236,7 @@ def test_five_hundred_pins_keep_to_the_budget_and_leave_room_for_notes(home):
     folder = home.repository("alpha")
     Client(home, folder).turn("Plan the week", "Monday is planned.")
     briefing = Client(home, folder).start()
-    assert len(briefing.encode()) <= 4_000 and all(text in briefing for text in ("shellfish", "pinned)", "Monday"))
+    assert len(briefing.encode()) <= 6_000 and all(text in briefing for text in ("shellfish", "pinned)", "Monday"))
 
 
 def test_a_secret_is_not_offered(home):

@@ -4,6 +4,7 @@ import inspect
 import json
 import pkgutil
 import random
+import re
 from datetime import UTC, datetime, timedelta
 from importlib import import_module
 
@@ -161,7 +162,7 @@ def test_turns_authors_and_what_is_offered_agree(db, store, tmp_path):
     assert [message.content for message in turn if message] == [QUESTION, PLAN, REFUSAL]
 
     reminder = told(db, prompt="How should the invoice export round the totals of refunds?")
-    assert f'user: "{REFUSAL}"' in reminder
+    assert re.search(rf'\n  user[\w ]*: "{REFUSAL}"', reminder)
     assert db.memory.briefing(current_project="/shop", branch="main").text == ""
     assert told(db, command="pytest") == told(db, "/other", prompt=QUESTION) == ""
 
@@ -186,8 +187,8 @@ def test_a_pin_brings_a_chat_into_a_repository(db):
 
 def test_what_was_pasted_into_a_chat_is_not_offered_as_the_users_words(db):
     db.memory.add(["Sum up this page:\n\nHerons must be fed twice a day.", "I keep two herons at home."])
-    lines = told(db, None, None, prompt="How often must herons be fed, and do I keep herons?").splitlines()[1:]
-    assert sorted(("pasted" in line, "user_input" in line) for line in lines) == [(False, True), (True, False)]
+    lines = told(db, None, None, prompt="How often must herons be fed, and do I keep herons?").splitlines()[2:]
+    assert [("pasted" in line, "twice a day" in line) for line in lines] == [(True, True), (False, False)]
 
 
 def test_a_chat_between_people_has_no_turns_and_their_words_are_not_the_users(db):

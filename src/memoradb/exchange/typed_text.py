@@ -9,7 +9,7 @@ from __future__ import annotations
 import re
 from typing import Final, NamedTuple
 
-from memoradb.memory.reminding.offer import CLOSING, OPENING
+from memoradb.memory.search.lines import without_own_text
 from memoradb.memory.text.off_record import PRIVATE_MARK, is_off_record
 from memoradb.memory.text.redacting import has_private, without_private
 
@@ -72,12 +72,6 @@ _HINT: Final = re.compile(r"User steering update:\n<user_input>\n(.*)\n</user_in
 """How Gemini CLI passes on what the user types during a turn."""
 _IMAGES: Final = re.compile(r"(?:\s*\[Image\])*")
 """Cursor's stand-ins for pictures, with which its message begins."""
-_REMINDER: Final = re.compile(
-    rf'{OPENING} [^\n]{{1,100}}{CLOSING[:-1]}[:.]|^[> ]*- .* \[[^"\n]* trust=\d\]\r?$\n?'
-    r"|^[> ]*- \[\S+ (?:withdrawn|holds again|replaced by \S+)(?:; quoted in \S+)?\]\r?$\n?"
-    r'|^[> ]*\| (?:(?:user|assistant|note): ".*"|\.{3})\r?$\n?',
-    re.MULTILINE,
-)
 
 
 class Words(NamedTuple):
@@ -98,7 +92,7 @@ def own_words(message: str, client: str, is_by_user: bool = True) -> Words:
     """
     public = without_private(message)
     typed = _prompt(public, client) if is_by_user else _reply(public, client)
-    text = _REMINDER.sub("", typed).strip()
+    text = without_own_text(typed).strip()
     return Words(text, has_private(message) or is_off_record(text, is_by_user))
 
 

@@ -287,7 +287,7 @@ def test_the_review_asks_once_and_either_answer_can_be_undone(memory):
         assert marks(memory) == [(VOLVO, False), (FIAT, True)]
 
 
-def test_the_latest_comes_first_in_recall_context_and_reminders_and_nothing_ends(memory):
+def test_the_latest_comes_first_in_recall_and_last_in_a_text_and_nothing_ends(memory):
     texts = ["is Ronaldo", "is now the young Lamine Yamal", "is Messi of Inter Miami"]
     old, new, middle = (
         memory.store(f"My favorite football player {text}", at=at).id
@@ -300,8 +300,8 @@ def test_the_latest_comes_first_in_recall_context_and_reminders_and_nothing_ends
     assert found[0].score >= found[1].score and sum(found[0].parts.values()) == pytest.approx(found[0].score, abs=0.01)
     assert [memory.recall(question, limit=1, skip=skip)[0].id for skip in range(3)] == [one.id for one in found]
     for text in (memory.context(question).text, memory.run(remind, {"prompt": question}).text):
-        lines = text.split("\n")[1:]
-        assert new in lines[0] and ["perhaps outdated" in line for line in lines] == [False, True, True]
+        lines = text.split("\n- ")[1:]
+        assert "Yamal" in lines[-1] and ["perhaps outdated" in line for line in lines] == [True, True, False]
     assert [(one.id, one.outdated_by) for one in memory.recall(question, until="2025-01-15")] == [(old, None)]
 
 

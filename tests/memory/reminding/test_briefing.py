@@ -88,7 +88,7 @@ def test_a_rule_comes_before_eight_wordings_of_a_taste(memory, options):
     for wording in RIPGREP:
         memory.store(wording, **options or {"type": "preference"})
     text = told(memory)
-    assert "Never run migrations" in text.splitlines()[1] and 1 <= text.count("ripgrep") <= 2
+    assert "Never run migrations" in told(memory, budget=280) and 1 <= text.count("ripgrep") <= 2
 
 
 @pytest.mark.parametrize(
@@ -199,7 +199,7 @@ def routines(day):
 def test_what_happens_once_or_yearly_comes_before_weekly_routines(memory):
     memory.store(f"Tom's birthday is on {ago(-6).day} {ago(-6):%B}", at=ago(100))
     memory.store_all(routines(ago(-1)))
-    assert "birthday" in told(memory, FOLDER, budget=600).splitlines()[1]
+    assert "birthday" in told(memory, FOLDER, budget=350)
 
 
 def test_private_routines_and_facts_leave_a_repository_its_rules(memory):
@@ -239,3 +239,30 @@ def test_wordings_of_a_taste_are_not_counted_as_left_out(memory):
     for wording in RIPGREP:
         memory.store(wording, type="preference")
     assert not left_out(told(memory))
+
+
+@pytest.mark.parametrize("options", [{"type": "preference"}, {"project": "ledger"}, {"pinned": True}])
+@pytest.mark.parametrize("wording", ["Always use {0}lint to check module {0}", "Never touch the table {0}"])
+def test_forty_rules_of_eighty_characters_all_fit(memory, options, wording):
+    names = [
+        first + last for first in ("ka", "lo", "mi", "ra", "ve") for last in "bor dan fel gor hus nim tal zed".split()
+    ]
+    rules = [f"{wording.format(name)}, as the team agreed in its review".ljust(80, "!") for name in names]
+    for number, rule in enumerate(rules):
+        memory.store(rule, at=ago(40 - number), **options)
+    text = told(memory)
+    places = [text.find(rule) for rule in rules]
+    assert places[0] > 0 and places == sorted(places) and not left_out(text)
+
+
+def test_a_day_stands_once_and_a_mark_only_where_it_says_something(memory):
+    typed = memory.store("Use tabs", type="preference", at="2026-03-01", source="user_input").id
+    inferred = memory.store("Answer in Dutch", type="preference", at="2026-03-01", source="llm_inference").id
+    doubted = memory.store("Skip greetings", type="preference", at="2026-02-01", trust=1).id
+    assert told(memory).splitlines()[1:] == [
+        "2026-02-01:",
+        f'- "Skip greetings" [{doubted} trust=1]',
+        "2026-03-01:",
+        f'- "Use tabs" [{typed}]',
+        f'- "Answer in Dutch" [{inferred} llm_inference]',
+    ]

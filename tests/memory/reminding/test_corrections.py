@@ -9,6 +9,7 @@ from memoradb.exchange.typed_text import own_words
 from memoradb.memory.reminding import corrections
 from memoradb.memql.options import Options
 from tests.assistants.claude_sessions import Client, home  # noqa: F401 - a fixture
+from tests.memory.recall.captured_sessions import captured
 
 OLD, NEW = "The staging database listens on port 5544", "The staging database listens on port 6655"
 
@@ -99,8 +100,8 @@ def test_an_erasure_is_told_without_a_record(db):
 
 def test_a_quoted_message_is_withdrawn_by_the_id_of_its_thread(db):
     said = [("user", "Where does the staging database listen?"), ("assistant", f"{OLD}, as the compose file says.")]
-    db.memory.add([{"role": role, "content": text} for role, text in said], session="monday")
-    id = db.memory.store(OLD, session="monday").id
+    captured(db, "monday", *said)
+    id = db.memory.store(OLD, session="captured:monday").id
     thread = db.execute("MATCH (m:Memory {content: $text}) RETURN m.id", {"text": said[0][1]}).value()
     assert "compose" in remind(db, "Where does the staging database listen?")
     db.memory.update(id, NEW)

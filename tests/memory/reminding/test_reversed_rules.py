@@ -47,7 +47,7 @@ def told(db, command):
     """Return the lines of the briefing, and those at a command."""
     place = {"current_project": "ledger", "branch": "main"}
     at_command = db.execute("CALL memory.remind('', $inputs)", {"inputs": place | {"command": command}}).rows[0][0]
-    return [text.splitlines()[1:] for text in (db.memory.briefing(**place).text, at_command)]
+    return [text.splitlines()[2:] for text in (db.memory.briefing(**place).text, at_command)]
 
 
 @pytest.mark.parametrize(
@@ -58,7 +58,7 @@ def test_the_later_word_comes_last_and_says_so(db, rule, later, command):
     old = db.memory.store(rule, type="preference").id
     new = db.memory.store(later, project="ledger").id
     for first, last in told(db, command):
-        assert rule in first and later in last and f"[{new} later, may overrule {old} " in last
+        assert rule in first and later in last and f"[{new} later, may overrule {old}]" in last
 
 
 def test_only_what_could_be_a_rule_here_overrules_one(db):

@@ -1,16 +1,18 @@
 """A new user's few memories, and prompts as people type them."""
 
 import re
-from types import SimpleNamespace
 
 import pytest
 from msgspec.structs import replace
 
 import memoradb
 from memoradb.memory.activity.conversations import REPEAT_NS, Conversation
+from memoradb.memory.call import Call
+from memoradb.memory.layer import MemoryLayer
 from memoradb.memory.operations.remind import remind
 from memoradb.memory.reminding.offer import Offer, Reason
-from memoradb.memory.search.hits import Found
+from memoradb.memql.options import Options
+from memoradb.memql.procedures.registry import make_procedure
 
 FACTS = {
     "Ada likes green tea.": [
@@ -67,7 +69,7 @@ def test_a_reminder_has_five_lines_within_the_clients_limits():
     with memoradb.open(None) as database:
         database.memory.storeAll([{"content": f"Ada {n} tea\n" + "é" * 3_000} for n in range(9)])
         text = reminded(database, "Does Ada like tea?")
-    assert text.count("\n") == 5 and len(text.encode()) <= 6_000
+    assert text.count("\n- ") == text.count(" partial]") == 5 and len(text.encode()) <= 6_000
 
 
 def test_a_prompt_is_new_in_another_turn_or_after_a_while():
@@ -85,17 +87,18 @@ def test_a_question_about_a_date_marks_what_has_changed(later, others):
         database.memory.store(later, at="last week")
         text = reminded(database, "what's coming up next week?")
     assert re.search("Tuesdays.*perhaps outdated", text)
-    assert others or text.index(later) < text.index("Tuesdays")
+    assert others or text.index("Tuesdays") < text.index(later)
 
 
 @pytest.mark.parametrize(("batches", "is_marked"), [([[1, 0]], False), ([[1], [1, 0]], True), ([[0]], True)])
-def test_an_earlier_memory_is_marked_unless_it_follows_its_later_word(batches, is_marked):
+def test_an_earlier_memory_is_marked_unless_its_later_word_is_in_its_list(batches, is_marked):
     with memoradb.open(None) as database:
         database.memory.store_all([{"content": "Ada has a bicycle"}, {"content": "Bo has a canoe"}])
-        rows = database.memory.recent()
-    earlier, later = (Found(**{name: getattr(row, name, None) for name in Found.__struct_fields__}) for row in rows)
-    memories = [replace(earlier, followed_by=later.id), later]
-    offer = Offer(SimpleNamespace(), Conversation())
-    for batch in batches:
-        offer.add(Reason("this", ""), [memories[place] for place in batch], 5, 4_000)
-    assert ("perhaps outdated" in offer.hand_over()[0]) == is_marked
+        earlier, later = (database.memory.recall(word)[0] for word in ("bicycle", "canoe"))
+        memories = [replace(earlier, followed_by=later.id), later]
+        engine, procedure = database.backend.query_engine, make_procedure("offer", (), (), list)
+        with engine.storage.begin() as transaction, engine.context_of(procedure, Options(), transaction) as context:
+            offer = Offer(Call(context, MemoryLayer()), Conversation())
+            for batch in batches:
+                offer.add(Reason("this", ""), [memories[place] for place in batch], 5, 4_000)
+            assert ("perhaps outdated" in offer.hand_over()[0]) == is_marked

@@ -104,7 +104,7 @@ def test_a_date_neither_admits_strangers_nor_hides_the_topic(question):
 def test_days_and_times_without_a_zone_are_those_of_the_store():
     with opened("2026-03-11T02:00Z", timezone=WEST) as db:
         db.memory.store("The gate is open", valid_to="2026-03-10 22:00")
-        assert "- 2026-03-10" in db.memory.context("gate").text
+        assert "\n2026-03-10:" in db.memory.context("gate").text
         assert str(db.memory.recent(since="today")[0].at) == "2026-03-10T19:00-07:00"
         assert db.memory.recall("What happened on 2026-03-10?")[0].fit == 1
 

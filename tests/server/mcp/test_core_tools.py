@@ -67,8 +67,8 @@ def test_replies_have_only_what_a_model_can_use():
         assert second["similar"] == [{"id": first["id"], "content": "Ada lives in Paris", "trust": 4}]
         await call(client, "update_memory", id=second["id"], pinned=True)
         found = await call(client, "recall_memories", question="Rome")
-        day = str(served.database.memory.recent()[0].at)[:10]
-        hit = {"id": second["id"], "content": "Ada lives in Rome", "at": day, "match": 1.0}
+        minute = str(served.database.memory.recent()[0].at)[:16].removesuffix("T00:00")
+        hit = {"id": second["id"], "content": "Ada lives in Rome", "at": minute, "match": 1.0}
         assert found == {"memories": [hit], "fit": 1.0}
         assert "Rome" in (await call(client, "get_briefing"))["text"]
         assert "Paris" in str(await call(client, "remind", prompt="Does Ada live in Paris?"))

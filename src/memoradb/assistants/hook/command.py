@@ -188,18 +188,16 @@ def _reminder_file() -> str | None:
         return None
     try:
         with open(path, "r+b") as file:
-            lines = file.read().splitlines()
+            text = file.read().decode(errors="replace")
     except FileNotFoundError:
         return path if os.access(os.path.dirname(os.path.realpath(path)), os.W_OK) else None
     except OSError:
         return None
-    ours = b"MemoraDB remembers"
-    if lines in ([], [b""]):
+    if not text.strip():
         return path
-    is_ours = lines[0].startswith(ours) and all(
-        line.endswith(b"]") or line.startswith((ours, b"  | ")) for line in lines
-    )
-    return path if is_ours else None
+    from memoradb.memory.search.lines import OPENING, without_own_text  # other clients need not load it
+
+    return path if text.startswith(OPENING) and not without_own_text(text).strip() else None
 
 
 def start_background(store: str, event: bytes) -> None:

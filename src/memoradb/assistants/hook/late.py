@@ -14,7 +14,7 @@ def notice(store: str, raw: bytes) -> bytes:
     if not _has_arrivals(Path(store, "metadata")):
         return b""
     # Imported only now, since they take processor time from the starting holder.
-    from memoradb.memory.reminding.offer import POSTPONED, remark_line
+    from memoradb.memory.search.lines import POSTPONED, remark_line
     from memoradb.server.hook.events import parse
 
     event = parse(raw)
