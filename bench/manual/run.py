@@ -1,9 +1,10 @@
 """Measures all figures of docs/performance.md in one run, and writes them into that page.
 
-    make bench-manual MIRROR=DIR EVAL=DIR [STORES=DIR]
+    make bench-manual MIRROR=DIR EVAL=DIR [STORES=DIR] [ONLY=decisions,contexts]
 
 ``MIRROR`` has a git directory ``OWNER+NAME/repo`` for each repository that the page names, and ``EVAL`` the scripts
-``decisions.py`` and ``everyday.py``. It compares four memories itself, and runs other benchmarks for the rest.
+``decisions.py``, ``evidence.py`` and ``everyday.py``. It compares four memories itself, and runs other benchmarks for
+the rest. ``ONLY`` measures some tables, and keeps the others.
 """
 
 from __future__ import annotations
@@ -132,6 +133,19 @@ def decisions(mirror: Path, scripts: Path) -> Table:
     ]
 
 
+def contexts(mirror: Path, scripts: Path) -> Table:
+    """Measure how much of a question's evidence is in the text of ``context``, by its budget."""
+    clones = ["--locomo", _clone(mirror, "snap-research/LoCoMo"), "--beam", _clone(mirror, "mohammadtavakoli78/BEAM")]
+    rows: Table = []
+    for words in (500, 1_000):
+        command = [sys.executable, scripts / "evidence.py", *clones, "--words", str(words)]
+        for line in subprocess.check_output(command, text=True).splitlines():
+            name, figures = line.split(maxsplit=1)
+            found = ast.literal_eval(figures)
+            rows.append([name, words, found["coverage"], found["best"], found["characters"]])
+    return [["Data set", "`words`", "Evidence, %", "Best match, %", "Characters"], *rows]
+
+
 def everyday(mirror: Path, scripts: Path) -> Table:
     """Measure what the hook and ``context`` pass on when a request has other words than the memory."""
     models = {"product": "none", "product-english": "English"}
@@ -212,18 +226,33 @@ def render(saved: dict[str, Any]) -> str:
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--mirror", type=Path, required=True, help="a folder with the git directories OWNER+NAME/repo")
-    parser.add_argument("--eval", type=Path, required=True, help="a folder with decisions.py and everyday.py")
+    parser.add_argument("--eval", type=Path, required=True, help="a folder with the scripts that the page names")
     parser.add_argument("--stores", default="", help="a folder that keeps the stores of the first hook between runs")
+    parser.add_argument("--only", default="", help="the names of some tables, with commas")
     options = parser.parse_args()
     mirror = options.mirror.resolve()
-    require_peers(["chromadb", "lancedb", *ENGINES], *PACKAGES, "lance_graph", "huggingface_hub", "tokenizers")
-    tables = {"starts": starts(mirror, options.stores), "public": public(mirror), "queries": queries()}
-    tables["memories"] = memories(locomo(_clone(mirror, "snap-research/LoCoMo")))
-    tables["others"] = others()
-    tables["evidence"] = evidence(mirror)
-    tables["decisions"], tables["everyday"] = decisions(mirror, options.eval), everyday(mirror, options.eval)
-    versions = {name: version(name) for name in (*PACKAGES, "duckdb", "ladybug", "lance-graph")}
-    text = json.dumps({**stamp(), "versions": versions, "tables": tables})
+    measures = {
+        "starts": lambda: starts(mirror, options.stores),
+        "public": lambda: public(mirror),
+        "queries": queries,
+        "memories": lambda: memories(locomo(_clone(mirror, "snap-research/LoCoMo"))),
+        "others": others,
+        "evidence": lambda: evidence(mirror),
+        "decisions": lambda: decisions(mirror, options.eval),
+        "contexts": lambda: contexts(mirror, options.eval),
+        "everyday": lambda: everyday(mirror, options.eval),
+    }
+    names = options.only.replace(",", " ").split()
+    if not set(names) <= measures.keys():
+        parser.error(f"The tables are {', '.join(measures)}.")
+    if names:
+        results = json.loads(SAVED.read_text("utf-8"))
+    else:
+        require_peers(["chromadb", "lancedb", *ENGINES], *PACKAGES, "lance_graph", "huggingface_hub", "tokenizers")
+        versions = {name: version(name) for name in (*PACKAGES, "duckdb", "ladybug", "lance-graph")}
+        results = {**stamp(), "versions": versions, "tables": {}}
+    results["tables"] |= {name: measures[name]() for name in names or measures}
+    text = json.dumps(results)
     saved = json.loads(text, parse_float=lambda figure: float(f"{float(figure):.3g}"))
     write(SAVED, saved)
     PAGE.write_text(render(saved), "utf-8")

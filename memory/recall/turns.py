@@ -29,7 +29,7 @@ from .patterns import objects
 if TYPE_CHECKING:
     from .ranking import Hit
 
-ANSWER, PROMPT, ACKNOWLEDGEMENT, UNANSWERED, NARRATION = 0.3, 0.55, 0.65, 0.95, 1.2
+ANSWER, PROMPT, NARRATION = 0.3, 0.55, 1.2
 """The ``captured`` component of each kind of message."""
 ACKNOWLEDGEMENT_MAX: Final = 200
 """A final reply with fewer characters says little without its prompt."""
@@ -74,11 +74,8 @@ class CodingTurns:
 
     def component(self, rows: IntArray) -> FloatArray:
         """Return the ``captured`` component."""
-        parts, last = self._parts.take(rows), self._links.last.take(self._slots.take(rows))
-        is_answered = self._parts.take(self._links.after.take(last)) >= _REPLY
-        is_short = self._corpus.version.columns["stop"].take(last) < ACKNOWLEDGEMENT_MAX
-        is_each = [parts == _OTHER, parts == _PROMPT, parts == _NOT_FINAL, is_short]
-        return np.select(is_each, [0.0, np.where(is_answered, PROMPT, UNANSWERED), NARRATION, ACKNOWLEDGEMENT], ANSWER)
+        parts = self._parts.take(rows)
+        return np.select([parts == _OTHER, parts == _PROMPT, parts == _NOT_FINAL], [0.0, PROMPT, NARRATION], ANSWER)
 
     def may_borrow(self, around: IntArray) -> BoolArray:
         """Return which neighbours' words count for the passages ``around[0]``; see ``Scorer.around``.

@@ -7,7 +7,7 @@ never offered alone, because a model may obey an old order, or follow a plan tha
 - ``stored`` and ``earlier`` decide which memories and threads fit a prompt, and ``actions`` a tool call's rules.
 - ``standing`` selects what holds whatever the task is, ``repeats`` counts it once, and ``briefing`` shares the budget.
 - ``corrections`` tells a session what has changed of what it was given.
-- ``offer`` assembles the text within a budget. ``reminders`` puts these together.
+- ``offer`` assembles the text, in the form of ``search.lines``. ``reminders`` puts these together.
 """
 
 from ..schema import CAPTURED as CAPTURED

@@ -27,7 +27,7 @@ PROMPT_PASSAGES: Final = 3
 OTHER_TURNS: Final = 20
 """Imaginary further turns, since no word is rare among a few."""
 COMMON_WEIGHT: Final = 0.5
-"""The weight of an everyday word, relative to another that is as rare. With 1, the right thread leads by a tenth less."""
+"""The weight of an everyday word, relative to one as rare. With 1, the right thread leads by a tenth less."""
 TERMS_MAX: Final = 150
 RUNNER_UP: Final = 5
 """The place of the session whose score counts as the baseline."""

@@ -115,25 +115,28 @@ class Thread:
         return self._marked([self._line(turn, turn.prompt, text), *lines])
 
     def topic(self) -> list[Line]:
-        """Return one line with what the thread was about, and the files that it changed."""
-        earlier = [turn for turn in self._turns if turn.number <= self._matched.number]
-        titled = [turn for turn in earlier if turn.prompt and not turn.is_routine] or earlier[:1]
-        titles = [(turn, title(turn.prompt.content) if turn.prompt else "") for turn in titled]
-        turn, text = max(titles, key=lambda pair: self._quoter.weight(pair[1]))
-        message = turn.prompt or turn.reply
-        assert message is not None
-        text = without_secrets(around(text, START_CHARACTERS, self._quoter.weight))[0]
-        return [Line(replace(message, refers_to=[]), text, self._changed(), is_topic=True, is_match=False)]
+        """Return one line with what the thread was about, and the files that it changed; none if no prompt tells."""
+        weight = self._quoter.weight
+        turns = [turn for turn in self._turns if turn.number <= self._matched.number and not turn.is_routine]
+        titles = [(turn.prompt, title(turn.prompt.content)) for turn in turns if turn.prompt and turn.words != PASTED]
+        if not titles:
+            return []
+        prompt, text = max(titles, key=lambda pair: weight(pair[1]))
+        text = without_secrets(around(text, START_CHARACTERS, weight))[0]
+        return [Line(replace(prompt, refers_to=[]), text, self._changed(), is_topic=True, is_match=False)]
 
     def ending(self, with_end: bool = False) -> list[Line]:
         """Return the topic, and how the thread ended. ``with_end`` adds what was left to do."""
-        (topic,), last = self.topic(), self._turns[-1]
-        turn = next(turn for turn in self._turns if topic.memory in (turn.prompt, turn.reply) or turn is last)
-        lines = [] if topic.memory.id == self._anchor else self._words(last, START_CHARACTERS)
+        lines: list[Line] = []
+        for topic in self.topic():
+            turn = next(turn for turn in self._turns if turn.prompt and turn.prompt.id == topic.memory.id)
+            lines.append(self._quoter.placed(turn, replace(topic, marks=())))
+        last = self._turns[-1]
+        if not (lines and last.prompt and last.prompt.id == lines[0].memory.id):
+            lines += self._words(last, START_CHARACTERS)
         if self._ending:
             lines += self._reply(self._ending, PASSAGE_CHARACTERS, with_end)
-        lines = [replace(line, opened_by=topic.memory.id) for line in lines]
-        return self._marked([self._quoter.placed(turn, replace(topic, marks=())), *lines])
+        return self._marked(lines)
 
     def gist(self) -> str:
         """Return the user's words and the last reply, the latest first."""
@@ -164,12 +167,11 @@ class Thread:
         """Show the id and the branch, in the line that matched or else in the first."""
         if not lines:
             return lines
-        place = next((place for place, line in enumerate(lines) if line.opened_by is None), None)
-        if place is None:
-            place = next((place for place, line in enumerate(lines) if line.memory.id == self._anchor), 0)
-        line, branch = lines[place], next((turn.branch for turn in reversed(self._turns) if turn.branch), "HEAD")
-        marks = (f"branch={branch}",) if line.memory.project is not None and branch != "HEAD" else ()
-        return [*lines[:place], replace(line, opened_by=None, marks=marks + line.marks), *lines[place + 1 :]]
+        shown = next((line for line in lines if line.opened_by in (None, line.memory.id)), lines[0])
+        branch = next((turn.branch for turn in reversed(self._turns) if turn.branch), "HEAD")
+        marks = (f"branch={branch}",) if shown.memory.project is not None and branch != "HEAD" else ()
+        named = replace(shown, opened_by=None, marks=marks + shown.marks)
+        return [named if line is shown else replace(line, opened_by=shown.memory.id) for line in lines]
 
     def _line(self, turn: Turn, message: Found, text: str) -> Line:
         return self._quoter.line(turn, message, text, self._anchor)
