@@ -186,8 +186,8 @@ class Successors:
         """Return the latest sure successor of a memory, or else the closest."""
         close = self._close.get(old.slot, {})
         later = [slot for slot in close if slot != old.slot and (self._time_ns(slot) or 0) >= old.time_ns]
-        candidates = {said.slot: said for said in self.read(later) if not said.is_record} if later else {}
-        candidates |= {new.slot: new for new in others if new.time_ns >= old.time_ns and new is not old}
+        notes = [said for said in self.read(later) if not said.is_record] if later else []
+        candidates = {new.slot: new for new in (*notes, *others) if _is_later(new, old)}
         sure = [new for new in candidates.values() if _may_replace(new.glance, old.glance) and self.certainty(new, old)]
         if sure:
             latest = max(sure, key=lambda new: (new.time_ns, new.slot))

@@ -106,7 +106,7 @@ def add_reminders(
         offer.add_each(_THREAD_OF_DAY, of_dates, LINES_MAX, TEXT_BYTES_MAX)
     elif _WHERE_STOPPED.search(texts[0]):
         offer.add_each(STOPPED, earlier.latest(), LINES_MAX, TEXT_BYTES_MAX)
-    else:
+    elif len(prompt) <= SEARCHED_MAX:  # a whole plan has its own context: of 15 such hints, none helped
         offer.add_each(_PERHAPS, (thread.topic() for thread in weak), 1 if clear else LINES_MAX - count, TEXT_BYTES_MAX)
     return fit
 

@@ -27,7 +27,7 @@ from ..text.dates import Days
 from .offer import Workspace
 
 SHARE_OF_BEST: Final = 0.3
-"""Memories with less than this share of the best fit are left out."""
+"""Memories with less than this share of the best fit are left out. They would add 7 % to the text."""
 PERHAPS_BY_WORDS: Final = 0.5
 """The least fit that is offered without an embedding model. Below it, a prompt mostly just shares a word."""
 

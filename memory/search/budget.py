@@ -16,7 +16,6 @@ from ..model.conversation import Part
 from ..model.typed import is_typed
 from ..provenance.derivation import read, slots_of
 from ..recall.messages import Messages
-from ..schema import TRUST
 from ..threads.excerpts import around, shortened
 from .hits import Found
 from .lines import CUT, Line
@@ -38,15 +37,14 @@ def lines_of(call: Call, memories: Sequence[Found]) -> list[Line]:
     lines: list[Line] = []
     for memory in memories:
         whole, is_message, is_prompt = known.get(memory.id, (memory.content, False, False))
-        if is_prompt and not is_typed(memory.content, whole):
-            memory = replace(memory, source="partly_pasted", trust=TRUST["external_tool"])
+        marks = ("perhaps pasted",) if is_prompt and not is_typed(memory.content, whole) else ()
         if not memory.passage or (not is_message and len(whole.encode()) <= LINE_BYTES_MAX):
-            lines.append(Line(memory, whole if memory.passage else memory.content))
+            lines.append(Line(memory, whole if memory.passage else memory.content, marks))
             continue
         start, stop = memory.passage
         before, after = (CUT if rest.strip() else "" for rest in (whole[:start], whole[stop:]))
         text = f"{before} {memory.content.strip()} {after}".strip()
-        lines.append(Line(memory, text, () if is_message else (PARTIAL,)))
+        lines.append(Line(memory, text, marks if is_message else (PARTIAL,)))
     return lines
 
 

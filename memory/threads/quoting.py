@@ -59,6 +59,8 @@ class Quoter:
 
     def line(self, turn: Turn, message: Found, text: str, opened_by: str) -> Line:
         """Return the line of a message that is quoted beside a match."""
+        if CUT in text:  # the days may be named in what is left out
+            message = replace(message, refers_to=[])
         return self.placed(turn, Line(message, without_secrets(text)[0], is_match=False, opened_by=opened_by))
 
     def answered(self, turn: Turn, reply: Line, is_needed: bool = False) -> list[Line]:
