@@ -163,6 +163,10 @@ class Messages:
                 found[place] = message.reply
         return found
 
+    def before(self) -> IntArray:
+        """Return the memory before each in its session."""
+        return _neighbours(self._view, self.slots, "NEXT", Direction.IN)
+
     def follow_ups(self) -> IntArray:
         """Return the user's next words after each reply, which may refuse it."""
         found, places, slots = np.full(len(self.slots), -1), np.arange(len(self.slots)), self.slots

@@ -153,7 +153,7 @@ class Offer:
                 if later and (later in earlier or later not in self._given):
                     line = replace(line, memory=replace(memory, outdated_by=memory.outdated_by or later))
                 part = [shown(own) for own in part_for(line)]
-                heading = in_dialogue if in_dialogue and part and part[0].role else reason
+                heading = in_dialogue if in_dialogue and part and part[0].place and part[0].place.role else reason
                 count += self.add_new(heading, part, until_bytes)
         return count
 

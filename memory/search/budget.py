@@ -11,6 +11,8 @@ from typing import Final, TypeVar
 
 from msgspec.structs import replace
 
+from memoradb.storage.view import Element
+
 from ..call import Call
 from ..model.conversation import Part
 from ..model.typed import is_typed
@@ -18,7 +20,7 @@ from ..provenance.derivation import read, slots_of
 from ..recall.messages import Messages
 from ..threads.excerpts import around, shortened
 from .hits import Found
-from .lines import CUT, Line
+from .lines import CUT, Line, Place
 
 LINE_BYTES_MAX: Final = 1_150
 """The length up to which a record comes whole although only a passage matched. The hook cuts a longer line."""
@@ -27,25 +29,42 @@ PARTIAL: Final = "partial"
 _Item = TypeVar("_Item")
 
 
-def lines_of(call: Call, memories: Sequence[Found]) -> list[Line]:
-    """Return a line for each memory. A passage of a message is marked as cut, and one of a record as partial too."""
+def lines_of(call: Call, memories: Sequence[Found], whole_bytes_max: int = LINE_BYTES_MAX) -> list[Line]:
+    """Return a line for each memory. A record comes whole up to ``whole_bytes_max``, though only a passage matched."""
+    view = call.context.view
     slots = slots_of(call, (memory.id for memory in memories))
-    messages = Messages(call, call.context.view, slots)
-    texts = ((id, str(content)) for _, id, content in read(call, slots, "id", "content"))
-    flags = zip(messages.are().tolist(), messages.are(Part.PROMPT).tolist(), strict=True)
-    known = {id: (text, *own) for (id, text), own in zip(texts, flags, strict=True)}
+    messages = Messages(call, view, slots)
+    are_messages, are_prompts, before = messages.are(), messages.are(Part.PROMPT), messages.before()
+    rows = list(read(call, slots, "id", "content", "role"))
+    numbers = {id: number for number, (_, id, _, _) in enumerate(rows)}
     lines: list[Line] = []
     for memory in memories:
-        whole, is_message, is_prompt = known.get(memory.id, (memory.content, False, False))
-        marks = ("perhaps pasted",) if is_prompt and not is_typed(memory.content, whole) else ()
-        if not memory.passage or (not is_message and len(whole.encode()) <= LINE_BYTES_MAX):
-            lines.append(Line(memory, whole if memory.passage else memory.content, marks))
-            continue
-        start, stop = memory.passage
-        before, after = (CUT if rest.strip() else "" for rest in (whole[:start], whole[stop:]))
-        text = f"{before} {memory.content.strip()} {after}".strip()
-        lines.append(Line(memory, text, marks if is_message else (PARTIAL,)))
+        number = numbers[memory.id]
+        slot, _, whole, role = rows[number]
+        marks: list[str] = []
+        if are_prompts[number] and not is_typed(memory.content, whole):
+            marks.append("perhaps pasted")
+        if role and (memory.speaker or "").casefold() == ("user" if role == "assistant" else "assistant"):
+            marks.append(f"role={role}")  # the name would pass for the other role
+        text, place = memory.content, None
+        if are_messages[number]:
+            follows = str(view.item(Element.NODE, before.item(number), "id")) if before[number] >= 0 else None
+            text, place = _marked_passage(memory, whole), Place(memory.at, slot, follows)
+        elif memory.passage and len(whole.encode()) <= whole_bytes_max:
+            text = whole
+        elif memory.passage:
+            text = _marked_passage(memory, whole)
+            marks.append(PARTIAL)
+        lines.append(Line(memory, text, tuple(marks), place=place))
     return lines
+
+
+def _marked_passage(memory: Found, whole: str) -> str:
+    if not memory.passage:
+        return memory.content
+    start, stop = memory.passage
+    before, after = (CUT if rest.strip() else "" for rest in (whole[:start], whole[stop:]))
+    return f"{before} {memory.content.strip()} {after}".strip()
 
 
 def cut_to_fit(

@@ -20,7 +20,7 @@ from ..schema import CLEAR_FIT, CURRENT
 from ..selection import spaces_of
 from ..threads.finding import UNPREPARED, Finder
 from ..threads.turns import Turns
-from .budget import PARTIAL, cut_to_fit, in_turns, lines_of
+from .budget import LINE_BYTES_MAX, PARTIAL, cut_to_fit, in_turns, lines_of
 from .hits import Context, Found, find, pinned
 from .lines import CLOSING, CONTEXT_OPENING, SHORT_HEADING, Excerpt, Form, Line, Record
 from .sections import Budget, Sections
@@ -68,7 +68,8 @@ def context_of(call: Call, task: str, words_max: int, fit_min: float | None, sel
         heading = SHORT_HEADING
     record = Record(heading, Form(with_ids=call.is_by_model, here=here or ()), _words)
     filling = _Filling(record, _finder(call, selection, spaces, here), task, words_max)
-    lines, pins = lines_of(call, matches), lines_of(call, always)
+    lines = lines_of(call, matches[:1], max(LINE_BYTES_MAX, words_max * _WORD_BYTES_MAX // 3))
+    lines, pins = lines + lines_of(call, matches[1:]), lines_of(call, always)
     if any(memory.heading for memory in matches):
         filling.with_sections(Sections(call, task, selection), lines, pins)
     else:

@@ -18,6 +18,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable, Collection, Iterator, Sequence
+from itertools import pairwise
 from typing import Final, Literal, NamedTuple, TypeAlias
 
 import msgspec
@@ -25,6 +26,7 @@ from msgspec import Struct
 from msgspec.structs import replace
 
 from memoradb.core.printable import printable
+from memoradb.core.temporal import DateTime
 
 from ..model.conversation import FOREIGN_SOURCES
 from ..model.headings import SEPARATOR, own_text
@@ -77,6 +79,18 @@ class Form(NamedTuple):
     """The names of the project that it works in, which is not marked. With None, no project is."""
 
 
+class Place(NamedTuple):
+    """Where a message stands in its session. The lines of one session and day stand together."""
+
+    began: DateTime | None
+    """When its sitting began, so that midnight does not part a reply from its answer."""
+    position: int
+    follows: str | None
+    """The id of the message before it."""
+    role: Literal["user", "assistant"] | None = None
+    """Who said it, in a chat with an assistant."""
+
+
 class Line(Struct, frozen=True):
     """What is shown of one memory."""
 
@@ -90,12 +104,7 @@ class Line(Struct, frozen=True):
     """Whether the text is what matched, and so never yields to another part of its message."""
     opened_by: str | None = None
     """The id of a message near it, which is shown in the place of its own."""
-    role: Literal["user", "assistant"] | None = None
-    """Who said it, if it is in a dialogue. It then stands together with the other lines of its session."""
-    follows: str | None = None
-    """The id of the message before it."""
-    answers: Found | None = None
-    """The reply from which no other day parts it."""
+    place: Place | None = None
 
     @property
     def memories(self) -> list[Found]:
@@ -107,17 +116,18 @@ class Line(Struct, frozen=True):
         if memory.heading and own_text(text, memory.heading) == text:  # it was corrected, or is a later passage
             text = f"{memory.heading}\n{text}"
         id = [memory.id] if form.with_ids and self.opened_by is None else []
-        day = [_day(memory)] if self.answers and _day(self.answers) != _day(memory) else []
-        marks = [*id, *day, *self.marks, *_marks(memory, form if is_first else Form(), self.role)]
-        return f"{self._speaker()}{quoted(text)}{_bracketed(marks)}"
+        day = [_day(memory.at)] if memory.at and _day(memory.at) != _day(_time_of(self)) else []
+        role = self.place and self.place.role
+        marks = [*id, *day, *self.marks, *_marks(memory, form if is_first else Form(), role)]
+        return f"{self._speaker(role)}{quoted(text)}{_bracketed(marks)}"
 
-    def _speaker(self) -> str:
+    def _speaker(self, role: str | None) -> str:
         if self.is_topic:
             return f"{_TOPIC}: "
         name = self.memory.speaker or "user"
-        if self.role == "user" and name.casefold() != "user" and _PLAIN_NAME.fullmatch(f"user {name}"):
+        if role == "user" and name.casefold() != "user" and _PLAIN_NAME.fullmatch(f"user {name}"):
             return f"user {name}: "
-        return f"{self.role}: " if self.role else _speaker(self.memory)
+        return f"{role}: " if role else _speaker(self.memory)
 
     def joined(self, other: Line) -> Line:
         """Return one line for two parts of a message."""
@@ -128,7 +138,7 @@ class Line(Struct, frozen=True):
             marks=tuple(dict.fromkeys(self.marks + other.marks)),
             is_topic=self.is_topic and other.is_topic,
             opened_by=other.opened_by and self.opened_by,
-            answers=self.answers or other.answers,
+            place=min(self, other, key=_order).place,
         )
 
 
@@ -246,49 +256,52 @@ class Record:
 
     def _size_of(self, entry: Entry) -> int:
         text = entry.formatted(self._form)
-        if isinstance(entry, Line) and entry.role is not None:
+        if _place_of(entry):
             return self._measure(f"{_GAP}\n{_INDENT}{text}")
         return self._measure(f"- {text}")
 
     def lines(self) -> Iterator[str]:
         """Yield the heading and the entries; nothing if there are none."""
         groups: dict[object, list[Entry]] = {}
-        for entry in sorted(self._entries.values(), key=_time_of):
-            is_shared = isinstance(entry, Line) and entry.role is not None
-            groups.setdefault((entry.memories[0].session, _day_of(entry)) if is_shared else len(groups), []).append(
-                entry
-            )
+        for entry in sorted(self._entries.values(), key=_order):
+            key = (entry.memories[0].session, _day_of(entry)) if _place_of(entry) else len(groups)
+            groups.setdefault(key, []).append(entry)
         if groups:
             yield self._heading
         day = ""
-        for first, *further in sorted(groups.values(), key=lambda group: _day_of(group[0])):
+        for group in sorted(groups.values(), key=lambda group: _day_of(group[0])):
+            first, *further = sorted(group, key=lambda entry: place.position if (place := _place_of(entry)) else 0)
             if _day_of(first) != day:
                 day = _day_of(first)
                 yield f"{day}:"
             yield f"- {first.formatted(self._form)}"
-            for before, entry in zip((first, *further), further, strict=False):
-                if isinstance(entry, Line) and entry.follows != before.memories[0].id:
+            for before, entry in pairwise((first, *further)):
+                if (place := _place_of(entry)) and place.follows != before.memories[0].id:
                     yield _GAP
                 yield f"{_INDENT}{entry.formatted(self._form, is_first=False)}"
 
 
-def _day(memory: Found) -> str:
-    return "" if memory.at is None else str(memory.at)[:10]
+def _place_of(entry: Entry) -> Place | None:
+    return entry.place if isinstance(entry, Line) else None
+
+
+def _time_of(entry: Entry) -> DateTime | None:
+    if place := _place_of(entry):
+        return place.began
+    return entry.memories[0].at if entry.memories else None
+
+
+def _order(entry: Entry) -> tuple[float, str]:
+    time = _time_of(entry)
+    return time.utc_ns() if time else float("-inf"), entry.memories[0].id if entry.memories else ""
+
+
+def _day(time: DateTime | None) -> str:
+    return "" if time is None else str(time)[:10]
 
 
 def _day_of(entry: Entry) -> str:
-    if isinstance(entry, Line):
-        return _day(entry.answers or entry.memory)
-    return _day(entry.memories[0]) if entry.memories else ""
-
-
-def _time_of(entry: Entry) -> tuple[float, str, bool]:
-    """Return an entry's place in time. An answer follows its reply, whatever their clocks say."""
-    if not entry.memories:
-        return float("-inf"), "", False
-    answered = entry.answers if isinstance(entry, Line) else None
-    memory = answered or entry.memories[0]
-    return memory.at.utc_ns() if memory.at else float("-inf"), memory.id, answered is not None
+    return _day(_time_of(entry))
 
 
 def _speaker(memory: Found) -> str:
@@ -303,7 +316,7 @@ def _speaker(memory: Found) -> str:
 def _marks(memory: Found, form: Form, role: str | None = None) -> list[str]:
     """Return what a reader would not assume of a memory."""
     marks: list[str] = []
-    if memory.refers_to and memory.refers_to != [_day(memory)]:
+    if memory.refers_to and memory.refers_to != [_day(memory.at)]:
         marks.append(f"refers_to={','.join(memory.refers_to)}")
     if memory.valid_from:
         marks.append(f"valid_from={str(memory.valid_from)[:10]}")

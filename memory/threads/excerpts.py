@@ -59,9 +59,13 @@ def around(text: str, length: int, weight: Callable[[str], float]) -> str:
         return text
     sentences = SENTENCE_END.split(text)
     best = max(range(len(sentences)), key=lambda place: weight(sentences[place]))
-    if sum(map(len, sentences[: best + 1])) <= length or not best:
+    if sum(map(len, sentences[: best + 1])) <= length:
         return shortened(text, length)
-    return f"{CUT} {shortened(''.join(sentences[best:]), length)}"
+    start = sum(map(len, sentences[:best]))
+    if len(sentences[best]) > length:  # it may be a text without sentences
+        words = (word for word in re.finditer(r"\S+", sentences[best][:READ_MAX]) if weight(word[0]))
+        start += next((word.start() for word in words), 0) if weight(sentences[best]) else 0
+    return f"{CUT} {shortened(text[start:], length)}" if start > len(CUT) + 1 else shortened(text, length)
 
 
 def best_passage(reply: str, length: int, weight: Callable[[str], float], end: str = "") -> str:

@@ -141,9 +141,10 @@ class Finder:
         if is_coding and PASTED in turn.words:
             line = replace(line, memory=turn.prompt, text=turn.words, marks=())
         is_empty = is_coding and (turn.is_routine or not turn.words.replace(PASTED, "").strip())
-        if is_empty or (turn.is_open_order and not is_needed):
+        if is_empty or ((turn.is_open_order or turn.is_unanswered) and not (is_needed or turn.objects)):
             return []
-        return [quoter.placed(turn, line)]
+        line = quoter.placed(turn, line)
+        return [line] if is_needed else quoter.asked(turn, line)
 
     def weight(self, text: str) -> Callable[[str], float]:
         """Return the function that tells how well a passage matches a text."""

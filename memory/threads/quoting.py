@@ -14,7 +14,7 @@ from msgspec.structs import replace
 
 from ..model.typed import PASTED
 from ..search.hits import Found
-from ..search.lines import CUT, Line
+from ..search.lines import CUT, Line, Place
 from ..text.secrets import without_secrets
 from .excerpts import (
     PASSAGE_CHARACTERS,
@@ -53,9 +53,9 @@ class Quoter:
         is_reply = turn.prompt is None or line.memory.id != turn.prompt.id
         before = turn.prompt if is_reply and turn.prompt else self.reader.message_before(turn)
         marks = (*line.marks, "got no reply") if turn.is_unanswered or turn.is_open_order else line.marks
-        return replace(
-            line, marks=marks, role="assistant" if is_reply else "user", follows=before.id if before else None
-        )
+        role, position = "assistant" if is_reply else "user", 2 * turn.number + is_reply
+        place = Place(self.reader.beginning_of(turn), position, before.id if before else None, role)
+        return replace(line, marks=marks, place=place)
 
     def line(self, turn: Turn, message: Found, text: str, opened_by: str) -> Line:
         """Return the line of a message that is quoted beside a match."""
@@ -73,9 +73,24 @@ class Quoter:
             return [reply]
         if answer.is_open_order and not is_needed:
             return []
-        start = shortened(answer.words, START_CHARACTERS)
-        line = self.line(answer, answer.prompt, start, reply.opened_by or reply.memory.id)
-        return [reply, replace(line, answers=reply.memory)]
+        opened_by = reply.opened_by or reply.memory.id
+        start = shortened(answer.words, PASSAGE_CHARACTERS if answer.is_unanswered else START_CHARACTERS)
+        lines = [self.line(answer, answer.prompt, start, opened_by)]
+        last = self.reader.turn(answer.number - 1)
+        if last is not turn and last.reply:  # the user answered a further reply
+            lines.insert(0, self.line(last, last.reply, last_words(last.reply.content), opened_by))
+        return [reply, *(_after(reply, line) for line in lines)]
+
+    def asked(self, turn: Turn, words: Line) -> list[Line]:
+        """Return the line of the user's words. Short ones follow the end of the reply that they answer or refuse."""
+        is_short = len(words.text) < SHORT_CHARACTERS and not words.text.startswith(CUT)
+        if not is_short or turn.number == self.reader.turns.session_of(turn.number).start:
+            return [words]
+        before = self.reader.turn(turn.number - 1)
+        if before.reply is None or not (turn.objects or asks(before.reply.content)):
+            return [words]
+        question = self.line(before, before.reply, last_words(before.reply.content), words.opened_by or words.memory.id)
+        return [question, _after(question, words)]
 
 
 class Thread:
@@ -185,19 +200,8 @@ class Thread:
         text = turn.words if length is None else shortened(turn.words, length)
         if PASTED in text and turn is self._matched and (heading := title(turn.prompt.content)) not in text:
             text = f"{text} {heading} {CUT}"
-        lines = [self._line(turn, turn.prompt, text)]
-        before = self._before(turn)
-        if (
-            length is None
-            and before
-            and before.reply
-            and len(turn.words) < SHORT_CHARACTERS
-            and before is not self._ending
-        ):
-            if turn.objects or asks(before.reply.content):
-                question = self._line(before, before.reply, last_words(before.reply.content))
-                lines = [question, replace(lines[0], answers=before.reply)]
-        return lines
+        line, before = self._line(turn, turn.prompt, text), self._before(turn)
+        return self._quoter.asked(turn, line) if length is None and before and before is not self._ending else [line]
 
     def _reply(self, turn: Turn, length: int, with_end: bool = False) -> list[Line]:
         if turn.reply is None:
@@ -221,7 +225,9 @@ class Thread:
 
     def _is_quoted(self, turn: Turn) -> bool:
         """Return whether the user's words are worth quoting for their own sake."""
-        if turn.is_open_order or not turn.words.replace(PASTED, "").strip():
+        if turn.is_open_order or (turn.is_unanswered and not turn.objects):
+            return False
+        if not turn.words.replace(PASTED, "").strip():
             return False
         before = self._before(turn)
         if not turn.is_routine or (turn.objects and before is not None):
@@ -239,3 +245,9 @@ class Thread:
         names = [part[-1] for part in parts]
         shown = ["/".join(part) if names.count(part[-1]) > 1 else part[-1] for part in parts]
         return (f"changed={','.join(shown)}",) if shown else ()
+
+
+def _after(reply: Line, line: Line) -> Line:
+    """Put a line under the day of the reply that it answers, however much later it was said."""
+    assert reply.place is not None and line.place is not None
+    return replace(line, place=line.place._replace(began=reply.place.began))

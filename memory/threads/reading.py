@@ -16,6 +16,7 @@ from memoradb.storage.text.links import newest_neighbours
 from memoradb.storage.view import Direction, Element
 
 from ..graph.erased import Erased
+from ..local_time import local
 from ..model.conversation import Kind, Part
 from ..model.typed import typed
 from ..recall.corpus import Passage
@@ -45,7 +46,7 @@ ORDERS_TURNS: Final = 1_000
 USUAL_SHARE: Final = 0.05
 """The share of sessions from which a word of their short prompts is one of routine orders."""
 PAUSE_NS: Final = DAY_NS // 4
-"""The time after a session's last reply within which an erased message may have answered it."""
+"""The time that ends a sitting. Within it, an erased message may have answered a session's last reply."""
 COMPARED_CHARACTERS: Final = 1_200
 """How much of a message shows its topic."""
 
@@ -131,6 +132,15 @@ class Reader:
         if answer and answer.is_open_order and (answer.is_order or _NEXT_TASK.match(answer.words)):
             return None
         return answer
+
+    def beginning_of(self, turn: Turn) -> DateTime | None:
+        """Return when the sitting of a turn began: its session's first turn since a pause."""
+        start = self.turns.session_of(turn.number).start
+        pauses = (np.abs(np.diff(self.turns.days[start : turn.number + 1])) > PAUSE_NS / DAY_NS).nonzero()[0]
+        first = start + (pauses.item(-1) + 1 if len(pauses) else 0)
+        slot = self.turns.prompts.item(first) if self.turns.prompts[first] >= 0 else self.turns.replies.item(first)
+        at = self._view.item(Element.NODE, slot, "at")
+        return local(at, self.turns.call.zone) if isinstance(at, DateTime) else None
 
     def message_before(self, turn: Turn) -> Found | None:
         """Return the last message of the previous turn, if that may be shown."""

@@ -44,9 +44,10 @@ def test_the_best_match_is_shown_and_an_answered_reply_has_its_answer(db, seed):
     chats = [some_chat(chance, number) for number in range(chance.randint(1, 6))]
     for chat in chats:
         start = datetime(2026, 3, 1, 23, 58, tzinfo=UTC) + timedelta(days=chance.randrange(2))
-        roles = ("user", "assistant")
+        roles, step = ("user", "assistant"), chance.choice([1, 0, -1, 600])
         said = [
-            {"role": roles[n % 2], "content": text, "at": start + timedelta(minutes=n)} for n, text in enumerate(chat)
+            {"role": roles[n % 2], "content": text, "at": start + timedelta(minutes=step * n)}
+            for n, text in enumerate(chat)
         ]
         db.memory.add(said, session=chat[0][:3])
     db.memory.store(" ".join(chance.choices(["pinned", "note"], k=chance.choice([3, 60]))), pinned=True)
@@ -129,3 +130,45 @@ def test_a_question_on_a_speaker_needs_few_shared_words(db):
     question = "What is Bo's motive and inspiration for running?"
     assert db.memory.recall(question)[0].fit < 0.25 and "clear my head" in db.memory.context(question).text
     assert not db.memory.context("What is the capital of Peru?").text
+
+
+def test_a_conversation_keeps_its_order_across_midnight_and_after_two_replies(db):
+    said = [
+        ("user", "Redis is slow."),
+        ("assistant", "I will index Redis."),
+        ("assistant", "Or wipe it?"),
+        ("user", "No."),
+    ]
+    times = ["2026-03-01T23:58Z", "2026-03-01T23:59Z", "2026-03-02T00:01Z", "2026-03-02T00:02Z"]
+    db.memory.add([{"role": role, "content": text, "at": at} for (role, text), at in zip(said, times, strict=True)])
+    assert db.memory.context("redis index").text.splitlines()[1:] == [
+        "2026-03-01:",
+        '- user: "Redis is slow."',
+        '  assistant: "I will index Redis."',
+        '  assistant: "Or wipe it?" [2026-03-02]',
+        '  user: "No." [2026-03-02]',
+    ]
+
+
+def test_chats_between_people_have_their_borders_and_gaps(db):
+    chats = {
+        "a": ["Sell the boat?", "Why?", "Hm.", "Well.", "So.", "The boat leaks."],
+        "b": ["Paint the boat?", "Yes."],
+    }
+    for session, texts in chats.items():
+        said = [{"content": text, "speaker": ("Ann", "Bo")[n % 2], "at": "2026-03-01"} for n, text in enumerate(texts)]
+        db.memory.store_all(said, session=session)
+    text = db.memory.context("boat").text
+    assert text.count("\n- ") == 2 and '- Ann: "Paint the boat?"\n  Bo: "Yes."' in text
+    assert "\n  ...\n" in text or all(said in text for said in chats["a"])
+
+
+def test_a_name_does_not_pass_for_the_other_role(db):
+    db.memory.store("The boat may be scrapped", speaker="user", role="assistant")
+    assert db.memory.context("boat").text.endswith("[role=assistant]")
+
+
+def test_a_small_budget_keeps_the_matching_words_and_a_large_one_the_whole_record(db):
+    db.memory.store("lorem ipsum dolor " * 100 + "vault code zebra " + "sit amet " * 50)
+    assert "vault code zebra" in db.memory.context("vault code zebra", words=30).text
+    assert "..." not in db.memory.context("vault code zebra", words=2_000).text

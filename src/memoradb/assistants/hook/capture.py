@@ -68,7 +68,8 @@ def _ended(read: list[Turn], event: Event, sent: datetime) -> list[Turn]:
     *earlier, last = read or [Turn()]
     if event.loses_context or (last.began and sent < last.began <= datetime.now(UTC)):
         return earlier  # a client also compacts in the middle of a turn
-    if earlier and _ends_with(earlier[-1], reply) and not _ends_with(last, reply):
+    answered = [turn for turn in earlier if turn.is_answered] or earlier
+    if answered and _ends_with(answered[-1], reply) and not _ends_with(last, reply):
         return earlier
     last.is_off_record |= said.is_off_record
     if reply.text and not last.is_answered:
