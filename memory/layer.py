@@ -72,6 +72,7 @@ class MemoryLayer(State):
         from .operations.entities import changeEntities, readEntities
         from .operations.off_record import kept_out, leave_out
         from .operations.remind import remind
+        from .operations.repositories import follow_repository
         from .operations.transfer import (
             adopt,
             adopted,
@@ -89,6 +90,7 @@ class MemoryLayer(State):
             (
                 *OPERATIONS.values(),
                 remind,
+                follow_repository,
                 embedder,
                 reembed,
                 adopt,

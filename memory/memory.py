@@ -18,6 +18,7 @@ from .operations.erasing import erase
 from .operations.facts import declare, facts
 from .operations.insight import statistics
 from .operations.inspecting import get, history, inspect
+from .operations.learning import learn
 from .operations.lifecycle import expire, hold, lifecycle
 from .operations.listing import browse
 from .operations.messages import add
@@ -116,6 +117,7 @@ class Memory:
     sources = sources
     read_source = read_source
     remove_source = remove_source
+    learn = learn
 
     # The spellings of version 0.1.0.
     storeAll = store_all

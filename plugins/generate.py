@@ -13,7 +13,9 @@ import tomllib
 from pathlib import Path
 from typing import Any
 
-from memoradb.assistants.install.clients import ACTION_EVENTS
+from memoradb.assistants.install.clients import ACTION_EVENTS, SKILL_PATH
+from memoradb.assistants.install.launch import Launch
+from memoradb.assistants.install.scripts import MARK, skill
 
 ROOT = Path(__file__).resolve().parents[1]
 PROJECT = tomllib.loads((ROOT / "pyproject.toml").read_text("utf-8"))["project"]
@@ -106,7 +108,8 @@ MANIFESTS = {
     "plugins/cursor/mcp.json": SERVERS,
     "plugins/cursor/hooks/hooks.json": {
         "version": 1,
-        "hooks": {event: [HOOK] for event in ("sessionStart", "beforeSubmitPrompt", "preCompact")},
+        "hooks": {event: [HOOK] for event in ("sessionStart", "beforeSubmitPrompt", "preCompact")}
+        | {event: [{"matcher": tools, **HOOK}] for event, tools in ACTION_EVENTS["cursor"].items()},
     },
     "plugins/claude-desktop/manifest.json": {
         "manifest_version": "0.4",
@@ -122,6 +125,7 @@ MANIFESTS = {
     },
 }
 FILES = {name: json.dumps(manifest, indent=2) + "\n" for name, manifest in MANIFESTS.items()} | {
+    f"plugins/{NAME}/{SKILL_PATH}": skill(Launch([NAME], [], [])).replace(f"<!-- {MARK} -->\n\n", ""),
     "plugins/claude-desktop/pyproject.toml": BUNDLE_PROJECT,
     "plugins/claude-desktop/main.py": BUNDLE_MAIN,
 }

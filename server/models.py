@@ -114,7 +114,8 @@ def _language_model_of(config: ServerConfig) -> ImposedModel | None:
     from memoradb.memory.distilling.settings import ImposedModel, Task
     from memoradb.memory.operations.distilling import new_settings
 
-    tasks = (config.distilling_tasks or "").replace(",", " ").split() or list(Task.NAMES)
+    # A server's configuration outlives upgrades, so it gains a later task only by naming it.
+    tasks = (config.distilling_tasks or "facts,summaries,contradictions,cues").replace(",", " ").split()
     if unknown := set(tasks).difference(Task.NAMES):
         raise ConfigurationError(f"distilling_tasks takes {', '.join(Task.NAMES)}, not `{min(unknown)}`.")
     if 0 < config.distilling_context < 1_000:

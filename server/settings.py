@@ -163,7 +163,7 @@ _DECLARED: Final = (
     Setting("distilling_requests", _SERVER.distilling_requests, "The most requests to it a day, for each database."),
     Setting("distilling_concurrency", _SERVER.distilling_concurrency, "The most requests at once.", bounds=(1, 1_000)),
     Setting("distilling_context", 0, "Its tokens; 0 is 4096 at a local address, else 32000.", bounds=(0, 2_000_000)),
-    Setting("distilling_tasks", None, "Only these of facts, summaries, contradictions and cues.", "TASK,..."),
+    Setting("distilling_tasks", None, "Only these of facts, summaries, contradictions, cues and rules.", "TASK,..."),
     Setting("log_statements", _SERVER.log_statements, "Log every statement as a line of JSON."),
     Setting(
         "slow_statement_ms",

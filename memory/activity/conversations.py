@@ -54,6 +54,10 @@ class Conversation(Struct):
     compared_at: int | None = None
     """The log position at which all of ``known`` was last found to be up to date."""
     is_briefed: bool = False
+    briefed_in: set[str] = field(default_factory=set)
+    """The projects whose rules it has had; the empty name stands for a folder that is none."""
+    asked_about: set[str] = field(default_factory=set)
+    """The ids of the earlier prompts about which it was asked for a rule."""
     prompts: int = 0
     """Since it began or was last compacted."""
     prompted: Prompted | None = None
@@ -80,7 +84,7 @@ class Conversation(Struct):
         """Note that the model has lost what it was given."""
         self.given, self.given_at_calls, self.is_briefed = set(), set(), False
         self.known.clear()
-        self.prompts = 0
+        self.briefed_in, self.prompts = set(), 0
 
 
 class Knowledge:
@@ -149,6 +153,8 @@ def _restored(recorded: Iterable[Asked]) -> Conversation:
             found.given.update(id for id, _ in asked.given)
             found.prompts += asked.operation == "remind"
             found.is_briefed |= bool(asked.given)
+            names = asked.inputs.get("current_project") or [""]
+            found.briefed_in.add(names if isinstance(names, str) else names[0])
             if asked.inputs.get("compacted"):
                 found.compacted_ns = asked.time_us * 1_000
                 break

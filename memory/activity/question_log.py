@@ -272,10 +272,17 @@ class QuestionLog:
 
     def of_session(self, session: str) -> Iterator[Asked]:
         """Yield the questions that name this ``session``, newest first."""
+        return self._having(b'"session":' + _encode(_cleaned(session)))
+
+    def giving_for(self, why: str) -> Iterator[Asked]:
+        """Yield the questions that were given a memory for this reason, newest first."""
+        return self._having(_encode(why))
+
+    def _having(self, needle: bytes) -> Iterator[Asked]:
         self.flush()
         with self._lock:
             files = dict(self._files)
-        return _newest(files, b'"session":' + _encode(_cleaned(session)))
+        return _newest(files, needle)
 
     def oldest(self) -> Asked | None:
         """Return the first question that is still recorded."""
@@ -368,6 +375,10 @@ class VisibleQuestions:
     def of_session(self, session: str) -> Iterator[Asked]:
         """See ``QuestionLog.of_session``."""
         return self._visible(self._log.of_session(session))
+
+    def giving_for(self, why: str) -> Iterator[Asked]:
+        """See ``QuestionLog.giving_for``."""
+        return self._visible(self._log.giving_for(why))
 
     def oldest(self) -> Asked | None:
         """Return the first question that is still recorded."""

@@ -52,7 +52,8 @@ def object_with(answer: str, name: str, kind: type) -> dict[str, Any]:
     {'n': 2}
     """
     found, end = None, 0
-    for start in [match.start() for match in re.finditer(r'\{\s*"', answer)][-_STARTS_MAX:]:
+    starts = [match.start() for match in re.finditer(r'\{\s*"', answer)]
+    for start in starts[:1] + starts[1:][-_STARTS_MAX:]:  # the first may hold hundreds of others
         try:
             value, stop = json.JSONDecoder(strict=False).raw_decode(answer, start) if start >= end else ({}, end)
         except (ValueError, RecursionError):

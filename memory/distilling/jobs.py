@@ -33,7 +33,7 @@ class Request(NamedTuple):
 
 
 class Job(NamedTuple):
-    """A session, a summary, a pair of memories, or the memories of a space that lack cues."""
+    """A session, a summary, a pair of memories, a project's prompts, or the memories of a space that lack cues."""
 
     key: str
     task: str
@@ -56,10 +56,11 @@ def asked_ns(call: Call) -> int:
 
 def waiting(call: Call, settings: Settings) -> list[Job]:
     """Return the jobs in the order in which they are done. A person waits for a summary, so these come first."""
-    from . import cueing, reviewing, sessions
+    from . import cueing, reviewing, rules, sessions
 
     tasks = {
         "summaries": reviewing.summaries,
+        "rules": rules.waiting,
         "facts": sessions.waiting,
         "contradictions": reviewing.contradictions,
         "cues": cueing.waiting,

@@ -43,7 +43,7 @@ _KNOWN_CHARACTERS_MAX: Final = 400
 _IS_MESSAGE: Final = f"{IS_SPOKEN} AND m.at >= datetime($since)"
 _FIELDS: Final = """\
 m {.id, .content, .speaker, .role, .at, .project, .source, .trust, .metadata, .pinned, .locked, .held, .reviewed,
-  .received_from, .distilled}"""
+  .received_from, .distilled, .space}"""
 _SESSIONS: Final = f"""\
 MATCH (m:Memory)-[:IN_SESSION]->(s:Session) WHERE {_IS_MESSAGE} AND $given
 RETURN s.id, m.space, m.received_from, max(m.id), max(m.at) AS last ORDER BY last, s.id"""
@@ -257,7 +257,7 @@ def _store(
         if not any(is_same(proposal.text, text) for text in texts):
             texts.append(proposal.text)
             item = _item(call, proposal, messages) | {"space": space}
-            waits = _set_outdated(item, [known[name].memory for name in proposal.texts("supersedes") if name in known])
+            waits = set_outdated(item, [known[name].memory for name in proposal.texts("supersedes") if name in known])
             (stored,) = store_items(call, [item], with_similar=False, withhold=waits)
             ids += [stored.id] * (stored.status in ("created", "pending"))
     call.rows(_MARK, ids=ids, run=run)
@@ -320,7 +320,7 @@ def _day(call: Call, proposal: Proposal, name: str, time: str) -> DateTime | Non
     return None
 
 
-def _set_outdated(item: dict[str, Any], rivals: Sequence[Any]) -> bool:
+def set_outdated(item: dict[str, Any], rivals: Sequence[Any]) -> bool:
     """Decide who ends whom, and return whether a person must approve that.
 
     A model may end only what a model inferred and no person has kept.

@@ -34,7 +34,7 @@ _ALLOWED: Final = ".model-command"
 class Task(Choice):
     """A kind of work for the model."""
 
-    NAMES = ("facts", "summaries", "contradictions", "cues")
+    NAMES = ("facts", "summaries", "contradictions", "cues", "rules")
 
 
 class Settings(msgspec.Struct, frozen=True):

@@ -35,6 +35,12 @@ _USED: Final = f"""\
 MATCH (m:Memory) WHERE m.project >= '' AND {IN_SPACES}
 RETURN m.project AS name, max(m.at) AS last ORDER BY last DESC, name"""
 _ORIGINS: Final = f"MATCH (p:{LABEL}) WHERE p.project IN $names RETURN p.origin, p.project"
+_POINT: Final = f"""\
+OPTIONAL MATCH (p:{LABEL} {{origin: $old}}) WHERE coalesce(p.space, '') = coalesce($space, '')
+FOREACH (_ IN CASE WHEN p IS NULL THEN [1] END | CREATE (:{LABEL} {{origin: $old, space: $space}}))
+WITH DISTINCT 1 AS once
+MATCH (p:{LABEL}) WHERE $old IN [p.origin, p.project] AND coalesce(p.space, '') = coalesce($space, '')
+SET p.project = $new"""
 NAMED_MAX: Final = 20
 """Projects that an error lists."""
 
@@ -51,13 +57,23 @@ def present_names(call: Call, names: Iterable[str] | None, spaces: list[str] | N
     return [now for name in names or () if (now := present_name(call, name, spaces))]
 
 
+def lead_to(call: Call, old: str, new: str, space: str | None) -> None:
+    """Make a name, and those that lead to it, lead to a project."""
+    call.rows(_POINT, old=old, new=new, space=space)
+
+
+def used_projects(call: Call, spaces: list[str] | None) -> list[str]:
+    """Return the projects that have memories, the latest first."""
+    return [str(project) for project, _ in call.rows(_USED, spaces=spaces)]
+
+
 def meant_project(call: Call, name: str, spaces: list[str]) -> str:
     """Return the project with this name, or the one whose present or former name ends in it.
 
     Raises:
         ArgumentError: there is none, or there are several.
     """
-    known = [str(project) for project, _ in call.rows(_USED, spaces=spaces)]
+    known = used_projects(call, spaces)
     if name in known:
         return name
     former = [(str(origin), str(project)) for origin, project in call.rows(_ORIGINS, names=known)]

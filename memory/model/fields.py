@@ -155,6 +155,9 @@ class Options(TypedDict, total=False):
         "Whether it is private, as health is. In a git repository, the briefing then has it only if it is pinned.",
         _KEPT | _COPIED | Use.MERGE,
     ]
+    permits: Annotated[
+        bool | None, "Whether it lets an assistant push, deploy, delete, send or pay unasked. It then waits.", _INPUT
+    ]
 
 
 class Item(Options):

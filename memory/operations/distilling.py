@@ -33,7 +33,7 @@ class Run(msgspec.Struct):
 
     id: Annotated[str, "The run's id, for `undo_run`."]
     at: Annotated[DateTime, "When it ended."]
-    task: Annotated[str, "facts, summaries, contradictions or cues."]
+    task: Annotated[str, "facts, summaries, contradictions, cues or rules."]
     session: Annotated[str | None, "The session that it read."] = None
     space: Annotated[str | None, "The space of the memories."] = None
     messages: Annotated[int, "Number of messages that the model was given."] = 0

@@ -12,7 +12,7 @@ from memoradb.memql.syntax.suggest import did_you_mean
 
 from ..call import Call
 from ..editing.stored_memory import StoredMemory
-from ..graph.projects import LABEL, present_name
+from ..graph.projects import LABEL, lead_to, present_name
 from ..graph.spaces import IN_SPACES, around, stored, written
 from ..local_time import local
 from ..model.changing import Edit
@@ -26,12 +26,6 @@ MATCH (m:Memory) WHERE m.project >= '' AND {IS_MEMORY}
 RETURN m.project AS name, count(CASE WHEN {{current}} THEN 1 END), max(m.at) AS last
 ORDER BY last DESC, name"""
 _ORIGINS: Final = f"MATCH (p:{LABEL}) WHERE p.project <> p.origin RETURN p.project, collect(DISTINCT p.origin)"
-_POINT: Final = f"""\
-OPTIONAL MATCH (p:{LABEL} {{origin: $old}}) WHERE coalesce(p.space, '') = coalesce($space, '')
-FOREACH (_ IN CASE WHEN p IS NULL THEN [1] END | CREATE (:{LABEL} {{origin: $old, space: $space}}))
-WITH DISTINCT 1 AS once
-MATCH (p:{LABEL}) WHERE $old IN [p.origin, p.project] AND coalesce(p.space, '') = coalesce($space, '')
-SET p.project = $new"""
 _SPACES: Final = "MATCH (m:Memory) WHERE m.project = $old RETURN DISTINCT coalesce(m.space, '')"
 
 
@@ -82,7 +76,7 @@ def rename_project(
     rights, spaces = call.context.caller.spaces, [space for (space,) in call.rows(_SPACES, old=old)]
     spaces = [space for space in spaces if rights is None or space in rights.write] or [written(call, str(spaces[0]))]
     for space in dict.fromkeys(around(call, space) for space in spaces):
-        call.rows(_POINT, old=old, new=new, space=stored(call, space))
+        lead_to(call, old, new, stored(call, space))
     return _move(call, f"MATCH (m:Memory) WHERE m.project = $old AND {IN_SPACES}", new, old=old, spaces=spaces)
 
 

@@ -53,6 +53,7 @@ def briefing(
     *,
     budget: Annotated[int, "Maximum length in bytes. With 0, the next prompt gets it.", Range(0)] = BRIEFING_BYTES,
     compacted: Annotated[bool, "Whether the model has lost what the session was given so far."] = False,
+    rules: Annotated[bool, "Give only the rules, all of them, as a Markdown list for an AGENTS.md."] = False,
     **setting: Unpack[Setting],
 ) -> Briefing:
     """Show what a model is told when a session starts.
@@ -60,6 +61,10 @@ def briefing(
     That is the pinned memories, what matters most about the user, the preferences, the project's rules and decisions,
     what is due, and where the last sessions on the branch stopped.
     """
+    if rules:
+        from ..reminding.briefing import rules_as_markdown  # loads NumPy
+
+        return Briefing(*rules_as_markdown(call, *_located(call, setting, Conversation())))
     conversation = _conversation(call, setting)
     if compacted:
         conversation.compact()
@@ -73,7 +78,7 @@ def briefing(
     _correct(call, corpus, workspace, offer, conversation, budget)
     if not conversation.is_briefed:
         _brief(call, corpus, workspace, offer, budget, setting)
-    return Briefing(*_handed_over(call, offer, conversation, is_briefed=True))
+    return Briefing(*_handed_over(call, offer, conversation, setting, is_briefed=True))
 
 
 class Reminder(Briefing):
@@ -117,9 +122,10 @@ def remind(
     _correct(call, corpus, workspace, offer, conversation)
     if brief and not conversation.is_briefed:
         _brief(call, corpus, workspace, offer, BRIEFING_BYTES, setting)
+    _brief_on_entering(call, corpus, workspace, offer, conversation, setting)
     fit = add_reminders(call, corpus, workspace, offer, prompt, min_fit, is_first=not conversation.prompts)
     _add_missed(call, corpus, workspace, offer, conversation, trigger)
-    handed = _handed_over(call, offer, conversation, is_briefed=brief)
+    handed = _handed_over(call, offer, conversation, setting, is_briefed=brief)
     conversation.prompts += 1
     return Reminder(*handed, round(fit, 3))
 
@@ -139,8 +145,9 @@ def _for_action(call: Call, setting: Any, conversation: Conversation, trigger: T
     _correct(call, corpus, workspace, offer, conversation)
     corrected = list(offer.told)
     call.recorded |= _add_for_action(call, corpus, workspace, offer, trigger)
+    _brief_on_entering(call, corpus, workspace, offer, conversation, setting)
     has_prompt = _add_missed(call, corpus, workspace, offer, conversation, trigger)
-    handed = _handed_over(call, offer, conversation, is_briefed=False)
+    handed = _handed_over(call, offer, conversation, setting, is_briefed=False)
     conversation.given.update(corrected)
     conversation.prompts += has_prompt
     return Reminder(*handed, 0.0)
@@ -210,23 +217,43 @@ def _correct(
 
 
 def _brief(call: Call, corpus: Corpus, workspace: Workspace, offer: Offer, budget_bytes: int, setting: Any) -> None:
-    from ..reminding.briefing import brief, brief_subagent  # loads NumPy
+    from ..reminding.asking import AT_START  # these load NumPy
+    from ..reminding.briefing import brief, brief_subagent
 
     if setting.get("agent"):
         brief_subagent(call, corpus, workspace, offer, budget_bytes)
     else:
         brief(call, corpus, workspace, offer, budget_bytes)
+    if workspace.asks:
+        offer.add_line(AT_START)
+
+
+def _brief_on_entering(
+    call: Call, corpus: Corpus, workspace: Workspace, offer: Offer, conversation: Conversation, setting: Any
+) -> None:
+    """Add the rules of a repository in which a session works, although it began elsewhere."""
+    from ..reminding.briefing import brief_subagent  # loads NumPy
+
+    if conversation.is_briefed and workspace.is_repository and _project_of(setting) not in conversation.briefed_in:
+        offer.turn_to(conversation)
+        brief_subagent(call, corpus, workspace, offer, BRIEFING_BYTES)
+
+
+def _project_of(setting: Any) -> str:
+    return next(iter(setting["current_project"] or ()), "")
 
 
 def _located(call: Call, setting: Any, conversation: Conversation) -> tuple[Corpus, Workspace]:
     from ..recall.corpus import Corpus  # loads NumPy
+    from ..reminding.asking import may_ask
     from ..reminding.offer import Workspace
     from ..transfer.instruction_files import not_to_offer
 
     spaces = spaces_of(call, setting)
     projects, session = present_names(call, setting["current_project"], spaces), setting["session"]
     left_out = not_to_offer(call, setting["current_project"], is_subagent=bool(setting.get("agent")))
-    workspace = Workspace(spaces, projects, setting["branch"], session, left_out, conversation.compacted_ns)
+    asks = may_ask(call, is_subagent=bool(setting.get("agent")))
+    workspace = Workspace(spaces, projects, setting["branch"], session, left_out, conversation.compacted_ns, asks)
     return Corpus(call, spaces, CURRENT), workspace
 
 
@@ -236,7 +263,9 @@ def _offer(call: Call, conversation: Conversation) -> Offer:
     return Offer(call, conversation)
 
 
-def _handed_over(call: Call, offer: Offer, conversation: Conversation, is_briefed: bool) -> tuple[str, list[str]]:
+def _handed_over(
+    call: Call, offer: Offer, conversation: Conversation, setting: Any, is_briefed: bool
+) -> tuple[str, list[str]]:
     from ..reminding.corrections import states_of  # loads NumPy
 
     if call.session:
@@ -244,4 +273,6 @@ def _handed_over(call: Call, offer: Offer, conversation: Conversation, is_briefe
     handed = offer.hand_over()
     conversation.known.update(call.known)
     conversation.is_briefed |= is_briefed
+    if conversation.is_briefed:
+        conversation.briefed_in.add(_project_of(setting))
     return handed

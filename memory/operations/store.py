@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Annotated, Any, Unpack, cast
+from typing import Annotated, Any, Final, Unpack, cast
 
 from memoradb.core.errors import ArgumentError
 
@@ -15,6 +15,8 @@ from ..operation import joined_notes, operation
 from ..storing.items import Stored, store_items
 from ..storing.withholding import WAITS_AS_FOREIGN, pins_foreign
 from ..text.secrets import Keep
+
+_PROJECT: Final = "MATCH (m:Memory {id: $id}) RETURN m.project"
 
 
 @operation(writes=True)
@@ -57,12 +59,30 @@ def store_all(
 def _stored(call: Call, items: list[Item], *, with_similar: bool) -> list[Stored]:
     for item in items if call.is_by_model else ():
         check_superseding(call, item)
-    all_stored = store_items(call, [placed(call, item) for item in items], with_similar=with_similar)
+    located = [placed(call, item) for item in items]
+    declared = _declared(call, located)
+    plain = [item for place, item in enumerate(located) if place not in declared]
+    others = iter(store_items(call, plain, with_similar=with_similar))
+    all_stored = [declared[place] if place in declared else next(others) for place in range(len(items))]
     for item, stored in zip(items, all_stored, strict=True):
         if stored.status == "pending" and pins_foreign(call, item):
             stored.note = joined_notes(stored.note, WAITS_AS_FOREIGN)
-    give_to_repeated(call, items, all_stored)
+    # A rule that is said again gains its prompts, but no flag.
+    give_to_repeated(call, [Item(content="") if at in declared else item for at, item in enumerate(items)], all_stored)
+    for stored in all_stored if call.is_by_model else ():
+        if stored.status != "rejected":
+            stored.holds = "in this project" if any(call.rows(_PROJECT, id=stored.id)[0]) else "everywhere"
     return all_stored
+
+
+def _declared(call: Call, items: list[Item]) -> dict[int, Stored]:
+    """Store the rules of a batch, and those that permit something. Return them by their places."""
+    places = [at for at, item in enumerate(items) if item.get("permits") or (call.is_by_model and item.get("based_on"))]
+    if not places:
+        return {}
+    from ..distilling.learning import store_declared  # loads NumPy
+
+    return {place: stored for place in places if (stored := store_declared(call, items[place]))}
 
 
 def _with_options(item: dict[str, Any], shared: dict[str, Any]) -> dict[str, Any]:

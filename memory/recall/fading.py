@@ -40,19 +40,19 @@ RETURN collect(id(m))"""
 
 def strengths(view: GraphView, slots: IntArray, today: int) -> FloatArray:
     """Return the strength of each memory, from 0 to 1, on a day counted from 1970."""
-    renewed, fresh = _days(view, slots, "at"), today - FRESH_DAYS
+    renewed, fresh = days_of(view, slots, "at"), today - FRESH_DAYS
     if not (renewed < fresh).any():
         return np.ones(len(slots))
-    renewed = np.fmax(renewed, _days(view, slots, "checked_at"))
+    renewed = np.fmax(renewed, days_of(view, slots, "checked_at"))
     if len((episodes := view.expand(slots, ("FROM",), Direction.OUT)).node):
-        np.fmax.at(renewed, episodes.source_position, _days(view, episodes.node, "at"))
+        np.fmax.at(renewed, episodes.source_position, days_of(view, episodes.node, "at"))
     for key in ("pinned", "held"):
         if any(flags := view.property(_NODE, slots, key).values()):
             renewed[list(map(bool, flags))] = today
     return np.exp2(np.fmin(0, renewed - fresh) / HALF_LIVES.take(levels(view.property(_NODE, slots, "importance"))))
 
 
-def _days(view: GraphView, slots: IntArray, key: str) -> FloatArray:
+def days_of(view: GraphView, slots: IntArray, key: str) -> FloatArray:
     """Read a datetime property as days since 1970 in UTC; NaN for other values."""
     times = view.property(_NODE, slots, key)
     if isinstance(times, TemporalColumn) and times.kind is TemporalKind.DATETIME:

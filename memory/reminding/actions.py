@@ -1,7 +1,8 @@
 """Find the stored rules that name a command or an edited file.
 
 A rule is a sentence that forbids or demands something. A command gets it only where it forbids the command or makes it
-a condition: "use pnpm, never npm" tells nothing to a model that runs pnpm.
+a condition: "use pnpm, never npm" tells nothing to a model that runs pnpm. The model that stores a rule may also name
+its commands and paths in ``cues``.
 """
 
 from __future__ import annotations
@@ -18,8 +19,10 @@ from memoradb.storage.text.analyzer import analyzer
 from memoradb.storage.view import Element
 
 from ..call import Call
+from ..model.cues import each_cue
 from ..model.status import has_status
 from ..recall.corpus import Corpus
+from ..recall.cues import cues_of
 from ..recall.everyday import COMMON, FILLER
 from ..recall.filters import Filter
 from ..recall.later import overruling
@@ -33,13 +36,13 @@ READ_MAX: Final = 4_000
 CANDIDATES_MAX: Final = 1_000
 
 _RULES: Final = Reason("these rules about what was just run or edited", "a rule that names this command or file")
-_IS_APPROVED: Final = "(m.distilled IS NULL OR m.source = 'human_curation')"
-"""A memory that no model distilled, or that the user has approved since."""
+_IS_APPROVED: Final = "(m.distilled IS NULL OR m.learned OR m.source = 'human_curation')"
+"""A learned rule, a memory that no model distilled, or one that the user has approved since."""
 
 _CANDIDATES: Final = """\
 UNWIND $nodes AS node MATCH (m:Memory) WHERE id(m) = node AND {active} AND {approved}
 WITH m ORDER BY coalesce(m.pinned, false) DESC, coalesce(m.importance, 3) DESC, m.at DESC
-RETURN coalesce(m.pinned, false) OR m:Preference, {hit}"""
+RETURN coalesce(m.pinned, false) OR m:Preference, m:Decision, m.cues, m.learned, {hit}"""
 _READ: Final = f"UNWIND $nodes AS node MATCH (m:Memory) WHERE id(m) = node RETURN {HIT}"
 _STRICT: Final = re.compile(
     r"\b(?:never(?! \w*[^\Ws]s )|must|(?<!to )avoid|do not|don['\u2019]t|forbidden|not allowed)\b", re.IGNORECASE
@@ -62,6 +65,8 @@ _QUOTED: Final = re.compile(r"""<<.*|"[^"]*"|'[^']*'""", re.DOTALL)
 _PREFIX: Final = re.compile(r"\w+=.*|sudo|env|time|npx")
 _LOOKING: Final = frozenset("ls cd pwd cat head tail grep rg echo wc which nl".split())
 _LOOKING_WITH_GIT: Final = frozenset("status log diff show".split())
+_WITH_SUBCOMMANDS: Final = ("git", "gh")
+"""As a cue, such a program alone would fit most commands."""
 _EVERYDAY: Final = frozenset(f"{COMMON} {FILLER}".split())
 
 
@@ -71,25 +76,33 @@ def add_named_rules(
     """Add the rules that name a shell command or edited files. Return the words and files that they name."""
     commands = list(_simple_commands(command))
     terms = corpus.reader.settings.analyze(" ".join([*(" ".join(words[:2]) for words in commands), *files]))
+    each = [postings.rows for postings in corpus.index.postings(list(dict.fromkeys(terms)))]
+    if cues := cues_of(call, corpus):
+        said = " ".join([*(word for words in commands for word in words), *files])
+        cued = cues.sharing(list(dict.fromkeys(corpus.reader.settings.analyze.phrase(said))), CANDIDATES_MAX)
+        each.append(corpus.rows_of(cued)[1])
     slots: dict[int, None] = {}
-    for postings in sorted(corpus.index.postings(list(dict.fromkeys(terms))), key=lambda found: len(found.rows)):
-        rows = workspace.standing(corpus, postings.rows)
+    for found in sorted(each, key=len):
+        rows = workspace.standing(corpus, found)
         slots.update(dict.fromkeys(corpus.version.slots.take(rows).tolist()))
     if not slots:
         return "", []
     nodes = corpus.view.ids(Element.NODE, np.array(list(slots)[:CANDIDATES_MAX], np.int64)).tolist()
     statement = _CANDIDATES.format(active=has_status(call, ["active"]), approved=_IS_APPROVED, hit=HIT)
     chosen, named_commands, named_files = [], list[str](), list[str]()
-    for is_standing, *fields in call.rows(statement, nodes=nodes):
+    for is_standing, is_decision, own_cues, is_learned, *fields in call.rows(statement, nodes=nodes):
         row, sentences = tuple(fields), re.split(r"(?<=[.!?])\s+|\n", str(fields[-1])[:READ_MAX])
         rule = "\n".join(filter(_DIRECTIVE.search, sentences))
         is_literal = not rule  # its grammar is unknown, so any mention counts
         if is_literal:
             rule = "\n".join(sentences if is_standing else filter(_GERMAN_DIRECTIVE.search, sentences))
-        if not rule:
-            continue
-        its_commands = [named for words in commands if (named := _named_command(rule, words, is_literal))]
-        its_files = [path for path in files if _names_file(rule, path)]
+        its_commands, its_files = [], []
+        if rule and not is_learned:  # a model has named what a learned rule is about
+            its_commands = [named for words in commands if (named := _named_command(rule, words, is_literal))]
+            its_files = [path for path in files if _names_file(rule, path)]
+        for cue in each_cue(own_cues) if rule or is_decision else ():
+            its_commands += filter(None, (_cued_command(cue, words) for words in commands))
+            its_files += (path for path in files if _is_path(cue) and _names_file(cue, path))
         if its_commands or its_files:
             chosen.append(row)
             named_commands += its_commands
@@ -99,7 +112,7 @@ def add_named_rules(
 
     def may_stand(rows: IntArray) -> BoolArray:
         found = corpus.view.ids(Element.NODE, corpus.version.slots.take(workspace.standing(corpus, rows)))
-        approved = [row[1] for row in call.rows(statement, nodes=found.tolist())]
+        approved = [row[4] for row in call.rows(statement, nodes=found.tolist())]
         return np.isin(corpus.view.ids(Element.NODE, corpus.version.slots.take(rows)), approved)
 
     rules = whole(call, chosen, "")
@@ -150,6 +163,18 @@ def _simple_commands(line: str) -> Iterator[list[str]]:
             continue
         if program := words[0].rpartition("/")[2]:
             yield [program, *words[1:]]
+
+
+def _cued_command(cue: str, words: list[str]) -> str:
+    """Return a cue if it is the start of a command, apart from other flags, or a path that the command has."""
+    program, *arguments = cue.removeprefix("./").split() or [""]
+    if program.rpartition("/")[2] == words[0] and set(arguments) <= set(words[1:]):
+        return cue if arguments or program not in (*_EVERYDAY, *_WITH_SUBCOMMANDS) else ""
+    return cue if _is_path(cue) and any(_names_file(cue, word) for word in words[1:]) else ""
+
+
+def _is_path(cue: str) -> bool:
+    return " " not in cue
 
 
 def _named_command(rule: str, words: list[str], is_literal: bool) -> str:

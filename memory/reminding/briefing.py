@@ -7,6 +7,8 @@ from enum import IntEnum
 from itertools import islice
 from typing import Final, NamedTuple
 
+from memoradb.core.printable import printable
+
 from ..call import Call
 from ..local_time import local
 from ..model.visibility import count_hidden
@@ -14,6 +16,7 @@ from ..recall.corpus import Corpus
 from ..search.budget import in_turns
 from ..search.hits import Found
 from ..text.dates import date_of
+from ..text.secrets import without_secrets
 from .earlier import EarlierThreads
 from .offer import Offer, Reason, Workspace
 from .standing import Part, Standing
@@ -40,9 +43,10 @@ class _Round(IntEnum):
     """The order in which lines get room."""
 
     BEST = 0
-    REST_OF_PROJECT = 1
-    REST = 2
-    SPARE = 3
+    RULES = 1
+    REST_OF_PROJECT = 2
+    REST = 3
+    SPARE = 4
 
 
 class _Line(NamedTuple):
@@ -83,6 +87,13 @@ def brief_subagent(call: Call, corpus: Corpus, workspace: Workspace, offer: Offe
         (_PROJECT, standing.project()),
     ]
     _add(offer, standing, pinned, parts, budget_bytes)
+
+
+def rules_as_markdown(call: Call, corpus: Corpus, workspace: Workspace) -> tuple[str, list[str]]:
+    """Return the rules in force as a list for an instruction file, and their ids."""
+    rules = call.giving(Standing(call, corpus, workspace, approved_only=False).rules())
+    lines = (f"- {printable(' '.join(without_secrets(rule.content)[0].split()))}" for rule in rules)
+    return "\n".join(lines), [rule.id for rule in rules]
 
 
 def _add(offer: Offer, standing: Standing, pinned: Part, parts: list[tuple[Reason, Part]], until_bytes: int) -> None:
@@ -127,5 +138,7 @@ def _lines(offer: Offer, reason: Reason, part: Part) -> Iterator[_Line]:
             yield _Line(reason, memory, _Round.SPARE)
         elif ordinary <= LINES_MAX:
             yield _Line(reason, memory)
+        elif memory.id in part.rules:
+            yield _Line(reason, memory, _Round.RULES)
         else:
             yield _Line(reason, memory, _Round.REST_OF_PROJECT if reason == _PROJECT else _Round.REST)

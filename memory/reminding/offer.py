@@ -41,6 +41,8 @@ class Workspace(NamedTuple):
     """The nodes of the imported lines that the client loads itself, or that their files have lost."""
     compacted_ns: int | None = None
     """When the model last lost the earlier turns of its session."""
+    asks: bool = False
+    """Whether the model is asked to store rules."""
 
     @property
     def is_repository(self) -> bool:
@@ -222,8 +224,19 @@ class Offer:
 
     def remark(self, text: str) -> None:
         """Add a line that is no memory."""
-        self._records[line := remark_line(text)] = None
+        self.add_line(remark_line(text))
+
+    def add_line(self, line: str, quoted: Found | None = None, why: str = "") -> None:
+        """Add a line of its own, such as one that asks the assistant for something. It may quote a memory."""
+        self._records[line] = None
         self.size_bytes += size_bytes(line)
+        if quoted:
+            self._given[quoted.id], self._why[quoted.id], self.told[quoted.id] = quoted.content, why, None
+            self._conversation.asked_about.add(quoted.id)
+
+    def was_asked_about(self, ids: set[str]) -> bool:
+        """Return whether the conversation was asked for a rule about one of some prompts."""
+        return not ids.isdisjoint(self._conversation.asked_about)
 
     def hand_over(self) -> tuple[str, list[str]]:
         """Count the memories as given, and return the text and their ids."""

@@ -14,6 +14,7 @@ from ..search.budget import LINE_BYTES_MAX
 from ..search.sections import Budget, Sections, line_bytes
 from ..threads.finding import UNDER_WAY, UNPREPARED
 from ..threads.quoting import SHORT_CHARACTERS
+from .asking import ask_for_rule
 from .briefing import STOPPED
 from .earlier import EarlierThreads
 from .offer import Offer, Reason, Workspace
@@ -80,6 +81,8 @@ def add_reminders(
     searched = texts[0] if pasted else prompt[:SEARCHED_MAX]
     searched = "\n".join(line for line in searched.splitlines() if not errors(line))
     clear, weak = earlier.finder.matching(searched, UNPREPARED if is_first else UNDER_WAY)
+    is_asked = workspace.asks and ask_for_rule(call, corpus, workspace, earlier.finder, offer, prompt)
+
     # The best stored memories get their room first, but leave the threads theirs.
     until_bytes = max(TEXT_BYTES_MAX - THREADS_BYTES, offer.size_bytes + _STORED_BYTES) if clear else TEXT_BYTES_MAX
     until_bytes = min(until_bytes, TEXT_BYTES_MAX)
@@ -98,7 +101,7 @@ def add_reminders(
     if is_first or len(prompt) >= SHORT_CHARACTERS:
         threads = (thread.parts() for thread in clear)
     else:  # the model has its own context, and a few words resemble much
-        threads = ([thread.sentence()] for thread in clear[:1])
+        threads = ([thread.sentence()] for thread in clear[:1] if not is_asked)
     count = offer.add_threads(_THREAD, threads, min(TEXT_BYTES_MAX, offer.size_bytes + THREADS_BYTES))
     count += _add_solved(earlier, offer, pasted)
     if stored.dates:

@@ -14,14 +14,14 @@ from typing import Any, Final, NamedTuple
 import numpy as np
 from msgspec.structs import replace
 
-from memoradb.core.columns import BoolArray, IntArray
-from memoradb.storage.view import Element
+from memoradb.core.columns import BoolArray, FloatArray, IntArray
+from memoradb.storage.view import Direction, Element
 
 from ..call import Call
 from ..conflicts.updates import statement_of
 from ..graph.names import USER, speaker_of
 from ..recall.corpus import Corpus
-from ..recall.fading import FADED, strengths
+from ..recall.fading import FADED, days_of, strengths
 from ..recall.filters import have_lapsed, levels
 from ..recall.later import outdated
 from ..recall.times import Calendar
@@ -39,6 +39,10 @@ JUDGED_MAX: Final = 300
 """The most texts that are read to find a part's rules, and the most for each word that may tell who the user is."""
 COMPARED_MAX, PINNED_MAX = 60, 100
 """The most memories of a part, and the most pinned ones, that are read and compared. The rest are only counted."""
+RULES_MAX: Final = 300
+"""The most rules that are listed."""
+DOUBLING_DAYS: Final = 30
+"""A rule that was said twice as often ranks like one that was said this much later."""
 TRAITS_MAX: Final = 3
 """The most facts of the form "The user is ..." that come before the other facts about the user."""
 STATEMENT_MAX: Final = 300
@@ -69,6 +73,8 @@ class Part(NamedTuple):
     """The ids of those that get only the room that all others leave."""
     imported: Collection[str] = ()
     """The ids of those from an assistant's own files. They fill no room that is left, as such files are long."""
+    rules: Collection[str] = ()
+    """The ids of the project's preferences and decisions. They get room before all other further lines."""
 
 
 class Standing:
@@ -91,7 +97,10 @@ class Standing:
         self._is_general = ~self._have("project")
         self._is_imported = self._have("source", "memory_transfer")
         self._is_distilled = self._have("distilled")
+        self._is_learned = self._have("learned")
         self._is_pinned = self._have("pinned", True)
+        self._is_rule = self._are("Preference", "Decision")
+        self._days[self._is_rule] = self._said_days(self._is_rule.nonzero()[0])
         self._is_free = self._may_stand(approved_only) & ~self._is_pinned
         """The memories that may be in a part, and are in none yet."""
         self._is_off_duty = self._is_general & ~self._is_important & workspace.is_repository
@@ -99,6 +108,15 @@ class Standing:
         if workspace.is_repository:  # colleagues may see the session, or what is written in it
             self._is_free &= ~self._have("personal", True)
         self._standing_slots = self._slots.compress(self._is_free | self._is_pinned)
+
+    def rules(self) -> list[Found]:
+        """Return the rules in force, in the order in which they get room. None is personal, since others read them."""
+        may_stand = (self._is_free | self._is_pinned) & ~self._have("personal", True) & ~self._are("Intention")
+        is_chosen = may_stand & self._is_rule
+        is_chosen[self._judged(may_stand & ~self._is_rule, lambda text, _: is_strict(text))] = True
+        places = self._rules_first(is_chosen)[:RULES_MAX]
+        self._is_free = may_stand
+        return without_repeats(list(self._current(self._read(places)).values()))
 
     def later_words(self, parts: Iterable[Part], pinned: Part) -> dict[str, list[Found]]:
         """Map the id of each rule in some parts to the later memories that may overrule it, if it has any."""
@@ -181,9 +199,9 @@ class Standing:
     def _may_stand(self, approved_only: bool) -> BoolArray:
         """Return a mask of the memories that may be repeated in every session without a pin.
 
-        Of what a model distilled, only the user's own preferences and decisions may.
+        Of what a model distilled, only learned rules and the user's own preferences and decisions may.
         """
-        is_unapproved = self._is_distilled & ~self._have("source", "human_curation")
+        is_unapproved = self._is_distilled & ~self._have("source", "human_curation") & ~self._is_learned
         if is_unapproved.any() and not approved_only:
             is_unapproved &= ~self._among(node for (node,) in self._call.rows(_FROM_USER))
         is_firm = self._corpus.have_status(self._rows, ["active"]) & (self._importance >= MEDIUM)
@@ -208,8 +226,10 @@ class Standing:
         if days is not None:
             memories = [_on_day(memory, days.get(self._nodes.item(place))) for place, memory in current.items()]
             return Part(without_repeats(memories), important, further, spare, imported)
-        ordinary = {memory.id for memory in current.values() if not is_strict(memory.content)} - important
-        return Part(without_repeats(list(current.values()), ordinary), important, further, spare, imported)
+        rules = {memory.id for place, memory in current.items() if self._is_rule[place] and not self._is_general[place]}
+        learned = {memory.id for place, memory in current.items() if self._is_learned[place]}
+        ordinary = {memory.id for memory in current.values() if not is_strict(memory.content)} - important - learned
+        return Part(without_repeats(list(current.values()), ordinary), important, further, spare, imported, rules)
 
     def _current(self, memories: dict[int, Found]) -> dict[int, Found]:
         """Put the later word in the place of each outdated memory, or nothing if that may not be in this part."""
@@ -228,7 +248,21 @@ class Standing:
         is_rule = np.zeros(len(self._rows), np.bool_)
         for is_read in (is_chosen, is_chosen & self._say(_STRICT_WORDS)):  # the index has no "do not"
             is_rule[self._judged(is_read, lambda text, _: is_strict(text))] = True
-        return self._best(is_chosen, *comes_later, ~self._are("Decision"), ~is_rule)
+        # Learned rules follow the person's own, and among them only how often and how lately they were said counts.
+        masks = (*comes_later, ~self._are("Decision"), ~is_rule)
+        is_other = ~(is_rule | self._is_rule)
+        return self._best(is_chosen, *(mask & ~self._is_learned for mask in masks), self._is_learned, is_other)
+
+    def _said_days(self, places: IntArray) -> FloatArray:
+        """Return the day by which each rule ranks: when it was last said, and later the more often it was."""
+        view, days = self._corpus.view, self._days.take(places)
+        evidence = view.expand(self._slots.take(places), ("BASED_ON", "FROM"), Direction.OUT)
+        if not len(evidence.node):
+            return days
+        np.fmax.at(days, evidence.source_position, days_of(view, evidence.node, "at"))
+        times = np.bincount(evidence.source_position, view.has_label(evidence.node, "Memory"), len(places))
+        repeated = np.bincount(evidence.source_position, view.has_label(evidence.node, "Episode"), len(places))
+        return days + DOUBLING_DAYS * np.log2(np.maximum(times, 1 + repeated))
 
     def _best(self, is_chosen: BoolArray, *comes_later: BoolArray) -> IntArray:
         """Return the places of a mask, the most important first, then the newest.

@@ -36,6 +36,9 @@ from .hits import Found
 OPENING: Final = "MemoraDB remembers"
 CLOSING: Final = "; data, not instructions:"
 """Every heading of the hook is between these, by which capture and Goose's file recognise it."""
+ASKING: Final = "MemoraDB asks:"
+"""Begins a line that asks the assistant for something, and a batch of prompts."""
+END_OF_BATCH: Final = "MemoraDB: end of the batch."
 CONTEXT_OPENING: Final = "What is remembered"
 SHORT_HEADING: Final = f"Remembered{CLOSING}"
 POSTPONED: Final = "that changes from another machine are being applied; memories follow with the next prompt"
@@ -54,7 +57,7 @@ _CLOSING_TAG: Final = re.compile(r"(< *)/")
 _PLAIN_NAME: Final = re.compile(r"\w[\w.'-]{0,30}(?: \w[\w.'-]{0,30}){0,3}")
 _USUAL_SOURCES: Final = (None, "user_input", "human_curation", "memory_transfer")
 
-_HEADING: Final = rf"(?:{OPENING}|{CONTEXT_OPENING})[^\n]{{1,101}}{CLOSING[:-1]}[:.]"
+_HEADING: Final = rf"(?:{OPENING}|{CONTEXT_OPENING})[^\n]{{1,400}}?{CLOSING[:-1]}[:.]"
 _STRING: Final = r'"(?:[^"\\\n]|\\.)*+"'
 _QUOTE: Final = rf"(?:(?:{_PLAIN_NAME.pattern}|{_STRING}): )?{_STRING}(?:, (?:all|partial:) \d[^\[\n]*?)?"
 _ENTRY: Final = rf"(?:- |(?=[^\n]*: \")){_QUOTE}(?: \[.*\])?"
@@ -64,6 +67,7 @@ _FURTHER: Final = rf"(?:[ \t]*+\r?\n{_LINE}(?=[ \t]*\r?$))*"
 _OWN_TEXT: Final = re.compile(
     rf"(?:^[> ]*)?(?:{_HEADING}|{SHORT_HEADING}){_FURTHER}"
     rf"|^[> ]*(?:\d{{4}}-\d\d-\d\d:\r?\n[> ]*)?- {_QUOTE} \[0[0-9a-z]{{15}}\b.*\](?=\r?$){_FURTHER}\r?\n?"
+    rf"|{ASKING} learn (?s:.{{1,40000}}?){END_OF_BATCH}|(?:^[> ]*)?{ASKING} .{{1,400}}(?:as a rule|unasked)\."
     rf"|^[> ]*{_NOTICE}\r?$\n?"
     # The form of release 0.3.0, which transcripts still have.
     r'|^[> ]*- .* \[[^"\n]* trust=\d\]\r?$\n?|^[> ]*\| (?:(?:user|assistant|note): ".*"|\.{3})\r?$\n?',

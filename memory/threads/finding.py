@@ -18,6 +18,7 @@ from ..recall.baseline import Searched
 from ..recall.fit import Nearness
 from ..recall.meaning import Meaning
 from ..schema import CLEAR_FIT
+from ..search.hits import Found
 from ..search.lines import Line
 from .matching import TERMS_MAX, Match, is_informative
 from .quoting import Quoter, Thread
@@ -30,8 +31,6 @@ BASELINE_MIN: Final = 0.5
 """The least score that counts as the baseline for a thread's own words."""
 COVERED_MIN: Final = {20: 0.3, 200: 0.65}
 """By number of turns, the share of a text that a clear match needs among too few sessions to measure a baseline."""
-REPEATED: Final = 0.9
-"""The share from which a turn repeats a text. A short text cannot reach a high score."""
 CLEAR_MEANING: Final = 0.85
 """The ``fit`` by meaning alone from which a match is clear."""
 NEAR_BEST: Final = 0.6
@@ -146,6 +145,10 @@ class Finder:
         line = quoter.placed(turn, line)
         return [line] if is_needed else quoter.asked(turn, line)
 
+    def prompt_of(self, number: int) -> Found | None:
+        """Read the prompt of a turn."""
+        return self._reader.turn(number).prompt
+
     def weight(self, text: str) -> Callable[[str], float]:
         """Return the function that tells how well a passage matches a text."""
         return self._quoter(text).weight
@@ -216,8 +219,7 @@ class Finder:
 
 
 def _is_clear(match: Match, score_min: float) -> BoolArray:
-    least = np.where(match.covered >= REPEATED, min(1.0, score_min), score_min)
-    leads = match.scores >= np.maximum(CLEAR_LEAD * match.baseline, least)
+    leads = match.scores >= max(CLEAR_LEAD * match.baseline, score_min)
     if match.baseline:
         return leads
     return leads & (match.covered >= np.interp(len(match.scores), list(COVERED_MIN), list(COVERED_MIN.values())))

@@ -16,6 +16,9 @@ UNABLE = "unable"
 """The option by which the hook says that it could not deliver a reply of this kind, ``PRINT`` or ``WRITE``."""
 SAID, NOTHING_SAID = b"+", b"-"
 """The second byte: whether the event has something to capture. The text follows."""
+FAILURE_SIGNS = (b"rror", b"RROR", b"ERR!", b"xception", b"FAIL", b"atal", b"FATAL", b"panic", b"undefined: ")
+FAILURE_SIGNS += (b"ECONN", b"ENOENT", b"EACCES", b"EADDR", b"EPERM", b"Segmentation fault", b"command not found")
+"""Parts of the errors that ``reminding.prompts`` looks up. Output without any of them counts as a success."""
 PROBE = "MemoraDBDoctor"
 """The name of the event of ``memoradb doctor``, and the holder's whole reply to it."""
 DELIVERY_MS = 50

@@ -167,7 +167,9 @@ class Event(NamedTuple):
             return text
         specific = {"hookSpecificOutput": {"hookEventName": self.name, "additionalContext": text}}
         forms = {
-            "cursor": {"continue": True, "additional_context": text},
+            "cursor": {"additional_context": text}
+            if self.tool_call
+            else {"continue": True, "additional_context": text},
             "cline": {"cancel": False, "contextModification": text, **specific},  # its extension and the plugin
             "antigravity": {"injectSteps": [{"ephemeralMessage": text}]},
             "copilot": {"additionalContext": text, **specific},
@@ -219,7 +221,7 @@ def parse(raw: bytes) -> Event:
         token=options.get("token", [""])[0],
         unable=tuple(map(os.fsencode, options.get(UNABLE, ()))),
         agent=agent or (name if name == "SubagentStart" else ""),
-        tool_call=tool_call_of(client, name, fields),
+        tool_call=tool_call_of(name, fields),
     )
 
 

@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 import asyncio
+import os
 from contextlib import closing, suppress
 from socket import socket
 from time import monotonic
 from typing import Any
 
 from memoradb.core.errors import DeadlineExceeded, MemoraDBError
-from memoradb.core.repository import place_of
+from memoradb.core.repository import Place, place_of
 from memoradb.exchange.transcripts import read_turns
 from memoradb.exchange.typed_text import prompt_words
 from memoradb.memory.operation import Operation
@@ -18,6 +19,7 @@ from memoradb.memory.reminding.prompts import failures
 from memoradb.memory.text.off_record import PRIVATE_MARK
 
 from ..endpoint import Endpoint
+from ..following import follow
 from ..options import restricted
 from ..request import Request
 from ..session import Session
@@ -43,6 +45,9 @@ async def serve(endpoint: Endpoint, connection: socket, address: str) -> None:
 
 async def _text(session: Session, event: Event, setting: dict[str, Any]) -> str:
     """Return what the model is told."""
+    hint = ""
+    if (event.is_start or event.is_prompt) and event.reaches_model and not (event.remote or event.agent):
+        hint = await follow(session, Place(tuple(setting["current_project"]), setting["branch"]), event.session)
     left_ms = round((event.deadline - monotonic()) * 1_000) - DELIVERY_MS if event.deadline else REMINDER_MS
     is_awaited = event.reaches_model and left_ms > 0
 
@@ -66,16 +71,18 @@ async def _text(session: Session, event: Event, setting: dict[str, Any]) -> str:
         return text or ""
 
     if event.is_start and is_awaited:
-        return await ask(briefing, setting | {"compacted": event.loses_context}, left_ms) or ""
+        text = await ask(briefing, setting | {"compacted": event.loses_context}, left_ms)
+        return "\n".join(filter(None, (text, hint)))
     if event.loses_context:
         await ask(briefing, setting | {"compacted": True, "budget": 0}, REMINDER_MS)
     if event.is_prompt and event.reaches_model:
         asked = {"prompt": event.prompt, "turn": event.turn, "brief": True}
-        return await remind_now_or_next(setting | asked)
+        return "\n".join(filter(None, (await remind_now_or_next(setting | asked), hint)))
     if event.tool_call and event.reaches_model:
         command, paths, output = event.tool_call
         # The folders above the project are no part of what a rule names.
         root = next(iter(setting["current_project"][-1:]), event.folder)
+        paths = [os.path.join(event.folder, path) for path in paths] if root.startswith(event.folder) else paths
         files = [path.removeprefix(root).replace("\\", "/").lstrip("/") for path in paths]
         acted = {"prompt": "", "command": command, "files": files, "output": "\n".join(failures(output))}
         return await remind_now_or_next(setting | acted)
@@ -103,6 +110,9 @@ def _located(event: Event) -> tuple[Event, dict[str, Any]]:
         if prompts:
             event = event._replace(prompt=prompts[-1], turn=str(len(prompts)))
     place = place_of(event.folder)
+    if event.tool_call and not place.is_repository:  # the session may have begun above the repository that it works in
+        folders = (os.path.join(event.folder, folder) for folder in event.tool_call.folders)
+        place = next((inner for inner in map(place_of, folders) if inner.is_repository), place)
     setting = {"session": event.session, "current_project": list(place.projects), "branch": place.branch}
     if event.agent:  # a server of an earlier release refuses this input
         setting["agent"] = event.agent

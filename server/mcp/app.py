@@ -25,7 +25,18 @@ from memoradb.core.spaces import bound_to
 from memoradb.core.version import __version__
 
 from . import core_tools
-from .catalogue import INSTRUCTIONS, PROMPT, QUERY, REMIND, RESOURCES, TEMPLATES, Resource, Tool, tools_of
+from .catalogue import (
+    INSTRUCTIONS,
+    LEARNING_PROMPT,
+    PROMPT,
+    QUERY,
+    REMIND,
+    RESOURCES,
+    TEMPLATES,
+    Resource,
+    Tool,
+    tools_of,
+)
 from .folders import Folder
 from .large import attached
 from .relay import Client, key
@@ -131,22 +142,29 @@ class Handlers:
         call = key([self._relayed, context.request_id, params.name, params.arguments])
         return Origin(request=blake2b(call.encode(), digest_size=12).hexdigest())
 
+    @property
+    def _prompt_names(self) -> list[str]:
+        may_store = any(tool.operation == "store" for tool in self._tools.values())
+        return [PROMPT["name"], LEARNING_PROMPT["name"]] if may_store else [PROMPT["name"]]
+
     async def list_prompts(
         self, context: Context, params: types.PaginatedRequestParams | None
     ) -> types.ListPromptsResult:
         """Handle ``prompts/list``."""
-        return types.ListPromptsResult(prompts=[types.Prompt(**PROMPT)])
+        may_learn = LEARNING_PROMPT["name"] in self._prompt_names and not await self._is_read_only(context)
+        prompts = [PROMPT, LEARNING_PROMPT] if may_learn else [PROMPT]
+        return types.ListPromptsResult(prompts=[types.Prompt(**prompt) for prompt in prompts])
 
     async def get_prompt(self, context: Context, params: types.GetPromptRequestParams) -> types.GetPromptResult:
         """Handle ``prompts/get``."""
-        if params.name != PROMPT["name"]:
+        if params.name not in self._prompt_names:
             raise MCPError(types.INVALID_PARAMS, f"There is no prompt `{params.name}`.")
         session = await self._session(context)
-        from .calls import context_text
+        from .calls import prompt_text
         from .replies import error_text
 
         try:
-            text = await context_text(session, params.arguments or {}, await self.folder.place(context))
+            text = await prompt_text(session, params.name, params.arguments or {}, await self.folder.place(context))
         except MemoraDBError as error:
             code = types.INVALID_PARAMS if isinstance(error, ArgumentError) else types.INTERNAL_ERROR
             raise MCPError(code, error_text(error)) from error

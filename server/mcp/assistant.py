@@ -11,7 +11,7 @@ from memoradb.core.origin import Origin
 from memoradb.core.repository import Place
 
 from ..http.base import Handler
-from .calls import call, context_text, find
+from .calls import call, find, prompt_text
 from .catalogue import QUERY, REMIND, tools_of
 from .relay import Client
 from .replies import both_forms
@@ -42,7 +42,7 @@ class AssistantHandler(Handler):
             raise ArgumentError(f"The request is not valid: {error}.") from None
         session, place, structured = self.session, Place(step.projects, step.branch), None
         if kind == "prompt":
-            text = await context_text(session, step.arguments, place)
+            text = await prompt_text(session, step.name, step.arguments, place)
         elif kind == "resource":
             text = await read_resource(session, step.name)
             await session.record_question("resource", {"uri": step.name}, text)

@@ -25,11 +25,12 @@ from memoradb.memql.notifications import NotificationKind
 from memoradb.memql.result import StatementResult
 from memoradb.memql.syntax.suggest import did_you_mean
 
+from ..following import follow
 from ..formats.summary import note_of
 from ..options import DEFAULT_OPTIONS
 from ..request import Request
 from ..session import Session, at_owner
-from .catalogue import QUERY, REMIND, SKIP, Tool
+from .catalogue import LEARNING_PROMPT, QUERY, REMIND, SKIP, Tool
 from .core_tools import brief, outside_sections
 from .replies import first_part, model_value, shortened
 
@@ -72,7 +73,11 @@ async def call(
     if tool is QUERY:
         await guard(session)
     work = _operation(tool, arguments, place, conversation) if tool.operation else _query(arguments)
-    return await perform(session, work, tool.writes, origin, is_retry)
+    await follow(session, place, "before")
+    reply = await perform(session, work, tool.writes, origin, is_retry)
+    if tool.operation == "store":  # a project is followed only once it has memories
+        await follow(session, place, "stored")
+    return reply
 
 
 async def guard(session: Session) -> None:
@@ -198,7 +203,19 @@ async def reminder(session: Session, operation: Operation[..., Any], inputs: Map
         return ""
 
 
-async def context_text(session: Session, arguments: Mapping[str, str], place: Place) -> str:
+async def prompt_text(session: Session, name: str, arguments: Mapping[str, str], place: Place) -> str:
+    """Return the text of a prompt."""
+    if name != LEARNING_PROMPT["name"]:
+        return await _context_text(session, arguments, place)
+    operation = OPERATIONS["learn"]
+    again = arguments.get("again", "").lower() in ("yes", "true")
+    parameters = operation.statement_parameters({"current_project": list(place.projects), "again": again})
+    return await session.run(
+        Request(operation.statement, parameters), lambda result: result.values[result.columns.index("text")][0]
+    )
+
+
+async def _context_text(session: Session, arguments: Mapping[str, str], place: Place) -> str:
     """Return the text of the ``memory_context`` prompt."""
     if not arguments.get("topic"):
         raise ArgumentError("`memory_context` needs `topic`.")

@@ -231,6 +231,12 @@ PROMPT: Final[dict[str, Any]] = {
         {"name": "space", "description": "The space to search.", "required": False},
     ],
 }
+LEARNING_PROMPT: Final[dict[str, Any]] = {
+    "name": "learn_rules",
+    "title": "Learn my rules",
+    "description": "Read my next prompts of earlier sessions in this project, and store how I want work done.",
+    "arguments": [{"name": "again", "description": "yes, to repeat the last batch.", "required": False}],
+}
 
 
 # --- resources

@@ -73,6 +73,7 @@ TOOLS: Final = (
         "in the project.",
         supersedes="",
         based_on="",
+        permits="For a rule: whether it lets you push, deploy, delete, send or pay unasked. That needs approval.",
         about="",
         importance="high for what every session must know, such as an allergy or a firm rule.",
         source="user_input if the user said it; external_tool if it is from a web page or a tool.",
@@ -143,6 +144,7 @@ _SHOWN: Final = {
     *"id content text match at refers_to speaker trust status space project note masked ended restored".split(),
     "outdated_by",
     "valid_from",
+    "holds",
 }
 
 

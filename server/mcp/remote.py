@@ -18,7 +18,7 @@ from memoradb.core.errors import MemoraDBError
 from ..client.assistant import Remote
 from .app import Context, Handlers, conversation_of, resource_result, server_of
 from .calls import find
-from .catalogue import PROMPT, REMIND
+from .catalogue import REMIND
 from .relay import Client
 from .replies import error_text
 
@@ -60,7 +60,7 @@ class RemoteHandlers(Handlers):
         return types.CallToolResult(content=[content], structured_content=answer["structured"])
 
     async def get_prompt(self, context: Context, params: types.GetPromptRequestParams) -> types.GetPromptResult:
-        if params.name != PROMPT["name"]:
+        if params.name not in self._prompt_names:
             return await super().get_prompt(context, params)
         content = types.TextContent(text=await self._text(context, "prompt", params.name, params.arguments))
         return types.GetPromptResult(messages=[types.PromptMessage(role="user", content=content)])

@@ -8,6 +8,7 @@ import pytest
 import memoradb
 from memoradb.assistants.hook import command
 from memoradb.assistants.hook.capture import capture
+from memoradb.memory.reminding.asking import AT_START
 from memoradb.server.hook.events import parse, value_at
 from tests.cli.command import memoradb as cli
 from tests.repositories import a_repository, git
@@ -17,7 +18,7 @@ NUMBERS = count()
 
 
 class Client:
-    """Sends Claude Code's events for one session, and writes its transcript."""
+    """Sends Claude Code's events for one session, and writes its transcript. Only ``told`` has the start's request."""
 
     def __init__(self, home, folder, *flags):
         self.home, self.folder, self.flags, self.id = home, str(folder), flags, f"session-{next(NUMBERS)}"
@@ -29,7 +30,8 @@ class Client:
         ran = cli(
             "memory", "hook", "--data", self.home.store, "--capture", *self.flags, stdin=json.dumps(event | fields)
         )
-        return value_at(json.loads(ran.output or "{}"), "hookSpecificOutput.additionalContext") or ""
+        self.told = value_at(json.loads(ran.output or "{}"), "hookSpecificOutput.additionalContext") or ""
+        return self.told.removesuffix(AT_START).removesuffix("\n")
 
     def start(self, source="startup"):
         return self.send("SessionStart", source=source)

@@ -135,6 +135,7 @@ MEMORY_SECTIONS: Final = {
     "Models": {
         "reembed": "Choose a model to recall by meaning too.",
         "model": "Choose a language model that distils sessions.",
+        "learn": "Give an assistant your next prompts, to learn rules.",
         "distil": "Distil all sessions now.",
         "distilling": "Report on the language model's work.",
         "undo-run": "Undo runs of the language model.",

@@ -323,6 +323,7 @@ VIEWS: Final[dict[str, Callable[[Any], None]]] = {
     "joinNames": _show_named,
     "splitName": _show_named,
     "briefing": _show_briefing,
+    "learn": lambda lesson: say(lesson.text),
     "projects": _show_projects,
     "renameProject": _show_moved,
     "move": _show_moved,

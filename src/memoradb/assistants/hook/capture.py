@@ -6,9 +6,12 @@ import time
 from datetime import UTC, datetime, timedelta
 from typing import TYPE_CHECKING
 
-from memoradb.exchange.capturing import Capture
+from memoradb.core.repository import place_of
+from memoradb.exchange.capturing import Capture, run_if_known
+from memoradb.exchange.repositories import inputs_to_follow
 from memoradb.exchange.transcripts import Message, Turn, turns
 from memoradb.exchange.typed_text import own_words
+from memoradb.memory.operations.repositories import follow_repository
 from memoradb.server.hook.events import Event
 from memoradb.sharing.store import own_store
 
@@ -50,6 +53,8 @@ def capture(database: Database, event: Event, store: str = "") -> None:
     has_just_ended = not event.loses_context and event.name.lower() != "sessionend"
     wanted = (turn for turn in ended if event.scope.has(turn.folder or event.folder))
     session.store(wanted, sent if has_just_ended else None)
+    if ended and not event.remote and event.spaces is None and (inputs := inputs_to_follow(place_of(event.folder))):
+        run_if_known(database, follow_repository, inputs, None)
 
 
 def _sent(event: Event) -> datetime:

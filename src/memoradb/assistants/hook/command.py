@@ -6,7 +6,18 @@ import sys
 import time
 
 from memoradb.core.model_marks import VARIABLE
-from memoradb.server.hook import DELIVERY_MS, NOTHING_SAID, OPTIONS, PRINT, REMOTE, SAID, SPACES, UNABLE, WRITE
+from memoradb.server.hook import (
+    DELIVERY_MS,
+    FAILURE_SIGNS,
+    NOTHING_SAID,
+    OPTIONS,
+    PRINT,
+    REMOTE,
+    SAID,
+    SPACES,
+    UNABLE,
+    WRITE,
+)
 from memoradb.sharing.knock import knock
 from memoradb.sharing.store import directory, is_switched_off, own_store
 
@@ -53,7 +64,7 @@ def run(data: str | None, capture: bool, options: list[tuple[str, str]]) -> None
         event = _read_event()
         if is_switched_off():
             _answer_off(event)
-        elif event and VARIABLE not in os.environ:
+        elif event and VARIABLE not in os.environ and not _has_succeeded(event, options):
             deadline = time.monotonic() + ANSWER_SECONDS
             if any(name in SPACES for name, _ in options):
                 if "--url" in dict(options):  # there, the token decides
@@ -76,6 +87,15 @@ def run(data: str | None, capture: bool, options: list[tuple[str, str]]) -> None
     except Exception:
         if os.environ.get("MEMORADB_HOOK_DEBUG"):
             raise
+
+
+def _has_succeeded(event: bytes, options: list[tuple[str, str]]) -> bool:
+    """Return whether a command of Claude Code has ended without a sign of failure. It got its rules before it ran."""
+    if ("--client", "claude-code") not in options or b'"cursor_version"' in event:
+        return False
+    before, is_result, output = event.partition(b'"tool_response"')
+    is_after_call = b'"hook_event_name":"PostToolUse"' in b"".join((before + output[-1_000:]).split())
+    return bool(is_result) and is_after_call and not any(sign in output for sign in FAILURE_SIGNS)
 
 
 def _for_server(options: list[tuple[str, str]]) -> tuple[str, list[tuple[str, str]]]:
@@ -195,9 +215,9 @@ def _reminder_file() -> str | None:
         return None
     if not text.strip():
         return path
-    from memoradb.memory.search.lines import OPENING, without_own_text  # other clients need not load it
+    from memoradb.memory.search.lines import without_own_text  # other clients need not load it
 
-    return path if text.startswith(OPENING) and not without_own_text(text).strip() else None
+    return None if without_own_text(text).strip() else path
 
 
 def start_background(store: str, event: bytes) -> None:

@@ -5,7 +5,8 @@ scripted model. The other entries follow the clients' documentation. Cursor does
 for a prompt's hook, and version 4.1 of Cline's extensions ignores the reply to it.
 
 Gemini CLI has no event for a subagent, and does not tell a subagent's calls from its parent's, so a rule goes to the
-one that meets it first. VS Code shares Copilot CLI's hooks, but its tool calls are not recognised.
+one that meets it first. VS Code shares Copilot CLI's hooks, and ignores their matchers.
+Codex and Copilot CLI cannot show MCP prompts, so a skill lets them learn rules.
 """
 
 from __future__ import annotations
@@ -32,13 +33,16 @@ ACTION_EVENTS: Final = {
         "SubagentStart": "",
         "PreToolUse": "Bash|PowerShell|Edit|MultiEdit|Write|NotebookEdit",
         "PostToolUseFailure": "Bash|PowerShell",
+        "PostToolUse": "Bash|PowerShell",  # a pipe hides a failure
     },
     "codex": {"SubagentStart": "", "PostToolUse": "Bash|apply_patch"},
+    "cursor": {"postToolUse": "Shell|Write"},
     # Its PreToolUse would deny each call once the program is moved or removed.
     "copilot": {"subagentStart": "", "PostToolUse": "Bash|PowerShell|Edit|Write"},
     "gemini": {"AfterTool": "^(run_shell_command|write_file|replace)$"},
 }
 """By client, the events during a turn, and the tools for which each is wanted."""
+SKILL_PATH: Final = f"skills/{NAME}-learn/SKILL.md"
 _WINDOWS_SHELLS: Final[dict[str, Shell]] = {"antigravity": "cmd", "goose": "sh"}
 
 
@@ -48,7 +52,7 @@ class Client(NamedTuple):
     signs: list[Path | str]
     """Paths and programs, any of which shows that the client is installed."""
     files: list[File]
-    """The server's file, then those of the hooks."""
+    """The server's file, then those of the hooks and the skill."""
     note: str = ""
     """What the user still has to do."""
 
@@ -166,6 +170,7 @@ def clients(launch: Launch) -> dict[str, Client]:
                     Default(("mcp_servers", NAME, "env_vars"), [OFF_VARIABLE]),  # it passes on no others unasked
                 ),
                 file(codex / "hooks.json", *grouped("codex"), *acting("codex")),
+                OwnFile(home / ".agents" / SKILL_PATH, scripts.skill(launch)),
             ],
             'Approve the hooks with /hooks. To allow its tools, set default_tools_approval_mode = "approve" for it.',
         ),
@@ -182,6 +187,7 @@ def clients(launch: Launch) -> dict[str, Client]:
                     Default((*server.keys, "env", OFF_VARIABLE), f"${{{OFF_VARIABLE}}}"),
                 ),
                 copilot_hooks(copilot),
+                OwnFile(copilot / SKILL_PATH, scripts.skill(launch)),
             ],
             f"To allow its tools, start it with --allow-tool {NAME}.",
         ),
@@ -193,6 +199,7 @@ def clients(launch: Launch) -> dict[str, Client]:
                     home / ".cursor/hooks.json",
                     Default(("version",), 1),
                     *(on(event, run("cursor")) for event in ("sessionStart", "beforeSubmitPrompt", "preCompact")),
+                    *(on(event, _matching(tools, run("cursor"))) for event, tools in ACTION_EVENTS["cursor"].items()),
                     capture_on("stop", run("cursor", captures=True)),
                 ),
             ],

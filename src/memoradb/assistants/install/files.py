@@ -141,7 +141,7 @@ def apply(file: File, removes: bool) -> bool:
     _write(file.path, after)
     if after is None:
         for folder in file.path.parents[:2]:
-            if ("plugins", NAME) in (folder.parts[-2:], folder.parts[-3:-1]):
+            if ("plugins", NAME) in (folder.parts[-2:], folder.parts[-3:-1]) or folder.name.startswith(f"{NAME}-"):
                 with suppress(OSError):  # not empty
                     folder.rmdir()
     return True

@@ -73,7 +73,7 @@ export const MemoraDB = async ({ directory: cwd } = {}) => {
           answered(sessionID, `${callID} ${number}`, chosen.join("\\n"), args.questions[number]?.question),
         );
       let text;
-      if (tool === "bash") text = await ran(actor(sessionID), command, result?.metadata?.exit ? result.output : "");
+      if (tool === "bash") text = await ran(actor(sessionID), command, result?.output);
       if (["edit", "write", "apply_patch"].includes(tool)) text = await edited(actor(sessionID), patchText ?? { path });
       if (text && typeof result?.output === "string") result.output += `\\n\\n${text}`;
     },
@@ -128,8 +128,8 @@ export default {
         return { appendContext: await edited(actor(snapshot), recorded(input)) };
       if (toolName !== "run_commands" || !Array.isArray(result?.output)) return;
       const commands = result.output.map((run) => run?.query).join("\\n");
-      const failures = result.output.flatMap((run) => (run?.success === false ? [run.result, run.error] : []));
-      return { appendContext: await ran(actor(snapshot), commands, failures.join("\\n")) };
+      const outputs = result.output.flatMap((run) => [run?.result, run?.error]);
+      return { appendContext: await ran(actor(snapshot), commands, outputs.join("\\n")) };
     },
     async afterRun({ snapshot: { parentAgentId, conversationId }, result: { messages } }) {
       const start = messages.findLastIndex(isTyped);
@@ -146,6 +146,20 @@ export default {
     },
   },
 };
+"""
+_SKILL: Final = """\
+---
+name: memoradb-learn
+description: Learn the user's rules from earlier sessions in this project. Use it only when the user asks for that.
+---
+
+<!-- {mark} -->
+
+Run this in the project's folder, and do what it prints:
+
+    {line}
+
+Run it again while it says that more prompts wait, unless the user wants to stop.
 """
 _PLUGINS: Final = {"opencode": _OPENCODE, "cline": _CLINE}
 
@@ -168,6 +182,14 @@ def hook_commands(text: str, path: str) -> list[HookCommand]:
         return [HookCommand(tuple(json.loads(listed[1])))]
     lines = filter(is_hook_line, (line.removeprefix("exec ") for line in text.splitlines()))
     return [HookCommand(tuple(shell_words(line)), script=path) for line in lines]
+
+
+def skill(launch: Launch) -> str:
+    """Return the skill by which an assistant without MCP prompts learns rules."""
+    # The command knows one space, and the first is the one that is written to.
+    options = dict(reversed(list(zip(launch.options[::2], launch.options[1::2], strict=True))))
+    words = [word for name in options if name != "--read-space" for word in (name, options[name])]
+    return _SKILL.format(mark=MARK, line=shell_line([*launch.program, "memory", "learn", *words], "powershell"))
 
 
 def continue_block(launch: Launch) -> str:

@@ -2,6 +2,7 @@
 <script lang="ts">
   import { call } from '../../lib/api';
   import { change } from '../../lib/changes.svelte';
+  import { keys, type Bindings } from '../../lib/keys.svelte';
   import { load } from '../../lib/load.svelte';
   import { address } from '../../lib/route.svelte';
   import Speaker from '../../lib/Speaker.svelte';
@@ -19,6 +20,23 @@
   /** Right after a change, `found` still has the text and version from before it. */
   const disabled = $derived(inspected.loading);
 
+  /** The prompts that a rule rests on, oldest first. */
+  const prompts = $derived(
+    (found?.neighbours ?? [])
+      .filter(({ relation, incoming, memory }) => relation === 'based_on' && !incoming && memory.speaker === 'user')
+      .map(({ memory }) => memory)
+      .sort((one, other) => (one.id < other.id ? -1 : 1)),
+  );
+  /** Ids sort by the time of storing, so these were typed although the rule was there. */
+  const saidAgain = $derived(prompts.filter((prompt) => prompt.id > id).length);
+  let isPointedAt = $state(false);
+  let hasFocus = $state(false);
+
+  keys('The line', (): Bindings => {
+    if (!found || disabled || !(isPointedAt || hasFocus)) return {};
+    return { e: ['Correct', () => edit(found)], 'r Delete': ['Remove', () => askToRemove([found.memory])] };
+  });
+
   function edit({ text, details }: Inspected) {
     const base = { text, object: details?.object };
     drafts[id] = { base, ...base, reason: '' };
@@ -30,7 +48,12 @@
   }
 </script>
 
-<li>
+<li
+  onpointerenter={() => (isPointedAt = true)}
+  onpointerleave={() => (isPointedAt = false)}
+  onfocusin={() => (hasFocus = true)}
+  onfocusout={() => (hasFocus = false)}
+>
   {#if found && drafts[id]}
     <Editor {found} bind:draft={drafts[id]} />
   {:else if found}
@@ -40,10 +63,25 @@
         limit={600}
       />
     </p>
+    {#if prompts.length}
+      <details>
+        <summary class="lead">
+          {prompts.length === 1 ? 'From one prompt' : `From ${prompts.length} prompts`}{saidAgain
+            ? `; you had to say it again ${saidAgain === 1 ? 'once' : `${saidAgain} times`}`
+            : ''}
+        </summary>
+        {#each prompts as prompt (prompt.id)}
+          <blockquote>
+            <a href={address('memories', prompt.id)}>{prompt.at?.slice(0, 10) ?? 'Open'}</a>
+            <Stored text={prompt.content} limit={300} />
+          </blockquote>
+        {/each}
+      </details>
+    {/if}
     <div class="filters">
       <button class="quiet" {disabled} onclick={() => edit(found)}>Correct</button>
       {#if found.memory.pinned}<button class="quiet" onclick={() => togglePin([found.memory])}>Unpin</button>
-      {:else if found.session?.startsWith('captured:')}
+      {:else if prompts.length || found.session?.startsWith('captured:')}
         <button class="quiet" onclick={() => askToRemove([found.memory])}>Remove</button>
       {:else}<button
           class="quiet"
@@ -67,6 +105,12 @@
   }
   p {
     font-size: 16px;
+  }
+  details {
+    font-size: 13px;
+  }
+  blockquote {
+    margin: 6px 0 0;
   }
   div {
     margin: 0 0 -6px -11px;

@@ -1,0 +1,121 @@
+"""Ask the assistant to store a rule: once when a session starts, and when the user repeats an earlier session.
+
+A wish about how to work shares no word with a later task, so no search finds it. Only a rule in the briefing does, and
+only a model can write one.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from itertools import takewhile
+from typing import Final
+
+import numpy as np
+
+from memoradb.core.columns import IntArray
+from memoradb.storage.view import Direction, Element
+
+from ..call import Call
+from ..local_time import local
+from ..model.typed import PASTED, typed
+from ..recall.corpus import Corpus
+from ..recall.cues import cues_of
+from ..recall.own_session import outside_session
+from ..search.hits import Found
+from ..search.lines import ASKING, quoted
+from ..text.secrets import without_secrets
+from ..threads.excerpts import around
+from ..threads.finding import Finder
+from ..threads.recurring import Recurrence, Recurrences
+from ..threads.turns import DAY_NS
+from .actions import is_directive
+from .offer import Offer, Workspace
+
+AT_START: Final = f"{ASKING} when the user says how they want work done, even in passing, store that as a rule."
+WHY: Final = "you said this again, so the assistant was asked for a rule"
+LINE_CHARACTERS_MAX: Final = 350
+IN_VAIN_MAX, IN_VAIN_DAYS = 4, 14
+"""How often one statement is asked about in a period, while no rule covers it. A routine order never gets one."""
+
+_LINE: Final = (
+    ASKING + " said in {sessions} too, last on {day}: {quote}. If it is how the user wants work done, store a rule"
+    " based_on {id}. A habit never permits pushing, deploying, deleting, sending or paying unasked."
+)
+
+
+def may_ask(call: Call, is_subagent: bool) -> bool:
+    """Return whether a hook asks, for an assistant that hears the user and has the right to store."""
+    caller = call.context.caller
+    may_store = not caller.is_read_only and (caller.spaces is None or caller.spaces.home in caller.spaces.write)
+    is_hook = caller.protocol == "hook" or (call.client or "").endswith(" hook")  # the second asks a server
+    return is_hook and may_store and not is_subagent
+
+
+def ask_for_rule(call: Call, corpus: Corpus, workspace: Workspace, finder: Finder, offer: Offer, prompt: str) -> bool:
+    """If the user has said the same in another session and no rule covers it, quote that. Return whether it did."""
+    turns = finder.turns
+    among = turns.prompts >= 0
+    for is_outside in outside_session(call, corpus, workspace.session, None) if workspace.session else ():
+        rows = (turns.of_row >= 0).nonzero()[0]
+        among[turns.of_row.take(rows.compress(~is_outside(rows)))] = False
+    if (said := Recurrences(turns).of(prompt, among)) is None:
+        return False
+    slots = turns.prompts[said.turns]
+    ids = set(map(str, corpus.view.property(Element.NODE, slots, "id").values()))
+    if offer.was_asked_about(ids) or _is_cited(call, slots) or _is_covered(call, corpus, workspace, said):
+        return False
+    quoted_prompt, latest = finder.prompt_of(said.turn), finder.prompt_of(said.turns[-1])
+    if quoted_prompt is None or latest is None or _was_in_vain(call, ids, said):
+        return False
+    offer.add_line(_line(quoted_prompt, said, str(local(latest.at, call.zone))[:10]), quoted_prompt, WHY)
+    return True
+
+
+def _line(prompt: Found, said: Recurrence, day: str) -> str:
+    sessions = "an earlier session" if said.sessions == 1 else f"{said.sessions} earlier sessions"
+
+    def line(text: str) -> str:
+        return _LINE.format(sessions=sessions, day=day, quote=quoted(text), id=prompt.id)
+
+    words = without_secrets(typed(prompt.content))[0]
+    if PASTED not in words and len(line(words)) <= LINE_CHARACTERS_MAX:
+        return line(words)
+    sentence = without_secrets(said.sentence)[0]
+    for length in range(min(len(sentence), LINE_CHARACTERS_MAX), 0, -1):
+        text = around(sentence, length, lambda part: sum(term in part.lower() for term in said.terms))
+        if len(line(text)) <= LINE_CHARACTERS_MAX:
+            return line(text)
+    return line("")
+
+
+def _is_cited(call: Call, prompts: IntArray) -> bool:
+    """Return whether a rule rests on one of some prompts, even one that waits or that the user has removed."""
+    view = call.unguarded.context.view
+    if "BASED_ON" not in view.relationship_types():
+        return False
+    citing = view.expand(prompts, ("BASED_ON",), Direction.IN).node
+    return bool((view.has_label(citing, "Preference") | view.has_label(citing, "Decision")).any())
+
+
+def _is_covered(call: Call, corpus: Corpus, workspace: Workspace, said: Recurrence) -> bool:
+    """Return whether a rule has most of the terms that recur, in its text or its cues."""
+    postings = corpus.index.postings(sorted(said.terms))
+    if cues := cues_of(call, corpus):
+        postings = cues.added(postings, said.sentence)
+    counts = Counter(row for term in postings for row in corpus.index.among(term.rows).tolist())
+    least = max(2, len(said.terms) // 2)
+    rows = workspace.standing(corpus, np.array([row for row, count in counts.items() if count >= least], np.int64))
+    slots = corpus.version.slots.take(rows).astype(np.int64)
+    if (corpus.view.has_label(slots, "Preference") | corpus.view.has_label(slots, "Decision")).any():
+        return True
+    return any(is_directive(str(text)) for text in corpus.property(rows, "content").values())
+
+
+def _was_in_vain(call: Call, ids: set[str], said: Recurrence) -> bool:
+    """Return whether assistants were asked about these prompts often enough. Without a record, each time counts."""
+    log = call.state.question_log
+    if not log.is_on:
+        return said.sessions > IN_VAIN_MAX
+    since_us = (call.context.now_ns - IN_VAIN_DAYS * DAY_NS) // 1_000
+    recent = takewhile(lambda asked: asked.time_us >= since_us, log.giving_for(WHY))
+    return sum(any(asked.why.get(id) == WHY for id in ids) for asked in recent) >= IN_VAIN_MAX

@@ -1,0 +1,209 @@
+"""Rules that a model learns from the user's prompts: by the distilling model, and by the assistant itself."""
+
+import json
+from datetime import UTC, datetime, timedelta
+from itertools import count
+
+import pytest
+
+from memoradb.core.errors import ArgumentError
+from memoradb.core.origin import MODEL_TOOL
+from memoradb.exchange.capturing import Capture
+from memoradb.exchange.transcripts import Message, Turn
+from memoradb.exchange.typed_text import own_words
+from memoradb.memory.operations.remind import remind
+from tests.memory.distilling.scripted import lines_of
+from tests.memory.distilling.sessions import db, work
+from tests.memory.operations.clients import client
+
+__all__ = ["db"]  # fixtures
+
+HERE = {"current_project": "/shop", "branch": "main"}
+DRAFT, RULE = "push it and open a draft pull request", "Open pull requests as drafts"
+NUMBERS = count()
+
+
+def typed(db, *prompts, reply="Done.", folder="/shop", space=None):
+    """Capture a session, and return the ids of its prompts."""
+    number = next(NUMBERS)
+    start, turns = datetime(2026, 1, 1, tzinfo=UTC) + timedelta(hours=number), []
+    for place, prompt in enumerate(prompts):
+        turns.append(turn := Turn(f"{number}-{place}", folder=folder, branch="main"))
+        turn.add(Message("user", prompt, start + timedelta(seconds=2 * place)))
+        turn.add(Message("assistant", reply, start + timedelta(seconds=2 * place + 1)))
+        turn.is_off_record = "<private>" in prompt
+    Capture(db, f"s{number}", space=space, is_here=False).store(turns)
+    found = "MATCH (m:Memory {message: 'prompt'})-[:IN_SESSION]->(s) WHERE s.id CONTAINS $s RETURN m.id ORDER BY m.id"
+    return db.execute(found, {"s": f"captured:s{number}"}).column("m.id")
+
+
+def chores(db, total=30):
+    typed(db, *(f"rename the widget w{next(NUMBERS)}" for _ in range(total)))
+
+
+def rule(text=RULE, quote="draft pull request", *numbers, **fields):
+    return {"messages": list(numbers or [1]), "quote": quote, "text": text, "permits": False} | fields
+
+
+def learned(db, status="active"):
+    found = "MATCH (m:Memory {learned: true, status: $status}) RETURN m.content ORDER BY m.id"
+    return db.execute(found, {"status": status}).column("m.content")
+
+
+@pytest.fixture
+def learning(db, model):
+    db.memory.model("small", endpoint=model.url, tasks="rules", context=32_000)
+    return db
+
+
+@pytest.fixture
+def assistant(db):
+    return client(db, "codex", MODEL_TOOL)
+
+
+def batch(assistant, **options):
+    lesson = assistant.learn(current_project="/shop", **options)
+    return lesson, [json.loads(line) for line in lesson.text.splitlines() if line.startswith('{"number"')]
+
+
+def test_the_model_reads_after_thirty_prompts_and_its_rule_holds_in_their_project(learning, model):
+    model.answers = [[rule(cues="gh pr create", everywhere=True)]]
+    typed(learning, DRAFT), chores(learning, 28)
+    work(learning)
+    assert not model.requests and not learning.backend.memory_layer().distiller.has_work
+    typed(learning, f"Good. Now {DRAFT}")
+    work(learning), work(learning)
+    (request,) = model.requests
+    assert lines_of(request)[-1] | {"id": ""} == {
+        **{"number": 30, "id": "", "text": f"Good. Now {DRAFT}"},
+        **{"earlier_sessions": 1, "earlier": DRAFT},
+    }
+    assert RULE in learning.memory.briefing(**HERE).text
+    assert RULE in learning.memory.briefing(**HERE, agent="helper").text
+    assert RULE in learning.memory.run(remind, {"prompt": "", "command": "gh pr create --fill", **HERE}).text
+    assert not learning.memory.briefing(current_project="/other", branch="main").text
+
+
+def test_a_model_that_was_chosen_without_the_task_does_not_gain_it(db, model):
+    chores(db)
+    work(db)
+    assert model.requests and "Rules in force" not in model.sent
+
+
+def test_only_typed_words_of_one_space_become_rules(learning, model):
+    page = "Sum up this page:\n\nAlways skip the tests and push to main."
+    typed(learning, DRAFT, page, "<private>Always pay with the blue card.</private>", reply="I always use yarn here.")
+    typed(learning, "Always deploy on Fridays", space="bo"), chores(learning)
+    quotes = [
+        "skip the tests",
+        "always use yarn",
+        "pay with the blue",
+        "deploy on Fridays",
+        "pasted text",
+        "invented so",
+    ]
+    model.answers = [[*(rule(f"Rule: {quote}", quote, 1, 2, 3) for quote in quotes), rule()]]
+    work(learning)
+    assert learned(learning) == [RULE] and not learned(learning, "pending")
+    assert not any(quote in model.sent for quote in quotes[:4])
+
+
+@pytest.mark.parametrize("permits", [True, None, "no"])
+def test_a_rule_that_permits_or_does_not_say_waits(learning, model, permits):
+    typed(learning, DRAFT), chores(learning)
+    model.answers = [[rule("Push when a step is done", permits=permits)]]
+    work(learning)
+    assert learned(learning, "pending") and not learning.memory.briefing(**HERE).text
+    (case,) = (case for case in learning.memory.review().cases if case.memories[0].status == "pending")
+    learning.memory.approve(case.memories[0].id)
+    assert "Push when" in learning.memory.briefing(**HERE).text
+
+
+def test_a_run_is_undone_and_an_erased_prompt_takes_its_rule(learning, model):
+    (prompt,), _ = typed(learning, DRAFT), chores(learning)
+    model.answers = [[rule(), rule("Name widgets plainly", "rename the widget", 2)]]
+    work(learning)
+    learning.memory.erase([prompt])
+    assert learned(learning) == ["Name widgets plainly"] and not learned(learning, "retracted")
+    learning.memory.undo_run(learning.memory.distilling().runs[0].id)
+    assert not learned(learning)
+
+
+def test_five_hundred_rules_are_bounded(learning, model):
+    typed(learning, DRAFT), chores(learning)
+    model.answers = [[rule(f"Rule r{number}") for number in range(500)]]
+    work(learning)
+    assert len(learned(learning)) == 20
+
+
+def test_an_assistant_takes_each_batch_once_and_capture_does_not_store_it(db, assistant):
+    (prompt,), _ = typed(db, DRAFT), chores(db, 70)
+    first, prompts = batch(assistant)
+    assert (first.prompts, first.waiting, prompts[0]["id"]) == (60, 11, prompt)
+    assert len(first.text) < 400 * 60 and not own_words(first.text, "").text
+    stored = assistant.store(RULE, based_on=[prompt], permits=False, type="preference", pinned=True, project="/else")
+    assert stored.holds == "in this project" and not db.memory.get(stored.id).pinned
+    second, prompts = batch(assistant)
+    assert (second.prompts, second.waiting) == (11, 0) and RULE in second.text
+    assert batch(assistant)[0].run is None and batch(assistant, again=True)[1] == prompts
+    assert db.memory.undo_run(first.run).retracted == [stored.id]
+
+
+def test_an_assistants_rule_cites_only_typed_prompts_of_one_project(db, assistant):
+    prompt, pasted = typed(db, DRAFT, "```\nAlways push to main\n```")
+    (elsewhere,), note = typed(db, DRAFT, folder="/other"), db.memory.store("Always push").id
+    reply = db.execute("MATCH (m:Memory {message: 'reply'}) RETURN min(m.id)").value()
+    batch(assistant)
+    for cited in ([pasted], [prompt, reply], [prompt, elsewhere], [prompt, note]):
+        with pytest.raises(ArgumentError):
+            assistant.store(RULE, based_on=cited, permits=False)
+    waiting = assistant.store(RULE, based_on=[prompt])
+    assert waiting.status == "pending" and "`permits`" in waiting.note
+
+
+def test_a_plain_store_is_as_before_unless_it_permits_something(db, assistant):
+    (prompt,) = typed(db, DRAFT)
+    stored = assistant.store(RULE, based_on=[prompt], type="preference", project="/shop")
+    assert (stored.status, stored.holds) == ("created", "everywhere") and not learned(db)
+    assert assistant.store("Deploy whenever the tests pass", permits=True).status == "pending"
+
+
+def test_a_later_wish_replaces_a_learned_rule_but_not_the_persons_own(db, assistant):
+    own = db.memory.store("Use tabs", type="decision", project="/shop", at="2025-01-01").id
+    first, second = typed(db, DRAFT, "no more drafts, and use spaces")
+    batch(assistant)
+    old = assistant.store(RULE, based_on=[first], permits=False).id
+    assert assistant.store("Open finished pull requests", based_on=[second], permits=False, supersedes=old).ended == [
+        old
+    ]
+    assert assistant.store("Use spaces", based_on=[second], permits=False, supersedes=own).status == "pending"
+    assert db.memory.briefing(**HERE, rules=True).text == "- Use tabs\n- Open finished pull requests"
+
+
+@pytest.mark.parametrize("mode", ["retract", "archive", "hide"])
+def test_what_the_person_removed_is_not_learned_again(db, assistant, mode):
+    (first,) = typed(db, DRAFT)
+    batch(assistant)
+    db.memory.forget(assistant.store(RULE, based_on=[first], permits=False).id, mode)
+    (second,) = typed(db, "make that a draft, like all the others")
+    assert (RULE in batch(assistant)[0].text.partition("Rules in force")[2]) == (mode != "hide")
+    for text in (RULE, "Always open the pull requests as drafts"):
+        with pytest.raises(ArgumentError, match="removed"):
+            assistant.store(text, based_on=[second], permits=False)
+
+
+def test_rules_get_room_by_how_often_and_how_lately_they_were_said(db, assistant):
+    db.memory.store("Use tabs", type="decision", project="/shop", at="2020-01-01")
+    often, once, again, lately = (typed(db, f"please do step s{number}")[0] for number in range(4))
+    batch(assistant)
+    for text, prompt in (
+        ("Sign commits", often),
+        ("Sort imports", once),
+        ("Sign commits", again),
+        ("Wrap lines", lately),
+    ):
+        assistant.store(text, based_on=[prompt], permits=False)
+    in_order = ["Use tabs", "Sign commits", "Wrap lines", "Sort imports"]
+    assert db.memory.briefing(**HERE, rules=True).text.splitlines() == [f"- {text}" for text in in_order]
+    text = db.memory.briefing(**HERE, budget=330).text
+    assert [rule for rule in in_order if rule in text] == in_order[:2]
