@@ -62,7 +62,7 @@ def lead_to(call: Call, old: str, new: str, space: str | None) -> None:
     call.rows(_POINT, old=old, new=new, space=space)
 
 
-def used_projects(call: Call, spaces: list[str] | None) -> list[str]:
+def used_projects(call: Call, spaces: list[str]) -> list[str]:
     """Return the projects that have memories, the latest first."""
     return [str(project) for project, _ in call.rows(_USED, spaces=spaces)]
 

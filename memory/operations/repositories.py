@@ -57,7 +57,7 @@ def follow_repository(
         return Followed("")
     # Nothing was noted of this folder, but a repository keeps the end of its name when it moves to another owner.
     own = present_names(call, [name, folder])
-    alike = (other for other in used_projects(call, None) if _end(other) == _end(name) and other not in own)
+    alike = (other for other in used_projects(call, [""]) if _end(other) == _end(name) and other not in own)
     return Followed(next((_hint(other, project) for other in alike), ""))
 
 

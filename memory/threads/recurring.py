@@ -20,6 +20,7 @@ from memoradb.storage.view import Element
 from ..model.conversation import Kind
 from ..model.typed import PASTED, typed
 from ..recall.everyday import FILLER_TERMS
+from .matching import PROMPT_PASSAGES
 from .turns import Turns
 
 LIKENESS_MIN: Final = 0.87
@@ -68,7 +69,7 @@ class Recurrences:
         self._is_typed = turns.corpus.messages_in(turns.prompts).are_in(Kind.CODING)
         self._count = int(np.count_nonzero(self._is_typed))
         self._having: dict[str, IntArray] = {}
-        """The turns whose prompts begin with a passage that has each term."""
+        """The turns whose prompts have each term."""
         self._sentences: dict[int, list[_Sentence]] = {}
 
     def of(self, prompt: str, among: BoolArray) -> Recurrence | None:
@@ -121,7 +122,8 @@ class Recurrences:
     def _look_up(self, terms: Iterable[str]) -> None:
         turns, parts = self._turns, self._corpus.version.columns["part"]
         for postings in self._corpus.index.postings([term for term in terms if term not in self._having]):
-            rows = postings.rows.compress((parts.take(postings.rows) == 0) & ~turns.in_reply.take(postings.rows))
+            is_typed = (parts.take(postings.rows) < PROMPT_PASSAGES) & ~turns.in_reply.take(postings.rows)
+            rows = postings.rows.compress(is_typed)
             having = turns.of_row.take(rows)
             having = having.compress(having >= 0)
             self._having[postings.name] = distinct(having.compress(self._is_typed.take(having)))
