@@ -204,6 +204,7 @@ CALL memory.store('Oak floats.', {session: 'captured:monday'}) YIELD status
 CALL memory.sources() YIELD name, memories
 RETURN name, memories""",
     "readSource": "CALL memory.readSource('captured:monday') YIELD content, status",
+    "learn": "CALL memory.learn({current_project: 'example.org/ada/ledger'}) YIELD prompts, waiting",
     "removeSource": "CALL memory.removeSource('captured:monday') YIELD removed, kept",
     "projects": "CALL memory.projects() YIELD name, memories",
     "renameProject": "CALL memory.renameProject('example.org/ada/ledger', 'ledger') YIELD project, moved",

@@ -32,11 +32,11 @@ def test_the_picture_is_there_and_drawn_by_a_script() -> None:
 
 def test_the_readme_shows_what_an_assistant_is_really_told() -> None:
     text = README.read_text("utf-8")
-    shown = re.search(r"<!-- told:.*?```text\n(.*?)\n```", text, re.DOTALL)[1]
+    shown = re.search(r"<!-- told:.*?```text\n(.*?)\n\.\.\.\n```", text, re.DOTALL)[1]
     with memoradb.open() as db:
         memories.load(db)
         told = db.memory.run(remind, {"prompt": memories.CAKE_PROMPT}).text
-    assert memories.CAKE_PROMPT in text and agrees(shown, told)
+    assert memories.CAKE_PROMPT in text and agrees(shown, "\n".join(told.splitlines()[:3]))
 
 
 def test_the_manual_stays_short() -> None:

@@ -416,6 +416,13 @@ export interface Answers {
     note?: string;
     repeats?: number;
   };
+  learn: {
+    transaction?: number;
+    text: string;
+    run?: string;
+    prompts: number;
+    waiting: number;
+  };
   lifecycle: {
     strength: number;
     held: boolean;
@@ -673,6 +680,7 @@ export interface Answers {
       masked?: number;
       note?: string;
       repeats?: number;
+      holds?: string;
     }[];
   };
   similar: {
@@ -771,6 +779,7 @@ export interface Answers {
     masked?: number;
     note?: string;
     repeats?: number;
+    holds?: string;
   };
   storeAll: {
     memories: {
@@ -789,6 +798,7 @@ export interface Answers {
       masked?: number;
       note?: string;
       repeats?: number;
+      holds?: string;
     }[];
   };
   summarise: {
