@@ -15,6 +15,7 @@ from memoradb.core.errors import ArgumentError
 from ..call import Call
 from ..model.cues import make_cue_index
 from ..model.typed import PASTED, typed
+from ..model.visibility import IS_ADMITTED
 from ..provenance.derivation import slots_of
 from ..recall.corpus import Corpus
 from ..recall.everyday import FILLER_TERMS
@@ -49,7 +50,7 @@ WITH m ORDER BY m.at, m.id RETURN coalesce(m.space, ''), m.project, collect(m.id
 _READ: Final = f"MATCH (r:{LABEL} {{job: $job}}) WHERE r.prompts IS NOT NULL RETURN r.prompts ORDER BY r.id"
 _REMOVED: Final = f"""\
 MATCH (m:Memory) WHERE m.learned AND m.project = $project AND coalesce(m.space, '') = coalesce($space, '')
-  AND m.status IN ['retracted', 'archived'] AND m.ended_by IS NULL AND m.hidden IS NULL AND m.withheld IS NULL
+  AND m.status IN ['retracted', 'archived'] AND m.ended_by IS NULL AND {IS_ADMITTED}
 RETURN m.content ORDER BY m.id DESC LIMIT {REMOVED_MAX}"""
 
 

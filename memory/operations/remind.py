@@ -252,7 +252,7 @@ def _located(call: Call, setting: Any, conversation: Conversation) -> tuple[Corp
     spaces = spaces_of(call, setting)
     projects, session = present_names(call, setting["current_project"], spaces), setting["session"]
     left_out = not_to_offer(call, setting["current_project"], is_subagent=bool(setting.get("agent")))
-    asks = may_ask(call, is_subagent=bool(setting.get("agent")))
+    asks = bool(session) and may_ask(call, is_subagent=bool(setting.get("agent")))
     workspace = Workspace(spaces, projects, setting["branch"], session, left_out, conversation.compacted_ns, asks)
     return Corpus(call, spaces, CURRENT), workspace
 

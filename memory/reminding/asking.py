@@ -51,24 +51,22 @@ def may_ask(call: Call, is_subagent: bool) -> bool:
     return is_hook and may_store and not is_subagent
 
 
-def ask_for_rule(call: Call, corpus: Corpus, workspace: Workspace, finder: Finder, offer: Offer, prompt: str) -> bool:
-    """If the user has said the same in another session and no rule covers it, quote that. Return whether it did."""
+def ask_for_rule(call: Call, corpus: Corpus, workspace: Workspace, finder: Finder, offer: Offer, prompt: str) -> None:
+    """If the user has said the same in another session and no rule covers it, quote that."""
     turns = finder.turns
     among = turns.prompts >= 0
     for is_outside in outside_session(call, corpus, workspace.session, None) if workspace.session else ():
         rows = (turns.of_row >= 0).nonzero()[0]
         among[turns.of_row.take(rows.compress(~is_outside(rows)))] = False
     if (said := Recurrences(turns).of(prompt, among)) is None:
-        return False
+        return
     slots = turns.prompts[said.turns]
     ids = set(map(str, corpus.view.property(Element.NODE, slots, "id").values()))
     if offer.was_asked_about(ids) or _is_cited(call, slots) or _is_covered(call, corpus, workspace, said):
-        return False
+        return
     quoted_prompt, latest = finder.prompt_of(said.turn), finder.prompt_of(said.turns[-1])
-    if quoted_prompt is None or latest is None or _was_in_vain(call, ids, said):
-        return False
-    offer.add_line(_line(quoted_prompt, said, str(local(latest.at, call.zone))[:10]), quoted_prompt, WHY)
-    return True
+    if quoted_prompt and latest and not _was_in_vain(call, ids, said):
+        offer.add_line(_line(quoted_prompt, said, str(local(latest.at, call.zone))[:10]), quoted_prompt, WHY)
 
 
 def _line(prompt: Found, said: Recurrence, day: str) -> str:

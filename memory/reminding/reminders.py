@@ -81,7 +81,6 @@ def add_reminders(
     searched = texts[0] if pasted else prompt[:SEARCHED_MAX]
     searched = "\n".join(line for line in searched.splitlines() if not errors(line))
     clear, weak = earlier.finder.matching(searched, UNPREPARED if is_first else UNDER_WAY)
-    is_asked = workspace.asks and ask_for_rule(call, corpus, workspace, earlier.finder, offer, prompt)
 
     # The best stored memories get their room first, but leave the threads theirs.
     until_bytes = max(TEXT_BYTES_MAX - THREADS_BYTES, offer.size_bytes + _STORED_BYTES) if clear else TEXT_BYTES_MAX
@@ -98,10 +97,13 @@ def add_reminders(
             excerpts = sections.of(memories, budget, fills=fit >= CLEAR_FIT)
         offer.add(reason, memories, count_max, until_bytes, part_for, excerpts, _THREAD if clear else None)
 
+    if workspace.asks:
+        ask_for_rule(call, corpus, workspace, earlier.finder, offer, searched if pasted else prompt)
     if is_first or len(prompt) >= SHORT_CHARACTERS:
         threads = (thread.parts() for thread in clear)
     else:  # the model has its own context, and a few words resemble much
-        threads = ([thread.sentence()] for thread in clear[:1] if not is_asked)
+        sentences = (thread.sentence() for thread in clear[:1])
+        threads = ([lines] for lines in sentences if not all(offer.has_given(line.memory) for line in lines))
     count = offer.add_threads(_THREAD, threads, min(TEXT_BYTES_MAX, offer.size_bytes + THREADS_BYTES))
     count += _add_solved(earlier, offer, pasted)
     if stored.dates:

@@ -31,7 +31,7 @@ class Client:
             "memory", "hook", "--data", self.home.store, "--capture", *self.flags, stdin=json.dumps(event | fields)
         )
         self.told = value_at(json.loads(ran.output or "{}"), "hookSpecificOutput.additionalContext") or ""
-        return self.told.removesuffix(AT_START).removesuffix("\n")
+        return "\n".join(line for line in self.told.split("\n") if line != AT_START)
 
     def start(self, source="startup"):
         return self.send("SessionStart", source=source)

@@ -70,7 +70,7 @@ def test_descriptions_and_messages_are_no_rules(home):  # noqa: F811
             "gemini",
             "AfterTool",
             {"tool_response": {"llmContent": f"Output: {FAILED}\nExit Code: 1"}},
-            {"tool_response": {"llmContent": f"Output: {FAILED}"}},
+            {"tool_response": {"llmContent": "Output: ok TestRewind"}},
         ),
         (
             "copilot",

@@ -16,6 +16,7 @@ from memoradb.assistants.hook import command, following
 from memoradb.assistants.hook.watching import FOLLOW
 from memoradb.cli import install as installer
 from memoradb.exchange.importing import import_source
+from memoradb.memory.reminding.asking import AT_START
 from memoradb.memory.transfer.assistant_homes import Homes, slug_of
 from memoradb.memory.transfer.loaded_files import Loader
 from memoradb.server.app import running
@@ -50,7 +51,8 @@ class Machine:
         event = {"hook_event_name": name, "session_id": str(self.sessions), "cwd": str(self.repository), **fields}
         ran = cli("memory", "hook", "--data", self.db.path, "--client", client, stdin=json.dumps(event))
         assert ran.exit_code == 0
-        return value_at(json.loads(ran.output or "{}"), "hookSpecificOutput.additionalContext") or ""
+        told = value_at(json.loads(ran.output or "{}"), "hookSpecificOutput.additionalContext") or ""
+        return told.replace(AT_START, "").strip()
 
     def current(self):
         """Return the memories in use after an event."""

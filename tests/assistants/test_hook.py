@@ -178,7 +178,8 @@ def test_capture_is_on_request_and_leaves_out_reminders_secrets_and_what_was_for
     assert "Secrets left out: 1. Damaged lines in the transcript: 1, the first at line 3." in str(
         database.execute("MATCH (m:Memory) CALL db.history(m) YIELD reason RETURN reason").to_dicts()
     )
-    assert not hook(CLAUDE | {"prompt": "chess?"}) and not hook(CLAUDE | {"prompt": "chess?", "session_id": "next"})
+    assert not hook(CLAUDE | {"prompt": "chess?"})
+    assert "chess" not in hook(CLAUDE | {"prompt": "chess?", "session_id": "next"})
     database.memory.forget(database.memory.recall("chess")[0].id)
     position = database.storage.position
     assert not hook(end, "--capture") and database.storage.position == position

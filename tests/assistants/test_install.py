@@ -189,7 +189,8 @@ def test_only_the_capturing_hook_gets_the_folders(home):
 def test_a_file_of_two_clients_goes_with_the_last(home):
     assert "Installed: copilot, vscode." in install("copilot", "vscode", "--yes")
     install("vscode", "--yes", "--remove")
-    assert set(snapshot()) == {home / ".copilot/mcp-config.json", home / ".copilot/hooks/memoradb.json"}
+    kept = ("mcp-config.json", "hooks/memoradb.json", "skills/memoradb-learn/SKILL.md")
+    assert set(snapshot()) == {home / ".copilot" / name for name in kept}
     install("copilot", "--yes", "--remove")
     assert not snapshot()
 

@@ -5,6 +5,7 @@ import json
 import pytest
 
 import memoradb
+from memoradb.core.model_marks import OPENING
 from tests.assistants.claude_sessions import (
     FILLER,
     Client,
@@ -215,7 +216,7 @@ def test_a_transcript_is_read_on_from_its_last_turn_unless_it_was_rewritten(home
 
 def test_messages_that_were_captured_by_an_earlier_version_are_not_offered(home):
     home.db.memory.store("Push the branch and open a pull request", speaker="user", session="captured:old")
-    assert not Client(home, home.path).ask("Can you push the branch for the pull request?")
+    assert OPENING not in Client(home, home.path).ask("Can you push the branch for the pull request?")
 
 
 def test_capture_keeps_to_the_chosen_folders(home):

@@ -20,7 +20,7 @@ from tests.memory.sync.stores import Store, settle
 
 NO_FIELDS = {
     *("keep_secrets", "everywhere", "supersedes", "based_on", "episode", "task", "steps", "relates", "functional"),
-    *("proposed", "key", "reason", "concepts"),
+    *("proposed", "key", "reason", "concepts", "permits"),
 }
 """Inputs that steer ``store``, or that ``get`` does not return under their name."""
 KINDS = {p.name: plain(p.type)[0] for p in OPERATIONS["store"].parameters if p.name not in NO_FIELDS}

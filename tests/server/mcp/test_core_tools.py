@@ -62,7 +62,7 @@ def test_a_model_gives_cues_and_other_words_and_corrects_cues():
 def test_replies_have_only_what_a_model_can_use():
     async def work(client):
         first = await call(client, "store_memory", content="Ada lives in Paris", source="user_input")
-        assert first == {"id": first["id"], "status": "created"}
+        assert first == {"id": first["id"], "status": "created", "holds": "everywhere"}
         second = await call(client, "store_memory", content="Ada lives in Rome")
         assert second["similar"] == [{"id": first["id"], "content": "Ada lives in Paris", "trust": 4}]
         await call(client, "update_memory", id=second["id"], pinned=True)
