@@ -113,6 +113,7 @@ def test_a_client_that_has_stopped_reading_is_no_recipient(hook, database, store
 
 
 def test_other_input_gets_silence(hook):
+    assert hook(CLAUDE)  # a session's first event gets its briefing
     others = [CLAUDE | {"prompt": 1}, CLAUDE | {"hook_event_name": "Stop"}, {"invocationNum": []}]
     assert not any(map(hook, ["", "{", "{x}", "[]", "{}", '{"a":' * 9_999 + "}" * 9_999, *others]))
 

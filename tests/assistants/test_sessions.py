@@ -26,7 +26,7 @@ def test_no_project_is_given_anything_of_another(home):
             home.db.memory.pin(home.db.memory.store(f"Never push {name}", project=f"example.org/{name}").id)
     for name, folder in folders.items():
         session = Client(home, folder)
-        told = session.start() + session.ask("run the tests") + session.ask("Why does the deploy fail?")
+        told = session.start() + session.ask("Why does the deploy fail?") + session.ask("run the tests")
         assert [other for other in folders if other in told] == [name]
         assert told.count(name) == (1 if name == "plain" else 3)
     assert "hunter2" not in str(home.db.execute("MATCH (n) RETURN properties(n)").rows)
