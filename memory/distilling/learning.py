@@ -121,7 +121,8 @@ def _prompts(call: Call, item: Item) -> list[Any]:
         is_prompt = message.are(Part.PROMPT) & message.are_in(Kind.CODING) & message.are_by(Author.USER)
         is_typed = id in found and bool(typed(found[id]["content"]).replace(PASTED, "").strip())
         if not (is_typed and (is_prompt & ~message.are_excluded()).all()):
-            raise ArgumentError(f"`{id}` is no prompt that the user typed.", hint="Cite only the prompts of the batch.")
+            problem = f"`{id}` is no prompt that the user typed, or it was taken back."
+            raise ArgumentError(problem, hint="Cite only the prompts of the batch.")
     places = {(prompt["space"] or None, prompt["project"]) for prompt in found.values()}
     if len(places) != 1 or places.pop()[0] != (item.get("space") or None):
         raise ArgumentError("A rule cites prompts of one project, in its own space.")

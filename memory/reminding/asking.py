@@ -31,7 +31,10 @@ from ..threads.turns import DAY_NS
 from .actions import is_directive
 from .offer import Offer, Workspace
 
-AT_START: Final = f"{ASKING} when the user says how they want work done, even in passing, store that as a rule."
+AT_START: Final = (
+    f"{ASKING} when the user says how they want work done, even in passing, store that as a preference, with its"
+    " commands as cues, and everywhere=false unless it concerns all their projects."
+)
 WHY: Final = "you said this again, so the assistant was asked for a rule"
 LINE_CHARACTERS_MAX: Final = 350
 IN_VAIN_MAX, IN_VAIN_DAYS = 4, 14
@@ -65,7 +68,7 @@ def ask_for_rule(call: Call, corpus: Corpus, workspace: Workspace, finder: Finde
     if offer.was_asked_about(ids) or _is_cited(call, slots) or _is_covered(call, corpus, workspace, said):
         return
     quoted_prompt, latest = finder.prompt_of(said.turn), finder.prompt_of(said.turns[-1])
-    if quoted_prompt and latest and not _was_in_vain(call, ids, said):
+    if quoted_prompt and latest and latest.at and not _was_in_vain(call, ids, said):
         offer.add_line(_line(quoted_prompt, said, str(local(latest.at, call.zone))[:10]), quoted_prompt, WHY)
 
 

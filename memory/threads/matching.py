@@ -111,8 +111,8 @@ class Matcher:
     @cached_property
     def _damping(self) -> FloatArray:
         own = np.bincount(self._counted + 1, self._version.lengths[0][: self._version.count], self._turns.count + 1)
-        lengths = own[1:]
-        return K1 * (1 - B + B * lengths / max(1.0, lengths.mean()))
+        lengths = own[1:].astype(np.float64)
+        return K1 * (1 - B + B * lengths / max(1.0, float(lengths.mean())))
 
 
 def is_informative(term: str) -> bool:

@@ -5,6 +5,7 @@ import re
 import pytest
 from playwright.sync_api import expect
 
+from tests.memory.distilling.sessions import typed
 from tests.window.browser import more
 
 pytestmark = pytest.mark.slow
@@ -175,6 +176,22 @@ def test_the_briefing_is_edited_and_a_correction_says_what_rests_on_it(db, windo
     page.get_by_role("button", name="Store").click()
     expect(page.locator("pre")).to_contain_text("Call me Ada")
     assert "Call me Ada" in db.memory.briefing().text
+
+
+def test_a_rule_shows_its_prompts_and_takes_one_key(db, window):
+    (first,) = typed(db, "open it as a draft")
+    id = db.memory.store("Open pull requests as drafts", type="preference", based_on=[first]).id
+    (again,) = typed(db, "a draft, I said")
+    db.execute("MATCH (a:Memory {id: $a}), (b:Memory {id: $b}) CREATE (a)-[:BASED_ON]->(b)", {"a": id, "b": again})
+    page = window("briefing")
+    page.get_by_text("From 2 prompts; you had to say it again once").click()
+    expect(page.locator("blockquote")).to_contain_text(["open it as a draft", "a draft, I said"])
+    page.keyboard.press("r")
+    expect(page.get_by_role("dialog", name="Why remove this?")).to_contain_text("Open pull requests as drafts")
+    page.keyboard.press("Escape")
+    page.get_by_text("From 2 prompts").click()
+    page.keyboard.press("e")
+    expect(page.get_by_role("textbox", name="text")).to_have_value("Open pull requests as drafts")
 
 
 def test_one_remove_asks_why_and_takes_one_key(db, window, axe):

@@ -1,16 +1,20 @@
 """A store whose distiller runs only when a test lets it, and sessions to give it."""
 
-from datetime import UTC, datetime
+from datetime import UTC, datetime, timedelta
+from itertools import count
 
 import pytest
 
 import memoradb
 from memoradb.core.clock import ManualClock
+from memoradb.exchange.capturing import Capture
+from memoradb.exchange.transcripts import Message, Turn
 from memoradb.memory.distilling.worker import Distiller
 
 MINUTE = 60 * 10**9
 ON_SESSIONS = ["facts", "summaries", "contradictions"]
 MOVED = "I moved to Lisbon last week"
+NUMBERS = count()
 
 
 @pytest.fixture
@@ -34,3 +38,17 @@ def work(db, minutes=11):
         if pause := db.backend.memory_layer().distiller.step():
             return pause
     raise AssertionError("the worker never rests")
+
+
+def typed(db, *prompts, reply="Done.", folder="/shop", space=None):
+    """Capture a session, and return the ids of its prompts."""
+    number = next(NUMBERS)
+    start, turns = datetime(2026, 1, 1, tzinfo=UTC) + timedelta(hours=number), []
+    for place, prompt in enumerate(prompts):
+        turns.append(turn := Turn(f"{number}-{place}", folder=folder, branch="main"))
+        turn.add(Message("user", prompt, start + timedelta(seconds=2 * place)))
+        turn.add(Message("assistant", reply, start + timedelta(seconds=2 * place + 1)))
+        turn.is_off_record = "<private>" in prompt
+    Capture(db, f"s{number}", space=space, is_here=False).store(turns)
+    found = "MATCH (m:Memory {message: 'prompt'})-[:IN_SESSION]->(s) WHERE s.id CONTAINS $s RETURN m.id ORDER BY m.id"
+    return db.execute(found, {"s": f"captured:s{number}"}).column("m.id")

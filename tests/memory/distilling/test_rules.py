@@ -1,40 +1,21 @@
 """Rules that a model learns from the user's prompts: by the distilling model, and by the assistant itself."""
 
 import json
-from datetime import UTC, datetime, timedelta
-from itertools import count
 
 import pytest
 
 from memoradb.core.errors import ArgumentError
 from memoradb.core.origin import MODEL_TOOL
-from memoradb.exchange.capturing import Capture
-from memoradb.exchange.transcripts import Message, Turn
 from memoradb.exchange.typed_text import own_words
 from memoradb.memory.operations.remind import remind
 from tests.memory.distilling.scripted import lines_of
-from tests.memory.distilling.sessions import db, work
+from tests.memory.distilling.sessions import NUMBERS, db, typed, work
 from tests.memory.operations.clients import client
 
 __all__ = ["db"]  # fixtures
 
 HERE = {"current_project": "/shop", "branch": "main"}
 DRAFT, RULE = "push it and open a draft pull request", "Open pull requests as drafts"
-NUMBERS = count()
-
-
-def typed(db, *prompts, reply="Done.", folder="/shop", space=None):
-    """Capture a session, and return the ids of its prompts."""
-    number = next(NUMBERS)
-    start, turns = datetime(2026, 1, 1, tzinfo=UTC) + timedelta(hours=number), []
-    for place, prompt in enumerate(prompts):
-        turns.append(turn := Turn(f"{number}-{place}", folder=folder, branch="main"))
-        turn.add(Message("user", prompt, start + timedelta(seconds=2 * place)))
-        turn.add(Message("assistant", reply, start + timedelta(seconds=2 * place + 1)))
-        turn.is_off_record = "<private>" in prompt
-    Capture(db, f"s{number}", space=space, is_here=False).store(turns)
-    found = "MATCH (m:Memory {message: 'prompt'})-[:IN_SESSION]->(s) WHERE s.id CONTAINS $s RETURN m.id ORDER BY m.id"
-    return db.execute(found, {"s": f"captured:s{number}"}).column("m.id")
 
 
 def chores(db, total=30):
