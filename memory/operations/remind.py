@@ -144,7 +144,7 @@ def _for_action(call: Call, setting: Any, conversation: Conversation, trigger: T
     )
     _correct(call, corpus, workspace, offer, conversation)
     corrected = list(offer.told)
-    call.recorded |= _add_for_action(call, corpus, workspace, offer, trigger)
+    call.recorded |= _add_for_action(call, corpus, workspace, offer, trigger, conversation.given)
     _brief_on_entering(call, corpus, workspace, offer, conversation, setting)
     has_prompt = _add_missed(call, corpus, workspace, offer, conversation, trigger)
     handed = _handed_over(call, offer, conversation, setting, is_briefed=False)
@@ -153,14 +153,16 @@ def _for_action(call: Call, setting: Any, conversation: Conversation, trigger: T
     return Reminder(*handed, 0.0)
 
 
-def _add_for_action(call: Call, corpus: Corpus, workspace: Workspace, offer: Offer, trigger: Trigger) -> dict[str, Any]:
+def _add_for_action(
+    call: Call, corpus: Corpus, workspace: Workspace, offer: Offer, trigger: Trigger, had: set[str]
+) -> dict[str, Any]:
     """Add the rules and fixes for a tool call. Return its inputs as they are to be recorded."""
     from ..reminding.actions import add_named_rules, only_looks  # loads NumPy
     from ..reminding.prompts import failures
     from ..reminding.reminders import TEXT_BYTES_MAX, add_fixes
 
     errors = [] if only_looks(trigger.command) else failures(trigger.output)  # a file that is shown may quote errors
-    command, files = add_named_rules(call, corpus, workspace, offer, trigger.command, trigger.files, TEXT_BYTES_MAX)
+    command, files = add_named_rules(call, corpus, workspace, offer, trigger, had, TEXT_BYTES_MAX)
     if errors:
         add_fixes(call, corpus, workspace, offer, errors)
     return {"command": command or None, "files": files or None, "output": "\n".join(errors) or None}
@@ -177,7 +179,7 @@ def _add_missed(
     for trigger in missed:
         if trigger.is_tool_call:
             offer.turn_to(Conversation(given=conversation.given_at_calls))
-            _add_for_action(call, corpus, workspace, offer, trigger)
+            _add_for_action(call, corpus, workspace, offer, trigger, conversation.given)
         else:
             offer.turn_to(conversation)
             add_reminders(call, corpus, workspace, offer, trigger.prompt, None, is_first=not conversation.prompts)

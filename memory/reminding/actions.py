@@ -18,6 +18,7 @@ from memoradb.core.columns import BoolArray, IntArray
 from memoradb.storage.text.analyzer import analyzer
 from memoradb.storage.view import Element
 
+from ..activity.conversations import Trigger
 from ..call import Call
 from ..model.cues import each_cue
 from ..model.status import has_status
@@ -42,7 +43,8 @@ _IS_APPROVED: Final = "(m.distilled IS NULL OR m.learned OR m.source = 'human_cu
 _CANDIDATES: Final = """\
 UNWIND $nodes AS node MATCH (m:Memory) WHERE id(m) = node AND {active} AND {approved}
 WITH m ORDER BY coalesce(m.pinned, false) DESC, coalesce(m.importance, 3) DESC, m.at DESC
-RETURN coalesce(m.pinned, false) OR m:Preference, m:Decision, m.cues, m.learned, {hit}"""
+RETURN coalesce(m.pinned, false) OR m:Preference, m:Decision, m.cues,
+  CASE WHEN m.learned OR EXISTS {{ (m:Preference|Decision)-[:BASED_ON]->({{message: 'prompt'}}) }} THEN m.id END, {hit}"""
 _READ: Final = f"UNWIND $nodes AS node MATCH (m:Memory) WHERE id(m) = node RETURN {HIT}"
 _STRICT: Final = re.compile(
     r"\b(?:never(?! \w*[^\Ws]s )|must|(?<!to )avoid|do not|don['\u2019]t|forbidden|not allowed)\b", re.IGNORECASE
@@ -71,10 +73,14 @@ _EVERYDAY: Final = frozenset(f"{COMMON} {FILLER}".split())
 
 
 def add_named_rules(
-    call: Call, corpus: Corpus, workspace: Workspace, offer: Offer, command: str, files: Sequence[str], until_bytes: int
+    call: Call, corpus: Corpus, workspace: Workspace, offer: Offer, action: Trigger, had: set[str], until_bytes: int
 ) -> tuple[str, list[str]]:
-    """Add the rules that name a shell command or edited files. Return the words and files that they name."""
-    commands = list(_simple_commands(command))
+    """Add the rules that name a shell command or edited files. Return the words and files that they name.
+
+    A rule from the user's prompts does not come again if the session ``had`` its id, in the briefing or with a prompt.
+    With 30 such rules, one tool call in seven would get a text.
+    """
+    commands, files = list(_simple_commands(action.command)), action.files
     terms = corpus.reader.settings.analyze(" ".join([*(" ".join(words[:2]) for words in commands), *files]))
     each = [postings.rows for postings in corpus.index.postings(list(dict.fromkeys(terms)))]
     if cues := cues_of(call, corpus):
@@ -90,14 +96,16 @@ def add_named_rules(
     nodes = corpus.view.ids(Element.NODE, np.array(list(slots)[:CANDIDATES_MAX], np.int64)).tolist()
     statement = _CANDIDATES.format(active=has_status(call, ["active"]), approved=_IS_APPROVED, hit=HIT)
     chosen, named_commands, named_files = [], list[str](), list[str]()
-    for is_standing, is_decision, own_cues, is_learned, *fields in call.rows(statement, nodes=nodes):
+    for is_standing, is_decision, own_cues, learned_id, *fields in call.rows(statement, nodes=nodes):
+        if learned_id in had:
+            continue
         row, sentences = tuple(fields), re.split(r"(?<=[.!?])\s+|\n", str(fields[-1])[:READ_MAX])
         rule = "\n".join(filter(_DIRECTIVE.search, sentences))
         is_literal = not rule  # its grammar is unknown, so any mention counts
         if is_literal:
             rule = "\n".join(sentences if is_standing else filter(_GERMAN_DIRECTIVE.search, sentences))
         its_commands, its_files = [], []
-        if rule and not is_learned:  # a model has named what a learned rule is about
+        if rule and not (learned_id and own_cues):  # a model has named what a learned rule is about
             its_commands = [named for words in commands if (named := _named_command(rule, words, is_literal))]
             its_files = [path for path in files if _names_file(rule, path)]
         for cue in each_cue(own_cues) if rule or is_decision else ():

@@ -63,7 +63,6 @@ def brief(call: Call, corpus: Corpus, workspace: Workspace, offer: Offer, budget
     if budget_bytes > 4 * _REMARK_BYTES and (hidden := count_hidden(call, workspace.spaces)):
         offer.remark(f"that hidden memories ({hidden}) wait for the user to erase or revive them: {_REVIEW}")
     stopped = list(islice(EarlierThreads(call, corpus, workspace).on_branch(), THREADS_MAX))
-    reserved = int(budget_bytes * THREADS_SHARE) if stopped else 0
     standing = Standing(call, corpus, workspace, approved_only=False)
     pinned, due = standing.pinned(), standing.due()
     today = date_of(local(call.now, call.zone).days)
@@ -73,7 +72,11 @@ def brief(call: Call, corpus: Corpus, workspace: Workspace, offer: Offer, budget
         (_PROJECT, standing.project()),
         (Reason(f"what is due or coming up, as of {today:%A} {today}", "due or coming up"), due),
     ]
-    _add(offer, standing, pinned, parts, budget_bytes - reserved)
+    offer.keep_places([_PINNED, *(reason for reason, _ in parts)])
+    offer.add_each(
+        STOPPED, stopped, THREADS_MAX, min(budget_bytes, offer.size_bytes + int(budget_bytes * THREADS_SHARE))
+    )
+    _add(offer, standing, pinned, parts, budget_bytes)
     offer.add_each(STOPPED, stopped, THREADS_MAX, budget_bytes)
 
 

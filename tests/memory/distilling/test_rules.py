@@ -188,3 +188,13 @@ def test_rules_get_room_by_how_often_and_how_lately_they_were_said(db, assistant
     assert db.memory.briefing(**HERE, rules=True).text.splitlines() == [f"- {text}" for text in in_order]
     text = db.memory.briefing(**HERE, budget=330).text
     assert [rule for rule in in_order if rule in text] == in_order[:2]
+
+
+def test_a_learned_rule_comes_at_its_command_unless_the_briefing_had_it(db, assistant):
+    prompts = typed(db, DRAFT)
+    batch(assistant)
+    assistant.store(RULE, based_on=prompts, cues="gh pr create", permits=False)
+    assert RULE in db.memory.briefing(session="briefed", **HERE).text
+    for session in ("briefed", "other"):
+        told = db.memory.run(remind, {"prompt": "", "command": "gh pr create", "session": session, **HERE})
+        assert (RULE in told.text) == (session == "other")
