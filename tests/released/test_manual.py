@@ -19,6 +19,8 @@ PRINTS_OTHERWISE = {
     "docs/memory/import.md": "an import says how to undo it",
     "docs/memory/notes.md": "an import says how to undo it",
     "docs/memory/server-memory.md": "an import says how to undo it",
+    "docs/memory/hooks.md": "a session's start asks for rules",
+    "docs/guides/first-ten-minutes.md": "the briefing has each day once",
     "docs/memory/index.md": "times have seconds",
     "docs/memory/operations.md": "recall has other reasons and memories more properties",
     "docs/memory/programs.md": "`match` is measured against chance",

@@ -255,7 +255,7 @@ def _show_projects(projects: Sequence[Project]) -> None:
     if not projects:
         say("No memory belongs to a project yet.")
     for one in projects:
-        earlier = f", also {', '.join(one.origins)}" if one.origins else ""
+        earlier = f", earlier {', '.join(one.origins)}" if one.origins else ""
         say(printable(f"{one.name}  (memories: {one.memories:,}, last {str(one.last)[:10]}{earlier})", keep=""))
         if all(os.path.isabs(name) and not os.path.exists(name) for name in (one.name, *one.origins)):
             say("Its folder is gone. If you moved it, run `memoradb memory rename-project OLD .` there.", "  ")
