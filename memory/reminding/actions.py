@@ -44,7 +44,8 @@ _CANDIDATES: Final = """\
 UNWIND $nodes AS node MATCH (m:Memory) WHERE id(m) = node AND {active} AND {approved}
 WITH m ORDER BY coalesce(m.pinned, false) DESC, coalesce(m.importance, 3) DESC, m.at DESC
 RETURN coalesce(m.pinned, false) OR m:Preference, m:Decision, m.cues,
-  CASE WHEN m.learned OR EXISTS {{ (m:Preference|Decision)-[:BASED_ON]->({{message: 'prompt'}}) }} THEN m.id END, {hit}"""
+  CASE WHEN m.learned OR EXISTS {{ (m:Preference|Decision)-[:BASED_ON]->({{message: 'prompt'}}) }} THEN m.id END,
+  {hit}"""
 _READ: Final = f"UNWIND $nodes AS node MATCH (m:Memory) WHERE id(m) = node RETURN {HIT}"
 _STRICT: Final = re.compile(
     r"\b(?:never(?! \w*[^\Ws]s )|must|(?<!to )avoid|do not|don['\u2019]t|forbidden|not allowed)\b", re.IGNORECASE
