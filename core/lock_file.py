@@ -128,11 +128,14 @@ class LockFile:
     def write(self, note: str) -> None:
         """Replace the note that other processes read from the lock file."""
         text = f"{os.getpid()}\n{note}\n".encode()
+        self.is_written = False
+        """Whether the file has the note."""
         with suppress(OSError):  # a database on a full disk must still open, so that data can be deleted
             os.lseek(self._descriptor, 0, os.SEEK_SET)
             # Truncate after writing, so that a reader sees the old or the new text but never an empty file.
             os.write(self._descriptor, text.ljust(os.fstat(self._descriptor).st_size, b"\n"))
             os.ftruncate(self._descriptor, len(text))
+            self.is_written = True
 
     def release(self) -> None:
         """Release the lock; idempotent."""
@@ -223,9 +226,9 @@ class DirectoryLock:
 
     @property
     def is_disturbed(self) -> bool:
-        """Whether another program has removed, replaced or changed the lock file. Costs one ``stat``."""
+        """Whether a program has removed, replaced or changed the lock file, or the disk has refused its note."""
         try:
-            return _state(os.lstat(self._path)) != self._seen
+            return not self._file.is_written or _state(os.lstat(self._path)) != self._seen
         except OSError:
             return True
 

@@ -70,6 +70,7 @@ class MemoryLayer(State):
         from .operations.capture import capture
         from .operations.embedding import embedder, reembed
         from .operations.entities import changeEntities, readEntities
+        from .operations.health import health
         from .operations.off_record import kept_out, leave_out
         from .operations.remind import remind
         from .operations.repositories import follow_repository
@@ -91,6 +92,7 @@ class MemoryLayer(State):
                 *OPERATIONS.values(),
                 remind,
                 follow_repository,
+                health,
                 embedder,
                 reembed,
                 adopt,

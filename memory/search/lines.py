@@ -67,7 +67,8 @@ _FURTHER: Final = rf"(?:[ \t]*+\r?\n{_LINE}(?=[ \t]*\r?$))*"
 _OWN_TEXT: Final = re.compile(
     rf"(?:^[> ]*)?(?:{_HEADING}|{SHORT_HEADING}){_FURTHER}"
     rf"|^[> ]*(?:\d{{4}}-\d\d-\d\d:\r?\n[> ]*)?- {_QUOTE} \[0[0-9a-z]{{15}}\b.*\](?=\r?$){_FURTHER}\r?\n?"
-    rf"|{ASKING} learn (?s:.{{1,40000}}?){END_OF_BATCH}|(?:^[> ]*)?{ASKING} .{{1,400}}(?:their projects|unasked)\."
+    rf"|{ASKING} learn (?s:.{{1,40000}}?){END_OF_BATCH}"
+    rf"|(?:^[> ]*)?{ASKING} .{{1,700}}(?:their projects|unasked|`memoradb doctor`)\."
     rf"|^[> ]*{_NOTICE}\r?$\n?"
     # The form of release 0.3.0, which transcripts still have.
     r'|^[> ]*- .* \[[^"\n]* trust=\d\]\r?$\n?|^[> ]*\| (?:(?:user|assistant|note): ".*"|\.{3})\r?$\n?',

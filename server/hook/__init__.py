@@ -14,6 +14,8 @@ PRINT, WRITE = b"p", b"w"
 """The first byte of the holder's reply: print the text, or write it to Goose's file."""
 UNABLE = "unable"
 """The option by which the hook says that it could not deliver a reply of this kind, ``PRINT`` or ``WRITE``."""
+FAULT, QUIET = "fault", "quiet"
+"""The options with a line about a failure that the user is to read, and with the wish to read no other line."""
 SAID, NOTHING_SAID = b"+", b"-"
 """The second byte: whether the event has something to capture. The text follows."""
 FAILURE_SIGNS = (b"rror", b"RROR", b"ERR!", b"xception", b"FAIL", b"atal", b"FATAL", b"panic", b"undefined: ")

@@ -12,7 +12,7 @@ from memoradb.core.model_marks import is_marked
 from memoradb.core.spaces import Spaces, bound_to
 from memoradb.exchange.records import json_object, text_at, value_at
 
-from . import OPTIONS, PRINT, REMOTE, SPACES, UNABLE, WRITE
+from . import FAULT, OPTIONS, PRINT, QUIET, REMOTE, SPACES, UNABLE, WRITE
 from .tool_calls import ToolCall, tool_call_of
 
 _CLIENTS: Final = {
@@ -40,6 +40,8 @@ _OF_CLINE_CLI: Final = {"prompt_submit": "UserPromptSubmit", "agent_end": "TaskC
 _SESSIONS: Final = "conversation_id conversationId session_id sessionId taskId trajectory_id"
 _FOLDERS: Final = ("cwd", "working_dir", "workspace_roots", "workspaceRoots", "workspacePaths")
 _WITHOUT_REPLY: Final = ("windsurf", "cline-cli")
+_SHOWING: Final = ("claude-code", "codex", "gemini")
+"""The clients that show a ``systemMessage`` to their user."""
 _PASSING_AS_TYPED: Final = ("cursor", "antigravity")
 """The clients that wrap a prompt only in their transcripts."""
 _FORGETFUL: Final = ("goose", "antigravity")
@@ -108,6 +110,10 @@ class Event(NamedTuple):
     """The id of the subagent that starts or acts."""
     tool_call: ToolCall | None = None
     """What the model runs or edits, if that may need a rule or a fix."""
+    fault: str = ""
+    """A line about a lasting failure, which the user is to read."""
+    is_quiet: bool = False
+    """Whether the user wants no line when all is well."""
 
     @property
     def delivery(self) -> bytes:
@@ -160,6 +166,21 @@ class Event(NamedTuple):
     def is_unsaved(self) -> bool:
         """Whether the user has told the client not to save the session, as with ``codex exec --ephemeral``."""
         return self.client in ("claude-code", "codex") and not os.path.isfile(os.path.expanduser(self.transcript))
+
+    @property
+    def shows_lines(self) -> bool:
+        """Whether the client can show a line to its user."""
+        return self.adder in _SHOWING
+
+    def answer(self, text: str, shown: str = "") -> str:
+        """Like ``reply``, with a line ``shown`` to the user. A ``fault`` replaces that, or goes by the model."""
+        if not self.shows_lines:
+            from memoradb.memory.search.lines import ASKING  # loads much that capture does not need
+
+            return self.reply("\n".join(filter(None, (text, self.fault and f"{ASKING} tell the user: {self.fault}"))))
+        if not (shown := self.fault or shown):
+            return self.reply(text)
+        return json.dumps({"systemMessage": shown} | json.loads(self.reply(text) or "{}")) + "\n"
 
     def reply(self, text: str) -> str:
         """Return what makes the client show ``text`` to its model."""
@@ -222,6 +243,8 @@ def parse(raw: bytes) -> Event:
         unable=tuple(map(os.fsencode, options.get(UNABLE, ()))),
         agent=agent or (name if name == "SubagentStart" else ""),
         tool_call=tool_call_of(name, fields),
+        fault=options.get(FAULT, [""])[-1],
+        is_quiet=QUIET in options,
     )
 
 

@@ -6,13 +6,14 @@ import asyncio
 import os
 from contextlib import closing, suppress
 from socket import socket
-from time import monotonic
-from typing import Any
+from time import monotonic, time_ns
+from typing import Any, Final
 
 from memoradb.core.errors import DeadlineExceeded, MemoraDBError
 from memoradb.core.repository import Place, place_of
 from memoradb.exchange.transcripts import read_turns
 from memoradb.exchange.typed_text import prompt_words
+from memoradb.memory.ids import first_id_at
 from memoradb.memory.operation import Operation
 from memoradb.memory.operations.remind import REMINDER_MS, briefing, remind
 from memoradb.memory.reminding.prompts import failures
@@ -26,6 +27,10 @@ from ..session import Session
 from . import DELIVERY_MS, NOTHING_SAID, PRINT, PROBE, SAID
 from .events import Event, parse
 
+_NEW_NS: Final = 86_400 * 10**9
+_NEW_RULES: Final = """\
+UNWIND [id IN $ids WHERE id >= $since] AS id MATCH (m:Memory {id: id}) WHERE m:Preference|Decision RETURN count(m)"""
+
 
 async def serve(endpoint: Endpoint, connection: socket, address: str) -> None:
     """Answer one event."""
@@ -35,16 +40,18 @@ async def serve(endpoint: Endpoint, connection: socket, address: str) -> None:
         event, setting = await Session(endpoint, "hook", address=address).call(lambda: _located(parse(raw)))
         name, options = f"{event.client} hook".strip(), restricted(None, event.spaces)
         session = Session(endpoint, "hook", name=name, address=address, options=options)
-        text = await _text(session, event, setting)
-        reply = event.delivery + (SAID if event.has_said else NOTHING_SAID) + event.reply(text).encode()
+        given: list[str] = []
+        text = await _text(session, event, setting, given)
+        shown = await _summary(session, event, given) if text else ""
+        reply = event.delivery + (SAID if event.has_said else NOTHING_SAID) + event.answer(text, shown).encode()
         if event.name == PROBE:
             reply = PRINT + NOTHING_SAID + PROBE.encode()
         writer.write(len(reply).to_bytes(4) + reply)
         await reader.read()
 
 
-async def _text(session: Session, event: Event, setting: dict[str, Any]) -> str:
-    """Return what the model is told."""
+async def _text(session: Session, event: Event, setting: dict[str, Any], given: list[str]) -> str:
+    """Return what the model is told, and add the ids of the memories in it to ``given``."""
     hint = ""
     if (event.is_start or event.is_prompt) and event.reaches_model and not (event.remote or event.agent):
         hint = await follow(session, Place(tuple(setting["current_project"]), setting["branch"]), event.session)
@@ -55,14 +62,17 @@ async def _text(session: Session, event: Event, setting: dict[str, Any]) -> str:
         """Return None if the time runs out, and nothing after another failure: a client would show each error."""
         try:
             if event.remote:
-                return await asyncio.to_thread(_from_server, event, operation, inputs, limit_ms)
-            parameters = operation.statement_parameters(inputs)
-            request = Request(operation.statement, parameters, None, limit_ms, read_only=True)
-            return await session.run(request, lambda found: found.values[0][0])
+                text, ids = await asyncio.to_thread(_from_server, event, operation, inputs, limit_ms)
+            else:
+                parameters = operation.statement_parameters(inputs)
+                request = Request(operation.statement, parameters, None, limit_ms, read_only=True)
+                text, ids = await session.run(request, lambda found: [column[0] for column in found.values[:2]])
         except DeadlineExceeded:
             return None
         except MemoraDBError:
             return ""
+        given.extend(ids)
+        return text
 
     async def remind_now_or_next(inputs: dict[str, Any]) -> str:
         text = await ask(remind, inputs, left_ms) if is_awaited else None
@@ -89,14 +99,27 @@ async def _text(session: Session, event: Event, setting: dict[str, Any]) -> str:
     return ""
 
 
-def _from_server(event: Event, operation: Operation[..., Any], inputs: dict[str, Any], limit_ms: int) -> str:
-    """Return the text of an operation on the hook's server."""
+async def _summary(session: Session, event: Event, given: list[str]) -> str:
+    """Return the line by which the user sees, when a session starts, that the memory works."""
+    if not (given and event.is_start and event.shows_lines) or event.is_quiet or event.agent or event.loses_context:
+        return ""
+    new = 0
+    with suppress(MemoraDBError):
+        request = Request(_NEW_RULES, {"ids": given, "since": first_id_at(time_ns() - _NEW_NS)}, None, DELIVERY_MS // 2)
+        new = 0 if event.remote else await session.run(request, lambda found: found.values[0][0])
+    count = "1 memory" if len(given) == 1 else f"{len(given)} memories"
+    learned = f", with {'a new rule' if new == 1 else f'{new} new rules'} since yesterday" if new else ""
+    return f"MemoraDB gave this session {count}{learned}. `memoradb window` shows them."
+
+
+def _from_server(event: Event, operation: Operation[..., Any], inputs: dict[str, Any], limit_ms: int) -> Any:
+    """Return the text and the ids of an operation on the hook's server."""
     from ..client.assistant import Remote
 
     agent = f"{event.client} hook".strip()
     with Remote(*event.remote).connect(event.token, agent, limit_ms / 1e3) as database:
         parameters = operation.statement_parameters(inputs)
-        return database.execute(operation.statement, parameters, timeout_ms=limit_ms).rows[0][0]
+        return database.execute(operation.statement, parameters, timeout_ms=limit_ms).rows[0][:2]
 
 
 def _located(event: Event) -> tuple[Event, dict[str, Any]]:

@@ -2,6 +2,7 @@
   import { untrack } from 'svelte';
   import Bar from './Bar.svelte';
   import Copies from './Copies.svelte';
+  import Health from './Health.svelte';
   import Help from './Help.svelte';
   import Menu from './Menu.svelte';
   import Palette from './Palette.svelte';
@@ -71,6 +72,7 @@
     {:else if live.connection === 'refused'}
       <p role="alert"><b>This browser is not signed in.</b> Open the link that <code>memoradb window</code> prints.</p>
     {/if}
+    <Health />
     <Copies />
     <Bar {view} {waitingIn} />
   </header>

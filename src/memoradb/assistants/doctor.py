@@ -20,16 +20,20 @@ from typing import IO, Any, Final, NamedTuple
 
 import memoradb
 from memoradb.core.errors import MemoraDBError
+from memoradb.core.hook_folder import HookFolder
 from memoradb.core.local_paths import is_same
 from memoradb.core.version import __version__
+from memoradb.exchange.capturing import run_if_known
 from memoradb.exchange.records import json_object, text_at, value_at
 from memoradb.memory.embed.choice import SHORT_NAMES
+from memoradb.memory.operations import health
 from memoradb.server.client.assistant import Remote
 from memoradb.server.hook import PROBE, REMOTE, SPACES
 from memoradb.sharing.call import Unreachable, ask
 from memoradb.sharing.holder import holder_of
 from memoradb.sharing.store import VARIABLE, own_store
 
+from .hook.missed import catch_up
 from .install import NAME
 from .install.clients import clients, windows_shell
 from .install.entries import Hook
@@ -70,6 +74,9 @@ class Health(NamedTuple):
     """Which embedding model would find more."""
     warning: str | None = None
     """What may fail in the assistant, and cannot be tried from a terminal."""
+    last_captured: datetime | None = None
+    late: int = 0
+    """How often a hook got no answer in time, in the last week."""
 
 
 class Doctor(ExitStack):
@@ -122,6 +129,8 @@ class Doctor(ExitStack):
                 f"The server has another store than the hook. Install again with --data {shlex.quote(store)}."
             )
         if not remote.url:
+            if problem := HookFolder(store).write_problem():
+                raise Problem(problem)
             _check_holder(store)
         if (key := repr((server, added))) not in self._tools:
             if not remote.url:
@@ -132,11 +141,14 @@ class Doctor(ExitStack):
         hook_name = f"{option_in(list(hooks[0]), '--client')} hook" if hooks else ""
         opener = remote.connect if remote.url else lambda: memoradb.open(store)
         tool_called, hook_called = _last_calls(opener, _MCP_NAMES.get(name, name.replace("-", "")), hook_name)
+        found = _checked_health(opener, f"{own_store()}-remote" if remote.url else store)
         location = remote.url or store
         if location not in self._advice:
             self._advice[location] = _model_advice(opener, None if remote.url else store)
         advice, warning = self._advice[location], access_warning(server)
-        return Health(location, self._tools[key], tool_called, bool(hooks), bool(capture), hook_called, advice, warning)
+        calls = tool_called, bool(hooks), bool(capture), hook_called
+        last_captured = found.last_captured and found.last_captured.to_python()
+        return Health(location, self._tools[key], *calls, advice, warning, last_captured, found.late)
 
     def _serve(self, command: list[str], environment: dict[str, str]) -> int:
         """Start a server, recall something, and return the number of its tools."""
@@ -245,6 +257,20 @@ def _check_answer(hook: list[str] | str, environment: dict[str, str]) -> None:
         errors.seek(0)
         why = errors.read().decode(errors="replace").splitlines()[-1:] or ["Restart your assistants, and try again."]
     raise Problem(f"The hook gets no answer from the store. {why[0]}")
+
+
+def _checked_health(opener: Callable[[], memoradb.Database], hook_store: str) -> health.Health:
+    """Capture the sessions that wait, and raise ``Problem`` if something is still wrong."""
+    folder = HookFolder(hook_store)
+    catch_up(hook_store, os.environ.get("MEMORADB_TOKEN", ""))
+    try:
+        with opener() as database:
+            found = run_if_known(database, health.health, {}, health.Health([]))
+    except MemoraDBError as error:
+        raise Problem(f"{error.message} {error.hint or ''}".strip()) from None
+    if problems := dict.fromkeys(filter(None, (*found.problems, folder.capture_problem()))):
+        raise Problem(" ".join(problems))
+    return found
 
 
 def _last_calls(

@@ -85,6 +85,10 @@ def _details(health: Health) -> str:
     if health.has_hook:
         capture = "on" if health.captures else "off"
         lines.append(f"  hook    answers, capture is {capture}{when('gave a memory', health.hook_called)}")
+        if health.captures and "://" not in health.store:
+            lines.append(f"  capture no session waits{when('captured a turn', health.last_captured)}")
+        if health.late:
+            lines.append(f"  Warning: late answers to the hook in the last week: {health.late}.")
     if health.warning:
         lines.append(f"  Warning: {health.warning}")
     return "\n".join(lines)

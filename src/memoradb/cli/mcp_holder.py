@@ -9,7 +9,7 @@ import sys
 import threading
 from collections.abc import Generator
 from concurrent.futures import Future
-from contextlib import closing, contextmanager
+from contextlib import closing, contextmanager, suppress
 from socket import SHUT_RDWR, socketpair
 from typing import TYPE_CHECKING, Final
 
@@ -76,6 +76,11 @@ class McpHolder:
             if not self._is_closed and not self._endpoint.done():
                 with vital():
                     self._endpoint.set_result(self._open())
+        if not self._is_closed:
+            from memoradb.sharing.ready import warm_up
+
+            with suppress(MemoraDBError):  # it may be closed meanwhile
+                warm_up(self._endpoint.result().core.database)
 
     def _open(self) -> Endpoint:
         from memoradb.server.endpoint import Endpoint

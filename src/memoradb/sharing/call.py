@@ -5,7 +5,7 @@ from __future__ import annotations
 import os
 import socket
 import time
-from contextlib import ExitStack, suppress
+from contextlib import ExitStack
 from functools import partial
 from typing import TYPE_CHECKING, Final
 
@@ -15,6 +15,7 @@ from memoradb.core.version import __version__
 from .door import GREETING_SECONDS, LOOPBACK
 from .greeting import NONCE_BYTES, TICK_SECONDS, Stranger, answer, converse, join
 from .holder import DOOR, Holder
+from .knock import is_stopped
 
 if TYPE_CHECKING:
     from memoradb.core.errors import OutcomeUnknown
@@ -155,8 +156,8 @@ def _check(holder: Holder) -> None:
     if not holder.pid:
         raise Unreachable(
             "the file `lock` does not say which, since it was removed or changed",
-            "A running process writes it again. This one may be stopped, by Ctrl-Z or a debugger: let it go on, or "
-            "end it.",
+            "A running process writes it again, unless the disk is full. This one may be stopped, by Ctrl-Z or a "
+            "debugger: let it go on, or end it.",
         )
     if holder.is_exposed:
         raise Unreachable("others could read the file `lock`", "Keep it on a disk that knows who owns a file.")
@@ -169,7 +170,5 @@ def _check(holder: Holder) -> None:
 
 
 def _check_running(pid: int) -> None:
-    """Raise ``Unreachable`` if the process is suspended. This can be detected only on Linux."""
-    with suppress(OSError, IndexError), open(f"/proc/{pid}/stat", "rb") as file:
-        if file.read().rpartition(b") ")[2][:1] in (b"T", b"t"):
-            raise Unreachable("it is stopped, by Ctrl-Z or a debugger", "Let it go on, or end it.", True)
+    if is_stopped(pid):
+        raise Unreachable("it is stopped, by Ctrl-Z or a debugger", "Let it go on, or end it.", True)

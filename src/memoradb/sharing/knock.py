@@ -25,7 +25,7 @@ def knock(directory: str, protocol: str, request: bytes, seconds: float) -> byte
     if note is None:
         return None
     holder = {name: value for name, _, value in (line.partition(" ") for line in note.splitlines())}
-    if holder.get("door") != "1" or "secret" not in holder:
+    if holder.get("door") != "1" or "secret" not in holder or is_stopped(note.partition("\n")[0]):
         raise ConnectionRefusedError
     connection, end = _socket.socket(_socket.AF_INET, _socket.SOCK_STREAM), time.monotonic() + seconds
 
@@ -53,6 +53,15 @@ def knock(directory: str, protocol: str, request: bytes, seconds: float) -> byte
         return receive(int.from_bytes(receive(4)))
     finally:
         connection.close()
+
+
+def is_stopped(pid: int | str) -> bool:
+    """Return whether a process is suspended. This can be detected only on Linux."""
+    try:
+        with open(f"/proc/{pid}/stat", "rb") as file:
+            return file.read().rpartition(b") ")[2][:1] in (b"T", b"t")
+    except OSError:
+        return False
 
 
 def _note(path: str) -> str | None:

@@ -3,6 +3,15 @@
 from __future__ import annotations
 
 from functools import cache
+from typing import TYPE_CHECKING
+
+if TYPE_CHECKING:
+    from memoradb.database import Database
+
+
+def warm_up(database: Database) -> None:
+    """Load what a session's start and its first prompt need of a store."""
+    database.execute("CALL memory.remind('load what the first prompt needs', {brief: true})")
 
 
 @cache

@@ -11,19 +11,20 @@ import signal
 import sys
 import threading
 import time
-from contextlib import ExitStack, suppress
+from collections.abc import Generator
+from contextlib import ExitStack, contextmanager, suppress
 from typing import Final
 
-import memoradb
 from memoradb.core.errors import DatabaseLocked
 from memoradb.core.garbage import tenured
+from memoradb.core.hook_folder import CLOSED, HookFolder
 from memoradb.core.origin import PROGRAM
 from memoradb.core.tuning import allow_tuning
 from memoradb.server.hook.events import parse
 from memoradb.sharing.claim import Claim
 from memoradb.sharing.holder import holder_of, is_member
 from memoradb.sharing.leaving import asked_to_leave
-from memoradb.sharing.ready import get_ready
+from memoradb.sharing.ready import get_ready, warm_up
 from memoradb.sharing.upgrade import is_upgraded
 
 from .watching import FOLLOW
@@ -48,38 +49,66 @@ def main(store: str) -> None:
 
         Waiting(event, store).begin(event)
     elif event.has_said:
-        from memoradb.server.client.assistant import Remote
+        from .missed import capture_or_note
 
-        from .capture import capture
-
-        # The holder is often the client's MCP server, which is ending too. A joined database survives that.
-        with Remote(*event.remote).connect(event.token) if event.remote else memoradb.open(store) as database:
-            capture(database, event, store)
+        capture_or_note(event, store)
+    elif holder_of(store) is not None:
+        _catch_up(store, event.token)
     os.chdir(os.path.abspath(os.sep))  # the client's directory may be deleted or unmounted
     signal.signal(signal.SIGTERM, signal.default_int_handler)
     while holder_of(store) is None and not is_member(store):
         with suppress(DatabaseLocked):  # another process won, or was only testing the lock
-            return hold_until_idle(store)
+            return hold_until_idle(store, event.token)
 
 
-def hold_until_idle(store: str) -> None:
+def _catch_up(store: str, token: str) -> None:
+    """Note that the store is open, and capture the sessions that wait."""
+    folder = HookFolder(store)
+    folder.remove(CLOSED)
+    if folder.missed():
+        from .missed import catch_up
+
+        catch_up(store, token)
+
+
+@contextmanager
+def _noting_failure(store: str) -> Generator[None]:
+    """Note why a store cannot be opened. Hooks then tell that, and do not wait for a holder."""
+    try:
+        yield
+    except DatabaseLocked:
+        raise
+    except Exception as error:
+        from .missed import cause_of
+
+        folder = HookFolder(store)
+        if folder.error(CLOSED) != cause_of(error):
+            folder.log(f"opening failed: {cause_of(error)}")
+        folder.write(CLOSED, cause_of(error))
+        raise
+
+
+def hold_until_idle(store: str, token: str = "") -> None:
     """Keep a store open until it is idle, deleted, upgraded, or wanted by another process."""
-    claim = Claim(store, is_background=True)  # before the slow imports, so that only one process pays for them
+    with _noting_failure(store):
+        claim = Claim(store, is_background=True)  # before the slow imports, so that only one process pays for them
     may_load_models = threading.Event()
     with ExitStack() as stack:
         # The hook that started this process is waiting. Whatever else runs now takes the GIL from its answer.
-        with tenured():
+        with tenured(), _noting_failure(store):
             from memoradb.server.core import core_of
             from memoradb.sharing.open import hold
 
             database = stack.enter_context(hold(store, claim, may_load_models=may_load_models))
+            HookFolder(store).remove(CLOSED)
             end = time.monotonic() + FIRST_HOOK_SECONDS
             while claim.door.has_first_hook and time.monotonic() < end:
                 time.sleep(0.02)
         may_load_models.set()
         get_ready()
         core, seen, idle = core_of(database), 0, 0
-        database.execute("CALL memory.remind('load what the first prompt needs', {brief: true})")
+        warm_up(database)
+        _catch_up(store, token)
         with open(os.devnull, "wb") as nowhere:  # under MEMORADB_HOOK_DEBUG, the client waits for the end of stderr
             os.dup2(nowhere.fileno(), 2)
         while idle < IDLE_SECONDS and not asked_to_leave.wait(1):

@@ -22,8 +22,11 @@ if TYPE_CHECKING:
     from memoradb.database import Database
 
 
-def capture(database: Database, event: Event, store: str = "") -> None:
-    """Store the messages of an event and its transcript. With a server, ``store`` is the hook's own directory."""
+def capture(database: Database, event: Event, store: str = "", sent: datetime | None = None) -> None:
+    """Store the messages of an event and its transcript. With a server, ``store`` is the hook's own directory.
+
+    An event that is tried again has the time at which it was ``sent``, since a later turn may not have ended.
+    """
     if event.is_unsaved:  # checked only now, since a client may create its transcript just after the hook
         return
     waiting = Waiting(event, store or database.path or own_store())
@@ -43,7 +46,7 @@ def capture(database: Database, event: Event, store: str = "") -> None:
         read = list(turns(((0, record) for record in event.records), event.client or "cline"))
     else:
         read = list(session.unread(event.transcript))
-    held, sent = waiting.turns(), _sent(event)
+    held, sent = waiting.turns(), sent or sent_at(event)
     if not read and held and (extent := session.kept_out(since=held[0].began)):
         for turn in held:  # no transcript shows the call, so it may have been this session's
             turn.is_off_record, turn.ends_capture = True, extent == "session"
@@ -57,7 +60,7 @@ def capture(database: Database, event: Event, store: str = "") -> None:
         run_if_known(database, follow_repository, inputs, None)
 
 
-def _sent(event: Event) -> datetime:
+def sent_at(event: Event) -> datetime:
     """Return when the client sent an event. This process starts a while later."""
     delay = time.monotonic() - (event.deadline - command.ANSWER_SECONDS) if event.deadline else 0
     return datetime.now(UTC) - timedelta(seconds=max(0, delay))

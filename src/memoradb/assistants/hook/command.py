@@ -5,13 +5,16 @@ import os
 import sys
 import time
 
+from memoradb.core.hook_folder import CLOSED, LATE, HookFolder
 from memoradb.core.model_marks import VARIABLE
 from memoradb.server.hook import (
     DELIVERY_MS,
     FAILURE_SIGNS,
+    FAULT,
     NOTHING_SAID,
     OPTIONS,
     PRINT,
+    QUIET,
     REMOTE,
     SAID,
     SPACES,
@@ -21,7 +24,7 @@ from memoradb.server.hook import (
 from memoradb.sharing.knock import knock
 from memoradb.sharing.store import directory, is_switched_off, own_store
 
-from .watching import FOLLOW, claim_change, watch_list
+from .watching import FOLLOW, RETRY_SECONDS, claim_change, watch_list
 
 ANSWER_SECONDS = 1.2
 """How long to wait for the holder. Claude Code allows 1.5 seconds at the end of a session."""
@@ -76,6 +79,8 @@ def run(data: str | None, capture: bool, options: list[tuple[str, str]]) -> None
                 options.append((UNABLE, PRINT.decode()))
             if _reminder_file() is None:
                 options.append((UNABLE, WRITE.decode()))
+            if os.environ.get("MEMORADB_QUIET", "0") not in ("", "0"):
+                options.append((QUIET, ""))
             if "--url" in dict(options):
                 data, options = _for_server(options)
             event = b"".join(OPTIONS + os.fsencode("=".join(option)) for option in options) + OPTIONS * 2 + event
@@ -125,43 +130,78 @@ class _Notice:
     """Prepares ``late.notice`` in a thread, since a sync folder may hang."""
 
     def __init__(self, store: str, event: bytes) -> None:
-        self._reply = b""
-        self._unanswered = _thread.allocate_lock()
+        self._store, self._event, self._reply = store, event, b""
+        self._unanswered, self._unprepared = _thread.allocate_lock(), _thread.allocate_lock()
         self._unanswered.acquire()
-        _thread.start_new_thread(self._prepare, (store, event))
+        _thread.start_new_thread(self._prepare_if_late, ())
 
-    def _prepare(self, store: str, event: bytes) -> None:
+    def _prepare_if_late(self) -> None:
         if not self._unanswered.acquire(timeout=LATE_SECONDS):
-            from contextlib import suppress
+            self._prepare()
 
-            from .late import notice
+    def _prepare(self) -> None:
+        from contextlib import suppress
 
-            with suppress(Exception):  # as in ``run``
-                self._reply = notice(store, event)
+        from .late import notice
+
+        with self._unprepared, suppress(Exception):  # as in ``run``
+            self._reply = self._reply or notice(self._store, self._event)
 
     def take(self) -> bytes:
         """Return the notice, or nothing if there is none yet."""
         self._unanswered.release()
         return self._reply
 
+    def find(self, deadline: float) -> bytes:
+        """Return the notice for a holder that has failed before the deadline."""
+        done = _thread.allocate_lock()
+        done.acquire()
+        _thread.start_new_thread(lambda: self._prepare() or done.release(), ())
+        done.acquire(timeout=max(0.0, deadline - time.monotonic()))
+        return self._reply
+
 
 def _answer(store: str, event: bytes, capture: bool, deadline: float) -> None:
-    notice = _Notice(store, event)
-    if (reply := _ask(store, event, deadline)) is None:
-        start_background(store, event if capture else b"")
-        capture = False
-        while not reply and time.monotonic() < deadline - POLL_SECONDS:
+    folder = HookFolder(store)
+    if faults := folder.faults():
+        from .late import noted_fault
+
+        event = OPTIONS + os.fsencode(f"{FAULT}={noted_fault(store, event)}") + event
+    notice, is_tried = _Notice(store, event), False
+    is_closed = CLOSED in faults and not folder.has_store_changed()
+    if (reply := _ask(store, event, deadline)) is None and not is_closed:
+        folder.remove(CLOSED)
+        start_background(store, event if capture else _without_event(event))
+        capture, is_tried = False, True
+        while not reply and time.monotonic() < deadline - POLL_SECONDS and not os.path.exists(folder.path(CLOSED)):
             time.sleep(POLL_SECONDS)
             reply = _ask(store, event, deadline)
     # A holder that runs out of time replies without a text, just before the deadline.
     is_late = not (reply and reply[2:]) and time.monotonic() >= deadline - DELIVERY_MS / 1e3 - POLL_SECONDS
-    if (own_reply := notice.take()) and is_late:
-        reply = own_reply
+    own_reply = notice.take()
+    if is_late:
+        folder.log(LATE)
+        reply = own_reply or reply
+    elif not reply:
+        reply = notice.find(deadline)
     # Without an answer, Goose's file is emptied, and the background process looks for something to capture.
     answer = reply or WRITE + SAID
     if capture and answer[1:2] == SAID:
         start_background(store, event)
+    elif faults and not is_tried and _claim_retry(folder, event):
+        start_background(store, _without_event(event))
     _deliver(answer)
+
+
+def _without_event(event: bytes) -> bytes:
+    """Return only the hook's own options. A server's token is among them."""
+    return event.partition(OPTIONS * 2)[0] + OPTIONS * 2
+
+
+def _claim_retry(folder: HookFolder, event: bytes) -> bool:
+    """Return whether this hook tries again what has failed: at a session's start, and else once in a while."""
+    is_start = b'"sessionstart"' in event.lower()
+    return (not 0 < folder.age("tried") < RETRY_SECONDS and folder.write("tried", "")) or is_start
 
 
 def _answer_off(event: bytes) -> None:

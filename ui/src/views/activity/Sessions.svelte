@@ -1,5 +1,6 @@
 <!-- @component The sessions of assistants, each with how much it was given, beside the open one. -->
 <script lang="ts">
+  import { health } from '../../lib/health.svelte';
   import { call } from '../../lib/api';
   import { keys } from '../../lib/keys.svelte';
   import { load } from '../../lib/load.svelte';
@@ -41,6 +42,8 @@
   <div class={['split', { open: route.id }]}>
     <section aria-label="Sessions">
       {#if !listed.value?.recording}<p class="note">New questions are not being recorded.</p>{/if}
+      {#if health.captured}<p class="note">Last captured {day(health.captured)}, {clock(health.captured)}.</p>{/if}
+      {#if health.late}<p class="note">Late answers to the hook in the last week: {health.late}.</p>{/if}
       <ol>
         {#each sessions as session, place (session.number)}
           {#if day(sessions[place - 1]?.last) !== day(session.last)}<li><h2>{day(session.last)}</h2></li>{/if}

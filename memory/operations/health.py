@@ -1,0 +1,54 @@
+"""``health``: whether the store still takes what it is told. ``doctor`` and the window show it."""
+
+from __future__ import annotations
+
+from typing import Annotated, Final
+
+import msgspec
+
+from memoradb.core.calendar import DAY_SECONDS, SECOND_NS
+from memoradb.core.hook_folder import CAPTURED_AT, HookFolder
+from memoradb.core.temporal import DateTime, at_instant
+from memoradb.memql.procedures.history import past_of
+
+from ..call import Call
+from ..operation import operation
+
+LATE_DAYS: Final = 7
+AHEAD_SECONDS: Final = 3_600
+"""How far the last commit may lie in the future. Clocks are corrected by less."""
+
+
+class Health(msgspec.Struct):
+    """The result of ``health``."""
+
+    problems: Annotated[list[str], "What is wrong, and what helps."]
+    last_captured: Annotated[DateTime | None, "When the hook last captured a turn."] = None
+    waiting: Annotated[int, "The sessions whose capture has failed, and is tried again."] = 0
+    late: Annotated[int, "How often a hook got no answer in time, in the last week."] = 0
+
+
+@operation()
+def health(call: Call) -> Health:
+    """Try a write, and read what the hook has noted beside the store."""
+    storage, now = call.state.engine.storage, call.context.now_ns / SECOND_NS
+    if storage.path is None or call.context.caller.spaces is not None:  # paths belong to no space
+        return Health([])
+    folder = HookFolder(storage.path)
+    problems = [folder.write_problem() or storage.failure, folder.capture_problem(), _clock_problem(call, now)]
+    captured = folder.read(CAPTURED_AT)
+    last = at_instant(int(captured) * SECOND_NS, 0) if captured.isdecimal() else None
+    late = folder.count_late(now - LATE_DAYS * DAY_SECONDS)
+    return Health([problem for problem in problems if problem], last, len(folder.missed()), late)
+
+
+def _clock_problem(call: Call, now: float) -> str | None:
+    past = past_of(call.context)
+    last = past.history.commit_at(past.position) if past.position else None
+    ahead = last.time_us / 1e6 - now if last else 0
+    if ahead <= AHEAD_SECONDS:
+        return None
+    return (
+        f"The last commit is dated {ahead / DAY_SECONDS:.1f} days after this machine's clock. If the clock is wrong,"
+        " set it. If it was wrong before, Activity and AS OF show that date for all commits until it has come."
+    )

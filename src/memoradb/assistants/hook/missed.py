@@ -1,0 +1,140 @@
+"""Lose no ended turn: note a session before it is captured, and capture the noted ones once that works again.
+
+A note has the client's event without its texts, so the turns come from the transcript.
+"""
+
+from __future__ import annotations
+
+import time
+from contextlib import AbstractContextManager
+from datetime import datetime
+from typing import TYPE_CHECKING, Final
+
+import msgspec
+
+import memoradb
+from memoradb.core.errors import ConfigurationError, DatabaseLocked, MemoraDBError, OutcomeUnknown, StorageError
+from memoradb.core.hook_folder import BEGUN, CAPTURED_AT, FAILED, HookFolder
+from memoradb.core.spaces import Spaces
+from memoradb.memory.activity.waiting_prompts import file_name
+from memoradb.server.hook.events import Event, Scope, parse
+
+from .capture import capture, sent_at
+
+if TYPE_CHECKING:
+    from memoradb.database import Database
+
+KEPT_SECONDS: Final = 30 * 86_400
+"""The age from which a session that still fails is given up. Claude Code deletes its transcript then."""
+ERROR_CHARACTERS_MAX: Final = 300
+
+_OF_THE_STORE: Final = (StorageError, DatabaseLocked, ConfigurationError, OutcomeUnknown, OSError)
+"""The errors that would meet any session. Their messages quote no memory, as that of a statement may."""
+
+
+class _Note(msgspec.Struct):
+    """What is kept of an ``Event``, and when it was sent."""
+
+    client: str
+    name: str
+    session: str
+    transcript: str
+    folder: str
+    remote: tuple[str, ...]
+    scope: Scope
+    spaces: Spaces | None
+    sent: datetime
+
+
+def cause_of(error: Exception) -> str:
+    """Return one line about an error, without a user's words."""
+    if not isinstance(error, _OF_THE_STORE):
+        return f"It ended with {type(error).__name__}."
+    text = f"{error.message} {error.hint or ''}" if isinstance(error, MemoraDBError) else f"{error}."
+    return " ".join(text.split())[:ERROR_CHARACTERS_MAX]
+
+
+def capture_or_note(event: Event, store: str) -> None:
+    """Capture an event, and then the sessions that wait. If that fails, the session's note stays."""
+    folder, sent = HookFolder(store), sent_at(event)
+    name = file_name(folder.store, event.remote, event.spaces and event.spaces.home, event.session or event.transcript)
+    noted = _as_text(event, sent)
+    folder.keep_spare()
+    folder.write(name + BEGUN, f"\n{noted}")
+    try:
+        with _opened(event, store) as database:
+            capture(database, event, store, sent)
+    except Exception as error:
+        folder.log(f"capture failed: {cause_of(error)}")
+        if folder.write(name + FAILED, f"{cause_of(error)}\n{noted}"):
+            folder.remove(name + BEGUN)
+        raise
+    for own in (name + BEGUN, name + FAILED):
+        if (found := _read(folder, own)) and found[1] <= sent:  # a later turn's process may have replaced it
+            folder.remove(own)
+    folder.write(CAPTURED_AT, str(int(time.time())))
+    catch_up(store, event.token)
+
+
+def catch_up(store: str, token: str = "") -> None:
+    """Capture the sessions that wait. ``token`` is for those that go to a server, since no note has it."""
+    folder = HookFolder(store)
+    by_target: dict[tuple[str, ...], list[str]] = {}
+    for name in folder.missed():
+        if found := _read(folder, name):
+            by_target.setdefault(found[0].remote, []).append(name)
+        else:
+            folder.remove(name)
+    for remote, names in by_target.items():
+        try:
+            with _opened(parse(b"")._replace(remote=remote, token=token), store) as database:
+                for name in names:
+                    _retry(database, folder, name, store)
+            folder.write(CAPTURED_AT, str(int(time.time())))
+        except (MemoraDBError, OSError) as error:
+            _note_again(folder, names[-1], error)
+    if not folder.missed():
+        folder.remove("told")
+
+
+def _retry(database: Database, folder: HookFolder, name: str, store: str) -> None:
+    if (found := _read(folder, name)) is None:  # another process was quicker
+        return
+    try:
+        capture(database, found[0], store, found[1])
+    except _OF_THE_STORE:
+        raise
+    except Exception as error:
+        _note_again(folder, name, error)
+        if time.time() - found[1].timestamp() < KEPT_SECONDS:
+            return
+    if _read(folder, name) == found:
+        folder.remove(name)
+
+
+def _note_again(folder: HookFolder, name: str, error: Exception) -> None:
+    noted_cause, _, noted = folder.read(name).partition("\n")
+    if noted and noted_cause != cause_of(error):
+        folder.log(f"capture failed again: {cause_of(error)}")
+        folder.write(name, f"{cause_of(error)}\n{noted}")
+
+
+def _opened(event: Event, store: str) -> AbstractContextManager[Database]:
+    from memoradb.server.client.assistant import Remote
+
+    # The holder is often the client's MCP server, which is ending too. A joined database survives that.
+    return Remote(*event.remote).connect(event.token) if event.remote else memoradb.open(store)
+
+
+def _as_text(event: Event, sent: datetime) -> str:
+    fields = {name: getattr(event, name) for name in ("client", "name", "session", "transcript", "folder", "remote")}
+    return msgspec.json.encode(_Note(**fields, scope=event.scope, spaces=event.spaces, sent=sent)).decode()
+
+
+def _read(folder: HookFolder, name: str) -> tuple[Event, datetime] | None:
+    try:
+        fields = msgspec.structs.asdict(msgspec.json.decode(folder.read(name).partition("\n")[2], type=_Note))
+    except msgspec.DecodeError:
+        return None
+    sent = fields.pop("sent")
+    return parse(b"")._replace(**fields), sent
