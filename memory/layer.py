@@ -67,7 +67,7 @@ class MemoryLayer(State):
     def procedures(self) -> Iterator[Procedure]:
         """Return a procedure for every operation."""
         from .memory import OPERATIONS
-        from .operations.capture import capture
+        from .operations.capture import capture, may_say
         from .operations.embedding import embedder, reembed
         from .operations.entities import changeEntities, readEntities
         from .operations.health import health
@@ -98,6 +98,7 @@ class MemoryLayer(State):
                 adopt,
                 adopted,
                 capture,
+                may_say,
                 end_documents,
                 enlist,
                 erased_among,

@@ -100,3 +100,22 @@ def _correct(call: Call, session: str, corrections: list[Correction]) -> None:
 def _set(call: Call, changes: dict[int, dict[str, Any]]) -> None:
     with Edit(call) as edit:
         edit.set(changes, overrides_lock=True, keeps_version=True)
+
+
+class Candidates(Struct):
+    """The result of ``may_say``."""
+
+    nodes: Annotated[list[int] | None, "The ids of their nodes; null if any memory may, since a text has no word."]
+
+
+@operation()
+def may_say(
+    call: Call,
+    texts: Annotated[list[str], "Whole texts."],
+    *,
+    space: Annotated[str | None, "The space to look in."] = None,
+) -> Candidates:
+    """Find by their words the active memories that may have one of some texts, without reading any."""
+    from ..recall.corpus import Corpus  # loads NumPy
+
+    return Candidates(Corpus(call, space, ["active"]).with_words_of(texts))

@@ -7,9 +7,10 @@ from typing import Annotated, Final
 import msgspec
 
 from memoradb.core.calendar import DAY_SECONDS, SECOND_NS
-from memoradb.core.hook_folder import CAPTURED_AT, HookFolder
+from memoradb.core.hook_folder import CAPTURED_AT, PROBE_BYTES, HookFolder
 from memoradb.core.temporal import DateTime, at_instant
 from memoradb.memql.procedures.history import past_of
+from memoradb.storage.engine import Engine
 
 from ..call import Call
 from ..operation import operation
@@ -35,11 +36,18 @@ def health(call: Call) -> Health:
     if storage.path is None or call.context.caller.spaces is not None:  # paths belong to no space
         return Health([])
     folder = HookFolder(storage.path)
-    problems = [folder.write_problem() or storage.failure, folder.capture_problem(), _clock_problem(call, now)]
+    write_problem = storage.failure or _room_problem(storage) or folder.write_problem()
+    problems = [write_problem, folder.capture_problem(), _clock_problem(call, now)]
     captured = folder.read(CAPTURED_AT)
     last = at_instant(int(captured) * SECOND_NS, 0) if captured.isdecimal() else None
     late = folder.count_late(now - LATE_DAYS * DAY_SECONDS)
     return Health([problem for problem in problems if problem], last, len(folder.missed()), late)
+
+
+def _room_problem(storage: Engine) -> str | None:
+    if storage.space and (free := storage.space.free()) is not None and free < storage.space.reserve + PROBE_BYTES:
+        return f"The disk of {storage.path} is full: the last {free:,} bytes are kept for deletes. Free some room."
+    return None
 
 
 def _clock_problem(call: Call, now: float) -> str | None:

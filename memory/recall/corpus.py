@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection
+from collections.abc import Callable, Collection, Iterable
+from functools import reduce
 from typing import TYPE_CHECKING, Any, Final
 
 import numpy as np
@@ -34,6 +35,8 @@ OTHER_PASSAGES: Final = 1_000
 
 _SEARCHES_MAX: Final = 256
 """Sets of spaces whose entities are kept."""
+_TERMS_MAX, _RAREST = 12, 3
+"""The terms of a text that are looked up, and those of them that a memory must have to be compared with it."""
 _KEYS: Final = ("content", TEXT_OPTIONS["partition"], *TEXT_OPTIONS["stored"])
 _INDEX: Final = IndexDefinition(
     TEXT_INDEX, IndexKind.FULLTEXT, Element.NODE, ("Memory",), _KEYS, tuple(sorted(TEXT_OPTIONS.items()))
@@ -110,6 +113,17 @@ class Corpus:
         if (visible := self.index.visible) is None:
             return places, rows
         return places.compress(is_seen := visible.take(rows)), rows.compress(is_seen)
+
+    def with_words_of(self, texts: Iterable[str]) -> list[int] | None:
+        """Return the ids of the nodes that have the rarest of the first terms of a text; None if one has no term."""
+        found = [np.zeros(0, np.int64)]
+        for text in texts:
+            if not (terms := list(dict.fromkeys(self.reader.settings.analyze(text)))[:_TERMS_MAX]):
+                return None
+            each = sorted((postings.rows for postings in self.index.postings(terms)), key=len)[:_RAREST]
+            slots = [self.version.slots.take(self.index.among(rows)).astype(np.int64) for rows in each]
+            found += [reduce(np.intersect1d, slots)] if slots else []
+        return self.view.ids(Element.NODE, np.unique(np.concatenate(found))).tolist()
 
     def entities(self) -> Entities:
         """Return the names of the entities in these spaces."""

@@ -20,6 +20,7 @@ from memoradb.storage.view import Element, GraphView
 from ..call import Call
 from ..graph.said import said
 from ..schema import BOOKKEEPING
+from ..upgrading import is_upgrade
 from .nodes import KINDS, NAMED, name_of
 from .records import Name
 from .versions import Replaced, fingerprint, merged
@@ -48,7 +49,8 @@ class Earlier:
             for commit in history.changes(horizon, call.context.position):
                 call.context.check()
                 erased.follow(commit.changeset)
-                self._changed |= _changed_by(commit.changeset)
+                if not is_upgrade(commit.changeset):  # it replaces nothing that was said
+                    self._changed |= _changed_by(commit.changeset)
                 self._deleted_links.update(commit.changeset.delete_relationships.tolist())
             self._changed -= erased.nodes
             if not (self._changed or self._deleted_links):
@@ -69,6 +71,10 @@ class Earlier:
             return {}
         links = (fingerprint((type, names[end]), b"") for type, end in self._unlinked[node] if end in names)
         return merged(Counter(recorded) + self._unrecorded[node], self._replaced[node] + Counter(links))
+
+    def unlinked_ends(self, nodes: Iterable[int]) -> list[int]:
+        """Return the nodes to which some nodes have lost a link."""
+        return [end for node in nodes for _, end in self._unlinked.get(node, ())]
 
     def _read(self, view: GraphView) -> None:
         slots = view.slots_of_ids(Element.NODE, np.array(sorted(self._changed), np.int64))

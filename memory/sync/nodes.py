@@ -120,6 +120,11 @@ def cells_of(record: Record) -> dict[str, Any]:
     return {field: decode(entry.value) for (field, end), entry in winners(record).items() if field and not end}
 
 
+def all_ids(call: Call) -> list[int]:
+    """Return the ids of the nodes with a label that travels."""
+    return _value(call.rows(_ALL))
+
+
 def count_records(call: Call, state: State) -> int:
     """Return the number of nodes with a record in a group's spaces."""
     is_listed = state.spaces is not None
@@ -221,7 +226,7 @@ class Nodes:
         """Read every node of the group."""
         if not self._is_all:
             self._is_all = True
-            self.read(_value(self._call.rows(_ALL)))
+            self.read(all_ids(self._call))
 
     def find(self, names: Iterable[Name]) -> None:
         """Read the nodes with these names."""

@@ -21,6 +21,7 @@ from ..graph.erased import Erased, Mark, by_id, ids_in
 from ..provenance.deriving import derive, surroundings
 from ..upgrading import upgrade
 from . import confirmations, records, state, undecided, versions
+from .batches import Batch
 from .conflicts import DEFAULT_RANK, Repairs, copies, outdated_cues, rank_of, respell, withhold_copies
 from .deletions import Deletions
 from .earlier import Earlier
@@ -67,6 +68,7 @@ def exchange(
     given_up: Vector | None = None,
     settings: dict[str, Any] | None = None,
     allow_deleting: bool = False,
+    batch: Batch | None = None,
 ) -> Outcome:
     """Run a round. It needs a transaction of its own. An idle one writes nothing.
 
@@ -83,6 +85,7 @@ def exchange(
         given_up: the stores that the user has given up, each with its last segment at that time.
         settings: replaces those of the state.
         allow_deleting: whether to remove most memories if another store has, instead of leaving them ``undecided``.
+        batch: the only nodes to send, if this is one of a large store's first rounds. See ``first_batches``.
     """
     before = state.read(call, group)
     current = state.read(call, group)
@@ -104,7 +107,10 @@ def exchange(
     confirms = sends and confirmations.confirm(call, current)
     confirmations.hear(current, ready)
     round = _Round(call, current)
-    round.begin()  # first, since these edits have seen nothing new
+    if batch is None:
+        round.begin()  # first, since these edits have seen nothing new
+    else:
+        round.begin_with(batch)
     for segment in ready + rivals:
         round.receive(segment)
     round.finish(allow_deleting)
@@ -119,7 +125,7 @@ def exchange(
     differs = any(segment.seen == current.seen and segment.digest != current.digest for segment in ready)
     outgoing = round.segment(wants_base, differs, confirms) if sends else None
     if current != before or round.has_written:
-        current.position = call.context.position
+        current.position = call.context.position if batch is None else batch.position
         state.write(call, current)
     else:
         call.state.unedited[current.member] = call.context.position
@@ -158,6 +164,8 @@ class _Round:
         """Whether a node was deleted here since the last round, or before the first."""
         self._needs_base = False
         """Whether a node is gone that the others, or the target, may still have."""
+        self._has_all_records = False
+        """Whether no node has a record but those that this round edits."""
         self._changed: dict[Name, Record] = {}
         """The records that are not stored yet. An empty one stands for a node that goes."""
         self._purged: set[Name] = set()
@@ -229,6 +237,21 @@ class _Round:
         self.number_edits(times)
         if is_new or self._has_deleted:
             self._read_history()
+        self._note_erasures(is_new)
+
+    def begin_with(self, batch: Batch) -> None:
+        """Record some nodes of a store that is new in an empty group."""
+        self._has_all_records = is_first = not self._state.seen
+        self.number_edits(dict.fromkeys(batch.ids, self._now_us))
+        if is_first:
+            self._nodes.find(batch.earlier.lost_names)
+            self._note_lost(batch.earlier.lost_names)
+            self._note_erasures(is_new=True)
+        self._nodes.read(batch.earlier.unlinked_ends(self._nodes.ids(self.edited)))
+        self._count_replaced(batch.earlier, self.edited)
+
+    def _note_erasures(self, is_new: bool) -> None:
+        current = self._state
         erasure = latest(self._call.state.engine.storage.store.notes)
         if erasure > current.erasure:  # even if no node is gone: it may have been deleted before
             current.erasure = erasure
@@ -239,15 +262,22 @@ class _Round:
     def _read_history(self) -> None:
         """Learn which nodes were deleted, and what the memories without a record said before. All nodes were read."""
         earlier = Earlier(self._call)
-        named = self._nodes.named
-        for name in sorted(earlier.lost_names):
-            if name in named:
+        self._note_lost(earlier.lost_names)
+        self._count_replaced(earlier, self._nodes.named)
+
+    def _note_lost(self, lost_names: set[Name]) -> None:
+        for name in sorted(lost_names):
+            if name in self._nodes.named:
                 self._deletions.note_return(name)
             elif self._state.has(parts(name).space):
                 self._deletions.note(name, is_gone=True)
                 self._has_deleted = True
+
+    def _count_replaced(self, earlier: Earlier, wanted: Iterable[Name]) -> None:
+        named = self._nodes.named
         names = {node.id: name for name, node in named.items()}
-        for name, node in named.items():
+        for name in wanted:
+            node = named[name]
             if not node.record and (replaced := earlier.replaced(node.id, node.replaced, names)):
                 self._replaced[name] = replaced
 
@@ -590,7 +620,7 @@ class _Round:
         if is_first:
             current.machine = _unused_machine_name(current)
         current.machines[current.store] = (current.machine, self._now_us)
-        if is_base:
+        if is_base and not self._has_all_records:
             self._nodes.read_all()
         self._nodes.find(self.edited)
         names = sorted(self._nodes.named if is_base else self.edited)

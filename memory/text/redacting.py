@@ -11,7 +11,9 @@ from .normalising import fold
 from .secrets import without_repeats, without_secrets
 
 HIDDEN: Final = """\
-MATCH (m:Memory) WHERE m.hidden = true AND coalesce(m.space, '') = coalesce($space, '') RETURN m.content"""
+MATCH (m:Memory) WHERE m.hidden IS NOT NULL AND m.hidden = true AND coalesce(m.space, '') = coalesce($space, '')
+RETURN m.content"""
+"""The first test ends the comparison for most memories. A null would not."""
 _PRIVATE: Final = re.compile(r"(</?private\s*>)", re.IGNORECASE)
 _OPENING: Final = re.compile(r"<private\s*>", re.IGNORECASE)
 

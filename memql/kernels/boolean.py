@@ -161,6 +161,8 @@ def assembled(parts: Sequence[tuple[IntArray | None, Column]], length: int, cont
 
     Positions of None mean all rows. Later parts overwrite earlier ones, and unassigned rows are null.
     """
+    if parts and len(parts[-1][1]) == length:  # as when coalesce meets a property that no node has
+        return parts[-1][1]
     if length >= context.kernel_rows_min:
         typed = [(rows, _typed(column)) for rows, column in parts if not _is_null(column)]
         kinds = {column.kind for _, column in typed if column is not None}

@@ -23,7 +23,7 @@ from memoradb.core.errors import MemoraDBError
 from memoradb.core.hook_folder import HookFolder
 from memoradb.core.local_paths import is_same
 from memoradb.core.version import __version__
-from memoradb.exchange.capturing import run_if_known
+from memoradb.exchange.earlier_holders import run_if_known
 from memoradb.exchange.records import json_object, text_at, value_at
 from memoradb.memory.embed.choice import SHORT_NAMES
 from memoradb.memory.operations import health

@@ -13,13 +13,11 @@ from collections.abc import Iterable, Iterator
 from datetime import UTC, datetime
 from functools import cache
 from hashlib import blake2b
-from typing import Any, Final, NamedTuple, TypeAlias, TypeVar
+from typing import Any, Final, NamedTuple, TypeAlias
 
-from memoradb.core.errors import MemQLError
 from memoradb.core.repository import Place, name_of_remote, place_of, place_without_git
 from memoradb.memory.attribute import HasMemory
 from memoradb.memory.model.conversation import Part, as_item
-from memoradb.memory.operation import Operation
 from memoradb.memory.operations.capture import capture
 from memoradb.memory.operations.off_record import Exclusion, LeftOut, kept_out, leave_out
 from memoradb.memory.operations.transfer import Among, erased_among
@@ -28,7 +26,7 @@ from memoradb.memory.selection import session_in
 from memoradb.memory.text.redacting import HIDDEN, Redaction
 from memoradb.memory.text.secrets import for_key
 
-from .earlier_holders import capture_without_procedure
+from .earlier_holders import capture_without_procedure, run_if_known
 from .recurring import Recurring
 from .stored_messages import StoredMessages
 from .transcripts import Message, Turn, first_turn, read_turns
@@ -42,8 +40,6 @@ _PROGRESS: Final = "MATCH (s:Session {id: $session}) RETURN s.turn, s.turn_offse
 
 _Keys: TypeAlias = list[str]
 """A message's key, and the one that it has if it was stored without the id of its turn."""
-T = TypeVar("T")
-U = TypeVar("U")
 
 
 class Captured(NamedTuple):
@@ -87,16 +83,6 @@ def find_erased(database: HasMemory, items: list[dict[str, Any]]) -> Among:
 def hide_stored(database: HasMemory, keys: list[str], space: str | None, **options: Any) -> None:
     """Run ``leave_out``. A holder or server of an earlier release cannot hide what it has."""
     run_if_known(database, leave_out, {"keys": keys, "space": space, **options}, LeftOut(0))
-
-
-def run_if_known(database: HasMemory, operation: Operation[..., T], given: dict[str, Any], if_missing: U) -> T | U:
-    """Run an operation that the holder or server may lack, if it is of an earlier release."""
-    try:
-        return database.memory.run(operation, given)
-    except MemQLError as error:
-        if not error.code.endswith("ProcedureNotFound"):
-            raise
-        return if_missing
 
 
 def worth_keeping(turn: Turn, following: Turn) -> set[int]:

@@ -1,13 +1,17 @@
-"""Write to a store whose holder or server is of 0.3.0, which has no model of a conversation. Its upgrade adds that."""
+"""Use a store whose holder or server is of 0.3.0, which lacks some procedures and the model of a conversation."""
 
 from __future__ import annotations
 
-from typing import Any, Final
+from typing import Any, Final, TypeVar
 
-from memoradb.core.errors import ArgumentError
+from memoradb.core.errors import ArgumentError, MemQLError
 from memoradb.memory.attribute import HasMemory
 from memoradb.memory.model.conversation import Kind, Part, as_item
+from memoradb.memory.operation import Operation
 from memoradb.memory.operations.transfer import Document, adopt
+
+T = TypeVar("T")
+U = TypeVar("U")
 
 _CAPTURE: Final = """\
 CALL () { CALL memory.storeAll($items, {keep_secrets: true}) YIELD id RETURN count(*) AS stored }
@@ -40,3 +44,13 @@ def takes_kinds(database: HasMemory) -> bool:
     except ArgumentError:
         return False
     return True
+
+
+def run_if_known(database: HasMemory, operation: Operation[..., T], given: dict[str, Any], if_missing: U) -> T | U:
+    """Run an operation that the holder or server may lack, if it is of an earlier release."""
+    try:
+        return database.memory.run(operation, given)
+    except MemQLError as error:
+        if not error.code.endswith("ProcedureNotFound"):
+            raise
+        return if_missing

@@ -11,7 +11,8 @@ from memoradb.memory.model.keys import IN_NOTE
 from memoradb.memory.operations.transfer import Beside, end_documents, erased_beside
 from memoradb.memory.schema import FORGOTTEN
 
-from .capturing import find_erased, run_if_known
+from .capturing import find_erased
+from .earlier_holders import run_if_known
 from .formats.documents import Reading
 from .formats.outlines import TEXT_MAX
 

@@ -12,7 +12,8 @@ from memoradb.memory.attribute import HasMemory
 from memoradb.memory.graph.membership import short_id
 from memoradb.memory.operations.transfer import Document, Match, Origin, finish_source, match_sources
 
-from .capturing import find_erased, run_if_known
+from .capturing import find_erased
+from .earlier_holders import run_if_known
 from .earlier_reading import Form, Forms
 from .formats.documents import Reading
 from .formats.written_times import ORDERS

@@ -12,14 +12,18 @@ from typing import Any, Final
 from msgspec import Struct
 
 from memoradb.memory.attribute import HasMemory
+from memoradb.memory.operations.capture import Candidates, may_say
+
+from .earlier_holders import run_if_known
 
 PROMPT_MIN: Final = 24
 """The fewest characters of a prompt that is taken for a scheduled one although its reply changes."""
 AMID_TALK_MIN: Final = 40
 """The fewest characters of a prompt that is taken for a heartbeat in a session in which a person types too."""
 
+_ANY, _AMONG = "MATCH (m:Memory) WHERE ", "UNWIND $nodes AS node MATCH (m:Memory) WHERE id(m) = node AND "
 _STORED: Final = """\
-MATCH (m:Memory) WHERE m.content IN $texts AND m.status = 'active' AND coalesce(m.space, '') = coalesce($space, '')
+m.content IN $texts AND m.status = 'active' AND coalesce(m.space, '') = coalesce($space, '')
 MATCH (m)-[:IN_SESSION]->(s:Session) WHERE s.id STARTS WITH $prefix
 RETURN m.speaker, m.content, m.project, m.key, [(m)<-[:ANSWERS]-(a) | a.content] + [(m)-[:NEXT]->(a) | a.content],
   NOT EXISTS { (s)<-[:IN_SESSION]-(other {speaker: 'user'}) WHERE other.content <> m.content }
@@ -45,7 +49,10 @@ class Recurring:
         self.typed: set[str] = set()
         """The prompts of the session so far."""
         given = {"texts": list(set(texts)), "space": space, "prefix": session.partition(":")[0]}
-        rows: Any = database.execute(_STORED, given).rows if given["texts"] else ()
+        rows: Any = ()
+        if given["texts"]:
+            nodes = run_if_known(database, may_say, {"texts": given["texts"], "space": space}, Candidates(None)).nodes
+            rows = database.execute((_ANY if nodes is None else _AMONG) + _STORED, given | {"nodes": nodes}).rows
         for speaker, text, project, key, replies, is_unattended in rows:
             if speaker != "user":
                 self._replies.add((text, project))

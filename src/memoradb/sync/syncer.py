@@ -14,7 +14,7 @@ from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from datetime import UTC, datetime
 from functools import partial
-from typing import TYPE_CHECKING, Final, TypeVar
+from typing import TYPE_CHECKING, Any, Final, TypeVar
 
 import msgspec
 from msgspec import Struct
@@ -25,6 +25,7 @@ from memoradb.core.keys import KeySource, seal
 from memoradb.core.origin import Origin
 from memoradb.memory.call import Call
 from memoradb.memory.sync import confirmations, replica, undecided
+from memoradb.memory.sync.batches import first_batches
 from memoradb.memory.sync.records import covers
 from memoradb.memory.sync.segments import Segment, is_ready
 from memoradb.memory.sync.state import State, change_settings, groups
@@ -379,7 +380,11 @@ class Syncer:
         round = _Round(files, state, settings, before, reads_all)
         exchange = partial(self._exchange, round, allow_deleting=allow_deleting, yields=yields)
 
-        exchange(round.segments(), is_twin=round.is_behind(), wants_base=round.sends and round.needs_base())
+        is_twin, wants_base = round.is_behind(), round.sends and round.needs_base()
+        if round.sends and not (state.seen or round.listed):
+            for batch in self._transact(first_batches):
+                exchange((), is_twin=False, batch=batch)
+        exchange(round.segments(), is_twin=is_twin, wants_base=wants_base)
         _resolve_copies(round, exchange)
         if round.sends:  # an unknown group's files may be its last copy, so only an erasure takes them
             files.delete_foreign(None if round.state.erasing else round.state.abandoned)
@@ -390,7 +395,7 @@ class Syncer:
         return round.done + Round(waiting=len(waiting))
 
     def _exchange(
-        self, round: _Round, segments: Sequence[Segment], is_twin: bool, yields: bool, **options: bool
+        self, round: _Round, segments: Sequence[Segment], is_twin: bool, yields: bool, **options: Any
     ) -> None:
         """Commit one ``replica.exchange``, which has the options, and write its segment.
 

@@ -7,7 +7,8 @@ from datetime import UTC, datetime, timedelta
 from typing import TYPE_CHECKING
 
 from memoradb.core.repository import place_of
-from memoradb.exchange.capturing import Capture, run_if_known
+from memoradb.exchange.capturing import Capture
+from memoradb.exchange.earlier_holders import run_if_known
 from memoradb.exchange.repositories import inputs_to_follow
 from memoradb.exchange.transcripts import Message, Turn, turns
 from memoradb.exchange.typed_text import own_words
