@@ -93,7 +93,7 @@ def test_the_wrong_value_is_absent_or_followed_by_its_correction(home, language,
     with running(db, config) as server, memoradb.open() as second:
         changes = ways(home, Served(db, server))
         for number, ((way, (change, holds)), name) in enumerate(zip(changes.items(), NAMES, strict=True)):
-            wrong, right = str(5_544 + number), str(6_655 + number)
+            wrong, right = str(5_544_330 + number), str(6_655_440 + number)
             id = db.memory.store(fact.format(name, wrong)).id
             Client(home, folder).turn(said.format(name, wrong), reply.format(wrong))
             assert wrong in Client(home, folder).ask(question.format(name))
@@ -105,7 +105,7 @@ def test_the_wrong_value_is_absent_or_followed_by_its_correction(home, language,
         db.sync.init(home.path / "target")
         second.sync.join(home.path / "target")
         for number, (way, name) in enumerate(zip(changes, NAMES, strict=True)):
-            wrong, right, asked = str(5_544 + number), str(6_655 + number), question.format(name)
+            wrong, right, asked = str(5_544_330 + number), str(6_655_440 + number), question.format(name)
             in_shop = {"prompt": asked, "current_project": "example.org/shop", "branch": "work"}
             for text in (*recalled(db, asked), *recalled(second, asked), second.memory.run(remind, in_shop).text):
                 is_followed = way == "store_memory" and text.rfind(right) > text.rfind(wrong)

@@ -55,9 +55,10 @@ class Machine:
         def fail(*_):
             raise error
 
-        with monkeypatch.context() as patch, pytest.raises(type(error)):
+        with monkeypatch.context() as patch:
             patch.setattr(missed, "capture", fail)
-            self.end_turn(session, prompt)
+            with pytest.raises(type(error)):
+                self.end_turn(session, prompt)
 
     def hook(self, name="SessionStart", client="claude-code", session="next", **fields):
         event = json.dumps({"hook_event_name": name, "session_id": session, "cwd": str(self.path), **fields})

@@ -1,0 +1,62 @@
+"""A large store's first round, which sends it in batches."""
+
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
+from unittest.mock import patch
+
+import pytest
+
+from memoradb.memory.sync import batches
+from memoradb.sync.api import Round
+from memoradb.sync.files import Files
+from tests.sync.folders import SECRET, folder, holds, manual, settle, store
+
+__all__ = ["folder", "manual", "store"]  # fixtures
+
+_EDIT = "MATCH (m:Memory {content: 'The kiln is cold'}) SET m.content = 'The kiln is warm'"
+_LINKS = """MATCH (a:Memory)-[r]->(b) RETURN a.content, a.status, type(r), coalesce(b.content, b.id, b.key) AS end
+ORDER BY a.content, type(r), end"""
+
+
+class Killed(BaseException):
+    pass
+
+
+@pytest.fixture
+def large(store, monkeypatch):
+    monkeypatch.setattr(batches, "BATCH_NODES", 3)
+    db = store("a")
+    ids = [db.memory.store(f"The kiln fires at {n}00 degrees", session=f"s{n % 2}", about="kiln").id for n in range(8)]
+    db.memory.store("The kiln is sold", supersedes=[ids[0]])
+    db.memory.update(ids[1], content="The kiln is cold")
+    db.execute("MATCH (a:Memory {id: $a}), (b:Memory {id: $b}) CREATE (a)-[:BASED_ON]->(b)", {"a": ids[2], "b": ids[7]})
+    db.execute("MATCH (m:Memory {id: $id}) DETACH DELETE m", {"id": ids[3]})
+    db.memory.erase(db.memory.store(SECRET).id)
+    return db
+
+
+@pytest.mark.parametrize("interrupted_at", [None, 1, 3])
+def test_another_store_gets_all_of_it_and_what_was_written_meanwhile(large, store, folder, interrupted_at):
+    written, write = [], Files.write
+
+    def write_and_edit(files, segment):
+        written.append(segment)
+        if len(written) == interrupted_at:
+            raise Killed
+        if len(written) == 2:
+            with ThreadPoolExecutor() as other_writer:
+                other_writer.submit(large.execute, _EDIT).result()
+                other_writer.submit(large.memory.store, "The glaze is blue").result()
+        return write(files, segment)
+
+    with patch.object(Files, "write", write_and_edit), suppress(Killed):
+        large.sync.init(folder)
+    if interrupted_at:
+        large.sync.run()
+    else:
+        assert len(written) > 3 and max(len(segment.records) for segment in written) < 8
+    other = store()
+    other.sync.join(folder)
+    assert interrupted_at == 1 or {"The kiln is warm", "The glaze is blue"} <= set(settle(large, other))
+    assert settle(large, other) and large.execute(_LINKS).rows == other.execute(_LINKS).rows
+    assert large.sync.run() == other.sync.run() == Round() and not holds(folder, "quokka")
