@@ -16,6 +16,7 @@ from ..storing.items import store_items
 from ..text.secrets import Keep
 
 _PROGRESS: Final = "MATCH (s:Session {id: $session}) SET s.turn = $turn, s.turn_offset = $offset"
+_KNOWN: Final = "UNWIND $keys AS key MATCH (m:Memory {key: key}) RETURN key, m.id"
 _BY_KEY: Final = """\
 UNWIND $keys AS key MATCH (m:Memory {key: key})-[:IN_SESSION]->(s) WHERE s.id = $session RETURN key, id(m)"""
 _BETWEEN: Final = """\
@@ -69,7 +70,11 @@ def capture(
 ) -> Captured:
     """Store messages with their parts and prompts, correct earlier ones, and note how far the reading is."""
     messages: list[Any] = [placed(call, cast("Message", item | {"session": session})) for item in items]
-    stored = store_items(call, messages, with_similar=False) if messages else []
+    # Two hooks may read a turn at once, and the second must not count as a repetition.
+    known: list[Any] = call.rows(_KNOWN, keys=[message.get("key") for message in messages]) if messages else []
+    ids: dict[Any, str] = dict(known)
+    new = [message for message in messages if message.get("key") not in ids]
+    stored = iter(store_items(call, new, with_similar=False) if new else ())
     if messages:
         call.rows(_PROGRESS, session=session, turn=turn, offset=offset)
     if corrections:
@@ -77,7 +82,7 @@ def capture(
     if rewound:
         rows: list[Any] = call.rows(_BETWEEN, session=session, periods=rewound)
         _set(call, {node: {"excluded": Exclusion.REWOUND.value} for (node,) in rows})
-    return Captured([message.id for message in stored])
+    return Captured([ids.get(message.get("key")) or next(stored).id for message in messages])
 
 
 def _correct(call: Call, session: str, corrections: list[Correction]) -> None:

@@ -18,6 +18,8 @@ from memoradb.core.clock import ManualClock
 from memoradb.core.errors import CorruptionError, DiskFull
 from memoradb.core.hook_folder import CLOSED, LATE, HookFolder
 from memoradb.core.lock_file import DirectoryLock, read_holder
+from memoradb.exchange.recurring import Recurring
+from memoradb.exchange.stored_messages import StoredMessages
 from memoradb.exchange.typed_text import own_words
 from memoradb.memory.operations.health import health
 from memoradb.server.hook.events import parse
@@ -114,6 +116,16 @@ def test_a_retry_leaves_out_a_turn_that_has_not_ended_and_drops_a_lost_transcrip
     (machine.path / "b.jsonl").unlink()
     machine.end_turn("c", "Count the geese")
     assert prompts(db) == ["Count the ducks", "Count the geese"] and not machine.folder.faults()
+
+
+def test_a_turn_that_two_processes_read_at_once_is_stored_once(machine, db, monkeypatch):
+    monkeypatch.setattr(StoredMessages, "key_among", lambda *_: None)  # neither sees what the other stores
+    monkeypatch.setattr(Recurring, "is_known_run", lambda *_: False)
+    machine.fail_turn(monkeypatch, "a", "Count the ducks")
+    event, sent = missed._read(machine.folder, *machine.folder.missed())
+    for _ in range(2):
+        missed.capture(db, event, machine.store, sent)
+    assert db.execute("MATCH (n:Memory|Episode) RETURN count(*)").value() == 2
 
 
 def test_a_killed_capture_is_tried_again(machine, db, monkeypatch):

@@ -236,7 +236,7 @@ def _check_key(store: str, environment: dict[str, str]) -> None:
         done = subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, env=environment)
         if done.returncode:
             why = (done.stdout or done.stderr).decode(errors="replace").strip().rpartition("\n")[2]
-            raise Problem(f"The store does not open without this terminal's variables. {why}")
+            raise Problem(f"The assistant gets no key to the store, as it runs without this terminal's variables. {why}")
 
 
 def _check_answer(hook: list[str] | str, environment: dict[str, str]) -> None:
