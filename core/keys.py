@@ -118,7 +118,7 @@ def _from_file(path: str) -> bytes:
     except OSError as error:
         folder = os.path.dirname(path)  # the rest may be the key itself, by mistake
         shown = f" in {folder}" if os.path.isdir(folder) else ""
-        hint = "`openssl rand -hex 32 > FILE` makes a new key. What is encrypted already needs the key that it has."
+        hint = "What is encrypted needs its own key: put it back. `openssl rand -hex 32 > FILE` makes a new one."
         raise ConfigurationError(f"The key file{shown} cannot be read: {error.strerror}.", hint=hint) from None
 
 
