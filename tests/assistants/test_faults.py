@@ -116,6 +116,7 @@ def test_a_retry_leaves_out_a_turn_that_has_not_ended_and_drops_a_lost_transcrip
     (machine.path / "b.jsonl").unlink()
     machine.end_turn("c", "Count the geese")
     assert prompts(db) == ["Count the ducks", "Count the geese"] and not machine.folder.faults()
+    assert "transcript is gone" in machine.folder.read("log")
 
 
 def test_a_turn_that_two_processes_read_at_once_is_stored_once(machine, db, monkeypatch):
@@ -134,6 +135,12 @@ def test_a_killed_capture_is_tried_again(machine, db, monkeypatch):
     monkeypatch.setattr(hook_folder, "CAPTURE_SECONDS", -1)
     missed.catch_up(machine.store)
     assert prompts(db) == ["Count the ducks"]
+
+
+def test_a_noted_failure_is_told_even_if_the_holder_gives_no_answer(machine, db, monkeypatch):
+    machine.fail_turn(monkeypatch, "a", "Count the ducks")
+    monkeypatch.setattr(command, "_ask", lambda *_: b"")
+    assert "1 session waits" in machine.shown()
 
 
 def test_an_error_that_may_quote_the_user_is_only_named(machine, db, monkeypatch):

@@ -20,7 +20,7 @@ from typing import IO, Any, Final, NamedTuple
 
 import memoradb
 from memoradb.core.errors import MemoraDBError
-from memoradb.core.hook_folder import HookFolder
+from memoradb.core.hook_folder import CLOSED, HookFolder
 from memoradb.core.local_paths import is_same
 from memoradb.core.version import __version__
 from memoradb.exchange.earlier_holders import run_if_known
@@ -236,7 +236,9 @@ def _check_key(store: str, environment: dict[str, str]) -> None:
         done = subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, env=environment)
         if done.returncode:
             why = (done.stdout or done.stderr).decode(errors="replace").strip().rpartition("\n")[2]
-            raise Problem(f"The assistant gets no key to the store, as it runs without this terminal's variables. {why}")
+            has_variables = any(name.startswith("MEMORADB_KEY") for name in os.environ)
+            how = " without this terminal's variables" if has_variables else ""
+            raise Problem(f"The store does not open{how}. {why}")
 
 
 def _check_answer(hook: list[str] | str, environment: dict[str, str]) -> None:
@@ -268,6 +270,7 @@ def _checked_health(opener: Callable[[], memoradb.Database], hook_store: str) ->
             found = run_if_known(database, health.health, {}, health.Health([]))
     except MemoraDBError as error:
         raise Problem(f"{error.message} {error.hint or ''}".strip()) from None
+    folder.remove(CLOSED)
     if problems := dict.fromkeys(filter(None, (*found.problems, folder.capture_problem()))):
         raise Problem(" ".join(problems))
     return found

@@ -88,7 +88,7 @@ def _details(health: Health) -> str:
         if health.captures and "://" not in health.store:
             lines.append(f"  capture no session waits{when('captured a turn', health.last_captured)}")
         if health.late:
-            lines.append(f"  Warning: late answers to the hook in the last week: {health.late}.")
+            lines.append(f"  Warning: reminders that came an event late in the last week: {health.late}.")
     if health.warning:
         lines.append(f"  Warning: {health.warning}")
     return "\n".join(lines)

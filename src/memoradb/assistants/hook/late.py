@@ -26,7 +26,7 @@ TOLD_MAX: Final = 50
 def notice(store: str, raw: bytes) -> bytes:
     """Return the reply to an event that the holder does not answer, or nothing if no cause is known."""
     problem = _problem(store)
-    if not (problem or _has_arrivals(Path(store, "metadata"))):
+    if not (problem or HookFolder(store).missed() or _has_arrivals(Path(store, "metadata"))):
         return b""
     # Imported only now, since they take processor time from the starting holder.
     from memoradb.memory.search.lines import POSTPONED, remark_line
@@ -36,7 +36,9 @@ def notice(store: str, raw: bytes) -> bytes:
     if problem:
         is_news = event.fault or _is_news(store, event)
         text = event._replace(fault=_line(problem) if is_news else "").answer("")
-    elif event.reaches_model and (event.is_start or event.is_prompt):
+    elif event.fault:
+        text = event.answer("")
+    elif event.reaches_model and (event.is_start or event.is_prompt) and _has_arrivals(Path(store, "metadata")):
         text = event.reply(remark_line(POSTPONED))
     else:
         return b""

@@ -5,6 +5,7 @@ A note has the client's event without its texts, so the turns come from the tran
 
 from __future__ import annotations
 
+import os
 import time
 from contextlib import AbstractContextManager
 from datetime import datetime
@@ -14,7 +15,7 @@ import msgspec
 
 import memoradb
 from memoradb.core.errors import ConfigurationError, DatabaseLocked, MemoraDBError, OutcomeUnknown, StorageError
-from memoradb.core.hook_folder import BEGUN, CAPTURED_AT, FAILED, HookFolder
+from memoradb.core.hook_folder import BEGUN, CAPTURED_AT, CLOSED, FAILED, HookFolder
 from memoradb.core.spaces import Spaces
 from memoradb.memory.activity.waiting_prompts import file_name
 from memoradb.server.hook.events import Event, Scope, parse
@@ -50,7 +51,9 @@ def cause_of(error: Exception) -> str:
     """Return one line about an error, without a user's words."""
     if not isinstance(error, _OF_THE_STORE):
         return f"It ended with {type(error).__name__}."
-    text = f"{error.message} {error.hint or ''}" if isinstance(error, MemoraDBError) else f"{error}."
+    text = error.message if isinstance(error, MemoraDBError) else f"{error}."
+    if isinstance(error, MemoraDBError) and not isinstance(error, OutcomeUnknown):  # that one's hint is for programs
+        text += f" {error.hint or ''}"
     return " ".join(text.split())[:ERROR_CHARACTERS_MAX]
 
 
@@ -72,6 +75,7 @@ def capture_or_note(event: Event, store: str) -> None:
     for own in (name + BEGUN, name + FAILED):
         if (found := _read(folder, own)) and found[1] <= sent:  # a later turn's process may have replaced it
             folder.remove(own)
+    folder.remove(CLOSED)
     folder.write(CAPTURED_AT, str(int(time.time())))
     catch_up(store, event.token)
 
@@ -100,6 +104,8 @@ def catch_up(store: str, token: str = "") -> None:
 def _retry(database: Database, folder: HookFolder, name: str, store: str) -> None:
     if (found := _read(folder, name)) is None:  # another process was quicker
         return
+    if found[0].transcript and not os.path.exists(os.path.expanduser(found[0].transcript)):
+        folder.log(f"not captured, since the transcript is gone: {found[0].transcript}")
     try:
         capture(database, found[0], store, found[1])
     except _OF_THE_STORE:
