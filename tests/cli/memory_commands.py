@@ -12,7 +12,7 @@ revive {gone} | browse | inspect {a} | history {a} | questions | ask-again {aske
 timeline | undo-session talk | undo-since {last} | undo-span 2000-01-01 | split {twice} | declare likes | approve {a}
 decide {a} keep | keep-all {c} | policy | set-policy --proposed | topics | why {a} | impact {a} | stale
 mark-checked {a} | recipients {a} | expire {a} --days 3 | hold {a} | lifecycle {a} | summarise --session talk
-briefing | projects | rename-project books novels | move {a} --everywhere
+briefing | learn | projects | rename-project books novels | move {a} --everywhere
 join-names Flo Florence | split-name Flo | get {a} | add tea | distilling | undo-run earlier | share {a} team
 sources | read-source captured:other | remove-source captured:other"""
 LINES = [line.strip() for line in SHORTEST.replace("\n", "|").split("|")]
