@@ -89,6 +89,10 @@ EXCEPTIONS: Final[dict[tuple[str, str], str]] = {
     ("core/model_marks.py", "os"): "Takes the last part of a path; asks the system nothing.",
     ("core/forks.py", "os"): "Handles process forks; computes no database state.",
     ("core/lock_file.py", "os"): "Locks a file against other processes; computes no database state.",
+    **dict.fromkeys(
+        (("core/hook_folder.py", name) for name in ("os", "time", "tempfile", "open", "urandom")),
+        "Keeps the hook's notes beside a store; computes no database state.",
+    ),
     ("core/keys.py", "os"): "Reads a user's key from the environment; computes no database state.",
     ("core/keys.py", "open"): "Reads that key from a file.",
     ("core/keys.py", "subprocess"): "Reads that key from a command.",

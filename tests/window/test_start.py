@@ -7,6 +7,7 @@ from urllib.parse import urlencode
 import pytest
 from playwright.sync_api import expect
 
+from memoradb.core.hook_folder import FAILED, HookFolder
 from memoradb.server.app import running
 from memoradb.server.config import ServerConfig
 from memoradb.server.tokens import add_token
@@ -73,6 +74,16 @@ def test_the_sample_keeps_to_its_space_and_is_erased_in_one_step(db, window) -> 
     page.get_by_role("button", name="Erase, with no undo").click()
     expect(page.get_by_role("heading", name="Erased")).to_be_visible()
     assert db.memory.browse(state="all").total == 0
+
+
+def test_a_failed_capture_shows_above_every_view(db, window) -> None:
+    page = window()
+    expect(page.get_by_text("Nothing is remembered yet")).to_be_visible()
+    expect(page.get_by_role("alert")).to_have_count(0)
+    HookFolder(db.storage.path).write(f"a{FAILED}", "The disk is full.")
+    page.reload()
+    problem = "1 session waits to be captured. The last try failed: The disk is full."
+    expect(page.get_by_role("alert")).to_have_text(problem)
 
 
 def test_a_store_without_memories_opens_on_its_graph(db, window) -> None:

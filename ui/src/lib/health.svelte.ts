@@ -1,15 +1,19 @@
 /** Whether the store still takes what it is told. `Health` keeps this current. */
 import { inBackground, post } from './api';
 
-const text = `CALL memory.health() YIELD problems, last_captured, late
-  RETURN problems, coalesce(toString(last_captured), '') AS captured, late`;
+// The console gives a list as one text, so each problem gets a row.
+const text = `CALL memory.health() YIELD problems, last_captured, late UNWIND [''] + problems AS problem
+  RETURN problem, coalesce(toString(last_captured), '') AS captured, late`;
 
 export const health = $state({ problems: [] as string[], captured: '', late: 0 });
 
 export async function readHealth() {
   try {
     const { results } = JSON.parse(await inBackground(() => post('console/run', JSON.stringify({ text }))));
-    [health.problems, health.captured, health.late] = results[0]?.rows[0] ?? [[], '', 0];
+    const [first, ...problems]: string[][] = results[0]?.rows ?? [];
+    health.problems = problems.map(([problem]) => problem);
+    health.captured = first?.[1] ?? '';
+    health.late = Number(first?.[2] ?? 0);
   } catch {
     // The window reports a lost connection elsewhere.
   }
