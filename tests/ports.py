@@ -6,8 +6,9 @@ from contextlib import suppress
 from functools import cache
 from itertools import cycle, islice
 
-_BLOCKS = range(10_000, 32_000, 500)
-"""The first port of each block. In the ephemeral range above, any new socket could take a port before its server."""
+_BLOCKS = range(10_500, 32_000, 500)
+"""The first port of each block. In the ephemeral range above, any new socket could take a port before its server.
+Below are the addresses of stored cluster members, whose recovery would take another test's server for one of them."""
 
 
 def free_port() -> int:
@@ -22,7 +23,7 @@ def _own_ports() -> Iterator[int]:
     with socket.socket() as claim:
         first = _bind(claim, _BLOCKS)
         claim.detach()
-    return cycle(port for port in range(first + 1, first + _BLOCKS.step) if port != 10_080)  # browsers refuse it
+    return cycle(range(first + 1, first + _BLOCKS.step))
 
 
 def _bind(unbound: socket.socket, ports: Iterable[int]) -> int:
