@@ -116,6 +116,11 @@ class Event(NamedTuple):
     """Whether the user wants no line when all is well."""
 
     @property
+    def url(self) -> str:
+        """The address of the hook's server; empty if it uses none."""
+        return self.remote[0] if self.remote else ""
+
+    @property
     def delivery(self) -> bytes:
         """How the hook hands a reply to the client."""
         return WRITE if self.client == "goose" else PRINT

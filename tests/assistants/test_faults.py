@@ -129,6 +129,22 @@ def test_a_turn_that_two_processes_read_at_once_is_stored_once(machine, db, monk
     assert db.execute("MATCH (n:Memory|Episode) RETURN count(*)").value() == 2
 
 
+def test_a_retry_gives_a_token_to_its_own_server_only(machine, monkeypatch):
+    asked = []
+
+    def refuse(event, _):
+        asked.append((event.url, event.token))
+        raise FULL
+
+    monkeypatch.setattr(missed, "_opened", refuse)
+    for url in ("https://a.invalid", "https://b.invalid"):
+        with pytest.raises(DiskFull):
+            missed.capture_or_note(parse(b"")._replace(session="s", remote=(url, "", "")), machine.store)
+    asked.clear()
+    missed.catch_up(machine.store, "https://a.invalid", "secret")
+    assert asked == [("https://a.invalid", "secret")] and len(machine.folder.missed()) == 2
+
+
 def test_a_killed_capture_is_tried_again(machine, db, monkeypatch):
     machine.fail_turn(monkeypatch, "a", "Count the ducks", KeyboardInterrupt())
     assert not machine.folder.missed()  # it may be running

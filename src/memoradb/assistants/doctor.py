@@ -141,7 +141,7 @@ class Doctor(ExitStack):
         hook_name = f"{option_in(list(hooks[0]), '--client')} hook" if hooks else ""
         opener = remote.connect if remote.url else lambda: memoradb.open(store)
         tool_called, hook_called = _last_calls(opener, _MCP_NAMES.get(name, name.replace("-", "")), hook_name)
-        found = _checked_health(opener, f"{own_store()}-remote" if remote.url else store)
+        found = _checked_health(opener, f"{own_store()}-remote" if remote.url else store, remote.url or "")
         location = remote.url or store
         if location not in self._advice:
             self._advice[location] = _model_advice(opener, None if remote.url else store)
@@ -261,10 +261,10 @@ def _check_answer(hook: list[str] | str, environment: dict[str, str]) -> None:
     raise Problem(f"The hook gets no answer from the store. {why[0]}")
 
 
-def _checked_health(opener: Callable[[], memoradb.Database], hook_store: str) -> health.Health:
+def _checked_health(opener: Callable[[], memoradb.Database], hook_store: str, url: str) -> health.Health:
     """Capture the sessions that wait, and raise ``Problem`` if something is still wrong."""
     folder = HookFolder(hook_store)
-    catch_up(hook_store, os.environ.get("MEMORADB_TOKEN", ""))
+    catch_up(hook_store, url, os.environ.get("MEMORADB_TOKEN", ""))
     try:
         with opener() as database:
             found = run_if_known(database, health.health, {}, health.Health([]))

@@ -53,22 +53,22 @@ def main(store: str) -> None:
 
         capture_or_note(event, store)
     elif holder_of(store) is not None:
-        _catch_up(store, event.token)
+        _catch_up(store, event.url, event.token)
     os.chdir(os.path.abspath(os.sep))  # the client's directory may be deleted or unmounted
     signal.signal(signal.SIGTERM, signal.default_int_handler)
     while holder_of(store) is None and not is_member(store):
         with suppress(DatabaseLocked):  # another process won, or was only testing the lock
-            return hold_until_idle(store, event.token)
+            return hold_until_idle(store, event.url, event.token)
 
 
-def _catch_up(store: str, token: str) -> None:
+def _catch_up(store: str, url: str, token: str) -> None:
     """Note that the store is open, and capture the sessions that wait."""
     folder = HookFolder(store)
     folder.remove(CLOSED)
     if folder.missed():
         from .missed import catch_up
 
-        catch_up(store, token)
+        catch_up(store, url, token)
 
 
 @contextmanager
@@ -88,7 +88,7 @@ def _noting_failure(store: str) -> Generator[None]:
         raise
 
 
-def hold_until_idle(store: str, token: str = "") -> None:
+def hold_until_idle(store: str, url: str = "", token: str = "") -> None:
     """Keep a store open until it is idle, deleted, upgraded, or wanted by another process."""
     with _noting_failure(store):
         claim = Claim(store, is_background=True)  # before the slow imports, so that only one process pays for them
@@ -108,7 +108,7 @@ def hold_until_idle(store: str, token: str = "") -> None:
         get_ready()
         core, seen, idle = core_of(database), 0, 0
         warm_up(database)
-        _catch_up(store, token)
+        _catch_up(store, url, token)
         with open(os.devnull, "wb") as nowhere:  # under MEMORADB_HOOK_DEBUG, the client waits for the end of stderr
             os.dup2(nowhere.fileno(), 2)
         while idle < IDLE_SECONDS and not asked_to_leave.wait(1):

@@ -77,18 +77,18 @@ def capture_or_note(event: Event, store: str) -> None:
             folder.remove(own)
     folder.remove(CLOSED)
     folder.write(CAPTURED_AT, str(int(time.time())))
-    catch_up(store, event.token)
+    catch_up(store, event.url, event.token)
 
 
-def catch_up(store: str, token: str = "") -> None:
-    """Capture the sessions that wait. ``token`` is for those that go to a server, since no note has it."""
+def catch_up(store: str, url: str = "", token: str = "") -> None:
+    """Capture the sessions that wait for the store, or for the server at ``url``. No other may get its ``token``."""
     folder = HookFolder(store)
     by_target: dict[tuple[str, ...], list[str]] = {}
     for name in folder.missed():
-        if found := _read(folder, name):
-            by_target.setdefault(found[0].remote, []).append(name)
-        else:
+        if (found := _read(folder, name)) is None:
             folder.remove(name)
+        elif found[0].url == url:
+            by_target.setdefault(found[0].remote, []).append(name)
     for remote, names in by_target.items():
         try:
             with _opened(parse(b"")._replace(remote=remote, token=token), store) as database:
