@@ -74,9 +74,9 @@ def store_rule(call: Call, item: Item, run: str) -> Stored:
     Raises:
         ArgumentError: it cites something other than typed prompts of one project, or the user has removed it before.
     """
-    prompts = _prompts(call, item)
+    prompts, content = _prompts(call, item), item["content"]
     rule: Any = {
-        "content": item["content"],
+        "content": content,
         "type": "preference" if item.get("type") == "preference" else "decision",
         "cues": item.get("cues"),
         "source": "llm_inference",
@@ -88,9 +88,11 @@ def store_rule(call: Call, item: Item, run: str) -> Stored:
         "metadata": None,
         "valid_to": None,
     }
-    _check_not_removed(call, rule)
-    for _, text, key, project in _rules(call, rule, "active"):
-        if key and is_same(str(text), rule["content"]):  # it was said again, which permits nothing new
+    same = [(key, project) for _, text, key, project in _rules(call, rule, "active") if is_same(str(text), content)]
+    if not same:
+        _check_not_removed(call, rule)
+    for key, project in same:
+        if key:  # it was said again, which permits nothing new
             return store_items(call, [rule | {"key": key, "project": project}], with_similar=False)[0]
     outdated = list(item.get("supersedes") or ())
     rivals = given(call, outdated)
@@ -135,9 +137,6 @@ def _rules(call: Call, rule: Any, *statuses: str) -> Sequence[Any]:
 
 def _check_not_removed(call: Call, rule: Any) -> None:
     terms = _terms(rule["content"])
-    in_force = (str(text) for _, text, _, _ in _rules(call, rule, "active"))
-    if any(is_same(text, rule["content"]) for text in in_force):
-        return
     for _, text, _, _ in _rules(call, rule, "retracted", "archived"):
         removed = _terms(str(text))
         if len(terms & removed) >= SAME_SHARE * max(1, len(terms), len(removed)):

@@ -11,6 +11,7 @@ from msgspec import Struct
 from msgspec.structs import replace
 from numpy.typing import NDArray
 
+from memoradb.core.arrays import distinct
 from memoradb.core.columns import BoolArray, Column, IntArray
 from memoradb.storage.overlay.overlay import Overlay
 from memoradb.storage.overlay.recorder import Recorder
@@ -123,7 +124,7 @@ class Corpus:
             each = sorted((postings.rows for postings in self.index.postings(terms)), key=len)[:_RAREST]
             slots = [self.version.slots.take(self.index.among(rows)).astype(np.int64) for rows in each]
             found += [reduce(np.intersect1d, slots)] if slots else []
-        return self.view.ids(Element.NODE, np.unique(np.concatenate(found))).tolist()
+        return self.view.ids(Element.NODE, distinct(np.concatenate(found))).tolist()
 
     def entities(self) -> Entities:
         """Return the names of the entities in these spaces."""

@@ -12,5 +12,5 @@
 - ``kept`` reopens the receipts of erasures that a person has declined there.
 - ``moves`` lets an edit follow a memory to another space.
 - ``erased_items`` keeps out what was erased here, and imported elsewhere.
-- ``replica`` runs a round in one transaction.
+- ``replica`` runs a round in one transaction, and ``batches`` divides a large store's first one.
 """

@@ -26,7 +26,8 @@ TOLD_MAX: Final = 50
 def notice(store: str, raw: bytes) -> bytes:
     """Return the reply to an event that the holder does not answer, or nothing if no cause is known."""
     problem = _problem(store)
-    if not (problem or HookFolder(store).missed() or _has_arrivals(Path(store, "metadata"))):
+    has_arrivals = not problem and _has_arrivals(Path(store, "metadata"))
+    if not (problem or has_arrivals or HookFolder(store).missed()):
         return b""
     # Imported only now, since they take processor time from the starting holder.
     from memoradb.memory.search.lines import POSTPONED, remark_line
@@ -38,7 +39,7 @@ def notice(store: str, raw: bytes) -> bytes:
         text = event._replace(fault=_line(problem) if is_news else "").answer("")
     elif event.fault:
         text = event.answer("")
-    elif event.reaches_model and (event.is_start or event.is_prompt) and _has_arrivals(Path(store, "metadata")):
+    elif event.reaches_model and (event.is_start or event.is_prompt) and has_arrivals:
         text = event.reply(remark_line(POSTPONED))
     else:
         return b""
