@@ -19,6 +19,8 @@ from __future__ import annotations
 import itertools
 from collections.abc import Sequence
 from enum import IntEnum
+from itertools import repeat
+from operator import is_
 from typing import Any, Final, Protocol, TypeAlias
 
 import numpy as np
@@ -111,7 +113,7 @@ class ListColumn:
         return ListColumn(self.items[start:stop])
 
     def nulls(self) -> BoolArray | None:
-        mask = np.fromiter((v is None for v in self.items), np.bool_, len(self.items))
+        mask = np.fromiter(map(is_, self.items, repeat(None)), np.bool_, len(self.items))
         return mask if mask.any() else None
 
 

@@ -309,11 +309,12 @@ class Engine:
         except BaseException:
             lock.release()
             raise
+        if store.position > checkpoint and engine.checkpointer is not None:
+            engine.checkpointer.add_replay(recovery_ns)
         if background and engine._idle is not None and engine.checkpointer is not None:
             engine._idle.start()
             engine.start_background()
             if store.position > checkpoint:
-                engine.checkpointer.add_replay(recovery_ns)
                 engine.checkpointer.touch()
             engine._gil_handoff = GilHandoff(engine._clock) if writer.is_relaxed else None
         return engine
@@ -935,6 +936,8 @@ class Engine:
     def close(self) -> None:
         """Checkpoint if anything changed, close the log and unlock the directory. Idempotent.
 
+        A few small commits to a large store stay in the log alone, and the next opening replays them.
+
         Raises:
             StorageError: the checkpoint or the final sync failed. The database is closed anyway. A full disk is no
                 error if nothing was committed since opening.
@@ -957,7 +960,8 @@ class Engine:
                 with uninterrupted(), suppress(ConsensusError):  # uncommitted changes get no checkpoint
                     if self.checkpointer is not None:
                         self.checkpointer.trim_log()
-                    self.checkpoint()
+                    if self.checkpointer is None or self._log is None or not self.checkpointer.can_leave_tail():
+                        self.checkpoint()
         finally:
             with self.writer_lock:
                 closed, self._closed = self._closed, True

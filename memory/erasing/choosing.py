@@ -29,12 +29,19 @@ DELETED: Final = "deleted on another machine"
 RENEWABLE: Final = {"Session": ("title",), "Entity": ("aliases",), "ImportedDocument": ("path",)}
 """The properties that a node can lose and still serve the memories that stay."""
 
+_SOUGHT_MAX: Final = 32
+"""The most words that are quicker to search for in a text than the text is to split."""
 _TRACE: Final = ("Trace", "Step", "ToolCall")
 
 
 def plain(text: str) -> str:
     """Return the form in which texts are compared: case, accents' encoding and white space do not count."""
-    return " ".join(normalize("NFKC", text).casefold().split())
+    return " ".join(_folded(text).split())
+
+
+def _folded(text: str) -> str:
+    """Return a text with the words of ``plain``. This is far quicker, and suffices to rule out most texts."""
+    return normalize("NFKC", text).casefold()
 
 
 class Quotes:
@@ -53,8 +60,15 @@ class Quotes:
         """Return whether some texts repeat a whole memory of a space."""
         if not (by_word := self._by_space.get(space)):
             return False
-        said = plain("\n".join(texts))
-        return any(quote in said for word in by_word.keys() & {"", *said.split()} for quote in by_word[word])
+        said = _folded("\n".join(texts))
+        if len(by_word) <= _SOUGHT_MAX:
+            words = [word for word in by_word if word in said]
+        else:
+            words = by_word.keys() & {"", *said.split()}
+        if not words:
+            return False
+        said = " ".join(said.split())
+        return any(quote in said for word in words for quote in by_word[word])
 
 
 class Choice:
@@ -65,6 +79,7 @@ class Choice:
         self._is_unseen = is_unseen
         self.past, self.going = past, dict[Node, str]()
         self._text = text and plain(text)
+        self._longest_word = max((self._text or "").split(), key=len, default="")
         self.stripped: dict[Node, list[str]] = {}
         """The nodes that stay, with the properties of theirs that have held the text."""
         self.asked_in: set[str] | None = set()
@@ -77,7 +92,10 @@ class Choice:
 
     def matches(self, texts: Iterable[str]) -> bool:
         """Return whether one of some texts contains the selected one."""
-        return bool(self._text) and any(self._text in plain(one) for one in texts)
+        if not self._text:
+            return False
+        texts = list(texts)
+        return self._longest_word in _folded("\n".join(texts)) and any(self._text in plain(one) for one in texts)
 
     def select(self, nodes: list[Node]) -> None:
         """Add those of some nodes that have had the text, if there is one, and what came of them."""

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 from collections import defaultdict
-from collections.abc import Collection, Iterator, Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from typing import Any, Final
 
 import numpy as np
@@ -62,13 +62,18 @@ class Node(Struct, eq=False):
         """The name of its space; empty for the default one."""
         return str(self.last("space") or "")
 
-    def texts(self, *keys: str) -> Iterator[str]:
-        """Yield the strings in all versions of some properties, or of all that hold words."""
+    def texts(self, *keys: str) -> list[str]:
+        """Return the strings in all versions of some properties, or of all that hold words."""
+        found: list[str] = []
         if not keys and self.kind == "Memory":  # a program may have chosen the key
-            yield from (key for key in self.texts("key") if not _HASH.search(key))
+            found += (key for key in self.texts("key") if not _HASH.search(key))
         for key in keys or (self.values.keys() - _CODES) | ({"id"} if self.kind == "Session" else set()):
             for value in self.values.get(key, ()):
-                yield from (one for one in (value if isinstance(value, list) else [value]) if isinstance(one, str))
+                if isinstance(value, str):
+                    found.append(value)
+                elif isinstance(value, list):
+                    found += (one for one in value if isinstance(one, str))
+        return found
 
     def ends(self, *types: str, outgoing: bool) -> list[Node]:
         """Return the nodes that relationships of these types have ever linked it to."""

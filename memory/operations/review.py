@@ -59,22 +59,24 @@ RETURN 'One memory was changed on ' + m.edited_on[1] + ' and on ' + m.edited_on[
 _LASTING: Final = "m.status = 'conflict' OR m.review_by <= datetime() OR id(m) IN $disputed"
 _URGENT: Final = "m.status <> 'active' OR m.review_by <= datetime() OR id(m) IN $disputed"
 _IS_TALK: Final = f"""\
-coalesce(m.key STARTS WITH '{KEY_PREFIX}', false)
-    OR coalesce(m.speaker, m.role) IS NOT NULL AND EXISTS {{ (m)-[:IN_SESSION]->() }}
-      AND NOT EXISTS {{ (m)-[:ABOUT]->(topic) WHERE topic.name <> '{CAPTURED}' }}"""
+(m.speaker IS NOT NULL OR m.role IS NOT NULL) AND EXISTS {{ (m)-[:IN_SESSION]->() }}
+      AND NOT EXISTS {{ (m)-[:ABOUT]->(topic) WHERE topic.name <> '{CAPTURED}' }}
+    OR coalesce(m.key STARTS WITH '{KEY_PREFIX}', false)"""
 """Imported texts and untagged lines of a conversation are a record. Being new is no reason to ask about them."""
 _IS_NEW: Final = "m.reviewed IS NULL AND id(m) > $seen AND (m.source IS NULL OR m.source <> 'human_curation')"
 _NEW_TALK: Final = f"""\
 MATCH (m:Memory) WHERE m.status = 'active' AND {IS_MEMORY} AND {_IS_NEW} AND id(m) >= $oldest AND ({_IS_TALK})
 WITH m ORDER BY id(m) DESC LIMIT $limit RETURN 'talk', {LISTED}"""
 _UNDECIDED: Final = f"""\
-MATCH (m:Memory) WHERE m.status IN {[*CURRENT, "pending"]} AND {IS_MEMORY}
+MATCH (m:Memory) WHERE m.status IN {[*CURRENT, "pending"]}
   AND ({_URGENT} OR m.reviewed = false
     OR {_IS_NEW} AND NOT ({_IS_TALK}))"""
 _IS_FRESH: Final = f"id(m) >= $oldest OR m.checked_at >= datetime($since) OR {_LASTING}"
 _EXPIRED: Final = f"""\
-MATCH (m:Memory) WHERE m.status IN ['proposed', 'pending'] AND {IS_MEMORY}
-  AND NOT coalesce({_IS_FRESH}, false)"""
+MATCH (m:Memory) WHERE m.status IN ['proposed', 'pending'] AND NOT coalesce({_IS_FRESH}, false)"""
+# As a condition, the planner would test this first, and so read every text for the few memories that wait.
+_IF_MEMORY: Final = f"CASE WHEN {IS_MEMORY} THEN id(m) END"
+_COUNTED: Final = f"RETURN count({_IF_MEMORY}), max({_IF_MEMORY})"
 _SHOWN: Final = f"""\
 RETURN CASE WHEN m.status = 'conflict' OR id(m) IN $disputed THEN 'conflict' WHEN m.status = 'proposed' THEN 'proposal'
   WHEN m.status = 'pending' THEN 'pending' WHEN m.review_by <= datetime() THEN 'due'
@@ -146,10 +148,11 @@ def review(
     parameters |= {"oldest": _first_node_since(call, since_ns), "since": str(at_instant(since_ns, 0))}
     is_open = f"(m.status <> 'active' OR NOT coalesce({has_lapsed(call)}, false))"
     match = _EXPIRED if expired else f"{_UNDECIDED}\n  AND {is_open}\n  AND ({_IS_FRESH})"
-    ((total, last),) = call.rows(f"{match}\nRETURN count(*), max(id(m))", **parameters)
+    ((total, last),) = call.rows(f"{match}\n{_COUNTED}", **parameters)
+    match += f" AND {IS_MEMORY}"
     rows = call.rows(f"{match}\n{_FIRST}", **parameters) if total and limit else []
     if including:
-        rows += call.rows(f"{_UNDECIDED} AND m.id = $id\n{_SHOWN}", id=including, **parameters)
+        rows += call.rows(f"{_UNDECIDED} AND m.id = $id AND {IS_MEMORY}\n{_SHOWN}", id=including, **parameters)
     if limit and not expired:
         rows += call.rows(_NEW_TALK, **parameters)
     cases = sorted(
@@ -173,7 +176,7 @@ def review(
         total + hidden,
         call.rows(_ID, node=last)[0][0] if total else None,
         with_values(f"{match}\n{_FIRST}", parameters),
-        call.rows(f"{_EXPIRED}\nRETURN count(*)", **parameters)[0][0],
+        call.rows(f"{_EXPIRED}\n{_COUNTED}", **parameters)[0][0],
     )
 
 

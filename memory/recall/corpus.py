@@ -159,9 +159,16 @@ class Corpus:
 
     def in_projects(self, rows: IntArray, projects: Collection[str | None]) -> BoolArray:
         """Return a mask of the passages in these projects. None stands for those that hold everywhere."""
-        names, found = self.of_all_rows("project").take(rows), np.zeros(len(rows), np.bool_)
+
+        def read(slots: IntArray) -> IntArray:
+            # Hashes of 64 bits stand for the names, since comparing objects took a third of a reminder's time.
+            names = self.view.property(Element.NODE, slots, "project").values()
+            return np.fromiter(map(hash, map(repr, names)), np.int64, len(slots))
+
+        hashes = self.caches.setdefault("projects", Cache(("project",))).get(self.view, self.version.slots, read)
+        hashes, found = hashes.take(rows), np.zeros(len(rows), np.bool_)
         for project in projects:
-            found |= names == project
+            found |= hashes == hash(repr(project))
         return found
 
     def hold_in(self, rows: IntArray, projects: Collection[str]) -> BoolArray:

@@ -68,6 +68,13 @@ TAKEOVER_REPLAY_NS: Final = 50_000_000
 """Estimated replay time that triggers an early checkpoint if another process expects to take over."""
 TAKEOVER_SPACING_US: Final = 8_000_000
 """Minimum time between early checkpoints. Bounds their cost, and keeps one older than the log that a retry searches."""
+LARGE_STORE_NODES: Final = 10_000
+"""Nodes from which closing may leave a short tail of the log. A checkpoint rewrites the last chunk of each changed
+column, which is 4 MB for this many memories, and up to 50 MB for more."""
+SHORT_TAIL_COMMITS: Final = 32
+SHORT_TAIL_BYTES: Final = 1 << 18
+SHORT_TAIL_REPLAY_NS: Final = 250_000_000
+"""The limits of that tail. Most of the estimated time is for loading indexes, as the first search would anyway."""
 SPACING_BYTES: Final = 64 << 20
 """Bytes of log between old checkpoints that are retained. Bounds the replay needed to read a past state."""
 SPACING_TRANSACTIONS: Final = 50_000
@@ -294,6 +301,19 @@ class Checkpointer:
         with suppress(StorageError):
             if self._writer.bytes and self._writer.trim():
                 self._checkpointed = None  # otherwise opening would start in a compressed segment
+
+    def can_leave_tail(self) -> bool:
+        """Return whether closing may skip its checkpoint, since replaying the log after the last one costs far less."""
+        if self._checkpointed is None or self._lacks_index or self._shipping is not None:
+            return False
+        if not self.retention.is_all:  # only a checkpoint lets old history go
+            return False
+        return (
+            self._store.nodes.count >= LARGE_STORE_NODES
+            and self._store.position - self._checkpointed <= SHORT_TAIL_COMMITS
+            and self._writer.bytes - self._bytes_at_last <= SHORT_TAIL_BYTES
+            and self._replay_ns <= SHORT_TAIL_REPLAY_NS
+        )
 
     # --- writing
 

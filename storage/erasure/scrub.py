@@ -1,7 +1,8 @@
 """Checkpoints without erased elements.
 
 Dictionaries, heaps and indexes keep values after their last use. They are rebuilt from the live values rather than
-patched, so that no structure needs to know of erasure.
+patched, so that no structure needs to know of erasure. A full-text index is rebuilt from its own live rows, which are
+the terms of the live values: analysing all texts again would take most of a purge's time.
 """
 
 from __future__ import annotations
@@ -23,10 +24,12 @@ from ..checkpoint.manifest import FOLDERS, collect, manifest_numbers, orphans, r
 from ..checkpoint.opener import open_store
 from ..disk.vfs import Vfs
 from ..graph.bitmaps import mask_of
+from ..index.index import Index
 from ..log.segment import segment_numbers
 from ..properties.column import PropertyColumn
 from ..store.apply import bury_nodes, bury_relationships
 from ..store.graph_store import GraphStore
+from ..store.search_indexes import is_fulltext
 from ..view import Element
 from .receipts import Erased, erasures, ids_of
 
@@ -59,9 +62,13 @@ def scrub(store: GraphStore, rest: Callable[[], None] = lambda: None) -> GraphSt
                 _append(new, slots, old.gather(slots, store.position))
                 rest()
     store.undo.prune(None)  # its records refer to the old columns, and so keep their files mapped
-    store.indexes = {name: store.filled_index(old.definition, store.position) for name, old in store.indexes.items()}
+    store.indexes = {name: _rebuilt(store, old) for name, old in store.indexes.items()}
     store.refresh()
     return store
+
+
+def _rebuilt(store: GraphStore, old: Index) -> Index:
+    return old.living() if is_fulltext(old) else store.filled_index(old.definition, store.position)
 
 
 def _append(column: PropertyColumn, slots: IntArray, values: Column) -> None:

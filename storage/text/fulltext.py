@@ -73,6 +73,13 @@ class FulltextIndex:
         fork._cached = reader.forked()
         return fork
 
+    def living(self) -> FulltextIndex:
+        """Return a new index of the live rows, which shares nothing with this one. No text is analysed again."""
+        self.settle()
+        copy = FulltextIndex(self.definition)
+        copy._cached = Cached(self._cached.table.living(LATEST))
+        return copy
+
     # --- changes
 
     def prepare(self, changeset: Changeset | None) -> None:

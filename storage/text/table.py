@@ -6,7 +6,7 @@ Rows and their deaths are appended in log order, so the state at a log position 
 from __future__ import annotations
 
 from bisect import bisect_right
-from collections.abc import Generator, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Generator, Iterable, Iterator, Mapping, Sequence
 from itertools import accumulate, chain
 from operator import attrgetter
 from typing import Final
@@ -199,10 +199,31 @@ class Table:
         return copy
 
     def living(self, position: int) -> Table:
-        """Return a new table with only the rows that are alive at ``position``. Any thread may call it."""
+        """Return a new table with only the rows that are alive at ``position``, and only their terms and groups.
+
+        Any thread may call it.
+        """
         copy, version = Table(self.fields), self.at(position)
-        copy.extend(map(version.row, np.flatnonzero(version.alive()).tolist()))
+        alive = version.alive()
+        for whole in version.segments:
+            segment = whole.below(version.count)
+            if (kept := alive[segment.first : segment.stop]).any():
+                copy._append_from(version, segment, kept)
         return copy
+
+    def _append_from(self, version: Version, segment: Segment, kept: BoolArray) -> None:
+        """Append some rows of another table's segment, and number their terms and groups as this table does."""
+        rows, lengths = segment.first + np.flatnonzero(kept), np.diff(segment.starts)
+        terms, fields = np.divmod(segment.tokens[kept.repeat(lengths)], self.fields)
+        terms = _renumbered(terms, lambda term: self.vocabulary[version.vocabulary.terms[term]])
+        starts = np.concatenate(([0], lengths[kept].cumsum()))
+        copied = Segment(self.count, starts, terms * self.fields + fields)
+
+        columns = {name: column.take(rows) for name, column in version.columns.items()}
+        groups, values = columns["group"], version.groups.values
+        columns["group"] = _renumbered(groups, lambda group: self.groups.numbers(values[group])[0])
+        columns["partition"] = _renumbered(groups, lambda group: self.groups.numbers(values[group])[1])
+        self._publish(columns.values(), version.born.take(rows), extended(self.segments, copied))
 
     @staticmethod
     def forked(version: Version) -> Table:
@@ -252,6 +273,15 @@ class Table:
         for name, column in self.columns.items():
             self.columns[name] = np.concatenate([column[:0], *(part.arrays[name] for part in parts)])
         self._begin(list(map(Segment.mapped, parts)), head.arrays["dead"])
+
+
+def _renumbered(numbers: Numbers, new_number: Callable[[int], int]) -> Numbers:
+    """Replace each number. ``new_number`` is called once for each distinct one, in the order of first use."""
+    used, first_uses = np.unique(numbers, return_index=True)
+    used = used[first_uses.argsort()]
+    new = np.zeros(used.max(initial=0) + 1, np.int32)
+    new[used] = list(map(new_number, used.tolist()))
+    return new.take(numbers)
 
 
 def dumped(sections: Mapping[str, Section], prefix: str) -> list[Section]:
