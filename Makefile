@@ -223,6 +223,7 @@ options.served = --only '$(ONLY)'
 options.social = --persons $(PERSONS) --engines $(ENGINES)
 options.storage = --only '$(ONLY)'
 options.window = --memories $(MEMORIES) --stores '$(STORES)'
+options.years = --beam '$(BEAM)' --stores '$(STORES)' --only '$(ONLY)'
 before.retrieval = -$(PIP) apsw sqlite-vec tantivy
 after.cluster = $(if $(ONLY),,$(BIN)/python -m bench cluster faults)
 ONE_BLAS_THREAD := beliefs manual retrieval

@@ -33,3 +33,8 @@ def own_store() -> str:
 
         raise ConfigurationError("This user has no home directory.", hint=f"Give --data DIRECTORY, or set {VARIABLE}.")
     return os.path.join(folder, "memory")
+
+
+def remote_store() -> str:
+    """Return the path that stands for all servers. The hook keeps its notes about them beside it."""
+    return f"{own_store()}-remote"

@@ -206,6 +206,13 @@ def starts(mirror: Path, kept: str) -> Table:
     )
 
 
+def years(mirror: Path, kept: str) -> Table:
+    """Measure the daily jobs and the chores on a large store and a small one."""
+    rows = _rows_of("years", ["years", "--beam", _clone(mirror, "mohammadtavakoli78/BEAM"), "--stores", kept])
+    table = [[name, row["measured"], row["reference"], row["unit"]] for name, row in rows.items()]
+    return [["", "150,000 memories", "3,000 memories", "Unit"], *reversed(table)]
+
+
 def others() -> Table:
     """Measure a durable insert, a bulk load and a purge."""
     return _beside_references((name, arguments.split(), shown) for name, (arguments, shown) in OTHERS.items())
@@ -227,12 +234,13 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--mirror", type=Path, required=True, help="a folder with the git directories OWNER+NAME/repo")
     parser.add_argument("--eval", type=Path, required=True, help="a folder with the scripts that the page names")
-    parser.add_argument("--stores", default="", help="a folder that keeps the stores of the first hook between runs")
+    parser.add_argument("--stores", default="", help="a folder that keeps the filled stores between runs")
     parser.add_argument("--only", default="", help="the names of some tables, with commas")
     options = parser.parse_args()
     mirror = options.mirror.resolve()
     measures = {
         "starts": lambda: starts(mirror, options.stores),
+        "years": lambda: years(mirror, options.stores),
         "public": lambda: public(mirror),
         "queries": queries,
         "memories": lambda: memories(locomo(_clone(mirror, "snap-research/LoCoMo"))),

@@ -12,7 +12,7 @@ from pathlib import Path
 import pytest
 
 import memoradb
-from memoradb.assistants.hook import background, command, missed
+from memoradb.assistants.hook import background, command, late, missed
 from memoradb.core import hook_folder
 from memoradb.core.clock import ManualClock
 from memoradb.core.errors import CorruptionError, DiskFull
@@ -206,6 +206,23 @@ def test_a_stopped_holder_is_named(machine):
         finally:
             holder.kill()
     eventually(lambda: holder_of(machine.store) is None)
+
+
+def test_a_start_names_a_holder_of_another_version(machine, db, monkeypatch):
+    db.memory.store("Answer in short sentences", type="preference")
+    for module in (command, late):
+        monkeypatch.setattr(module, "__version__", "9.0.0")
+    assert f"process {os.getpid()}, which is MemoraDB {memoradb.__version__}. Restart" in machine.shown()
+    assert "short sentences" in str(machine.hook("UserPromptSubmit", prompt="What is the plan for today?"))
+
+
+def test_a_thousand_failed_sessions_are_one_line(machine, db, monkeypatch):
+    machine.fail_turn(monkeypatch, "first", "Plan the release.")
+    note = machine.folder.read(machine.folder.missed()[0])
+    for number in range(999):
+        Path(machine.folder.path(f"{number}.failed")).write_text(note)
+    (line,) = (line for line in machine.shown().splitlines() if "problem" in line)
+    assert "1000 sessions wait" in line
 
 
 def test_a_lock_file_that_a_full_disk_refused_is_written_later(tmp_path, monkeypatch):

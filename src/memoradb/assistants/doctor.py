@@ -22,6 +22,7 @@ import memoradb
 from memoradb.core.errors import MemoraDBError
 from memoradb.core.hook_folder import CLOSED, HookFolder
 from memoradb.core.local_paths import is_same
+from memoradb.core.own_store import remote_store
 from memoradb.core.version import __version__
 from memoradb.exchange.earlier_holders import run_if_known
 from memoradb.exchange.records import json_object, text_at, value_at
@@ -31,6 +32,7 @@ from memoradb.server.client.assistant import Remote
 from memoradb.server.hook import PROBE, REMOTE, SPACES
 from memoradb.sharing.call import Unreachable, ask
 from memoradb.sharing.holder import holder_of
+from memoradb.sharing.ready import warm_up
 from memoradb.sharing.store import VARIABLE, own_store
 
 from .hook.missed import catch_up
@@ -87,6 +89,7 @@ class Doctor(ExitStack):
         self.known = known_clients()
         self._tools: dict[str, int] = {}
         self._advice: dict[str, str | None] = {}
+        self._health: dict[str, health.Health] = {}
 
     def check(self, name: str) -> Health | None:
         """Return None if an assistant is not set up. Raise ``Problem`` at the first that it has."""
@@ -141,8 +144,10 @@ class Doctor(ExitStack):
         hook_name = f"{option_in(list(hooks[0]), '--client')} hook" if hooks else ""
         opener = remote.connect if remote.url else lambda: memoradb.open(store)
         tool_called, hook_called = _last_calls(opener, _MCP_NAMES.get(name, name.replace("-", "")), hook_name)
-        found = _checked_health(opener, f"{own_store()}-remote" if remote.url else store, remote.url or "")
         location = remote.url or store
+        if location not in self._health:
+            self._health[location] = _checked_health(opener, remote_store() if remote.url else store, remote.url or "")
+        found = self._health[location]
         if location not in self._advice:
             self._advice[location] = _model_advice(opener, None if remote.url else store)
         advice, warning = self._advice[location], access_warning(server)
@@ -268,6 +273,8 @@ def _checked_health(opener: Callable[[], memoradb.Database], hook_store: str, ur
     try:
         with opener() as database:
             found = run_if_known(database, health.health, {}, health.Health([]))
+            if not url:
+                warm_up(database)  # damage to a file shows only when it is read
     except MemoraDBError as error:
         raise Problem(f"{error.message} {error.hint or ''}".strip()) from None
     folder.remove(CLOSED)

@@ -286,6 +286,8 @@ def check(data: str, as_json: bool, target: str | None) -> None:
         click.echo(printable(msgspec.json.format(msgspec.json.encode(report.to_dict())).decode()))
     else:
         click.echo(printable(report.text()))
+        if target is not None:
+            click.echo(printable(f"To use the copy, move {data} aside, and move {target} to its place."))
     sys.exit(0 if report.ok else 1)
 
 

@@ -55,6 +55,12 @@ def knock(directory: str, protocol: str, request: bytes, seconds: float) -> byte
         connection.close()
 
 
+def has_other_version(directory: str, version: str) -> bool:
+    """Return whether a holder names another version of MemoraDB in its lock file."""
+    note = _note(os.path.join(directory, "lock")) or ""
+    return "\nversion " in note and f"version {version}" not in note.splitlines()
+
+
 def is_stopped(pid: int | str) -> bool:
     """Return whether a process is suspended. This can be detected only on Linux."""
     try:

@@ -2,6 +2,7 @@
 
 import threading
 from collections.abc import Iterator
+from contextlib import closing
 from pathlib import Path
 from typing import Any
 
@@ -14,6 +15,7 @@ from memoradb.core.clock import ManualClock
 from memoradb.core.columns import ListColumn, lift
 from memoradb.core.errors import DiskFull
 from memoradb.core.values import Value
+from memoradb.storage.checkpoint.checkpointer import LARGE_STORE_NODES, SHORT_TAIL_COMMITS
 from memoradb.storage.checkpoint.contents import load
 from memoradb.storage.checkpoint.files import open_checkpoint
 from memoradb.storage.checkpoint.manifest import manifest_numbers, read_manifest, verify_checkpoint
@@ -347,3 +349,20 @@ def test_closing_waits_for_a_checkpoint_of_another_thread() -> None:
     closing.join(10)
     assert not thread.is_alive() and not closing.is_alive()
     assert len(open_engine(vfs.copy()).snapshot().labels()) == 1
+
+
+def test_closing_a_large_store_leaves_only_a_few_small_commits_to_the_log():
+    vfs = MemoryVfs()
+
+    def checkpoint_after(*node_counts):
+        with closing(Engine.open(PATH, vfs=vfs, clock=ManualClock(), background=False)) as engine:
+            for count in node_counts:
+                commit(engine, lambda view, count=count: view.create_nodes(count, ["A"], {"x": lift(["x"] * count)}))
+        return manifest_numbers(vfs, PATH)[-1]
+
+    assert checkpoint_after(1) < checkpoint_after(1)
+    large = checkpoint_after(*[LARGE_STORE_NODES] * (SHORT_TAIL_COMMITS + 1))
+    assert checkpoint_after(1) == checkpoint_after(*[1] * (SHORT_TAIL_COMMITS - 1)) == checkpoint_after() == large
+    assert checkpoint_after(1) > large
+    with closing(open_engine(vfs)) as engine:
+        assert engine.statistics.nodes() == (LARGE_STORE_NODES + 1) * (SHORT_TAIL_COMMITS + 1) + 2

@@ -107,7 +107,8 @@ def hold_until_idle(store: str, url: str = "", token: str = "") -> None:
         may_load_models.set()
         get_ready()
         core, seen, idle = core_of(database), 0, 0
-        warm_up(database)
+        with _noting_failure(store):  # damage to a file shows only when it is read
+            warm_up(database)
         _catch_up(store, url, token)
         with open(os.devnull, "wb") as nowhere:  # under MEMORADB_HOOK_DEBUG, the client waits for the end of stderr
             os.dup2(nowhere.fileno(), 2)

@@ -7,6 +7,8 @@ import time
 
 from memoradb.core.hook_folder import CLOSED, LATE, HookFolder
 from memoradb.core.model_marks import VARIABLE
+from memoradb.core.own_store import remote_store
+from memoradb.core.version import __version__
 from memoradb.server.hook import (
     DELIVERY_MS,
     FAILURE_SIGNS,
@@ -21,8 +23,8 @@ from memoradb.server.hook import (
     UNABLE,
     WRITE,
 )
-from memoradb.sharing.knock import knock
-from memoradb.sharing.store import directory, is_switched_off, own_store
+from memoradb.sharing.knock import has_other_version, knock
+from memoradb.sharing.store import directory, is_switched_off
 
 from .watching import FOLLOW, RETRY_SECONDS, claim_change, watch_list
 
@@ -105,7 +107,7 @@ def _has_succeeded(event: bytes, options: list[tuple[str, str]]) -> bool:
 
 def _for_server(options: list[tuple[str, str]]) -> tuple[str, list[tuple[str, str]]]:
     """Return an empty store whose holder asks the server, and its options. Loading TLS here would delay each prompt."""
-    store = f"{own_store()}-remote"
+    store = remote_store()
     os.makedirs(os.path.dirname(store), mode=0o700, exist_ok=True)
     files = [(name, os.path.abspath(os.path.expanduser(value))) for name, value in options if name in REMOTE[1:]]
     return store, [*options, *files, ("token", os.environ.get("MEMORADB_TOKEN", ""))]
@@ -168,6 +170,8 @@ def _answer(store: str, event: bytes, capture: bool, deadline: float) -> None:
 
         event = OPTIONS + os.fsencode(f"{FAULT}={noted_fault(store, event)}") + event
     notice, is_tried = _Notice(store, event), False
+    if _is_start(event) and has_other_version(store, __version__) and (warning := notice.find(deadline)):
+        return _deliver(warning)  # such a holder cannot add the line itself. The first prompt gets the briefing.
     is_closed = CLOSED in faults and not folder.has_store_changed()
     if (reply := _ask(store, event, deadline)) is None and not is_closed:
         folder.remove(CLOSED)
@@ -200,8 +204,11 @@ def _without_event(event: bytes) -> bytes:
 
 def _claim_retry(folder: HookFolder, event: bytes) -> bool:
     """Return whether this hook tries again what has failed: at a session's start, and else once in a while."""
-    is_start = b'"sessionstart"' in event.lower()
-    return (not 0 < folder.age("tried") < RETRY_SECONDS and folder.write("tried", "")) or is_start
+    return (not 0 < folder.age("tried") < RETRY_SECONDS and folder.write("tried", "")) or _is_start(event)
+
+
+def _is_start(event: bytes) -> bool:
+    return b'"sessionstart"' in event.lower()
 
 
 def _answer_off(event: bytes) -> None:
