@@ -536,9 +536,12 @@ class QueryEngine:
         logical, profile = physical.logical, context.profile
         writer = None if logical.read_only or context.commit is not None else context.writer
         before = Counters() if writer is None else writer.statement_counters()
+        endings = context.endings = None if writer is None else []
         try:
             pieces, count = self._drain(physical, context, logical.columns)
             if writer is not None:
+                for ending in endings or ():
+                    ending()
                 writer.check_deletes()
                 context.check()  # the last chance to cancel: a commit cannot be interrupted
         except MemQLError as error:

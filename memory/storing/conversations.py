@@ -24,7 +24,10 @@ _BY_KEY: Final = """\
 UNWIND $keys AS key MATCH (m:Memory {key: key}) WHERE coalesce(m.space, '') = coalesce($space, '')
 RETURN key, m.id, m.follows ORDER BY m.id DESC"""
 _KIND: Final = "UNWIND $rows AS row MATCH (s) WHERE id(s) = row[0] SET s.kind = row[1], s.inferred = null"
-_MEMBERS: Final = "MATCH (s)<-[:IN_SESSION]-(m:Memory) WHERE id(s) = $session AND m.message IS NULL RETURN id(m)"
+_MEMBERS: Final = """\
+UNWIND $sessions AS session MATCH (s)<-[:IN_SESSION]-(m:Memory) WHERE id(s) = session AND m.message IS NULL
+WITH session, collect(id(m)) AS nodes, max(id(m)) AS last, max(CASE WHEN m.branch IS NOT NULL THEN id(m) END) AS marked
+RETURN nodes, coalesce(last = marked, false)"""
 _VOICE: Final = ("speaker", "role", "source")
 
 
@@ -78,16 +81,27 @@ class Conversations:
             self._upgrade_earlier_turns()
 
     def _upgrade_earlier_turns(self) -> None:
-        """An earlier client marks a turn only after storing it. So the turn waits for the next one, or an opening."""
-        make_due(self._call, "conversations")
+        """An earlier client marks a turn only after storing it: 0.3.0 in the same statement, and older ones later."""
         for session, first in self._undeclared.items():
             if first is Part.PROMPT and (node := self._writes.id_of(session)) is not None:
-                members: list[Any] = self._call.rows(_MEMBERS, session=node)
-                upgrade(self._call, [member for (member,) in members], ["conversations"])
+                members: list[Any] = self._call.rows(_MEMBERS, sessions=[node])
+                upgrade(self._call, [member for nodes, _ in members for member in nodes], ["conversations"])
+
+    def _upgrade_marked_turns(self) -> None:
+        """Upgrade the sessions whose last message is marked now. The others wait for their next turn, or an opening."""
+        sessions = [node for node in map(self._writes.id_of, self._undeclared) if node is not None]
+        members: list[Any] = self._call.rows(_MEMBERS, sessions=sessions)
+        marked = [member for nodes, is_marked in members if is_marked for member in nodes]
+        upgrade(self._call, marked, ["conversations"])
+        if not all(is_marked for _, is_marked in members):
+            make_due(self._call, "conversations")
 
     def finish(self) -> None:
         """Change what was stored before. Call it after the planned writes."""
-        id_of = self._writes.id_of
+        id_of, context = self._writes.id_of, self._call.context
+        if self._undeclared:
+            assert context.procedure is not None, "memories are stored by a procedure"
+            context.procedure.at_statement_end(self._upgrade_marked_turns, context)
         if self._kinds:
             self._call.rows(_KIND, rows=[[id_of(session), kind.value] for session, kind in self._kinds.items()])
         if self._private:

@@ -179,6 +179,8 @@ class Context:
     """Runs work on some rows in a transaction of its own, if the statement's procedures commit; see ``batched``."""
     notifications: dict[NotificationKind, Notification] = field(default_factory=dict, repr=False)
     """The first notification of each kind that arose at run time; shared by the contexts of one statement."""
+    endings: list[Callable[[], None]] | None = field(default=None, init=False, repr=False)
+    """What procedures have left for the end of the statement; None if it does not write in one transaction."""
     _held_bytes: int = field(default=0, repr=False)
     _disk_bytes: int = field(default=0, init=False, repr=False)
     _spills: tuple[Spill, ...] = field(default=(), init=False, repr=False)
