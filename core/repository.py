@@ -52,14 +52,34 @@ def place_of(folder: str) -> Place:
     home = _home()
     while top != home:
         if git := _git_directory(top):
-            common = os.path.realpath(os.path.join(git, _read(git, "commondir")))
-            path = os.path.dirname(common) if os.path.basename(common) == ".git" else common
-            head = _read(git, "HEAD")
-            branch = head.removeprefix("ref: refs/heads/") if head.startswith("ref: ") else "HEAD"
-            return Place(tuple(filter(None, (name_of_remote(_remote(common)), path))), branch)
+            return _place_in(git)
         if top == (top := os.path.dirname(top)):
             break
     return place_without_git(start)
+
+
+def is_git_directory(path: str) -> bool:
+    """Return whether a path is the ``.git`` of a checkout, or a bare repository."""
+    if os.path.basename(path) == ".git":
+        return _git_directory(os.path.dirname(path)) is not None
+    return all(os.path.exists(os.path.join(path, name)) for name in ("HEAD", "objects", "refs"))
+
+
+def place_of_git(path: str) -> Place:
+    """Return the place of a repository, given a path for which ``is_git_directory`` holds."""
+    path = os.path.abspath(path)
+    if os.path.basename(path) != ".git":
+        return _place_in(path)
+    place = place_of(os.path.dirname(path))
+    return place if place.is_repository else Place()
+
+
+def _place_in(git: str) -> Place:
+    common = os.path.realpath(os.path.join(git, _read(git, "commondir")))
+    path = os.path.dirname(common) if os.path.basename(common) == ".git" else common
+    head = _read(git, "HEAD")
+    branch = head.removeprefix("ref: refs/heads/") if head.startswith("ref: ") else "HEAD"
+    return Place(tuple(filter(None, (name_of_remote(_remote(common)), path))), branch)
 
 
 def place_without_git(folder: str) -> Place:

@@ -1,25 +1,38 @@
-"""Let the store follow a repository whose remote has changed, when a hook or a tool works in it."""
+"""Let the store follow a repository when a hook or a tool works in it: its changed remote, and its new commits."""
 
 from __future__ import annotations
 
+import asyncio
+import os
 from collections.abc import Hashable
 from contextlib import suppress
+from functools import partial
 from typing import Final
 from weakref import WeakKeyDictionary
 
 from memoradb.core.errors import MemoraDBError
 from memoradb.core.repository import Place
 from memoradb.exchange.repositories import inputs_to_follow
+from memoradb.memory.model.conversation import Kind
 from memoradb.memory.operations.repositories import follow_repository
+from memoradb.memory.operations.transfer import match_sources
 
 from .endpoint import Endpoint
 from .request import Request
-from .session import Session
+from .session import Access, Session
 
 FOLLOWED_MAX: Final = 1_000
 LIMIT_MS: Final = 300
 """A reminder waits for this write, which may wait for another."""
 
+COMMITS_AFTER_SECONDS: Final = 1.5
+"""New commits wait for the hook's answer, from which reading them would take time."""
+
+_IS_KEPT: Final = f"""\
+MATCH (m:Memory {{kind: '{Kind.COMMIT}'}}) WHERE $id IN m.sources RETURN count(*) > 0 AND count(m.removed) = 0"""
+
+_importing: set[asyncio.Task[None]] = set()
+"""The event loop keeps only weak references to its tasks."""
 _followed: WeakKeyDictionary[Endpoint, set[Hashable]] = WeakKeyDictionary()
 
 
@@ -31,9 +44,32 @@ async def follow(session: Session, place: Place, occasion: Hashable) -> str:
     if len(followed) >= FOLLOWED_MAX:
         followed.clear()
     followed.add((place.projects, occasion))
+    if place.is_repository:
+        asyncio.get_running_loop().call_later(COMMITS_AFTER_SECONDS, _start_import, session.server, place.projects[-1])
     with suppress(MemoraDBError):  # as when the store is read-only
         if inputs := await session.call(lambda: inputs_to_follow(place)):
             parameters = follow_repository.statement_parameters(inputs)
             request = Request(follow_repository.statement, parameters, None, LIMIT_MS)
             return await session.run(request, lambda found: found.values[found.columns.index("text")][0])
     return ""
+
+
+def _start_import(endpoint: Endpoint, folder: str) -> None:
+    async def run() -> None:
+        with suppress(MemoraDBError, OSError):  # the next session tries again
+            await Session(endpoint, "hook", name="memoradb memory import").perform(partial(_import_again, folder))
+
+    if not endpoint.is_draining:
+        task = asyncio.create_task(run())
+        _importing.add(task)
+        task.add_done_callback(_importing.discard)
+
+
+def _import_again(folder: str, access: Access) -> None:
+    """Read a repository's commits again if a person has imported them, and has not removed them."""
+    path = os.path.join(folder, ".git")
+    for source in access.memory.run(match_sources, {"items": []}):
+        if source.path == path and access.execute(_IS_KEPT, {"id": source.id}).value():
+            from memoradb.exchange.importing import import_source  # loads all readers
+
+            import_source(access, path, **source.options or {})

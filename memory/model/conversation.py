@@ -38,6 +38,8 @@ class Kind(StrEnum):
     """What others wrote and the person only saved: a page, a clip or a feed."""
     INSTRUCTIONS = "instructions"
     """An assistant's instruction or memory file."""
+    COMMIT = "commit"
+    """The message of a commit. It has no session, and so this kind itself."""
 
 
 DIALOGUES: Final = (Kind.CODING, Kind.CHAT)
@@ -140,7 +142,7 @@ def author_of(source: str | None, part: Part | None, kind: Kind | None) -> Autho
     """Return whose words a memory has, from what was recorded when it was written."""
     if source == "human_curation":
         return Author.USER
-    if source in FOREIGN_SOURCES or kind is Kind.CLIPPING:
+    if source in FOREIGN_SOURCES or kind in (Kind.CLIPPING, Kind.COMMIT):
         return Author.OTHER
     if part is Part.COMMENT and source != "user_input":
         return Author.OTHER

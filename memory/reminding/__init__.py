@@ -5,6 +5,7 @@ never offered alone, because a model may obey an old order, or follow a plan tha
 
 - ``prompts`` finds a prompt's prose and pasted errors.
 - ``stored`` and ``earlier`` decide which memories and threads fit a prompt, and ``actions`` a tool call's rules.
+- ``commits`` finds the commits that concern a prompt.
 - ``standing`` selects what holds whatever the task is, ``repeats`` counts it once, and ``briefing`` shares the budget.
 - ``asking`` asks the assistant to store rules.
 - ``corrections`` tells a session what has changed of what it was given.

@@ -274,16 +274,20 @@ def _masked_section(section: Excerpt) -> Excerpt:
     return section._replace(heading=without_secrets(section.heading)[0], items=items)
 
 
+def masked(line: Line) -> Line:
+    """Return a line without secrets."""
+    heading = line.memory.heading and without_secrets(line.memory.heading)[0]
+    return replace(line, memory=replace(line.memory, heading=heading), text=without_secrets(line.text)[0])
+
+
 def shown(line: Line) -> Line:
     """Return a line without secrets, and cut if it is too long to be given unasked."""
-    heading = line.memory.heading and without_secrets(line.memory.heading)[0]
-    text = without_secrets(line.text[: 2 * LINE_BYTES_MAX])[0]
-    masked = replace(line, memory=replace(line.memory, heading=heading), text=text)
+    start = masked(replace(line, text=line.text[: 2 * LINE_BYTES_MAX]))
 
     def fits(lines: Sequence[Line]) -> bool:
         return size_bytes(lines[0].formatted(Form())) <= LINE_BYTES_MAX
 
-    if fits([masked]) and len(line.text) <= 2 * LINE_BYTES_MAX:
-        return masked
-    masked = replace(masked, text=f"{text} {CUT}", marks=tuple(dict.fromkeys((*line.marks, PARTIAL))))
-    return next(iter(cut_to_fit([masked], fits)), replace(masked, text=CUT))
+    if fits([start]) and len(line.text) <= 2 * LINE_BYTES_MAX:
+        return start
+    start = replace(start, text=f"{start.text} {CUT}", marks=tuple(dict.fromkeys((*line.marks, PARTIAL))))
+    return next(iter(cut_to_fit([start], fits)), replace(start, text=CUT))

@@ -16,8 +16,9 @@ from ..threads.finding import UNDER_WAY, UNPREPARED
 from ..threads.quoting import SHORT_CHARACTERS
 from .asking import ask_for_rule
 from .briefing import STOPPED
+from .commits import Commits
 from .earlier import EarlierThreads
-from .offer import Offer, Reason, Workspace
+from .offer import Offer, Reason, Workspace, masked
 from .prompts import errors, mentions, searches
 from .stored import Stored
 
@@ -25,6 +26,7 @@ MEMORIES_MAX, PERHAPS_MAX = 5, 4
 """The most stored memories with a clear match, and without one."""
 LINES_MAX: Final = 3
 """The most threads that are given as one line each."""
+COMMITS_MAX: Final = 2
 FIXES_MAX: Final = 2
 """The most memories, and the most threads, for errors."""
 THREADS_BYTES: Final = 3_800
@@ -53,6 +55,10 @@ _THREAD_OF_DAY: Final = Reason(_RECORD, "a session of the time that was asked ab
 _PERHAPS: Final = Reason(
     "earlier threads that perhaps concern this; recall an id to read one", "an earlier session, perhaps on this subject"
 )
+_COMMIT: Final = Reason("what commits of this repository say on this", "a commit on this subject")
+_COMMIT_PERHAPS: Final = Reason(
+    "a commit that perhaps bears on this; ignore it if not", "a commit, perhaps on this subject"
+)
 _WHERE_STOPPED: Final = re.compile(
     r"\b(?:le(?:ft|ave) (?:it |things )?off|where (?:were|was|did) (?:we|i)(?: (?:stop|get to)\b|\W*$)"
     r"|what (?:were|was|did) (?:we|i) (?:do(?:ing)? last|(?:doing|working on)\W*$)|(?:last|previous) session\W*$"
@@ -80,7 +86,8 @@ def add_reminders(
     # A pasted error is matched strictly, below: one that differs in a name has most words in common.
     searched = texts[0] if pasted else prompt[:SEARCHED_MAX]
     searched = "\n".join(line for line in searched.splitlines() if not errors(line))
-    clear, weak = earlier.finder.matching(searched, UNPREPARED if is_first else UNDER_WAY)
+    thresholds = UNPREPARED if is_first else UNDER_WAY
+    clear, weak = earlier.finder.matching(searched, thresholds)
 
     # The best stored memories get their room first, but leave the threads theirs.
     until_bytes = max(TEXT_BYTES_MAX - THREADS_BYTES, offer.size_bytes + _STORED_BYTES) if clear else TEXT_BYTES_MAX
@@ -106,6 +113,11 @@ def add_reminders(
         threads = ([lines] for lines in sentences if not all(offer.has_given(line.memory) for line in lines))
     count = offer.add_threads(_THREAD, threads, min(TEXT_BYTES_MAX, offer.size_bytes + THREADS_BYTES))
     count += _add_solved(earlier, offer, pasted)
+    # A whole plan has its own context. For a team that pastes plans, commits would more than double the text.
+    if len(stored.commit_rows) and (pasted or len(prompt) <= SEARCHED_MAX):
+        commits = Commits(call, corpus, stored.commit_rows).matching(searched, thresholds, tuple(workspace.projects))
+        for reason, lines in zip((_COMMIT, _COMMIT_PERHAPS), commits, strict=True):
+            offer.add_each(reason, ([masked(line)] for line in lines), COMMITS_MAX, TEXT_BYTES_MAX)
     if stored.dates:
         of_dates = earlier.within(Calendar(corpus, call.now), stored.dates)
         offer.add_each(_THREAD_OF_DAY, of_dates, LINES_MAX, TEXT_BYTES_MAX)

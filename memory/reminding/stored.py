@@ -8,6 +8,7 @@ from typing import Final
 import numpy as np
 from msgspec.structs import replace
 
+from memoradb.core.columns import IntArray
 from memoradb.storage.view import Element
 
 from ..call import Call
@@ -40,8 +41,8 @@ class Stored:
     def __init__(self, call: Call, corpus: Corpus, workspace: Workspace) -> None:
         self._call, self._corpus, self._projects = call, corpus, workspace.projects
         self._is_repository = workspace.is_repository
-        self._offered = _offered(corpus, workspace)
-        """None if that is the whole corpus."""
+        self._offered, self.commit_rows = _offered(corpus, workspace)
+        """The first is None if that is the whole corpus. The commits are searched apart."""
         self._is_empty = not (self._offered.mask.any() if self._offered else corpus.index.size)
         self.fit_min = PERHAPS_BY_WORDS
         """The fit from which a memory is worth offering, given what ``fitting`` could compare."""
@@ -94,18 +95,20 @@ class Stored:
         return is_asked
 
 
-def _offered(corpus: Corpus, workspace: Workspace) -> Searched | None:
+def _offered(corpus: Corpus, workspace: Workspace) -> tuple[Searched | None, IntArray]:
     if not (corpus.has_projects or workspace.left_out or "Session" in corpus.view.labels()):
-        return None
+        return None, np.zeros(0, np.int64)
     every = corpus.index.rows()
     rows = every.compress(workspace.offers(corpus, every))
     messages = corpus.messages(rows)
-    rows = rows.compress(~messages.are_in(Kind.CODING) & messages.are_current())  # the first come as threads
+    is_current = messages.are_current()
+    commits = rows.compress(messages.are_in(Kind.COMMIT) & is_current)
+    rows = rows.compress(~messages.are_in(Kind.CODING, Kind.COMMIT) & is_current)  # the first come as threads
     if len(rows) == len(every) and not corpus.has_projects:
-        return None
+        return None, commits
     offered = np.zeros(corpus.version.count, np.bool_)
     offered[rows] = True
-    return Searched(("stored", workspace.is_repository, len(workspace.left_out), *workspace.projects), offered)
+    return Searched(("stored", workspace.is_repository, len(workspace.left_out), *workspace.projects), offered), commits
 
 
 def _topic(asked: Question) -> Question:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
+from collections.abc import Callable, Collection, Hashable, Iterable, Iterator, Mapping
 from itertools import islice
 from typing import Final, NamedTuple
 
@@ -20,7 +20,7 @@ from ..recall.meaning import Meaning
 from ..schema import CLEAR_FIT
 from ..search.hits import Found
 from ..search.lines import Line
-from .matching import TERMS_MAX, Match, is_informative
+from .matching import TERMS_MAX, Match, Units, is_informative
 from .quoting import Quoter, Thread
 from .reading import Reader, messages_of
 from .turns import DAY_NS, Turns
@@ -91,13 +91,13 @@ class Finder:
         ):
             return Matches([], iter(()))
         match = self._matcher.match(text)
-        by_meaning = self._by_meaning(text, match)
-        is_near = by_meaning >= thresholds.meaning
-        by_meaning *= is_near
+        nearness = by_meaning(self.turns, text, match, ("threads", *self._projects))
+        is_near = nearness >= thresholds.meaning
+        nearness *= is_near
         recent = match.scores * (0.5 + 0.5 ** (1 + self.age_days / HALF_LIFE_DAYS))
         is_weak = (recent > thresholds.weak) & (match.scores >= thresholds.weak_lead * match.baseline)
-        is_clear = _is_clear(match, thresholds.clear) | (by_meaning >= CLEAR_MEANING) | (is_weak & is_near)
-        clear = self._clear(match, is_clear, match.scores + by_meaning)
+        is_clear = are_clear(match, thresholds.clear) | (nearness >= CLEAR_MEANING) | (is_weak & is_near)
+        clear = self._clear(match, is_clear, match.scores + nearness)
         taken = {number for thread in clear for number in thread.numbers}
         is_ahead = match.scores >= OUTSTANDING_LEAD * match.baseline
         if clear:
@@ -106,8 +106,8 @@ class Finder:
             is_weak = (is_weak | is_on_subject) & (self.turns.days > last_day)
         else:
             is_weak |= is_near | (is_ahead & (match.scores >= thresholds.outstanding))
-        ranks = recent + by_meaning
-        weak = _best_first(ranks, is_weak & (ranks >= NEAR_BEST * ranks.max(where=is_weak, initial=0.0)))
+        ranks = recent + nearness
+        weak = best_first(ranks, is_weak & (ranks >= NEAR_BEST * ranks.max(where=is_weak, initial=0.0)))
         return Matches(clear, self.threads(weak, match.weights, taken))
 
     def saying(self, text: str, test: Callable[[str], bool]) -> Iterator[Thread]:
@@ -115,7 +115,7 @@ class Finder:
         if not self.turns.count:
             return iter(())
         match = self._matcher.match(text)
-        turns = map(self._reader.turn, _best_first(match.scores, match.scores > 0))
+        turns = map(self._reader.turn, best_first(match.scores, match.scores > 0))
         numbers = (turn.number for turn in turns if test("\n".join(said.content for said in messages_of([turn]))))
         return self.threads(numbers, match.weights, set(), for_error=True)
 
@@ -184,7 +184,7 @@ class Finder:
         if not is_clear.any():
             return []
         taken: set[int] = set()
-        found = self.threads(_best_first(scores, is_clear), match.weights, taken)
+        found = self.threads(best_first(scores, is_clear), match.weights, taken)
         if (best := next(found, None)) is None:
             return []
         is_rival = is_clear & (scores >= NEAR_BEST * scores.max(where=is_clear, initial=0.0))
@@ -199,32 +199,33 @@ class Finder:
         is_far_ahead = match.scores >= CLEAR_LEAD * max(match.baseline, BASELINE_MIN)
         return is_far_ahead & (asked.scores > asked.baseline)
 
-    def _by_meaning(self, text: str, match: Match) -> FloatArray:
-        """Return the ``fit`` by meaning of the nearest turns, and 0 for the others or without an embedding model."""
-        turns, fits = self.turns, np.zeros(self.turns.count)
-        questions = questions_of(turns.call.state)
-        if (
-            questions is None
-            or sum(map(is_informative, match.weights)) < 2
-            or (vector := questions.vector(text)) is None
-        ):
-            return fits
-        meaning = Meaning(turns.corpus, vector, questions.name, questions.scale)
-        if meaning.scale:
-            searched = Searched(("threads", *self._projects), turns.of_row >= 0)
-            scores = meaning.scores(rows := meaning.nearest(CANDIDATES_MAX, [searched.mask.take]))
-            nearness = Nearness(turns.call, turns.corpus, meaning, scores, searched)
-            np.fmax.at(fits, turns.of_row.take(rows), nearness.fits(scores))
+
+def by_meaning(units: Units, text: str, match: Match, name: Hashable) -> FloatArray:
+    """Return the ``fit`` by meaning of the nearest units, and 0 for the others or without an embedding model.
+
+    ``name`` tells this choice of units from others in the same spaces.
+    """
+    fits, questions = np.zeros(units.count), questions_of(units.call.state)
+    if questions is None or sum(map(is_informative, match.weights)) < 2 or (vector := questions.vector(text)) is None:
         return fits
+    meaning = Meaning(units.corpus, vector, questions.name, questions.scale)
+    if meaning.scale:
+        searched = Searched(name, units.of_row >= 0)
+        scores = meaning.scores(rows := meaning.nearest(CANDIDATES_MAX, [searched.mask.take]))
+        nearness = Nearness(units.call, units.corpus, meaning, scores, searched)
+        np.fmax.at(fits, units.of_row.take(rows), nearness.fits(scores))
+    return fits
 
 
-def _is_clear(match: Match, score_min: float) -> BoolArray:
+def are_clear(match: Match, score_min: float) -> BoolArray:
+    """Return a mask of the units that lead the baseline far enough, or cover the text if there is none."""
     leads = match.scores >= max(CLEAR_LEAD * match.baseline, score_min)
     if match.baseline:
         return leads
     return leads & (match.covered >= np.interp(len(match.scores), list(COVERED_MIN), list(COVERED_MIN.values())))
 
 
-def _best_first(scores: FloatArray, among: BoolArray) -> list[int]:
+def best_first(scores: FloatArray, among: BoolArray) -> list[int]:
+    """Return the numbers of the best of some units."""
     numbers = among.nonzero()[0][::-1]  # of equal scores, the later turn
     return numbers.take((-scores.take(numbers)).argsort(kind="stable")[:CANDIDATES_MAX]).tolist()

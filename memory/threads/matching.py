@@ -9,18 +9,19 @@ from __future__ import annotations
 import re
 from collections.abc import Iterable
 from functools import cached_property
-from typing import Final, NamedTuple
+from typing import Final, NamedTuple, Protocol
 
 import numpy as np
 
 from memoradb.core.arrays import run_starts
 from memoradb.core.cancellation import check_cancelled
-from memoradb.core.columns import FloatArray, IntArray
+from memoradb.core.columns import BoolArray, FloatArray, IntArray
 from memoradb.storage.text.corpus import K1, B
 from memoradb.storage.text.tokens import tokens
 
+from ..call import Call
+from ..recall.corpus import Corpus
 from ..recall.everyday import COMMON_TERMS, FILLER_TERMS
-from .turns import Turns
 
 PROMPT_PASSAGES: Final = 3
 """The passages of a prompt that count. The rest of a long one was pasted."""
@@ -34,6 +35,17 @@ RUNNER_UP: Final = 5
 
 _PARTICLE: Final = re.compile(r"[\u3040-\u30ff]|[\u3040-\u309f]{2}")
 """A kana alone, or two hiragana: in Japanese these are mostly grammar."""
+
+
+class Units(Protocol):
+    """What is scored: the ``Turns`` of conversations, or commits. See there for the arrays."""
+
+    call: Call
+    corpus: Corpus
+    count: int
+    sessions: IntArray
+    of_row: IntArray
+    in_reply: BoolArray
 
 
 class Match(NamedTuple):
@@ -52,7 +64,7 @@ class Match(NamedTuple):
 class Matcher:
     """Matches texts against some turns."""
 
-    def __init__(self, turns: Turns) -> None:
+    def __init__(self, turns: Units) -> None:
         self._turns, self._version = turns, turns.corpus.version
         self._terms: dict[str, list[str]] = {}
         self._weights: dict[str, float] = {}

@@ -6,7 +6,7 @@ A reply is never quoted without the start of the user's answer to it, whatever t
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from functools import cached_property
 from typing import Final
 
@@ -239,12 +239,16 @@ class Thread:
         return turn.objects or bool(statements(turn.words.replace(PASTED, "")).strip().rstrip(":"))
 
     def _changed(self) -> tuple[str, ...]:
-        """Name the files that the thread changed, the latest first, with a folder if needed."""
-        paths = (path for turn in reversed(self._turns) for path in turn.changed)
-        parts = [*dict.fromkeys(tuple(re.split(r"[/\\]", path)[-2:]) for path in paths)][:FILES_MAX]
-        names = [part[-1] for part in parts]
-        shown = ["/".join(part) if names.count(part[-1]) > 1 else part[-1] for part in parts]
-        return (f"changed={','.join(shown)}",) if shown else ()
+        """Name the files that the thread changed, the latest first."""
+        return changed_marks(path for turn in reversed(self._turns) for path in turn.changed)
+
+
+def changed_marks(paths: Iterable[str]) -> tuple[str, ...]:
+    """Return the mark that names the first of some changed files, with a folder if needed; none without files."""
+    parts = [*dict.fromkeys(tuple(re.split(r"[/\\]", path)[-2:]) for path in paths)][:FILES_MAX]
+    names = [part[-1] for part in parts]
+    shown = ["/".join(part) if names.count(part[-1]) > 1 else part[-1] for part in parts]
+    return (f"changed={','.join(shown)}",) if shown else ()
 
 
 def _after(reply: Line, line: Line) -> Line:

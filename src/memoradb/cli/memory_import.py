@@ -78,7 +78,8 @@ def command(
 
     PATH is a file, folder or archive from Claude Code, Codex, ChatGPT, Claude, WhatsApp, Telegram, Slack,
     server-memory, mem0, Letta or `memory export`. It may also have mail, notes, documents, messages with `role` and
-    `content`, or JSON and CSV with the fields of `store`. Importing again adds only what is new.
+    `content`, or JSON and CSV with the fields of `store`. A repository's `.git` gives its newest commits. Importing
+    again adds only what is new.
 
     The exit status is 0 if everything was read, 3 if only a part was, and 1 if nothing was or the import stopped.
     """

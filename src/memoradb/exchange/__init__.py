@@ -3,7 +3,7 @@
 - Imports: ``recognising`` reads a path, for ``importing`` to store or ``previewing`` to show.
   ``files`` opens folders and archives, ``decoding`` reads their text,
   ``json_records`` streams JSON, ``formats/`` interprets it, and ``report`` counts the outcome.
-  ``layouts`` knows which files of an export are copies or trash.
+  ``layouts`` knows which files of an export are copies or trash. ``commits`` reads a repository's history.
 - Assistants' sessions: ``transcripts`` reads their turns, with ``records``, ``typed_text``, ``tool_calls``,
   ``queued_prompts`` and ``rewinds``. ``capturing`` stores them, and ``stored_messages`` finds what to correct.
   ``history`` finds them, and the assistants' memory files.

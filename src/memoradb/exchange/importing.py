@@ -36,6 +36,7 @@ from memoradb.memory.operations.transfer import (
 
 from . import json_lines
 from .capturing import Capture, find_erased, hide_stored
+from .commits import end_rewritten
 from .earlier_holders import takes_kinds
 from .files import File
 from .formats.documents import Reading
@@ -123,6 +124,8 @@ class Import:
         if misread:
             misread.finish()
         self._source.finish()
+        if reader.commits and self._source.id:
+            end_rewritten(self._db, path, self._source.id, reader.commits, self._reading)
         if self._unplaced and self._source.id in self._report.sources:
             how = _AGAIN_IN_WINDOW if self._reading.uploaded_as else _AGAIN.format(self._source.id)
             self._report.hints.add(_UNPLACED, how, self._unplaced)

@@ -41,7 +41,7 @@ class SourceOfImport:
         """``shown`` is the path that the person gave, of which ``path`` may be a decrypted copy."""
         self._db, self._reading = db, reading
         self._root = reading.uploaded_as or str(path.resolve())
-        self._name = _valid(shown.resolve().name)
+        self._name = _name_of(shown.resolve())
         self._path = None if reading.uploaded_as else _valid(str(shown.resolve()))
         self._is_folder = path.is_dir()
         self._options = {name: getattr(reading, name) for name in OPTIONS if getattr(reading, name)}
@@ -153,7 +153,7 @@ class SourceOfImport:
             before = next((match.options for match in same if match.options), {})
             self._aliases, self._was_known = [match.id for match in others], True
             if first.path and self._is_elsewhere(first) and not self._reading.again:  # a copy of it
-                name, path = PurePath(first.path).name, first.path
+                name, path = _name_of(Path(first.path)), first.path
         else:
             # Two machines give one source the same id, which tells nothing of words that may be erased later.
             id, removals = short_id(outline, *map(self._options.get, _SCOPES)), 0
@@ -217,6 +217,10 @@ def read_again(db: HasMemory, reading: Reading, path: Path | None) -> Path:
         problem = f"is no longer at {source.path}" if source.path else "has no known path on this machine"
         raise ArgumentError(f"`{source.name}` {problem}.", hint="Give its path too.")
     return Path(source.path)
+
+
+def _name_of(path: Path) -> str:
+    return _valid(f"commits of {path.parent.name}" if path.name == ".git" else path.name)
 
 
 def _valid(name: str) -> str:

@@ -13,9 +13,11 @@ from msgspec import ValidationError
 from msgspec.structs import replace
 
 from memoradb.core.errors import ArgumentError
+from memoradb.core.repository import is_git_directory
 from memoradb.memory.operations.transfer import Document
 
 from . import history, json_lines
+from .commits import read_commits
 from .decoding import decode
 from .files import READ_ERRORS, File, files_of, start_of
 from .formats import (
@@ -105,7 +107,12 @@ class PathReader:
         self._read_bytes, self._total_bytes = 0, 1
         reading.mem0_users.paths.append(path)
         self._worked_in: set[str] = set()
-        self.files = [file for file in files_of(path, stack, reading.report) if reading.has_file(file.origin)]
+        # The folders of an upload are not this machine's, and git would follow the paths in their files.
+        self._is_repository = not reading.uploaded_as and is_git_directory(str(path))
+        found = [] if self._is_repository else files_of(path, stack, reading.report)
+        self.files = [file for file in found if reading.has_file(file.origin)]
+        self.commits: Document | None = None
+        """What was read of a repository."""
         if shown := reading.uploaded_as:
             root = str(path.resolve())
             self.files = [replace(file, origin=shown + file.origin.removeprefix(root)) for file in self.files]
@@ -116,6 +123,8 @@ class PathReader:
     def run(self) -> None:
         """Read every file into the sink."""
         report, speakers = self._report, self._reading.speakers
+        if self._is_repository:
+            return self._read_commits()
         wanted = list(self._wanted_files())
         self._total_bytes += sum(file.size_bytes for file in wanted)
         first = {name: place - len(slack.LISTS) for place, name in enumerate(slack.LISTS)}
@@ -137,6 +146,17 @@ class PathReader:
         speakers.clear()
         if not (report.read or report.failed):
             report.failed.add(NOTHING, str(self._path))
+
+    def _read_commits(self) -> None:
+        self._reading.place, self._reading.origin = str(self._path), str(self._path.resolve())
+        try:
+            self.commits = read_commits(self._path, self._reading)
+        except ArgumentError as error:
+            self._report.failed.add("repositories that were not read", f"{self._path}: {error.message}")
+            return
+        if not self._report.read["commits"]:
+            self._report.failed.add("repositories without a commit", str(self._path))
+        self._sink.add_document(self.commits, self._reading.place, [])
 
     def _wanted_files(self) -> Iterator[File]:
         names = {file.name for file in self.files}

@@ -113,7 +113,7 @@ class Reading(Struct):
         document = Document(items=kept, title=self._valid(title), id=name, revised=self.time(revised))
         if kind is not None:
             document["kind"] = kind.value
-        if kind in (Kind.CLIPPING, Kind.GROUP):  # a machine of 0.3.0 knows no kinds, but respects this
+        if kind in (Kind.CLIPPING, Kind.GROUP, Kind.COMMIT):  # a machine of 0.3.0 knows no kinds, but respects this
             for item in kept:
                 item["source"] = "external_tool"
         return document

@@ -1,0 +1,75 @@
+"""Find the commits whose message concerns a prompt.
+
+They are scored like turns, by their lead over the others. The share of a prompt's words, as for stored memories, would
+find few: a report describes a symptom at length, and a commit names only its cause.
+"""
+
+from __future__ import annotations
+
+from typing import Final
+
+import numpy as np
+from msgspec.structs import replace
+
+from memoradb.core.columns import IntArray
+
+from ..call import Call
+from ..recall.corpus import Corpus
+from ..recall.filters import have_lapsed
+from ..recall.ranking import Hit
+from ..search.budget import lines_of
+from ..search.hits import shown
+from ..search.lines import Line
+from ..threads.finding import CLEAR_MEANING, NEAR_BEST, Thresholds, are_clear, best_first, by_meaning
+from ..threads.matching import Matcher, is_informative
+from ..threads.quoting import changed_marks
+
+WHOLE_BYTES_MAX: Final = 3_000
+"""The length up to which a message is given whole."""
+PERHAPS_LEAD: Final = 2.2
+"""How many times the baseline a weak match reaches. With the 1.6 of threads, a team got twice as much text."""
+_HASH_CHARACTERS: Final = 8
+
+
+class Commits:
+    """The commits among some passages, as ``Units``. Each is a session of its own."""
+
+    def __init__(self, call: Call, corpus: Corpus, rows: IntArray) -> None:
+        self.call, self.corpus = call, corpus
+        rows = rows.compress(~have_lapsed(corpus, call, rows))
+        self._slots, firsts, numbers = np.unique(corpus.version.slots.take(rows), True, True)
+        self._first_rows = rows.take(firsts)
+        self.count = len(self._slots)
+        self.sessions = np.arange(self.count)
+        self.of_row = np.full(corpus.version.count, -1)
+        self.of_row[rows] = numbers
+        self.in_reply = self.of_row >= 0
+
+    def matching(self, text: str, thresholds: Thresholds, projects: tuple[str, ...]) -> tuple[list[Line], list[Line]]:
+        """Return the commits that clearly concern a text, and else the one that perhaps does; the best first."""
+        matcher = Matcher(self)
+        if not any(map(is_informative, matcher.terms(text))):
+            return [], []
+        match = matcher.match(text)
+        nearness = by_meaning(self, text, match, ("commits", *projects))
+        stands_out = match.scores >= max(PERHAPS_LEAD * match.baseline, thresholds.outstanding)
+        is_clear = are_clear(match, thresholds.clear) | (nearness >= CLEAR_MEANING)
+        if is_clear.any():
+            scores = match.scores + nearness
+            return self._lines(best_first(scores, is_clear & (scores >= NEAR_BEST * scores[is_clear].max()))), []
+        return [], self._lines(best_first(match.scores, stands_out)[:1])
+
+    def _lines(self, numbers: list[int]) -> list[Line]:
+        hits: list[Hit] = []
+        for number in numbers:
+            if passage := self.corpus.passage(self._first_rows.item(number)):
+                hits.append(Hit(self._slots.item(number), -1, passage, 0.0, {}, ""))
+        return [_with_marks(line) for line in lines_of(self.call, shown(self.call, 1.0, hits), WHOLE_BYTES_MAX)]
+
+
+def _with_marks(line: Line) -> Line:
+    """Name the commit, so that the model can read its changes, and its files."""
+    hash, files = line.memory.metadata.get("commit"), line.memory.metadata.get("changed")
+    marks = [f"commit={hash[:_HASH_CHARACTERS]}"] if isinstance(hash, str) else []
+    marks += changed_marks(map(str, files)) if isinstance(files, list) else ()
+    return replace(line, marks=(*line.marks, *marks))

@@ -1,0 +1,151 @@
+"""Read a repository's newest commits, each as one memory of its project.
+
+A commit is known by its author's time and its message, and not by its hash, so a rebased one is no new one. Whoever
+can push has written the messages, so they count as other people's text.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator
+from contextlib import suppress
+from pathlib import Path
+from typing import Any, Final, NamedTuple
+
+from memoradb.core.errors import ArgumentError
+from memoradb.core.repository import is_git_directory, place_of_git
+from memoradb.memory.attribute import HasMemory
+from memoradb.memory.graph.metadata import fields_of
+from memoradb.memory.model.conversation import Kind
+from memoradb.memory.operations.transfer import Document, end_documents
+
+from .formats.documents import Reading
+from .repositories import run_git
+
+COMMITS_MAX: Final = 300
+SUBJECT_BYTES_MAX: Final = 72
+"""The customary limit of a subject line. A message that is no longer says what was changed, but not why."""
+MESSAGE_CHARACTERS_MAX: Final = 10_000
+FILES_MAX: Final = 20
+GIT_SECONDS: Final = 30
+
+_UNEXPLAINED: Final = "commits whose message explains nothing"
+_BY_BOTS: Final = "commits by bots"
+_FIELDS: Final = ("%H", "%P", "%at", "%aN", "%aE", "%B")
+# A repository's own settings must neither start a program nor change the output.
+_LOG: Final = (
+    *("log", f"--max-count={COMMITS_MAX}", "--no-merges", "--no-show-signature", "--no-renames", "--no-relative"),
+    *("--no-ext-diff", "--no-color", "--encoding=UTF-8", "-z", f"--format=%x00{'%x00'.join(_FIELDS)}"),
+)
+_BOT: Final = re.compile(r"\[bot\]|(?:^|[-_. ])bot(?:@|$)", re.IGNORECASE)
+_TRAILERS: Final = re.compile(r"(?:\n+\w+(?:-\w+)+: .*)+\Z")
+"""The last lines, such as ``Signed-off-by``. One whose name is a single word, such as ``Reason``, may explain."""
+_HASH: Final = re.compile(r"[0-9a-f]{40,64}")
+_TO_BE_SQUASHED: Final = ("fixup! ", "squash! ", "amend! ")
+_STORED: Final = f"""\
+MATCH (m:Memory {{kind: '{Kind.COMMIT}'}}) WHERE m.at >= $since AND $id IN m.sources
+RETURN m.key, m.metadata"""
+
+
+class _Commit(NamedTuple):
+    hash: str
+    has_parent: bool
+    seconds: int
+    author: str
+    address: str
+    message: str
+    files: list[str]
+
+
+def history_of(folder: Path) -> Path | None:
+    """Return the git directory of the repository that has a folder; None if git finds no commit there."""
+    with suppress(ArgumentError):
+        run_git(folder, "rev-parse", "--verify", "HEAD", seconds=GIT_SECONDS)
+        found = folder / run_git(folder, "rev-parse", "--git-common-dir", seconds=GIT_SECONDS).strip()
+        if is_git_directory(str(found)) and place_of_git(str(found)).projects:
+            return found.resolve()
+    return None
+
+
+def read_commits(path: Path, reading: Reading) -> Document:
+    """Read the commits that explain something, oldest first.
+
+    Raises:
+        ArgumentError: git is missing, or cannot read the repository.
+    """
+    project, items = place_of_git(str(path)).project, list[dict[str, Any]]()
+    if not (project or reading.project):
+        raise ArgumentError("a repository at the home folder is no project; name one with --project")
+    for commit in reversed(_log(path)):
+        reading.report.read["commits"] += 1
+        message = _TRAILERS.sub("", commit.message.replace("\r\n", "\n").strip()[:MESSAGE_CHARACTERS_MAX])
+        if _BOT.search(commit.author) or _BOT.search(commit.address):
+            reading.report.skipped.add(_BY_BOTS)
+        elif _explains(message):
+            item = _item(commit, message, reading)
+            item.setdefault("project", project)  # it is no part of the key, since a remote may change
+            items.append(item)
+        else:
+            reading.report.skipped.add(_UNEXPLAINED)
+    return reading.document(items, kind=Kind.COMMIT)
+
+
+def _explains(message: str) -> bool:
+    if message.startswith(_TO_BE_SQUASHED):
+        return False
+    return "\n" in message or len(message.encode()) > SUBJECT_BYTES_MAX
+
+
+def _item(commit: _Commit, message: str, reading: Reading) -> dict[str, Any]:
+    metadata: dict[str, Any] = {"commit": commit.hash}
+    if commit.files and commit.has_parent:  # the first commit of a shallow clone seems to add every file
+        metadata["changed"] = commit.files[:FILES_MAX]
+    if len(message) == MESSAGE_CHARACTERS_MAX:
+        message += " ..."
+    return reading.item(("commit", commit.seconds), message, commit.seconds, speaker=commit.author, metadata=metadata)
+
+
+def _log(path: Path) -> list[_Commit]:
+    folder = _folder_of(path)
+    if not run_git(folder, "rev-list", "--max-count=1", "--ignore-missing", "HEAD", "--", seconds=GIT_SECONDS):
+        return []
+    try:
+        printed = run_git(folder, *_LOG, "--name-only", "HEAD", "--", seconds=GIT_SECONDS)
+    except ArgumentError:  # a partial clone may lack the trees
+        printed = run_git(folder, *_LOG, "HEAD", "--", seconds=GIT_SECONDS)
+    return list(_parsed(printed))
+
+
+def _folder_of(path: Path) -> Path:
+    """Return where to run git. In a worktree, ``.git`` is a file."""
+    return path if path.is_dir() else path.parent
+
+
+def _parsed(printed: str) -> Iterator[_Commit]:
+    """Parse the output of ``_LOG``. An empty word begins a commit, whose fields are followed by its files."""
+    words = iter(printed.split("\0")[1:])
+    for hash in words:
+        parents, seconds, author, address, message = (next(words) for _ in _FIELDS[1:])
+        files = [name.lstrip("\n") for name in iter(lambda: next(words, ""), "")]
+        yield _Commit(hash, bool(parents), int(seconds or 0), author, address, message, files)
+
+
+def end_rewritten(db: HasMemory, path: Path, source: str, document: Document, reading: Reading) -> None:
+    """End the stored commits that no branch or tag has any more, as after an amendment or a squash.
+
+    A commit that this clone has never had stays, and so does one that is older than all that were read.
+    """
+    items: list[Any] = document["items"]
+    if not (times := [item["at"] for item in items if "at" in item]):
+        return
+    read, keys = {item["key"] for item in items}, dict[str, str]()
+    for key, metadata in db.execute(_STORED, {"since": min(times), "id": source}).rows:
+        if key not in read and _HASH.fullmatch(hash := str(fields_of(metadata).get("commit"))):
+            keys[hash] = key
+    if not keys:
+        return
+    words = ("rev-list", "--ignore-missing", "--stdin", "--not", "--all")
+    unreachable = run_git(_folder_of(path), *words, seconds=GIT_SECONDS, given="\n".join(keys) + "\n").split()
+    if gone := [keys[hash] for hash in unreachable if hash in keys]:
+        given = {"ids": [], "keys": gone, "space": reading.space}
+        reading.report.memories["ended"] += db.memory.run(end_documents, given).ended
