@@ -1,8 +1,8 @@
 """Checkpoints without erased elements.
 
 Dictionaries, heaps and indexes keep values after their last use. They are rebuilt from the live values rather than
-patched, so that no structure needs to know of erasure. A full-text index is rebuilt from its own live rows, which are
-the terms of the live values: analysing all texts again would take most of a purge's time.
+patched, so that no structure needs to know of erasure. A full-text index is rebuilt from its rows of the live elements,
+which are the terms of the live values: analysing all texts again would take most of a purge's time.
 """
 
 from __future__ import annotations
@@ -68,7 +68,9 @@ def scrub(store: GraphStore, rest: Callable[[], None] = lambda: None) -> GraphSt
 
 
 def _rebuilt(store: GraphStore, old: Index) -> Index:
-    return old.living() if is_fulltext(old) else store.filled_index(old.definition, store.position)
+    if is_fulltext(old):  # the store says which elements live, since burying one does not tell the indexes
+        return old.living(store.covered_slots(old.definition))
+    return store.filled_index(old.definition, store.position)
 
 
 def _append(column: PropertyColumn, slots: IntArray, values: Column) -> None:

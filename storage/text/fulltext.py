@@ -73,11 +73,11 @@ class FulltextIndex:
         fork._cached = reader.forked()
         return fork
 
-    def living(self) -> FulltextIndex:
-        """Return a new index of the live rows, which shares nothing with this one. No text is analysed again."""
+    def living(self, slots: IntArray) -> FulltextIndex:
+        """Return a new index of some elements, which shares nothing with this one. No text is analysed again."""
         self.settle()
         copy = FulltextIndex(self.definition)
-        copy._cached = Cached(self._cached.table.living(LATEST))
+        copy._cached = Cached(self._cached.table.living(LATEST, slots))
         return copy
 
     # --- changes

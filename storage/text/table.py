@@ -198,13 +198,15 @@ class Table:
         copy.deaths = len(copy.dead)
         return copy
 
-    def living(self, position: int) -> Table:
+    def living(self, position: int, slots: IntArray | None = None) -> Table:
         """Return a new table with only the rows that are alive at ``position``, and only their terms and groups.
 
-        Any thread may call it.
+        With ``slots``, only the rows of those elements are kept. Any thread may call it.
         """
         copy, version = Table(self.fields), self.at(position)
         alive = version.alive()
+        if slots is not None:
+            alive &= np.isin(version.slots, slots)
         for whole in version.segments:
             segment = whole.below(version.count)
             if (kept := alive[segment.first : segment.stop]).any():

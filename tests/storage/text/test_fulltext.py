@@ -228,9 +228,8 @@ def test_words_have_another_origin_with_another_stemmer_or_other_unicode_tables(
 def test_the_copy_of_the_live_rows_equals_a_new_index_and_has_no_other_term(texts, removed):
     index = an_index(texts)
     index.replace(len(texts), None, ["emu", None], 2)
-    for slot in (*removed, len(texts)):
-        index.replace(slot, None, None, 3)
+    index.replace(len(texts), None, None, 3)
     kept = [(None, None) if slot in removed else text for slot, text in enumerate(texts)]
-    copy, fresh = index.living(), an_index(kept)
+    copy, fresh = index.living(np.setdiff1d(np.arange(len(texts) + 1), list(removed))), an_index(kept)
     assert copy.is_consistent() and copy.contents() == fresh.contents()
     assert copy.reader(3).version.vocabulary.terms == fresh.reader(3).version.vocabulary.terms
