@@ -63,7 +63,7 @@ demo-cluster: $(VENV)/.base ## Kill the leader of three processes while a client
 demo-gossip: $(VENV)/.fleet ## Kill one of five servers, and add one, while a client writes
 	@$(BIN)/python examples/gossip.py
 
-demo-memory: $(VENV)/.base ## Store, recall and correct memories over three MCP sessions
+demo-memory: $(VENV)/.base ## Show what an assistant is told over three sessions: said once, corrected once
 	@$(BIN)/python examples/three_sessions.py
 
 docs: $(VENV)/.docs ## Build the manual into build/site

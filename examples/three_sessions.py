@@ -1,7 +1,7 @@
-"""Show the MCP calls of an assistant that remembers across three sessions, including a correction.
+"""Say it once, and correct it once: what an assistant is told over three sessions.
 
-Each session starts its own `memoradb mcp` process, as an MCP client would. The user's lines and the model's choice of
-tools are scripted; the calls and their responses are real.
+Each session starts its own `memoradb mcp` process, as an assistant would. The user's lines and the model's choice of
+tools are scripted; the calls and what the assistant is told are real.
 
 python examples/three_sessions.py [DIRECTORY]
 """
@@ -9,8 +9,8 @@ python examples/three_sessions.py [DIRECTORY]
 from __future__ import annotations
 
 import asyncio
-import json
 import os
+import re
 import sys
 import tempfile
 from collections.abc import AsyncIterator
@@ -20,63 +20,58 @@ from typing import Any
 from mcp import Client
 from mcp.client.stdio import StdioServerParameters
 
+PROMPT = "Plan a cake for Ines"
+MEMORY_LINE = re.compile(r'^- (".*") \[(\w+)', re.MULTILINE)
 
-class Memory:
-    """The assistant's side of a session. Prints each call and a summary of its response."""
 
-    def __init__(self, client: Client) -> None:
-        self._client = client
+class Assistant:
+    """The assistant's side of a session."""
+
+    def __init__(self, client: Client, title: str) -> None:
+        self._client, self._title = client, title
 
     async def call(self, tool: str, **arguments: Any) -> dict[str, Any]:
         """Call an MCP tool and return its structured result."""
-        print(f"    {tool}({', '.join(f'{name}={json.dumps(value)}' for name, value in arguments.items())})")
         answer = await self._client.call_tool(tool, arguments)
         assert answer.structured_content is not None and not answer.is_error, answer.content
         return answer.structured_content
 
-    async def recall(self, question: str) -> list[dict[str, Any]]:
-        """Return the memories relevant to a question, best first, or none if the fit is too low."""
-        found = (await self.call("recall_memories", question=question, min_fit=0.3))["memories"]
-        for memory in found[:1]:
-            print(f"      {memory['at'][:10]}  {memory['content']}  ({memory['why']})")
-        if not found:
-            print("      nothing known")
-        return found
-
-    async def store(self, content: str, **more: Any) -> None:
-        """Remember a sentence."""
-        answer = await self.call("store_memory", content=content, about=["Ada"], **more)
-        ended = f", and {len(answer['ended'])} older one no longer holds" if answer.get("ended") else ""
-        print(f"      {answer['status']}{ended}")
+    async def hear(self, prompt: str) -> list[str]:
+        """Pass a prompt to the hook, print what the model is told with it, and return the ids of those memories."""
+        print(f"  You: {prompt}")
+        answer = await self.call("remind", prompt=prompt, session=self._title)
+        told = MEMORY_LINE.findall(answer.get("hookSpecificOutput", {}).get("additionalContext", ""))
+        for text, _ in told:
+            print(f"    The assistant is told: {text}")
+        return [id for _, id in told]
 
 
 @asynccontextmanager
-async def session(directory: str, title: str) -> AsyncIterator[Memory]:
+async def session(directory: str, title: str) -> AsyncIterator[Assistant]:
     """Run `memoradb mcp` for the duration of one conversation."""
     print(title)
     arguments = ["-m", "memoradb", "mcp", "--data", directory]
     async with Client(StdioServerParameters(command=sys.executable, args=arguments, env=dict(os.environ))) as client:
-        yield Memory(client)
+        assistant = Assistant(client, title)
+        await assistant.call("recall_memories", question=PROMPT)  # a person would still be typing while the store opens
+        yield assistant
 
 
 async def main(directory: str) -> None:
     """Run three conversations against one store."""
-    async with session(directory, "Monday") as memory:
-        print("  Ada: I live in Lisbon, and I am allergic to peanuts.")
-        await memory.store("Ada lives in Lisbon.", at="2026-03-02")
-        await memory.store("Ada is allergic to peanuts.", at="2026-03-02", importance="very_high")
+    async with session(directory, "Monday: said once") as assistant:
+        await assistant.hear("Ines is allergic to walnuts.")
+        await assistant.call("store_memory", content="Ines is allergic to walnuts.", about=["Ines"], everywhere=True)
+        print("    The assistant stores it.")
 
-    async with session(directory, "Thursday, in another program") as memory:
-        print("  Ada: We have moved! Porto is lovely.")
-        known = await memory.recall("Where does Ada live?")
-        await memory.store("Ada lives in Porto.", at="2026-03-05", supersedes=[known[0]["id"]])
+    async with session(directory, "Thursday, with another assistant: known, and corrected once") as assistant:
+        (id,) = await assistant.hear(PROMPT)
+        await assistant.hear("Hazelnuts too!")
+        await assistant.call("update_memory", id=id, content="Ines is allergic to walnuts and hazelnuts.")
+        print("    The assistant corrects it.")
 
-    async with session(directory, "A month later") as memory:
-        print("  Ada: Find me a Thai restaurant near home.")
-        await memory.recall("Where does Ada live?")
-        await memory.recall("Is Ada allergic to any food?")
-        print("  Ada: What was the name of my dentist again?")
-        await memory.recall("Who is the dentist?")
+    async with session(directory, "A month later") as assistant:
+        await assistant.hear(PROMPT)
 
 
 if __name__ == "__main__":

@@ -2,6 +2,7 @@
 
 import io
 import json
+import re
 import runpy
 import shutil
 import subprocess
@@ -14,31 +15,21 @@ import pytest
 from tests.server.served import serve
 
 EXAMPLES = Path(__file__).parents[2] / "examples"
+README = EXAMPLES.parent / "README.md"
 EXPECTED = {
     "quickstart.py": ["Ada reaches Bo in 1 step", "Ada reaches Cy in 2 steps"],
     "hybrid_search.py": ["Parsing dates (python); see also Zones"],
     "three_sessions.py": [
-        "Monday",
-        "",
-        'store_memory(content="Ada lives in Lisbon.", about=["Ada"], at="2026-03-02")',
-        "created",
-        "",
-        "created",
-        "Thursday, in another program",
+        "Monday: said once",
+        "You: Ines is allergic to walnuts.",
         "",
         "",
-        'Ada lives in Lisbon.  (says "Ada", "live"; is about what the question names)',
+        "You: Plan a cake for Ines",
+        'is told: "Ines is allergic to walnuts."',
         "",
-        "created, and 1 older one no longer holds",
+        "",
         "A month later",
-        "",
-        "",
-        'Ada lives in Porto.  (says "Ada", "live"; is about what the question names)',
-        "",
-        'Ada is allergic to peanuts.  (says "Ada", "allergic"; is about what the question names)',
-        "",
-        "",
-        "nothing known",
+        *re.search(r"<!-- told:.*?```text\n(.*?)\n```", README.read_text("utf-8"), re.DOTALL)[1].splitlines(),
     ],
     "agent_memory.py": ["names a time) Ada's flight to Lima leaves on Tuesday"],
 }

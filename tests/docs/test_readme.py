@@ -5,12 +5,8 @@ import re
 
 import pytest
 
-import memoradb
-from memoradb.memory.operations.remind import remind
-from memoradb.sample import memories
 from tests.docs.doc_blocks import read_page
 from tests.docs.doc_reference import NOTE
-from tests.docs.doc_rendering import agrees
 from tests.docs.doc_runner import ROOT
 from tests.sample.queries import QUESTIONS
 
@@ -28,15 +24,6 @@ def test_the_questions_are_those_of_the_sample() -> None:
 def test_the_picture_is_there_and_drawn_by_a_script() -> None:
     assert (ROOT / "docs/images/asyncio-imports.svg").read_text("utf-8").startswith("<svg")
     assert "asyncio-imports.svg" in (ROOT / "docs/images/draw_imports.py").read_text("utf-8")
-
-
-def test_the_readme_shows_what_an_assistant_is_really_told() -> None:
-    text = README.read_text("utf-8")
-    shown = re.search(r"<!-- told:.*?```text\n(.*?)\n\.\.\.\n```", text, re.DOTALL)[1]
-    with memoradb.open() as db:
-        memories.load(db)
-        told = db.memory.run(remind, {"prompt": memories.CAKE_PROMPT}).text
-    assert memories.CAKE_PROMPT in text and agrees(shown, "\n".join(told.splitlines()[:3]))
 
 
 def test_the_manual_stays_short() -> None:

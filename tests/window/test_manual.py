@@ -15,6 +15,12 @@ SEARCHES = {
     "stop capturing": "capture",
     "encrpyt my memories": "encryption",
     "hook not working": "not-remembering",
+    "why does it remember irrelevant things": "too-much",
+    "turn off reminders": "too-much",
+    "move to a new computer": "sync",
+    "forget everything about my ex": "privacy",
+    "query planner": "explain-profile",
+    "ChatGPT connector": "web-and-phone",
 }
 """What people look for, and the page that must be among the first three."""
 
