@@ -11,6 +11,7 @@ import click
 
 from .contents import EVERYDAY_OPTIONS, MEMORY_ALIASES, MEMORY_EVERYDAY, MEMORY_SECTIONS, OPERATION_OF
 from .groups import BriefCommand, SectionedGroup
+from .memory_origin import with_origin
 from .options import format_option, project_named, target_options
 
 if TYPE_CHECKING:
@@ -92,6 +93,8 @@ def command_of(operation: Operation[..., Any]) -> click.Command:
 
         with opened(data, url, token, creates=creates, may_be_missing=not operation.writes) as database:
             inputs = _from_here(operation, words.assign(given, database.execute))
+            if operation.name == "store":
+                inputs = with_origin(inputs)
             searches = operation.stages or operation.name == "similar"
             if searches and (chosen := getattr(database.backend, "chosen_models", None)):
                 chosen.catch_up(seconds=10)  # this process has only just opened the store, and searches once

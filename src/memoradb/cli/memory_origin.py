@@ -1,0 +1,45 @@
+"""Tell a ``memoradb memory store`` that a person has typed from one that an assistant or a script runs.
+
+A person's text is trusted most, skips the review and may bring back what was removed as wrong. So in doubt it is not.
+"""
+
+from __future__ import annotations
+
+import os
+import sys
+from typing import Any, Final
+
+ASSISTANT_VARIABLES: Final = (
+    "AGENT",
+    "AI_AGENT",
+    "CLAUDECODE",
+    "CLINE_ACTIVE",
+    "CODEX_SANDBOX",
+    "CODEX_THREAD_ID",
+    "COPILOT_AGENT",
+    "CURSOR_AGENT",
+    "GEMINI_CLI",
+    "OPENCODE",
+)
+"""Set by assistants for the commands that they run. Some of them type into a real terminal."""
+_OF_OTHERS: Final = ("source", "speaker", "role", "proposed")
+"""The inputs by which a command says itself whose words it stores."""
+
+
+def with_origin(inputs: dict[str, Any]) -> dict[str, Any]:
+    """Return the inputs of ``store``, with the source ``human_curation`` if a person has typed them."""
+    if any(inputs.get(name) for name in _OF_OTHERS) or not _is_typed():
+        return inputs
+    return inputs | {"source": "human_curation"}
+
+
+def _is_typed() -> bool:
+    if not (sys.stdin and sys.stdin.isatty() and sys.stdout and sys.stdout.isatty()):
+        return False
+    if any(os.environ.get(name) for name in ASSISTANT_VARIABLES):
+        return False
+    if sys.platform == "win32":  # it has no process groups
+        return True
+    # A script inherits its terminal. But only an interactive shell gives each command a process group of its own,
+    # and a program that opens a terminal for one command makes that the leader of the session.
+    return os.getpgrp() == os.getpid() != os.getsid(0)
