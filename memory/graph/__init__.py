@@ -4,5 +4,6 @@
 - ``names`` says which names stand for one entity, and ``projects`` resolves the names of projects.
 - ``spaces`` chooses the spaces of an operation, and ``separating`` gives each its own sessions and entities.
 - ``metadata`` holds a program's own fields, and ``erased`` where erased memories came from.
+- ``membership`` ties a memory to its sources, and ``titles`` names sessions and sources for people.
 - ``writes`` applies an operation's writes in a few batched statements.
 """

@@ -35,6 +35,11 @@ def source_in(entry: str) -> str:
     return entry.partition("/")[0]
 
 
+def document_id(entry: str, session: str | None) -> str:
+    """Return the id of the conversation or note that has a memory, given its entry and the name of its session."""
+    return entry_of(source_in(entry), short_id(session or entry))
+
+
 def entries_of(memory: Mapping[str, Any]) -> list[str]:
     """Return a memory's entries. Plain MemQL may have written anything there."""
     entries = memory.get("sources")

@@ -140,7 +140,7 @@ def browse(
         conditions.append("id(topic) IN $about")
         parameters["about"] = named_nodes(call, given["about"])
 
-    searches = _searches(call, search or "")
+    searches = searches_for(call, search or "")
     if searches:
         match += f" SEARCH m IN (FULLTEXT INDEX {TEXT_INDEX} FOR $search SYNTAX) SCORE AS score"
     elif search:
@@ -176,7 +176,7 @@ def browse(
     return Page(memories, counts["state"].get(state, 0), counts, with_values(text, parameters))
 
 
-def _searches(call: Call, search: str) -> list[str]:
+def searches_for(call: Call, search: str) -> list[str]:
     """Return the full-text queries to try in turn, or none if the index cannot serve the search."""
     words = [word for word in _PUNCTUATION.sub(" ", search.lower()).split() if re.search(r"\w", word)][:_WORDS_MAX]
     if not words or all(index.name != TEXT_INDEX for index in call.context.view.indexes()):

@@ -9,26 +9,27 @@ from msgspec import Struct
 from memoradb.core.temporal import DateTime
 
 from ..call import Call
-from ..operation import Limit, Skip, Written, operation
+from ..operation import Limit, Range, Skip, Written, operation
 from .curate import Reason
 
 PAGE_ITEMS: Final = 50
 
-SourceId = Annotated[str, "The source's id, or its name or path if no other has that."]
+SourceId = Annotated[str, "The id of a source, conversation or note, or a source's name or path if no other has that."]
 
 
 class ImportedSource(Struct):
-    """A file, folder, export, upload or captured session."""
+    """A file, folder, export, upload or captured session, or one conversation or note in it."""
 
     id: Annotated[str, "Its id."]
     name: Annotated[str, "Its name."]
     path: Annotated[str | None, "Where this machine read it, if that is known."]
     space: Annotated[str | None, "The space of its memories, if they share one."]
     options: Annotated[dict[str, Any], "The options that it was read with."]
-    at: Annotated[DateTime | None, "When it was first imported on this machine, if that is known."]
+    at: Annotated[DateTime | None, "When it was first imported here, if that is known; with `within`, when it began."]
     memories: Annotated[int, "Number of its current memories."]
     removed: Annotated[int, "Number of those that were removed, and return if it is imported again."]
     others: Annotated[int, "Number of those that have ended, were forgotten or wait for approval."]
+    title: Annotated[str, "What the window calls it."] = ""
 
 
 class SourceItem(Struct):
@@ -55,12 +56,18 @@ class RemovedSource(Written):
 
 @operation(rows="sources")
 def sources(
-    call: Call, *, space: Annotated[str | None, "Only those with memories in this space."] = None
+    call: Call,
+    *,
+    space: Annotated[str | None, "Only those with memories in this space."] = None,
+    within: Annotated[str | None, "A source. Lists its conversations or notes, which can be read and removed."] = None,
+    search: Annotated[str | None, "Only those with these words in their title, or in one memory."] = None,
+    limit: Annotated[int | None, "Maximum number of results.", Range(0)] = None,
+    skip: Skip = 0,
 ) -> list[ImportedSource]:
     """List the imported files, folders and exports, and the captured sessions, newest first."""
     from ..transfer.sources import list_sources
 
-    return list_sources(call, space)
+    return list_sources(call, space, within, search, slice(skip, None if limit is None else skip + limit))
 
 
 @operation()

@@ -2,6 +2,8 @@
 
 A source is known by the entries of its memories (``graph.membership``). Captured sessions and what earlier releases
 imported have none, and are grouped by their folders and sessions. So a store needs no migration.
+
+Each conversation or note of a source is a *document*, which is read and removed like a source of its own.
 """
 
 from __future__ import annotations
@@ -9,35 +11,39 @@ from __future__ import annotations
 import json
 from collections.abc import Iterator, Sequence
 from pathlib import PurePath
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 from urllib.parse import unquote
 
 from msgspec import Struct
 
 from memoradb.core.errors import ArgumentError, EntityNotFound
 from memoradb.core.pieces import checked
+from memoradb.core.temporal import DateTime
 
 from ..call import Call
 from ..graph.facts import GRAPH_PREFIX, KEY_PREFIX
-from ..graph.membership import IS_UNTOUCHED, LABEL, entries_of, is_removed, removal, short_id, source_in
+from ..graph.membership import IS_UNTOUCHED, LABEL, document_id, entries_of, is_removed, removal, short_id, source_in
+from ..graph.titles import document_titles, session_titles, source_title
 from ..local_time import local
 from ..model.changing import Edit
 from ..model.headings import listed_heading
 from ..model.status import has_lapsed, status_of
+from ..operations.listing import searches_for
 from ..operations.sources import ImportedSource, RemovedSource, SourceItem
-from ..schema import CAPTURED, CURRENT, IS_MEMORY, RESTS_ON
+from ..schema import CAPTURED, CURRENT, IS_MEMORY, RESTS_ON, TEXT_INDEX
 
 PAGE: Final = 2_000
 """Number of memories that are read at once."""
 
+_EVERY: Final = slice(None)
 _RECORDS: Final = f"MATCH (s:{LABEL}) WHERE s.id >= '' AND s.options >= '' RETURN s {{.*, node: id(s)}} ORDER BY id(s)"
 _GROUPS: Final = f"""\
 MATCH (m:Memory) WHERE {IS_MEMORY} OPTIONAL MATCH (m)-[:IN_SESSION]->(s:Session)
-WITH m, toStringOrNull(s.id) AS session
+WITH m, s, toStringOrNull(s.id) AS session
 WHERE m.sources IS NOT NULL OR session STARTS WITH '{CAPTURED}:' OR m.imported_from IS NOT NULL
   OR (m.key STARTS WITH '{KEY_PREFIX}' AND (m.source = 'memory_transfer' OR NOT m.key STARTS WITH '{GRAPH_PREFIX}')
     AND NOT EXISTS {{ (m)-[:SUPERSEDES]->(old) WHERE old.sources IS NOT NULL }})
-RETURN m.sources, coalesce(session, ''), toStringOrNull(m.space), m.imported_from, m.status, m.removed"""
+RETURN m.sources, coalesce(session, ''), id(s), toStringOrNull(m.space), m.imported_from, m.status, m.removed"""
 _FILES: Final = """\
 MATCH (d:ImportedDocument) WHERE d.path >= '' UNWIND d.keys AS key MATCH (m:Memory {key: key})
 WHERE m.sources IS NULL AND coalesce(m.space, '') = coalesce(d.space, '') RETURN id(m), d.path"""
@@ -51,29 +57,77 @@ _STATES: Final = f"""\
 _RESTING: Final = f"""\
 {_EACH} MATCH (m)<-[:{"|".join(RESTS_ON)}]-(other:Memory) WHERE other.status IN {list(CURRENT)}
 RETURN DISTINCT id(other)"""
+_TIMES: Final = f"{_EACH} RETURN node, m.at"
+_MATCHING: Final = (
+    f"MATCH (m:Memory) SEARCH m IN (FULLTEXT INDEX {TEXT_INDEX} FOR $search SYNTAX) RETURN collect(id(m))"
+)
 _COUNT_REMOVAL: Final = f"MATCH (s:{LABEL} {{id: $id}}) SET s.removals = coalesce(s.removals, 0) + 1"
 _FILE_PER_CHAT: Final = ("whatsapp", "messages")
 """The formats whose sessions name their file after the first slash."""
 
 
+class _Group(NamedTuple):
+    """Memories of a source that have the same entries, session, space and status."""
+
+    nodes: list[int]
+    entries: list[str]
+    """Their entries for this source. The source's id stands in if they have none."""
+    session: str
+    session_node: int | None
+    space: str | None
+    state: dict[str, Any]
+
+
 class _Source(Struct):
-    """A source, with the node ids of its memories."""
+    """A source or one of its documents, with the node ids of its memories."""
 
     shown: ImportedSource
+    entry: str | None = None
+    """Of a document without a session: the entry that its memories have."""
+    groups: list[_Group] = []
     sessions: dict[str, list[int]] = {}
     spaces: set[str] = set()
 
-    def add(self, nodes: list[int], session: str, space: str | None, state: dict[str, Any]) -> None:
-        """Add memories that have the same session, space and status."""
-        self.sessions.setdefault(session, []).extend(nodes)
-        self.spaces.add(space or "")
-        self.shown.space = space if len(self.spaces) == 1 else None
-        if state["status"] in CURRENT:
-            self.shown.memories += len(nodes)
-        elif is_removed(state):
-            self.shown.removed += len(nodes)
+    def add(self, group: _Group) -> None:
+        """Add memories, and count them."""
+        self.groups.append(group)
+        self.sessions.setdefault(group.session, []).extend(group.nodes)
+        self.spaces.add(group.space or "")
+        self.shown.space = group.space if len(self.spaces) == 1 else None
+        if group.state["status"] in CURRENT:
+            self.shown.memories += len(group.nodes)
+        elif is_removed(group.state):
+            self.shown.removed += len(group.nodes)
         else:
-            self.shown.others += len(nodes)
+            self.shown.others += len(group.nodes)
+
+    @property
+    def first(self) -> int:
+        """The node id of the memory that was stored first."""
+        return min(self.groups[0].nodes)
+
+    @property
+    def is_document(self) -> bool:
+        """Whether it is one conversation or note of a source."""
+        return source_in(self.shown.id) != self.shown.id
+
+    def has_entry(self, entry: str) -> bool:
+        """Return whether an entry of one of its memories is its own."""
+        return entry == self.entry if self.entry else source_in(entry) == source_in(self.shown.id)
+
+    def documents(self) -> list[_Source]:
+        """Return its conversations and notes, which have no titles or times yet."""
+        if self.is_document:
+            return [self]
+        found: dict[str, _Source] = {}
+        for group in self.groups:
+            for entry in group.entries[:1] if group.session else group.entries:
+                id = document_id(entry, group.session)
+                if id not in found:
+                    shown = ImportedSource(id, group.session or self.shown.name, None, None, {}, None, 0, 0, 0)
+                    found[id] = _Source(shown, None if group.session else entry)
+                found[id].add(group)
+        return list(found.values())
 
 
 def records(call: Call) -> dict[str, Any]:
@@ -96,10 +150,12 @@ def _all(call: Call) -> list[_Source]:
     file_of = dict(files)
     found: dict[str, _Source] = {}
     groups = sorted(groups, key=lambda row: min(row[-1]))
-    for entries, session, space, file, status, removed, lapsed, nodes in checked(groups):
+    for entries, session, session_node, space, file, status, removed, lapsed, nodes in checked(groups):
         own_session = session.removeprefix(f"{space}/") if space else session
         name = _name_of(own_session)
-        shares = [(id, None, nodes) for id in sorted(set(map(source_in, entries_of({"sources": entries}))))]
+        valid = entries_of({"sources": entries})
+        state = {"status": "ended" if lapsed else status, "removed": removed}
+        shares = [(id, None, nodes) for id in sorted(set(map(source_in, valid)))]
         if entries is None:
             by_folder = _by_folder(nodes, file_of, own_session)
             shares = [(short_id(path or name, space, file), path, part) for path, part in by_folder.items()]
@@ -107,15 +163,15 @@ def _all(call: Call) -> list[_Source]:
             if id not in found:
                 guessed = {"name": PurePath(path).name if path else name, "options": "{}"}
                 found[id] = _Source(_shown(call, id, recorded.get(id, guessed)))
-            found[id].add(part, session, space, {"status": "ended" if lapsed else status, "removed": removed})
+            own = [entry for entry in valid if source_in(entry) == id] or [id]
+            found[id].add(_Group(part, own, session, session_node, space, state))
     return list(reversed(found.values()))
 
 
 def _shown(call: Call, id: str, record: dict[str, Any]) -> ImportedSource:
     at = local(record["at"], call.zone) if "at" in record else None
-    return ImportedSource(
-        id, record.get("name", id), record.get("path"), None, json.loads(record["options"]), at, 0, 0, 0
-    )
+    name, path = record.get("name", id), record.get("path")
+    return ImportedSource(id, name, path, None, json.loads(record["options"]), at, 0, 0, 0, source_title(name, path))
 
 
 def _name_of(session: str) -> str:
@@ -157,12 +213,72 @@ def choose(listed: Sequence[ImportedSource], wanted: str) -> ImportedSource:
 
 def _find(call: Call, wanted: str) -> _Source:
     by_id = {source.shown.id: source for source in _all(call)}
+    if wanted not in by_id and (whole := by_id.get(source_in(wanted))):
+        for document in whole.documents():
+            if document.shown.id == wanted:
+                _add_titles(call, [document])
+                return document
     return by_id[choose([source.shown for source in by_id.values()], wanted).id]
 
 
-def list_sources(call: Call, space: str | None) -> list[ImportedSource]:
-    """List all sources, or those of a space."""
-    return [source.shown for source in _all(call) if space is None or space in source.spaces]
+def list_sources(
+    call: Call, space: str | None, within: str | None = None, search: str | None = None, page: slice = _EVERY
+) -> list[ImportedSource]:
+    """List the sources, or the documents of one, newest first."""
+    found = _all(call) if within is None else _by_time(call, _find(call, within).documents())
+    found = [source for source in found if space is None or space in source.spaces]
+    if search and search.strip():
+        _add_titles(call, found)
+        found = _matching(call, found, search)[page]
+    else:
+        found = found[page]
+        _add_titles(call, found)
+    return [source.shown for source in found]
+
+
+def _by_time(call: Call, documents: list[_Source]) -> list[_Source]:
+    """Give documents the times of their first memories, and return them newest first."""
+    rows: list[Any] = call.rows(_TIMES, nodes=[document.first for document in documents])
+    times = {node: at for node, at in rows if isinstance(at, DateTime)}
+    for document in documents:
+        document.shown.at = local(times.get(document.first), call.zone)
+    return sorted(documents, key=lambda document: -document.shown.at.utc_ns() if document.shown.at else 0)
+
+
+def _add_titles(call: Call, sources: list[_Source]) -> None:
+    """Name documents by their titles. A captured session gets one too, but keeps the name that commands take."""
+    by_session: list[tuple[_Source, int]] = []
+    single: list[_Source] = []
+    for source in sources:
+        if source.is_document or source.shown.name.startswith(f"{CAPTURED}:"):
+            if (node := source.groups[0].session_node) is not None:
+                by_session.append((source, node))
+            elif source.entry and source.entry != source_in(source.entry):
+                single.append(source)
+    titles = session_titles(call.rows, [node for _, node in by_session]) if by_session else {}
+    titles |= document_titles(call.rows, [source.first for source in single]) if single else {}
+    for source, node in (*by_session, *((source, source.first) for source in single)):
+        source.shown.title = titles.get(node, "")
+    for source in sources:
+        source.shown.title = source.shown.title or source.shown.name
+        if source.is_document:
+            source.shown.name = source.shown.title
+
+
+def _matching(call: Call, sources: list[_Source], search: str) -> list[_Source]:
+    """Return those whose title has all the words, and then those with a memory that has them."""
+    words, hits = search.casefold().split(), set[int]()
+    if searches := searches_for(call, search):
+        rows: list[Any] = call.rows(_MATCHING, search=searches[0])
+        hits.update(rows[0][0])
+    by_title: list[_Source] = []
+    by_text: list[_Source] = []
+    for source in sources:
+        if all(word in source.shown.title.casefold() for word in words):
+            by_title.append(source)
+        elif not all(map(hits.isdisjoint, source.sessions.values())):
+            by_text.append(source)
+    return by_title + by_text
 
 
 def items_of(call: Call, id: str, skip: int, limit: int) -> list[SourceItem]:
@@ -186,14 +302,14 @@ def items_of(call: Call, id: str, skip: int, limit: int) -> list[SourceItem]:
 def remove(call: Call, wanted: str, is_dry_run: bool) -> RemovedSource:
     """Take back the memories that only this source has, and that nobody has touched."""
     source = _find(call.guarded, wanted)
-    id, result = source.shown.id, RemovedSource(source.shown.name)
+    result = RemovedSource(source.shown.name)
     going: list[int] = []
     with Edit(call) as edit:
         for page in states(call, sorted(set[int]().union(*source.sessions.values()))):
             changes: dict[int, dict[str, Any]] = {}
             for memory in page:
                 values = removal(memory)
-                if others := [entry for entry in entries_of(memory) if source_in(entry) != id]:
+                if others := [entry for entry in entries_of(memory) if not source.has_entry(entry)]:
                     changes[memory["node"]] = {"sources": others}
                     result.shared += bool(values)
                 elif not memory["is_untouched"]:
@@ -205,6 +321,6 @@ def remove(call: Call, wanted: str, is_dry_run: bool) -> RemovedSource:
                 edit.set(changes, overrides_lock=True, keeps_version=True)
     result.removed = len(going)
     result.resting = len({node for (node,) in call.guarded.rows(_RESTING, nodes=going)}.difference(going))
-    if not is_dry_run and (result.removed or result.shared):
-        call.rows(_COUNT_REMOVAL, id=id)
+    if not is_dry_run and not source.is_document and (result.removed or result.shared):
+        call.rows(_COUNT_REMOVAL, id=source.shown.id)
     return result

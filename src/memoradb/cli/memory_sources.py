@@ -13,7 +13,9 @@ from .words import status_word
 
 
 def _show_sources(sources: Sequence[ImportedSource], inputs: dict[str, Any]) -> None:
-    if not sources:
+    if not sources and (inputs.get("search") or inputs.get("within")):
+        say("Nothing matches.")
+    elif not sources:
         say("There are no sources. `memoradb memory import PATH` adds one.")
     for source in sources:
         say(f"{source.id}  {source.name}", bold=True)
@@ -23,7 +25,7 @@ def _show_sources(sources: Sequence[ImportedSource], inputs: dict[str, Any]) -> 
         if source.others:
             details.append(f"{source.others:,} replaced, wrong or waiting")
         if source.at:
-            details.append(f"imported {str(source.at)[:10]}")
+            details.append(f"{'begun' if inputs.get('within') else 'imported'} {str(source.at)[:10]}")
         for name, value in ({"space": source.space} | source.options).items():
             if value:
                 details.append(f"{name}: {' and '.join(value) if isinstance(value, list) else value}")

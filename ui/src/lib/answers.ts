@@ -704,6 +704,7 @@ export interface Answers {
       memories: number;
       removed: number;
       others: number;
+      title: string;
     }[];
   };
   split: {
