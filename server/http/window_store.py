@@ -1,4 +1,4 @@
-"""The window's requests that are no memory operations: what the store is, uploads, the sample, speakers and topics."""
+"""The window's requests that are no memory operations: what the store is, uploads, the sample, captions and topics."""
 
 from __future__ import annotations
 
@@ -15,13 +15,14 @@ from typing import Any, Final
 import msgspec
 
 from memoradb.core.caller import Action
-from memoradb.core.errors import ArgumentError
+from memoradb.core.errors import ArgumentError, ConfigurationError
+from memoradb.core.own_store import own_store
 from memoradb.memory.schema import ANY_MEMORY
-from memoradb.result import Result
 
 from ..request import Request
 from ..session import Access
 from .window import WindowHandler
+from .window_captions import captions, titles
 from .window_topics import topic_map
 
 SAMPLE_SPACE: Final = "sample"
@@ -29,9 +30,8 @@ SAMPLE_SPACE: Final = "sample"
 NAME_BYTES_MAX: Final = 200
 
 _YES: Final = ("1", "true")
-_SPEAKERS: Final = (
-    "UNWIND $ids AS id MATCH (m:Memory {id: id}) WHERE m.speaker IS NOT NULL RETURN id, toString(m.speaker)"
-)
+_ANY_FACT: Final = "MATCH (m:Memory) WHERE m.subject IS NOT NULL RETURN 1 LIMIT 1"
+_BY_IDS: Final = {"captions": captions, "titles": titles}
 
 
 class StoreHandler(WindowHandler):
@@ -40,9 +40,11 @@ class StoreHandler(WindowHandler):
     async def post(self, action: str) -> None:
         session = self.session
         session.is_background = action != "sample"
-        if action == "speakers":
+        if action in _BY_IDS:
             ids = (await self.body()).get("ids")
-            self.answer(dict((await session.run(Request(_SPEAKERS, {"ids": ids}), Result)).rows))
+            if not (isinstance(ids, list) and all(isinstance(id, str) for id in ids)):
+                raise ArgumentError("`ids` is a list of strings.")
+            self.answer(await session.perform(partial(_BY_IDS[action], ids)))
         else:
             self.answer(await session.perform({"about": _about, "words": topic_map, "sample": _sample}[action]))
 
@@ -52,14 +54,23 @@ def _about(access: Access) -> dict[str, Any]:
     path = session.directory
     return {
         "name": session.database_name or (Path(path).name if path else "In memory"),
+        "is_own": path is not None and _is_own_store(Path(path)),
         "path": str(path) if path and session.may(Action.ADMINISTER) else None,
         "home": session.spaces and session.spaces.home,
         "writes": session.may(Action.WRITE),
         "administers": session.may(Action.ADMINISTER),
         "has_memories": bool(access.execute(ANY_MEMORY).rows),
+        "has_facts": bool(access.execute(_ANY_FACT).rows),
         "has_graph": bool(access.execute("MATCH (n) RETURN 1 LIMIT 1").rows),
         "machines": _machines(access),
     }
+
+
+def _is_own_store(path: Path) -> bool:
+    try:
+        return path.resolve() == Path(own_store()).resolve()
+    except ConfigurationError:  # a server's user may have no home directory
+        return False
 
 
 def _machines(access: Access) -> list[tuple[str, str]]:

@@ -18,6 +18,7 @@ from tests.window.browser import chromium, settle, violations, watch
 from ui import build
 
 WIDTHS = (390, 1440)
+SOURCES_MAX = 4
 
 _OVERFLOWING = """[...document.querySelectorAll('html, main, dialog[open], article .body, .rows')]
     .filter(box => box.scrollWidth > box.clientWidth).map(box => `too wide: ${box.tagName} ${box.className}`)"""
@@ -70,7 +71,10 @@ def stops(page: Page, db: memoradb.Database) -> Iterator[str]:
     addresses = ["review?policy=1", f"memories?q={word}&as=assistant", f"memories?q={word}&as=words"]
     addresses += [f"concepts/{quote(topic.name, safe='')}" for topic in db.memory.topics(limit=1).topics]
     addresses += [f"activity/{session.number}" for session in db.memory.activity(by_session=True, limit=2).sessions]
-    addresses += [f"sources/{source.id}" for source in db.memory.sources()[:1]]
+    addresses += ["facts", "stale", "insight?by=session"]  # the first two have no tabs while they are empty
+    for source in db.memory.sources(limit=SOURCES_MAX):
+        (document,) = db.memory.sources(within=source.id, limit=1)
+        addresses += [f"sources/{source.id}", f"sources/{quote(document.id, safe='')}"]
     for address in addresses:
         _go(page, f"#/{address}")
         yield address

@@ -59,7 +59,7 @@ def test_a_rule_of_a_memory_file_has_a_caption_and_is_marked_in_its_document(db,
     row.click()
     expect(page.locator(".passage .said")).to_contain_text([f"shelf {number}" for number in range(237, 244)])
     page.get_by_role("link", name="The whole note").click()
-    expect(page.get_by_role("heading", name="AGENTS.md")).to_be_attached()
+    expect(page.get_by_role("heading", name="Pottery")).to_be_attached()
     expect(page.locator(".marked")).to_be_in_viewport()
     page.get_by_text("shelf 241", exact=True).click()
     expect(page.get_by_role("article").locator(".text")).to_contain_text("shelf 241")

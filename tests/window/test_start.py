@@ -32,7 +32,7 @@ def test_an_empty_store_is_filled_by_hand_and_from_a_file(db, window, axe) -> No
     page.get_by_role("textbox", name="text").fill("I fire on Fridays")
     page.get_by_label("Project").fill("pottery")
     page.get_by_role("button", name="Store").click()
-    expect(page.get_by_role("link", name="I fire on Fridays")).to_contain_text("You wrote it")
+    expect(page.get_by_role("link", name="I fire on Fridays").locator(".caption b")).to_have_text("You")
     assert db.memory.browse(project="pottery").total == 1
 
     page.get_by_role("button", name="Import a file").click()
@@ -107,7 +107,8 @@ def test_an_upload_keeps_the_limits_of_its_caller(db, built) -> None:
         assert [upload(ada, name, note)[0] for name in ("", "..", "a" * 300)] == [400] * 3
         assert [one.ask("api/store/sample", {}).status >= 400 for one in (reader, ada)] == [True, True]
         ids = [one.id for one in db.memory.browse().memories]
-        assert json.loads(ada.ask("api/store/speakers", {"ids": ids}).body) == {}
+        captions = json.loads(ada.ask("api/store/captions", {"ids": ids}).body)
+        assert [caption["space"] for caption in captions.values()] == ["ada"]
         assert json.loads(ada.ask("api/store/about", {}).body)["path"] is None
     assert db.memory.browse().counts["space"] == {"ada": 1, "bo": 1}
 

@@ -10,6 +10,7 @@
 
   let { view, waitingIn }: { view: View; waitingIn: (view: View) => number } = $props();
   const place = $derived(placeOf(view));
+  const tabs = $derived(place.views.filter((tab) => tab === view || !tab.isEmpty?.(waitingIn(tab))));
   const about = $derived(store.about);
   /** These pages read one space, like an assistant. */
   const isOneSpace = $derived(['facts', 'briefing'].includes(route.view) || isAsking());
@@ -17,9 +18,9 @@
 </script>
 
 <div>
-  {#if place.views.length > 1}
+  {#if tabs.length > 1}
     <nav aria-label="Views of {place.label}">
-      {#each place.views as tab}
+      {#each tabs as tab}
         <a href={linkTo(tab)} title="G {tab.key.toUpperCase()}" aria-current={tab === view ? 'page' : undefined}>
           {tab.label}
           <Count total={waitingIn(tab)} />
@@ -28,7 +29,9 @@
     </nav>
   {/if}
   <p>
-    <b title="The store {about?.path ?? ''}"><bdi>{about?.name}</bdi></b>
+    <b title="The store {about?.path ?? ''}">
+      {#if about?.is_own}Your memory{:else if about}Store <q><bdi>{about.name}</bdi></q>{/if}
+    </b>
     {#if space !== undefined || about?.home || isOneSpace}
       <span>
         <bdi>{space ? `Space ${space}` : space === undefined && about?.home ? 'Your spaces' : 'Default space'}</bdi>

@@ -4,7 +4,7 @@ import type { Component } from 'svelte';
 import { call } from './lib/api';
 import type { Name } from './lib/Icon.svelte';
 import { address } from './lib/route.svelte';
-import { chosen } from './lib/store.svelte';
+import { chosen, store } from './lib/store.svelte';
 
 export interface View {
   /** The first part of the address. It stays as it was released, whatever the label becomes. */
@@ -17,6 +17,8 @@ export interface View {
   keepsSpace?: boolean;
   /** Count what waits there for the user. */
   waiting?: () => Promise<number | undefined>;
+  /** Whether it has nothing to show, given its count. It then has no tab, but keeps its key and address. */
+  isEmpty?: (waiting: number) => boolean;
 }
 
 export interface Place {
@@ -34,7 +36,7 @@ export const places: Place[] = [
   { label: 'Memories', icon: 'memories', views: [
     { name: 'memories', label: 'List', key: 'm', load: () => import('./views/memories/Memories.svelte'), keepsSpace: true },
     { name: 'concepts', label: 'Topics', key: 'o', load: () => import('./views/concepts/Concepts.svelte') },
-    { name: 'facts', label: 'Facts', key: 'f', load: () => import('./views/facts/Facts.svelte'), keepsSpace: true },
+    { name: 'facts', label: 'Facts', key: 'f', load: () => import('./views/facts/Facts.svelte'), keepsSpace: true, isEmpty: () => !store.about?.has_facts },
     { name: 'timeline', label: 'Timeline', key: 't', load: () => import('./views/timeline/Timeline.svelte') },
   ] },
   { label: 'Sources', icon: 'sources', views: [
@@ -42,7 +44,7 @@ export const places: Place[] = [
   ] },
   { label: 'Review', icon: 'review', views: [
     { name: 'review', label: 'Waiting', key: 'r', load: () => import('./views/review/Review.svelte'), waiting: countWaiting },
-    { name: 'stale', label: 'Stale', key: 's', load: () => import('./views/provenance/Stale.svelte'), waiting: countStale },
+    { name: 'stale', label: 'Stale', key: 's', load: () => import('./views/provenance/Stale.svelte'), waiting: countStale, isEmpty: (waiting) => !waiting },
   ] },
   { label: 'Activity', icon: 'activity', views: [
     { name: 'activity', label: 'Sessions', key: 'a', load: () => import('./views/activity/Sessions.svelte'), keepsSpace: true },

@@ -121,7 +121,7 @@ REQUESTS = [
     ("POST", "/window/w/api/memory/recall", {"question": "tea"}),
     ("POST", "/window/w/api/memory/store", {"content": "Bo likes coffee."}),
     *(("POST", f"/window/w/api/console/{action}", {"text": COUNT}) for action in ("run", "complete", "schema", "csv")),
-    *(("POST", f"/window/w/api/store/{action}", {"ids": []}) for action in ("about", "speakers", "words")),
+    *(("POST", f"/window/w/api/store/{action}", {"ids": []}) for action in ("about", "captions", "words")),
     ("POST", "/window/w/api/import?name=notes.md", b"- Cy lives in Oslo.\n"),
     ("GET", "/api/v1/schema", None),
 ]

@@ -30,6 +30,8 @@ export class Failure extends Error {
 
 let refresh = false;
 
+export const isRefreshing = () => refresh;
+
 /** Mark the requests that `start` sends at once as refreshes, which the user does not wait for. */
 export function inBackground<T>(start: () => T): T {
   refresh = true;

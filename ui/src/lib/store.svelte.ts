@@ -5,12 +5,15 @@ import { route } from './route.svelte';
 
 export interface About {
   name: string;
+  /** Whether it is the user's default store. */
+  is_own: boolean;
   path?: string;
   /** The space that a restricted caller writes to. */
   home?: string;
   writes: boolean;
   administers: boolean;
   has_memories: boolean;
+  has_facts: boolean;
   has_graph: boolean;
   /** The other machines that the store syncs with, each with the time at which it was last heard. */
   machines: [string, string][];

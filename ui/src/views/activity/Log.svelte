@@ -2,6 +2,7 @@
 <script lang="ts">
   import Loading from '../../lib/Loading.svelte';
   import { call, type Failure } from '../../lib/api';
+  import { who } from '../../lib/captions';
   import { say } from '../../lib/changes.svelte';
   import Icon from '../../lib/Icon.svelte';
   import { keys } from '../../lib/keys.svelte';
@@ -11,7 +12,6 @@
   import Query from '../../lib/Query.svelte';
   import { go, route, type Params } from '../../lib/route.svelte';
   import { day } from '../../lib/words';
-  import { who } from '../memories/memory';
   import Row from './Row.svelte';
   import Span from './Span.svelte';
   import { stepping } from './stepping';

@@ -2,21 +2,20 @@
 <script lang="ts">
   import Caption from '../../lib/Caption.svelte';
   import { address } from '../../lib/route.svelte';
-  import Speaker from '../../lib/Speaker.svelte';
   import Stored from '../../lib/Stored.svelte';
   import { ownText } from '../memories/memory';
   import type { Mentioned } from './trail';
 
   const FORMER: Record<string, string> = { ended: 'replaced', archived: 'removed', retracted: 'removed' };
-  let { memory }: { memory: Mentioned } = $props();
+  let { memory, within }: { memory: Mentioned; within?: boolean } = $props();
   const { id, status, now, heading } = $derived(memory);
 </script>
 
 {#if status === 'deleted'}
   <span class="none">A memory that is no longer in the store</span>
 {:else}
-  <Caption {heading} />
-  <Speaker {id} /><a href={address('memories', id)} class={{ former: now || FORMER[status] }}>
+  <Caption {id} {within} />
+  <a href={address('memories', id)} class={{ former: now || FORMER[status] }}>
     <Stored text={ownText(memory)} />
   </a>
   {#if FORMER[status]}<span class="tag">{FORMER[status]}</span>{/if}

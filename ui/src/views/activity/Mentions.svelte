@@ -3,11 +3,11 @@
   import Mention from './Mention.svelte';
   import type { Mentioned } from './trail';
 
-  let { memories, ranked = false }: { memories: Mentioned[]; ranked?: boolean } = $props();
+  let { memories, ranked = false, within }: { memories: Mentioned[]; ranked?: boolean; within?: boolean } = $props();
 </script>
 
 <ol class={{ ranked }}>
-  {#each memories as memory}<li><Mention {memory} /></li>{/each}
+  {#each memories as memory}<li><Mention {memory} {within} /></li>{/each}
 </ol>
 
 <style>

@@ -1,12 +1,12 @@
 <!-- @component One question with what was given, or one change with its Undo. -->
 <script lang="ts">
   import { call } from '../../lib/api';
+  import { who } from '../../lib/captions';
   import { change, undo } from '../../lib/changes.svelte';
   import Icon from '../../lib/Icon.svelte';
   import { load } from '../../lib/load.svelte';
   import Stored from '../../lib/Stored.svelte';
   import { clock, exact, figure } from '../../lib/words';
-  import { who } from '../memories/memory';
   import Mentions from './Mentions.svelte';
   import { verb, type Entry, type Mentioned } from './trail';
 

@@ -1,9 +1,9 @@
 <!-- @component Undoes all changes in a span of time, or says what stands on them. -->
 <script lang="ts">
   import type { Problem } from '../../lib/api';
+  import { who } from '../../lib/captions';
   import { change } from '../../lib/changes.svelte';
   import { instant } from '../../lib/words';
-  import { who } from '../memories/memory';
 
   let { client }: { client?: string } = $props();
   let since = $state('');

@@ -5,7 +5,7 @@
   import { keys, type Bindings } from '../../lib/keys.svelte';
   import { load } from '../../lib/load.svelte';
   import { address } from '../../lib/route.svelte';
-  import Speaker from '../../lib/Speaker.svelte';
+  import Caption from '../../lib/Caption.svelte';
   import Stored from '../../lib/Stored.svelte';
   import { drafts } from '../memories/drafts.svelte';
   import Editor from '../memories/Editor.svelte';
@@ -57,11 +57,9 @@
   {#if found && drafts[id]}
     <Editor {found} bind:draft={drafts[id]} />
   {:else if found}
+    <Caption {id} />
     <p>
-      <Speaker name={found.memory.speaker} /><Stored
-        text={ownText({ ...found.memory, content: found.text })}
-        limit={600}
-      />
+      <Stored text={ownText({ ...found.memory, content: found.text })} limit={600} />
     </p>
     {#if prompts.length}
       <details>

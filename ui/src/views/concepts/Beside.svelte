@@ -5,7 +5,6 @@
   import Caption from '../../lib/Caption.svelte';
   import { load } from '../../lib/load.svelte';
   import { address } from '../../lib/route.svelte';
-  import Speaker from '../../lib/Speaker.svelte';
   import Stored from '../../lib/Stored.svelte';
   import { count } from '../../lib/words';
   import { ownText } from '../memories/memory';
@@ -38,9 +37,9 @@
         {#each page.value.memories ?? [] as memory (memory.id)}
           <li>
             <a href={address('memories', memory.id)}>
-              <Caption heading={memory.heading} />
+              <Caption id={memory.id} />
               <span class="clamp">
-                <Speaker name={memory.speaker} /><Stored text={ownText(memory)} search={isWord ? name : ''} excerpt />
+                <Stored text={ownText(memory)} search={isWord ? name : ''} excerpt />
               </span>
             </a>
           </li>

@@ -64,7 +64,9 @@
     </Frame>
   {/if}
 {:else if schema.value}
-  <p class="empty">No node has a label yet. Write a query, or load a table with <code>memoradb import</code>.</p>
+  <div class="empty">
+    <p>No node has a label yet. Write a query, or load a table with <code>memoradb import</code>.</p>
+  </div>
 {/if}
 
 <style>

@@ -6,7 +6,7 @@
 </script>
 
 <script lang="ts">
-  import Speaker from '../../lib/Speaker.svelte';
+  import Caption from '../../lib/Caption.svelte';
   import { address, route } from '../../lib/route.svelte';
   import Stored from '../../lib/Stored.svelte';
   import { date, moment } from '../../lib/words';
@@ -26,7 +26,7 @@
     <Stored text={fact.object} limit={200} />
   </p>
   <small>
-    <Speaker id={fact.id} /><a class="said" dir="auto" href={address('memories', fact.id)}>{fact.fact.slice(0, 300)}</a>
+    <Caption id={fact.id} /><a class="said" dir="auto" href={address('memories', fact.id)}>{fact.fact.slice(0, 300)}</a>
   </small>
   <p>
     {#if !fact.valid_to}{fact.valid_from ? `From ${day(fact.valid_from)}` : 'Undated'}

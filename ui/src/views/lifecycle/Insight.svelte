@@ -1,11 +1,13 @@
 <!-- @component What was learned in each period or from each origin, and what became of it. -->
 <script lang="ts">
   import { call, type Answer, type Item } from '../../lib/api';
+  import { who } from '../../lib/captions';
   import { load } from '../../lib/load.svelte';
   import Query from '../../lib/Query.svelte';
   import { address, go, route } from '../../lib/route.svelte';
+  import Title from '../../lib/Title.svelte';
   import { count, date, figure, month } from '../../lib/words';
-  import { sessionWords, sourceWords, who } from '../memories/memory';
+  import { sourceWords } from '../memories/memory';
 
   const COLUMNS = {
     learned: 'Learned',
@@ -22,7 +24,7 @@
     { by: 'week', label: 'Week', words: (name?: string) => name && `From ${date(name)}` },
     { by: 'month', label: 'Month', words: month },
     { by: 'source', label: 'Origin', words: (name?: string) => sourceWords(name)[0], isFilter: true },
-    { by: 'session', label: 'Conversation', words: sessionWords, isFilter: true },
+    { by: 'session', label: 'Conversation', words: (name?: string) => name, isFilter: true },
     { by: 'client', label: 'Assistant', words: who, isFilter: true },
   ];
   const zone = Intl.DateTimeFormat().resolvedOptions().timeZone;
@@ -76,7 +78,9 @@
           <tr>
             <th scope="row">
               {#if isFilter && group.name}
-                <a href={address('memories', '', { [by]: group.name, state: 'all' })}><bdi>{words(group.name)}</bdi></a>
+                <a href={address('memories', '', { [by]: group.name, state: 'all' })}>
+                  {#if by === 'session'}<Title session={group.name} />{:else}<bdi>{words(group.name)}</bdi>{/if}
+                </a>
               {:else}{words(group.name) || 'None'}{/if}
               <div class="bar" style:width="{(group.learned / most) * 100}%">
                 <div style:width="{(group.used / group.learned) * 100}%"></div>

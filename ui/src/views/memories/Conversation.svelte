@@ -1,21 +1,23 @@
 <!-- @component A memory, marked among those just before and after it in its note or conversation. -->
 <script lang="ts">
+  import { captionOf } from '../../lib/captions';
+  import { load } from '../../lib/load.svelte';
   import { address, route } from '../../lib/route.svelte';
   import Passages, { type Passage } from '../sources/Passages.svelte';
-  import { EXCERPT, sessionWords, type Inspected } from './memory';
+  import { EXCERPT, type Inspected } from './memory';
 
   let { found }: { found: Inspected } = $props();
   const { id, heading } = $derived(found.memory);
-  const source = $derived(found.details?.sources?.[0]?.split?.('/')[0]);
+  const caption = load(() => captionOf(id));
+  const document = $derived(caption.value?.document);
   const whole = $derived(
-    heading && source
-      ? address('sources', source, { at: id })
+    heading && document
+      ? address('sources', document, { at: id })
       : address('memories', '', { session: found.session, order: 'oldest', state: 'all' }),
   );
   const items = $derived(
     (found.conversation ?? []).map((turn) => ({
       ...turn,
-      speaker: turn.speaker ?? turn.role,
       content: turn.content.length >= EXCERPT ? `${turn.content}…` : turn.content,
     })),
   );
@@ -24,8 +26,8 @@
 
 <div>
   <p>
-    <b dir="auto">{found.title ?? (sessionWords(found.session) || heading?.split(' > ')[0])}</b>
-    <a href={whole}>The whole {heading ? 'note' : 'conversation'}</a>
+    <b dir="auto">{caption.value?.title ?? heading?.split(' > ')[0]}</b>
+    {#if caption.value}<a href={whole}>The whole {heading ? 'note' : 'conversation'}</a>{/if}
   </p>
   <Passages {items} {headings} marked={id} params={route.params} isExcerpt />
 </div>

@@ -1,6 +1,6 @@
 <!-- @component Shows what an erasure removes, asks, and waits until the copies have followed. -->
 <script lang="ts">
-  import Speaker from '../../lib/Speaker.svelte';
+  import Caption from '../../lib/Caption.svelte';
   import { call, post, type Answer, type Failure, type Item } from '../../lib/api';
   import { live } from '../../lib/live.svelte';
   import Stored from '../../lib/Stored.svelte';
@@ -60,7 +60,8 @@
   <ul>
     {#each memories as { id, content, why, space }}
       <li>
-        <span><Speaker {id} /><Stored text={content} verbatim /></span>
+        <Caption {id} />
+        <span><Stored text={content} verbatim /></span>
         <small>
           {why}{#if space}, in the space <bdi>{space}</bdi>{/if}
         </small>

@@ -1,5 +1,6 @@
 <!-- @component Search, filters and order of the list. Their values are in the address. -->
 <script lang="ts" module>
+  import { who } from '../../lib/captions';
   import { address, go, route, type Params } from '../../lib/route.svelte';
   import { chosen, NONE } from '../../lib/store.svelte';
   import { lastVisit } from './visit';
@@ -23,8 +24,9 @@
   import { change } from '../../lib/changes.svelte';
   import Icon from '../../lib/Icon.svelte';
   import { keys } from '../../lib/keys.svelte';
+  import Title from '../../lib/Title.svelte';
   import { figure } from '../../lib/words';
-  import { sessionWords, sourceWords, STATES, TRUST, who, type Page } from './memory';
+  import { sourceWords, STATES, TRUST, type Page } from './memory';
   import ProjectForm from './ProjectForm.svelte';
 
   const TYPING_MS = 60;
@@ -176,7 +178,8 @@
     {#each Object.entries({ about: 'About', session: 'Conversation' }) as [name, label]}
       {#if route.params[name]}
         <button class="chip on" title="Remove this filter" onclick={() => set({ [name]: '' })}>
-          {label} <bdi>{name === 'session' ? sessionWords(route.params[name]) : route.params[name]}</bdi>
+          {label}
+          {#if name === 'session'}<Title session={route.params[name]} />{:else}<bdi>{route.params[name]}</bdi>{/if}
           <Icon name="close" />
         </button>
       {/if}

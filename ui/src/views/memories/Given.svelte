@@ -1,10 +1,10 @@
 <!-- @component The questions that a memory was given for, and what they would be given now. -->
 <script lang="ts">
   import { call } from '../../lib/api';
+  import { who } from '../../lib/captions';
   import { load } from '../../lib/load.svelte';
   import { exact, when } from '../../lib/words';
   import Mentions from '../activity/Mentions.svelte';
-  import { who } from './memory';
 
   let { id }: { id: string } = $props();
   let limit = $state(5);

@@ -1,11 +1,11 @@
 <!-- @component A memory's changes, newest first: who, when, why, and the difference. -->
 <script lang="ts">
   import { call, type Answer, type Item } from '../../lib/api';
+  import { who } from '../../lib/captions';
   import { change, say } from '../../lib/changes.svelte';
   import Diff from '../../lib/Diff.svelte';
   import { load } from '../../lib/load.svelte';
   import { exact, moment } from '../../lib/words';
-  import { who } from './memory';
 
   type Values = Record<string, string | undefined>;
   type Revision = Item<History['revisions']>;

@@ -1,8 +1,8 @@
 <!-- @component One memory: its text, what can be done with it, and the evidence around it. -->
 <script lang="ts">
   import Caption from '../../lib/Caption.svelte';
-  import Speaker from '../../lib/Speaker.svelte';
   import { call } from '../../lib/api';
+  import { storedBy } from '../../lib/captions';
   import Icon from '../../lib/Icon.svelte';
   import { keys } from '../../lib/keys.svelte';
   import { load } from '../../lib/load.svelte';
@@ -10,7 +10,7 @@
   import Query from '../../lib/Query.svelte';
   import { address, route } from '../../lib/route.svelte';
   import Stored from '../../lib/Stored.svelte';
-  import { exact, moment } from '../../lib/words';
+  import { exact } from '../../lib/words';
   import Life from '../lifecycle/Life.svelte';
   import Provenance from '../provenance/Provenance.svelte';
   import Conversation from './Conversation.svelte';
@@ -31,7 +31,6 @@
     stateWords,
     toggleLock,
     togglePin,
-    storedBy,
     TRUST,
     ownText,
   } from './memory';
@@ -152,10 +151,11 @@
         </p>
       {:else if rival && (memory.status === 'conflict' || rival.memory.status === 'conflict')}
         <p class="note waiting">
-          Another memory says something else: <Speaker name={rival.memory.speaker} /><q>
+          Another memory says something else: <q>
             <Stored text={rival.memory.content} />
           </q>
           <a href={address('review', id)}><b>Which one is true?</b></a>
+          <Caption id={rival.memory.id} />
         </p>
       {:else if memory.status === 'proposed'}
         <p class="note waiting">This is a proposal. <a href={address('review', id)}><b>Decide on it</b></a></p>
@@ -165,7 +165,7 @@
         <Editor {found} bind:draft={drafts[id]} />
       {:else}
         <div class={['text', { long: own.length >= 160 || own.includes('\n'), wrong: memory.status === 'retracted' }]}>
-          <Caption heading={memory.heading} whole /><Speaker name={memory.speaker} />
+          <Caption {id} whole />
           <Stored text={own} limit={4000} search={route.params.q} blocks />
         </div>
       {/if}
@@ -181,7 +181,6 @@
       <p class="line">
         <span class="trust">
           <Trust level={memory.trust} /> <span aria-hidden="true">{TRUST[memory.trust]}</span>
-          {#if memory.at}· {memory.heading ? 'written' : 'said'} {moment(memory.at)}{/if}
         </span>
         {#if memory.pinned}<span class="tag" title="Every session starts with it.">Pinned</span>{/if}
         {#if memory.locked}<span class="tag" title="Assistants cannot change it.">Locked</span>{/if}

@@ -1,10 +1,8 @@
 <!-- @component The memories that are linked to one memory or worded like it, each with the reason. -->
 <script lang="ts">
   import Caption from '../../lib/Caption.svelte';
-  import Speaker from '../../lib/Speaker.svelte';
   import { address, route } from '../../lib/route.svelte';
   import Stored from '../../lib/Stored.svelte';
-  import { when } from '../../lib/words';
   import { ownText, STATES, type Inspected } from './memory';
 
   const RELATIONS: Record<string, [outgoing: string, incoming?: string]> = {
@@ -30,10 +28,10 @@
   {#each neighbours ?? [] as { memory, relation, incoming }}
     <li>
       <a href={address('memories', memory.id, route.params)}>
-        <Caption heading={memory.heading} />
-        <span class="clamp" dir="auto"><Speaker name={memory.speaker} /><Stored text={ownText(memory)} /></span>
+        <Caption id={memory.id} />
+        <span class="clamp" dir="auto"><Stored text={ownText(memory)} /></span>
         <small>
-          {[reason(relation, incoming), STATES[memory.status], when(memory.at)].filter(Boolean).join(' · ')}
+          {[reason(relation, incoming), STATES[memory.status]].filter(Boolean).join(' · ')}
         </small>
       </a>
     </li>

@@ -5,10 +5,8 @@
   import Loading from '../../lib/Loading.svelte';
   import { address, route } from '../../lib/route.svelte';
   import Caption from '../../lib/Caption.svelte';
-  import Speaker from '../../lib/Speaker.svelte';
   import { chosen } from '../../lib/store.svelte';
   import Stored from '../../lib/Stored.svelte';
-  import { when } from '../../lib/words';
   import { ownText } from './memory';
 
   const FIT_MIN = 0.3;
@@ -32,20 +30,19 @@
     {#if found[0].fit < FIT_MIN}An assistant gets these too, but is told to doubt them.{/if}
   </p>
   <ol aria-label="What an assistant would get">
-    {#each given as { id, content, why, at, speaker, heading, section }}
+    {#each given as { id, content, why, heading, section }}
       <li class={{ on: id === route.id }}>
-        <Caption heading={section?.heading ?? heading} />
-        {#each section?.items ?? [{ id, content: ownText({ content, heading }), heading: undefined }] as item}
-          <Caption heading={item.heading} />
+        {#each section?.items ?? [{ id, content: ownText({ content, heading }), heading: undefined }] as item, place}
+          {#if !place || item.heading}<Caption id={item.id} />{/if}
           <p>
             <a href={address('memories', item.id, route.params)}>
-              <Speaker name={speaker} /><Stored text={item.content} limit={Infinity} />
+              <Stored text={item.content} limit={Infinity} />
             </a>
           </p>
         {/each}
         <p class="lead">
           {#if section?.left_out}Partial: {section.left_out} more ·{/if}
-          {when(at)}{#if why}{' · '}<bdi>{why}</bdi>{/if}
+          <bdi>{why}</bdi>
         </p>
       </li>
     {/each}
@@ -77,6 +74,9 @@
     position: absolute;
     left: var(--side);
     color: var(--soft);
+  }
+  p + :global(.caption) {
+    margin-top: 6px;
   }
   a {
     font-size: 15px;

@@ -1,13 +1,12 @@
-<!-- @component A memory in the list: its text, and beside or below it where and when it came from. -->
+<!-- @component A memory in the list: who said it, where and when, and its text. -->
 <script lang="ts">
   import Caption from '../../lib/Caption.svelte';
-  import Speaker from '../../lib/Speaker.svelte';
   import Icon from '../../lib/Icon.svelte';
   import { address, route } from '../../lib/route.svelte';
   import Stored from '../../lib/Stored.svelte';
-  import { clock, exact, when } from '../../lib/words';
+  import { clock, when } from '../../lib/words';
   import { drafts } from './drafts.svelte';
-  import { isCurrent, isWaiting, ownText, sourceWords, stateWords, storedBy, type Listed } from './memory';
+  import { isCurrent, isWaiting, ownText, sourceWords, stateWords, type Listed } from './memory';
   import Trust from './Trust.svelte';
   import { isNew } from './visit';
 
@@ -19,16 +18,6 @@
     onchoose: (isRange: boolean) => void;
   }
   let { memory, above, isChosen, onchoose }: Props = $props();
-  const origin = $derived(storedBy(memory) ?? (memory.source ? sourceWords(memory.source)[0] : ''));
-  const tip = $derived(
-    [
-      sourceWords(memory.source, memory.speaker)[0],
-      memory.space && `Space ${memory.space}`,
-      memory.project && `Project ${memory.project}`,
-    ]
-      .filter(Boolean)
-      .join('\n'),
-  );
   const isTwin = $derived(memory.content === above?.content && when(memory.at) !== clock(memory.at));
   const isOpen = $derived(memory.id === route.id);
 </script>
@@ -43,10 +32,10 @@
     />
   </label>
   <a id="row-{memory.id}" href={address('memories', memory.id, route.params)} aria-current={isOpen}>
-    <Caption heading={memory.heading} />
+    <Caption id={memory.id} />
     <span class="first">
       <span class="text clamp" dir="auto">
-        {#if isNew(memory)}<span class="new" role="img" title="New"></span>{/if}<Speaker name={memory.speaker} /><Stored
+        {#if isNew(memory)}<span class="new" role="img" title="New"></span>{/if}<Stored
           text={ownText(memory)}
           search={route.params.q}
           unlike={above && ownText(above)}
@@ -60,11 +49,9 @@
       {#if memory.pinned}<span role="img" title="Pinned"><Icon name="pin" /></span>{/if}
       {#if memory.locked}<span role="img" title="Locked"><Icon name="lock" /></span>{/if}
     </span>
-    <span class="detail" title={tip}>
-      <Trust level={memory.trust} />
-      <bdi>{[origin, memory.space, memory.project?.split(/[/\\]/).at(-1)].filter(Boolean).join(' · ')}</bdi>
+    <span class="detail" title={sourceWords(memory.source, memory.speaker)[0]}>
+      <Trust level={memory.trust} />{#if isTwin}<time datetime={memory.at}>{clock(memory.at)}</time>{/if}
     </span>
-    <time datetime={memory.at} title={exact(memory.at)}>{when(memory.at)}{isTwin ? `, ${clock(memory.at)}` : ''}</time>
   </a>
 </li>
 
@@ -73,7 +60,7 @@
     display: flex;
     border-bottom: 1px solid var(--line);
     content-visibility: auto;
-    contain-intrinsic-size: auto 40px;
+    contain-intrinsic-size: auto 60px;
   }
   li:not(.on):hover {
     background: var(--hover);
@@ -95,8 +82,8 @@
     flex: 1;
     min-width: 0;
     display: grid;
-    grid-template-columns: minmax(0, 820px) minmax(220px, 1fr) auto;
-    gap: 0 24px;
+    grid-template-columns: minmax(0, 1fr) auto;
+    gap: 0 12px;
     align-items: baseline;
     padding: 9px var(--side) 9px 0;
     font-size: 12px;
@@ -105,6 +92,7 @@
     outline-offset: -2px;
   }
   .first {
+    max-width: 920px;
     display: flex;
     gap: 8px;
     align-items: baseline;
@@ -116,32 +104,15 @@
   .former .text {
     color: var(--faint);
   }
-  .tag,
-  .detail {
+  .tag {
     flex: none;
     max-width: 220px;
     overflow: hidden;
     text-overflow: ellipsis;
     white-space: nowrap;
   }
-  time {
-    min-width: 84px;
-    text-align: right;
-    margin-left: auto;
-    white-space: nowrap;
-    font-variant-numeric: tabular-nums;
-  }
   @container (max-width: 760px) {
-    li {
-      contain-intrinsic-size: auto 62px;
-    }
-    a {
-      display: flex;
-      flex-wrap: wrap;
-      gap: 2px 10px;
-    }
     .first {
-      width: 100%;
       flex-wrap: wrap;
       row-gap: 2px;
     }

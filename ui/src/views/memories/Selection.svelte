@@ -1,6 +1,6 @@
 <!-- @component What can be done with the selected memories, each as one change. -->
 <script lang="ts">
-  import Speaker from '../../lib/Speaker.svelte';
+  import Caption from '../../lib/Caption.svelte';
   import Icon from '../../lib/Icon.svelte';
   import { keys, type Bindings } from '../../lib/keys.svelte';
   import More from '../../lib/More.svelte';
@@ -58,7 +58,7 @@
       {#each memories as kept (kept.id)}
         <li>
           <button onclick={() => run(merge, [kept, ...memories.filter(({ id }) => id !== kept.id)])}>
-            <Speaker name={kept.speaker} /><Stored text={ownText(kept)} />
+            <span class="wording"><Caption id={kept.id} /><Stored text={ownText(kept)} /></span>
           </button>
         </li>
       {/each}
@@ -67,6 +67,9 @@
 </div>
 
 <style>
+  .wording {
+    flex: 1;
+  }
   .selection {
     display: grid;
     gap: 8px;

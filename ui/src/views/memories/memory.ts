@@ -17,8 +17,6 @@ export type Inspected = Answer<'inspect'>;
 
 /** The characters of a text that a list has. */
 export const EXCERPT = 300;
-/** The client that commands store as. */
-const TERMINAL = 'memoradb memory';
 
 const SOURCES: Record<string, [short: string, long: string]> = {
   '': ['Unknown origin', 'Its origin was not given.'],
@@ -55,21 +53,6 @@ export function sourceWords(source = '', speaker?: string): [short: string, long
   return SOURCES[source] ?? [source, `Its origin is “${source}”.`];
 }
 export const stateWords = ({ hidden, status }: Listed) => (hidden ? STATES.hidden : (STATES[status] ?? status));
-const OWN_CLIENTS = new Map([
-  ['window', 'You'],
-  [TERMINAL, 'The terminal'],
-  [`${TERMINAL} hook`, 'Capture'],
-]);
-export const who = (client = '') => OWN_CLIENTS.get(client) ?? (client || 'A program');
-/** The assistant or program that stored a memory, unless that was the user's own tool. */
-export const storedBy = ({ client }: Known) =>
-  client === 'window' || client === TERMINAL ? undefined : client && who(client);
-/** A session's id without the parts that only tell programs its kind. */
-export const sessionWords = (id = '') =>
-  id
-    .replace(/^captured:(.{1,8}).*/, 'Session $1')
-    .replace(/^(.*?\/)??notes\//, '')
-    .replace(/^whatsapp\/(.*)\/[\d:T-]+$/, '$1');
 export const isWaiting = ({ status }: { status: string }) => status === 'proposed' || status === 'conflict';
 export const isCurrent = (memory: { status: string }) => memory.status === 'active' || isWaiting(memory);
 

@@ -1,6 +1,6 @@
 <!-- @component The memories reached from `via`, each followed by those reached from it. -->
 <script lang="ts">
-  import Speaker from '../../lib/Speaker.svelte';
+  import Caption from '../../lib/Caption.svelte';
   import { address, route } from '../../lib/route.svelte';
   import Stored from '../../lib/Stored.svelte';
   import { sourceWords, STATES, TRUST } from '../memories/memory';
@@ -22,7 +22,7 @@
 <ul aria-label={label}>
   {#each memories.filter((memory) => memory.via === via) as memory (memory.id)}
     <li>
-      <Speaker id={memory.id} /><a class="said" href={link(memory.id)}>
+      <Caption id={memory.id} /><a class="said" href={link(memory.id)}>
         <Stored text={memory.content} limit={Infinity} />
       </a>
       <small>

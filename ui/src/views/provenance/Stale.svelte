@@ -1,13 +1,12 @@
 <!-- @component The decisions that rest on something that no longer holds. -->
 <script lang="ts">
   import Loading from '../../lib/Loading.svelte';
-  import Speaker from '../../lib/Speaker.svelte';
+  import Caption from '../../lib/Caption.svelte';
   import { call } from '../../lib/api';
 
   import { load } from '../../lib/load.svelte';
   import { address } from '../../lib/route.svelte';
   import Stored from '../../lib/Stored.svelte';
-  import { date } from '../../lib/words';
   import { askToRemove } from '../memories/removing.svelte';
   import Path from './Path.svelte';
   import { markChecked } from './provenance';
@@ -24,10 +23,11 @@
     <p class="lead">Each rests on something that has changed. Assistants are still given the decisions.</p>
   </header>
   <div class="decisions">
-    {#each decisions.slice(0, limit) as { id, content, at, because = [] } (id)}
+    {#each decisions.slice(0, limit) as { id, content, because = [] } (id)}
       <article>
-        <h2 class="said"><Speaker {id} /><Stored text={content} limit={400} /></h2>
-        <small>Dated {date(at)}, resting on</small>
+        <Caption {id} />
+        <h2 class="said"><Stored text={content} limit={400} /></h2>
+        <small>Resting on</small>
         <Path memories={because} />
         <p>
           <a class="button" href={address('memories', id)}>See why</a>

@@ -1,24 +1,23 @@
 <!-- @component One memory of a case, with the evidence for deciding on it. -->
 <script lang="ts">
-  import Speaker from '../../lib/Speaker.svelte';
   import type { Snippet } from 'svelte';
   import Caption from '../../lib/Caption.svelte';
   import Diff from '../../lib/Diff.svelte';
   import Stored from '../../lib/Stored.svelte';
   import { call } from '../../lib/api';
+  import { who } from '../../lib/captions';
   import { load } from '../../lib/load.svelte';
   import { address } from '../../lib/route.svelte';
   import { moment } from '../../lib/words';
   import Editor from '../memories/Editor.svelte';
   import { drafts } from '../memories/drafts.svelte';
-  import { ownText, sessionWords, sourceWords, TRUST, who, type Listed } from '../memories/memory';
+  import { ownText, sourceWords, TRUST, type Listed } from '../memories/memory';
 
   let { memory, other, children }: { memory: Listed; other?: Listed; children: Snippet } = $props();
   const id = $derived(memory.id);
   const whole = load(() => call('inspect', { id }));
   const given = load(() => call('questions', { memory: id, limit: 1 }));
   const text = $derived(whole.value?.memory.version === memory.version ? whole.value.text : memory.content);
-  const session = $derived(whole.value?.title ?? sessionWords(whole.value?.session));
   const asked = $derived(given.value?.questions[0]);
   /** Only `Stored` offers the rest of a long text and reports invisible characters. */
   const isPlain = $derived(text === memory.content && !/\p{Cf}/u.test(text));
@@ -29,12 +28,9 @@
     <Editor found={whole.value} bind:draft={drafts[id]} />
   {:else}
     <div class={['text', { long: text.length > 200 }]} dir="auto">
-      <Speaker name={memory.speaker} />{#if other && isPlain}<Diff before={other.content} after={text} only="new" />
-      {:else}<Caption heading={memory.heading} /><Stored
-          text={ownText({ ...memory, content: text })}
-          limit={1000}
-          blocks
-        />{/if}
+      <Caption {id} whole />
+      {#if other && isPlain}<Diff before={other.content} after={text} only="new" />
+      {:else}<Stored text={ownText({ ...memory, content: text })} limit={1000} blocks />{/if}
     </div>
   {/if}
   <dl>
@@ -43,7 +39,6 @@
     <dt>Stored</dt>
     <dd>
       <a href={address('memories', id)}><bdi>{who(memory.client)}</bdi> {moment(memory.at)}</a>
-      {#if session}in <q dir="auto">{session}</q>{/if}
     </dd>
     {#if memory.space}
       <dt>Space</dt>

@@ -1,7 +1,7 @@
 <!-- @component What waits for a decision, one case at a time. -->
 <script lang="ts">
   import Loading from '../../lib/Loading.svelte';
-  import Speaker from '../../lib/Speaker.svelte';
+  import Caption from '../../lib/Caption.svelte';
   import { untrack } from 'svelte';
   import Query from '../../lib/Query.svelte';
   import { call } from '../../lib/api';
@@ -94,7 +94,8 @@
         <li>
           <a href={address('review', newer(one).id, route.params)} aria-current={one === current}>
             <small>{KINDS[one.kind].label}</small>
-            <span class="clamp"><Speaker name={newer(one).speaker} /><Stored text={ownText(newer(one))} /></span>
+            <Caption id={newer(one).id} />
+            <span class="clamp"><Stored text={ownText(newer(one))} /></span>
           </a>
         </li>
       {/each}

@@ -1,4 +1,4 @@
-<!-- @component The memories of a source in reading order, page by page. The address's `at` names one to turn to and mark. -->
+<!-- @component The memories of a conversation or note in reading order, page by page. The address's `at` names one to turn to and mark. -->
 <script lang="ts">
   import { tick } from 'svelte';
   import { call } from '../../lib/api';
@@ -7,22 +7,22 @@
   import Pages from '../../lib/Pages.svelte';
   import { go, route } from '../../lib/route.svelte';
   import { date } from '../../lib/words';
-  import { sessionWords } from '../memories/memory';
   import Passages, { type Passage } from './Passages.svelte';
 
   const PAGE = 200;
   const SEARCHED_AT_ONCE = 1000;
-  let { id }: { id: string } = $props();
+  /** `title` is that of the page, and is not repeated. */
+  let { id, title }: { id: string; title: string } = $props();
   const skip = $derived(Number(route.params.page) || 0);
   const read = load(() => call('readSource', { id, skip, limit: PAGE + 1 }));
   const items = $derived(read.value?.memories ?? []);
   const isMarkedShown = $derived(items.slice(0, PAGE).some((item) => item.id === route.params.at));
 
-  /** A note's title and the headings below it, or a conversation and its day. */
-  function headings({ heading, session, at }: Passage): string[] {
-    if (!heading) return [sessionWords(session) || 'Memories', date(at)];
-    const [title, ...below] = heading.split(' > ');
-    return [title, below.join(' › ')];
+  /** A note's title and the headings below it, or the day of a message. */
+  function headings({ heading, at }: Passage): string[] {
+    if (!heading) return ['', date(at)];
+    const [first, ...below] = heading.split(' > ');
+    return [first === title ? '' : first, below.join(' › ')];
   }
 
   async function turnTo(at: string) {

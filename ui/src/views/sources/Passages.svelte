@@ -5,7 +5,6 @@
     content: string;
     status: string;
     at?: string;
-    speaker?: string;
     session?: string;
     heading?: string;
   }
@@ -13,7 +12,7 @@
 
 <script lang="ts">
   import { address, type Params } from '../../lib/route.svelte';
-  import Speaker from '../../lib/Speaker.svelte';
+  import Caption from '../../lib/Caption.svelte';
   import Stored from '../../lib/Stored.svelte';
   import { isCurrent, ownText, STATES } from '../memories/memory';
 
@@ -48,8 +47,8 @@
   {#if title && title !== lastTitle}
     <svelte:element this={isExcerpt ? 'p' : 'h2'} class="title" dir="auto">{title}</svelte:element>
   {/if}
-  {#if title === lastTitle ? below !== lastBelow : below}
-    <svelte:element this={isExcerpt ? 'p' : 'h3'} class="below" dir="auto">
+  {#if (title || below) && (title === lastTitle ? below !== lastBelow : below)}
+    <svelte:element this={isExcerpt ? 'p' : title ? 'h3' : 'h2'} class="below" dir="auto">
       <Stored text={newPart(below, title === lastTitle ? lastBelow : '') || title} />
     </svelte:element>
   {/if}
@@ -59,7 +58,8 @@
     onclick={open}
   >
     <div aria-current={item.id === marked || undefined}>
-      <Speaker name={item.speaker} /><Stored text={ownText(item)} blocks />
+      {#if !item.heading}<Caption id={item.id} within />{/if}
+      <Stored text={ownText(item)} blocks />
       {#if item.status !== 'active'}<span class="tag">{STATES[item.status] ?? 'Removed'}</span>{/if}
     </div>
     {#if !(isExcerpt && item.id === marked)}
@@ -90,11 +90,6 @@
     border-radius: 6px;
     font-size: 16px;
     line-height: 1.55;
-  }
-  /* The first paragraph continues the speaker's line. */
-  .passage :global(span + .blocks),
-  .passage :global(span + .blocks > p:first-child) {
-    display: inline;
   }
   .excerpt {
     font-size: 14px;

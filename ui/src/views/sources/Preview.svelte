@@ -11,7 +11,6 @@
 </script>
 
 <script lang="ts">
-  import Speaker from '../../lib/Speaker.svelte';
   import { date, exact, figure } from '../../lib/words';
 
   const NAMES_MAX = 10;
@@ -32,8 +31,11 @@
 <ul aria-label="Samples">
   {#each summary.samples as { at, speaker, content }}
     <li>
-      <small>{at ? exact(at) : 'No time'}</small>
-      <div class="said" dir="auto"><Speaker name={speaker ?? undefined} />{content}</div>
+      <small>
+        {#if speaker}<b><bdi>{speaker}</bdi></b> ·{/if}
+        {at ? exact(at) : 'No time'}
+      </small>
+      <div class="said" dir="auto">{content}</div>
     </li>
   {/each}
 </ul>

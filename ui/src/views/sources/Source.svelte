@@ -1,27 +1,34 @@
-<!-- @component One source: its options, what can be done with it, and its text. -->
+<!-- @component A source, or the conversation or note `id` of it: what can be done with it, and its contents or text. -->
 <script lang="ts">
   import { call, type Answer, type Failure } from '../../lib/api';
   import { change, say } from '../../lib/changes.svelte';
-  import { address } from '../../lib/route.svelte';
+  import { load } from '../../lib/load.svelte';
+  import Loading from '../../lib/Loading.svelte';
+  import { address, route } from '../../lib/route.svelte';
   import { store } from '../../lib/store.svelte';
   import { count, figure } from '../../lib/words';
-  import { sessionWords } from '../memories/memory';
   import Document from './Document.svelte';
   import { again, summary, type Source } from './imported.svelte';
+  import Listing from './Listing.svelte';
 
-  let { source }: { source: Source } = $props();
+  let { source, id }: { source: Source; id: string } = $props();
+  const isWhole = $derived(id === source.id);
+  // Two are enough to tell whether there is a choice.
+  const contents = load(() => call('sources', { within: id, limit: 2 }));
+  const documents = $derived(contents.value?.sources);
+  const shown = $derived(isWhole ? source : documents?.[0]);
   let plan = $state.raw<Answer<'removeSource'>>();
 
   async function ask() {
     try {
-      plan = await call('removeSource', { id: source.id, dry_run: true });
+      plan = await call('removeSource', { id, dry_run: true });
     } catch (failure) {
       say((failure as Failure).message);
     }
   }
   function remove() {
     plan = undefined;
-    const inputs = { id: source.id, reason: 'Removed in the window' };
+    const inputs = { id, reason: 'Removed in the window' };
     change('removeSource', inputs, ({ removed }) => `Removed ${count(removed, 'memory', 'memories')}.`);
   }
   function importAgain() {
@@ -32,35 +39,43 @@
 
 <article>
   <a href={address('sources')}>All sources</a>
-  <h1><bdi>{sessionWords(source.name)}</bdi></h1>
-  <p class="lead">{summary(source)}</p>
-  {#if source.path}<small><bdi>{source.path}</bdi></small>{/if}
-  <p class="row">
-    {#each Object.entries({ space: source.space, ...source.options }) as [name, value]}
-      {#if value}<bdi class="tag">{name}: {value}</bdi>{/if}
-    {/each}
-  </p>
-  {#if plan}
-    <div class="note waiting" role="alert">
-      <p>
-        <b>This removes {count(plan.removed, 'memory', 'memories')}.</b>
-        {#if plan.kept}Kept because they were corrected, locked or held: {figure(plan.kept)}.{/if}
-        {#if plan.shared}Kept because another source has them: {figure(plan.shared)}.{/if}
-        {#if plan.resting}Other memories rest on them, and may become stale.{/if}
-        Nothing is erased, and you can import it again.
-      </p>
-      <p class="row">
-        <button class="main" onclick={remove}>Remove</button>
-        <button {@attach (button) => button.focus()} onclick={() => (plan = undefined)}>Cancel</button>
-      </p>
-    </div>
-  {:else if store.about?.writes}
+  {#if !isWhole}› <a href={address('sources', source.id)}><bdi>{source.title}</bdi></a>{/if}
+  {#if shown}
+    <h1><bdi>{shown.title}</bdi></h1>
+    <p class="lead">{summary(shown)}</p>
+    {#if shown.path}<small><bdi>{shown.path}</bdi></small>{/if}
     <p class="row">
-      <button onclick={importAgain}>Import again…</button>
-      <button disabled={!source.memories} onclick={ask}>Remove…</button>
+      {#each Object.entries({ space: shown.space, ...shown.options }) as [name, value]}
+        {#if value}<bdi class="tag">{name}: {value}</bdi>{/if}
+      {/each}
     </p>
+    {#if plan}
+      <div class="note waiting" role="alert">
+        <p>
+          <b>This removes {count(plan.removed, 'memory', 'memories')}.</b>
+          {#if plan.kept}Kept because they were corrected, locked or held: {figure(plan.kept)}.{/if}
+          {#if plan.shared}Kept because another source has them: {figure(plan.shared)}.{/if}
+          {#if plan.resting}Other memories rest on them, and may become stale.{/if}
+          Nothing is erased. Importing {isWhole ? 'it' : 'its source'} again brings it back.
+        </p>
+        <p class="row">
+          <button class="main" onclick={remove}>Remove</button>
+          <button {@attach (button) => button.focus()} onclick={() => (plan = undefined)}>Cancel</button>
+        </p>
+      </div>
+    {:else if store.about?.writes}
+      <p class="row">
+        {#if isWhole}<button onclick={importAgain}>Import again…</button>{/if}
+        <button disabled={!shown.memories} onclick={ask}>
+          {isWhole && documents?.[1] ? 'Remove all…' : 'Remove…'}
+        </button>
+      </p>
+    {/if}
   {/if}
-  <Document id={source.id} />
+  {#if contents.error?.status}<p class="error" role="alert">{contents.error.message}</p>
+  {:else if !documents || !shown}<Loading />
+  {:else if documents.length > 1 && !route.params.at}<Listing within={id} />
+  {:else}<Document {id} title={shown.title ?? ''} />{/if}
 </article>
 
 <style>

@@ -10,14 +10,14 @@
   import { change, say } from '../../lib/changes.svelte';
   import Icon from '../../lib/Icon.svelte';
   import { load } from '../../lib/load.svelte';
+  import Title from '../../lib/Title.svelte';
   import { clock, count, figure } from '../../lib/words';
   import Mentions from '../activity/Mentions.svelte';
   import { summarise } from '../lifecycle/summarise';
-  import { sessionWords } from '../memories/memory';
 
   const STEP = 100;
   let { conversation, zone }: { conversation: Conversation; zone: string } = $props();
-  const { day, skip, session, title, at, total } = $derived(conversation);
+  const { day, skip, session, at, total } = $derived(conversation);
   let shown = $state(0);
   const longer = load(async () => {
     if (!shown) return;
@@ -49,7 +49,7 @@
   <header>
     <time class="none">{clock(at)}</time>
     <h3>
-      {#if session === undefined}Outside a conversation{:else}<bdi>{title ?? sessionWords(session)}</bdi>{/if}
+      {#if session === undefined}Outside a conversation{:else}<Title {session} />{/if}
     </h3>
     {#if session !== undefined}
       <button class="quiet" onclick={() => summarise({ session })}>Summarise</button>
@@ -59,7 +59,7 @@
     {/if}
   </header>
   <div>
-    <Mentions {memories} />
+    <Mentions {memories} within={session !== undefined} />
     {#if total > memories.length}
       <p class="none">
         <button class="link" onclick={() => (shown += STEP)}>{figure(total - memories.length)} more</button>
