@@ -149,15 +149,24 @@ test-conformance: $(VENV)/.all ## Run MCP's conformance suite; needs npm
 
 # The assistants run in namespaces without a route to any other machine.
 # Their installation scripts start them too. The namespace of processes ends what they leave running.
+# OpenClaw needs a later Node than the others, and Hermes a Python up to 3.13.
 test-assistants: NPM := $(VENV)/assistants
+test-assistants: HERMES := $(VENV)/hermes
+test-assistants: OPENCLAW := $(VENV)/openclaw
 test-assistants: ISOLATED := unshare --map-root-user --net --pid --fork --kill-child --mount-proc
-test-assistants: $(VENV)/.all ## Run six assistants against a scripted model; needs npm and Linux
+test-assistants: $(VENV)/.all ## Run eight assistants against a scripted model; needs npm and Linux
 	npm install --silent --ignore-scripts --prefix $(NPM) node@22 @anthropic-ai/claude-code@2.1.358 @openai/codex@0.177.3 \
 		@google/gemini-cli@0.72.0 opencode-ai@1.19.5 @github/copilot@1.0.102 cline@3.0.76
 	npm rebuild --silent --prefix $(NPM) node
 	$(ISOLATED) env HOME='$(abspath $(NPM))' npm rebuild --silent --prefix $(NPM) @anthropic-ai/claude-code opencode-ai
-	ASSISTANT_PROGRAMS='$(abspath $(NPM))/node_modules/.bin' $(ISOLATED) \
-		sh -c 'ip link set lo up && $(BIN)/python -m pytest -q tests/assistants/test_real_clients.py'
+	npm install --silent --ignore-scripts --prefix $(OPENCLAW) node@24 openclaw@2026.9.6
+	npm rebuild --silent --prefix $(OPENCLAW) node
+	$(ISOLATED) env HOME='$(abspath $(OPENCLAW))' npm rebuild --silent --prefix $(OPENCLAW) openclaw
+	$(PYTHON) -m venv $(HERMES)
+	$(HERMES)/bin/python -m pip install -q hermes-agent==0.19.0 'python-telegram-bot[webhooks]==22.6'
+	ASSISTANT_PROGRAMS='$(abspath $(NPM))/node_modules/.bin' \
+		PERSONAL_ASSISTANT_PROGRAMS='$(abspath $(OPENCLAW))/node_modules/.bin:$(abspath $(HERMES))/bin' $(ISOLATED) \
+		sh -c 'ip link set lo up && $(BIN)/python -m pytest -q tests/assistants/test_real_*.py'
 
 test-objects: $(VENV)/.all ## Test `serve --store` against a real S3 server, SeaweedFS; needs micromamba
 	test -x $(VENV)/seaweedfs/bin/weed || micromamba create -q -y -p '$(abspath $(VENV))/seaweedfs' -c conda-forge seaweedfs

@@ -44,7 +44,7 @@ _SHOWING: Final = ("claude-code", "codex", "gemini")
 """The clients that show a ``systemMessage`` to their user."""
 _PASSING_AS_TYPED: Final = ("cursor", "antigravity")
 """The clients that wrap a prompt only in their transcripts."""
-_FORGETFUL: Final = ("goose", "antigravity")
+_FORGETFUL: Final = ("goose", "antigravity", "openclaw")
 """The clients that show a reminder to their model for one turn only."""
 
 

@@ -2,6 +2,9 @@
 
 import shutil
 from pathlib import Path
+from unittest.mock import patch
+
+import click
 
 from memoradb.assistants.install import files
 from memoradb.assistants.install.entries import Entry, Hook
@@ -15,6 +18,21 @@ def install(*arguments, status=0):
     ran = cli("install", *arguments)
     assert ran.exit_code == status, ran.output
     return ran.output
+
+
+def answering(*arguments, status=0, **answers):
+    """Run the command, and press Enter at each question without a word of ``answers``. Return questions and output."""
+    asked = []
+
+    def confirm(question, default=False, abort=False):
+        asked.append(question)
+        answer = next((answers[word] for word in answers if word in question), default)
+        if abort and not answer:
+            raise click.Abort
+        return answer
+
+    with patch.object(click, "confirm", confirm):
+        return asked, install(*arguments, status=status)
 
 
 def put(path, text):

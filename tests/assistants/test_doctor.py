@@ -41,7 +41,7 @@ def test_every_client_is_checked_without_a_trace_in_its_last_calls(home):
         database.memory.pin(database.memory.store("Ada likes tea.").id)
         position, report = database.storage.position, checked(0)
         assert report.count(": works, with") == report.count("never called") == len(known)
-        assert report.count("capture is on; never gave a memory") == 11 and "/hooks" in report
+        assert report.count("capture is on; never gave a memory") == 13 and "/hooks" in report
         assert report.count("memoradb memory reembed") == 1
         event = b"\0--client=codex\0\0" + json.dumps({"hook_event_name": "SessionStart", "session_id": "1"}).encode()
         assert b"tea" in knock(str(store), "hook", event, 60)

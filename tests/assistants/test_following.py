@@ -5,7 +5,6 @@ import os
 from contextlib import suppress
 from http.cookiejar import CookieJar
 from pathlib import Path
-from unittest.mock import Mock
 from urllib.error import HTTPError
 from urllib.request import HTTPCookieProcessor, ProxyHandler, build_opener
 
@@ -14,7 +13,6 @@ import pytest
 import memoradb
 from memoradb.assistants.hook import command, following
 from memoradb.assistants.hook.watching import FOLLOW
-from memoradb.cli import install as installer
 from memoradb.exchange.importing import import_source
 from memoradb.memory.reminding.asking import AT_START
 from memoradb.memory.transfer.assistant_homes import Homes, slug_of
@@ -23,7 +21,7 @@ from memoradb.server.app import running
 from memoradb.server.config import ServerConfig
 from memoradb.server.hook.events import value_at
 from memoradb.server.window_key import ensure_key
-from tests.assistants.installing import install, put
+from tests.assistants.installing import answering, install, put
 from tests.cli.command import memoradb as cli
 from tests.ports import free_port
 
@@ -74,13 +72,12 @@ def machine(home, monkeypatch):
 
 
 @pytest.mark.slow
-def test_files_are_followed_only_with_a_consent_of_its_own(machine, monkeypatch):
+def test_files_are_followed_only_with_a_consent_of_its_own(machine, terminal):
     rules = put(machine.home / ".claude/CLAUDE.md", TABS)
     assert "--follow" in machine.install("--import")
     put(rules, f"- {TABS}\n- {JEST}")
     assert machine.current() == {TABS}
-    monkeypatch.setattr(installer, "sys", Mock())  # a terminal
-    assert "whenever they change" in cli("install", "claude-code", "--data", machine.db.path, stdin="y\n").output
+    assert "are followed" in answering("claude-code", "--data", machine.db.path, whenever=True)[1]
     assert machine.current() == {TABS, JEST} and len(machine.db.memory.sources()) == 1
     machine.install()  # keeps the consent
     put(rules, JEST)

@@ -25,8 +25,9 @@ from memoradb.assistants.install.launch import (
     shell_words,
 )
 from memoradb.cli import install as command
-from memoradb.cli.install import _is_temporary
-from tests.assistants.installing import LAUNCH, NODE, install, install_first_release, put, snapshot
+from memoradb.cli import install_files, install_questions, install_store
+from memoradb.cli.install_files import _is_temporary
+from tests.assistants.installing import LAUNCH, NODE, answering, install, install_first_release, put, snapshot
 from tests.cli.command import memoradb as cli
 from tests.windows.skips import needs_symlinks
 
@@ -69,7 +70,8 @@ def test_all_clients_files_are_restored_byte_for_byte(form, options, tmp_path, m
     install(*known, "--yes", "--capture")
     install(*known, "--yes", *options)
     after = snapshot()
-    assert any(b"--capture" in text for path, (text, *_) in after.items() if path.suffix != ".js") == bool(options)
+    settings = [text for path, (text, *_) in after.items() if path.suffix not in (".js", ".py")]
+    assert any(b"--capture" in text for text in settings) == bool(options)
     for path, (text, *status) in before.items():
         assert only_adds(text, after[path][0]) and list(after[path][1:]) == status
         assert form != "windows" or b"\n" not in after[path][0].replace(b"\r\n", b"")
@@ -142,15 +144,16 @@ def test_the_entries_of_the_first_release_are_replaced(home, text):
 
 
 def test_the_output_is_a_few_lines_with_something_to_try(monkeypatch):
-    monkeypatch.setattr(command, "find_spec", lambda name: True)  # a missing extra adds its hint
+    monkeypatch.setattr(install_store, "has_embed_extra", lambda: True)  # a missing extra adds its hint
     lines = install("claude-code", "codex", "zed", "--yes").splitlines()
     assert "claude-code  ~/.claude.json, ~/.claude/settings.json".replace("/", os.sep) in lines and len(lines) < 10
-    assert all(text in "".join(lines) for text in ("mcp__memoradb", "Remember that", "memoradb doctor"))
+    for text in ("Off: capture", "in claude-code, codex (", "Remember that", "memoradb doctor"):
+        assert text in "".join(lines)
 
 
 @pytest.mark.parametrize("folder", ["temporary", "home/.cache/uv", "home/.local"])
 def test_a_program_that_may_vanish_gets_a_warning(folder, tmp_path, monkeypatch):
-    monkeypatch.setattr(command, "_is_temporary", _is_temporary)
+    monkeypatch.setattr(install_files, "_is_temporary", _is_temporary)
     monkeypatch.setattr(tempfile, "gettempdir", lambda: str(Path(tmp_path.anchor, "temporary")))
     monkeypatch.setattr(command, "this_program", lambda: [str(Path(tmp_path.anchor, folder, "memoradb"))])
     assert ("is in a temporary folder" in install("zed", "--dry-run")) == (folder != "home/.local")
@@ -217,6 +220,7 @@ def test_later_edits_survive_an_update_and_a_removal(home):
         *(("codex", text) for text in ("a =", "mcp_servers = {a = {}}")),
         *(("goose", text) for text in ("a: [", "\0", "extensions: [a]", "a: 1\n---\nb: 2")),
         ("continue", "name: mine"),
+        ("hermes", "# my own plugin"),
     ],
 )
 def test_a_file_that_cannot_be_edited_is_left_alone_with_text_to_paste(client, text):
@@ -227,72 +231,25 @@ def test_a_file_that_cannot_be_edited_is_left_alone_with_text_to_paste(client, t
     assert before.items() < snapshot().items() and len(snapshot()) == 2
 
 
-def test_nothing_is_written_without_consent_or_after_a_failure(home, monkeypatch):
+def test_nothing_is_written_without_consent_or_after_a_failure(home, monkeypatch, request):
     assert '"mcpServers"' in install(status=1) and '"mcpServers"' in install("other", status=1)
     path = put(home / ".cursor/mcp.json", "{}")
     before = snapshot()
     assert '+    "memoradb": {' in install("--dry-run") and "--yes" in install(status=1)
-    monkeypatch.setattr(command, "sys", Mock())  # a terminal
-    assert "[y/N]" in cli("install", stdin="n\n").output and not files.backups().exists()
+    request.getfixturevalue("terminal")
+    answering(Change=False, status=1)
+    assert not files.backups().exists()
     monkeypatch.setattr(os, "fsync", Mock(side_effect=[None, None, OSError("disk full")]))
-    assert "disk full" in cli("install", stdin="y\n").output and snapshot() == before
+    assert "disk full" in answering(status=1)[1] and snapshot() == before
     path.chmod(0o444)
     assert "read-only" in install("--yes", status=1)
 
 
 def test_what_a_client_writes_during_the_question_is_kept(home, monkeypatch):
-    monkeypatch.setattr(command, "_confirm", lambda _: put(home / ".claude.json", '{"new": 1}'))
+    write = Mock(side_effect=lambda default: put(home / ".claude.json", '{"new": 1}'))
+    monkeypatch.setattr(install_questions.Questions, "confirm", write)
     assert cli("install", "claude-code", stdin="\n").exit_code == 0
     assert list(json.loads((home / ".claude.json").read_bytes())) == ["new", "mcpServers"]
-
-
-@pytest.mark.parametrize(
-    ("options", "answers", "is_imported"),
-    [
-        (["--yes"], "", False),
-        (["--yes", "--import"], "", True),
-        (["--no-import"], "y", False),
-        ([], "yy", True),
-        ([], "yn", False),
-    ],
-)
-def test_history_is_imported_only_on_request_and_from_the_chosen_folders(
-    home, monkeypatch, options, answers, is_imported
-):
-    for name in ("open", "secret"):
-        record = {"type": "user", "sessionId": name, "cwd": str(put(home / name / "file", "").parent)}
-        put(
-            home / f".claude/projects/-{name}/{name}.jsonl", json.dumps(record | {"message": {"content": f"In {name}"}})
-        )
-    monkeypatch.setattr(command, "sys", Mock())  # a terminal
-    monkeypatch.setattr(command, "find_spec", lambda name: None)  # or Enter would download a model
-    monkeypatch.setattr("memoradb.memory.local_time.machine_zone", lambda: None)  # setting one creates the store
-    ran = cli("install", "--data", home / "store", "--except", "~/secret", *options, stdin="\n".join(answers) + "\n\n")
-    assert ran.exit_code == 0 and ran.output.endswith(command.TRY + "\n") and (home / "store").exists() == is_imported
-    assert ("install --import" in ran.output) == (not is_imported and "--no-import" not in options)
-    if is_imported:
-        assert "Memories: 1 added." in ran.output
-        assert cli("query", "--data", home / "store", "MATCH (m:Memory) RETURN m.content").output.count("In ") == 1
-
-
-@pytest.mark.parametrize(
-    ("options", "answers", "chosen"),
-    [
-        (["--yes"], "", []),
-        (["--yes", "--model", "english"], "", ["english"]),
-        (["--dry-run", "--model", "english"], "", []),
-        ([], "y\n\n", ["english"]),
-        ([], "y\nnone\n", []),
-        ([], "y\nmultilingual\n", ["multilingual"]),
-    ],
-)
-def test_a_model_is_downloaded_only_on_request(monkeypatch, options, answers, chosen):
-    monkeypatch.setenv("LANGUAGE", "en")
-    monkeypatch.setattr(command, "sys", Mock())  # a terminal
-    monkeypatch.setattr(command, "find_spec", bool)
-    monkeypatch.setattr("memoradb.cli.reembed.command.callback", reembed := Mock())
-    assert cli("install", "cursor", *options, stdin=answers).exit_code == 0
-    assert [call.kwargs["model"] for call in reembed.call_args_list] == chosen
 
 
 @pytest.mark.parametrize(

@@ -15,7 +15,6 @@ import time
 from collections.abc import Callable
 from contextlib import ExitStack, suppress
 from datetime import datetime
-from itertools import pairwise
 from typing import IO, Any, Final, NamedTuple
 
 import memoradb
@@ -29,7 +28,7 @@ from memoradb.exchange.records import json_object, text_at, value_at
 from memoradb.memory.embed.choice import SHORT_NAMES
 from memoradb.memory.operations import health
 from memoradb.server.client.assistant import Remote
-from memoradb.server.hook import PROBE, REMOTE, SPACES
+from memoradb.server.hook import PROBE, REMOTE
 from memoradb.sharing.call import Unreachable, ask
 from memoradb.sharing.holder import holder_of
 from memoradb.sharing.ready import warm_up
@@ -38,11 +37,11 @@ from memoradb.sharing.store import VARIABLE, own_store
 from .hook.missed import catch_up
 from .install import NAME
 from .install.clients import clients, windows_shell
-from .install.entries import Hook
-from .install.files import File, SharedFile, shown
+from .install.entries import Hook, SlotTaken
+from .install.files import File, OwnFile, SharedFile, shown
 from .install.language import proposed_model
-from .install.launch import Launch, access_warning, shell_line
-from .installed import Problem, command_in, known_clients, option_in, parsed, server_entry
+from .install.launch import access_warning, shell_line
+from .installed import Problem, command_in, hooks_of, known_clients, launch_of, option_in, parsed, server_entry
 from .starting import bare_environment, invocation
 
 SERVER_SECONDS: Final = 60
@@ -93,21 +92,17 @@ class Doctor(ExitStack):
 
     def check(self, name: str) -> Health | None:
         """Return None if an assistant is not set up. Raise ``Problem`` at the first that it has."""
-        files = self.known[name].files
-        first = files[0]
+        first = self.known[name].files[0]
         if not (entry := server_entry(first)):
             return None
         if "mcp" not in (server := command_in(entry)):
             raise Problem(f"Its entry in {shown(first.path)} does not run `memoradb mcp`. Remove it and install again.")
-        handlers = sorted({handler for file in files for handler in parsed(file, file.hook_commands)})
+        handlers = hooks_of(self.known[name])
         hooks = [handler.words for handler in handlers]
         data = option_in(server, "--data")
-        capture = next((list(hook[hook.index("--capture") :]) for hook in hooks if "--capture" in hook), [])
         remote = Remote(*(option_in(server, name) for name in REMOTE))
-        bound = [word for pair in pairwise(server) if pair[0] in SPACES for word in pair]
-        where = ["--data", data] if data else remote.options
-        launch = Launch(server[: server.index("mcp")], [*where, *bound], capture)
-        again = f"Run `{shell_line([NAME, 'install', name, *launch.options, *capture], 'powershell')}`."
+        launch = launch_of(server, handlers)
+        again = f"Run `{shell_line([NAME, 'install', name, *launch.options, *launch.capture], 'powershell')}`."
 
         environment = bare_environment()
         added = next((one for key in ("env", "envs", "environment") if isinstance(one := entry.get(key), dict)), {})
@@ -119,8 +114,11 @@ class Doctor(ExitStack):
             raise Problem(f"The server is turned off in {shown(first.path)}. Turn it on.")
         if not option_in(server, "--tools"):
             raise Problem(f"{shown(first.path)} has the entries of an earlier version. {again}")
+        is_plugin = isinstance(first, OwnFile) and bool(hooks)
         for file in clients(launch)[name].files:
-            if isinstance(file, SharedFile) or file.path != first.path:
+            if is_plugin:
+                _check_plugin(file, again)
+            elif isinstance(file, SharedFile) or file.path != first.path:
                 _check_hooks(file, again)
 
         if name == "claude-code" and not all(handler.line for handler in handlers):
@@ -151,7 +149,7 @@ class Doctor(ExitStack):
         if location not in self._advice:
             self._advice[location] = _model_advice(opener, None if remote.url else store)
         advice, warning = self._advice[location], access_warning(server)
-        calls = tool_called, bool(hooks), bool(capture), hook_called
+        calls = tool_called, bool(hooks), bool(launch.capture), hook_called
         last_captured = found.last_captured and found.last_captured.to_python()
         return Health(location, self._tools[key], *calls, advice, warning, last_captured, found.late)
 
@@ -219,6 +217,19 @@ def _check_hooks(file: File, advice: str) -> None:
     if parsed(file, lambda text: file.installed(text, None) != text):
         state = "is outdated" if parsed(file, file.is_installed) else "is missing"
         raise Problem(f"The hook in {shown(file.path)} {state}. {advice}")
+
+
+def _check_plugin(file: File, advice: str) -> None:
+    """Compare a plugin's file, or the settings that turn it on, with what the installer would write."""
+
+    def is_current(text: str | None) -> bool:
+        with suppress(SlotTaken):
+            return file.installed(text, None) == text
+        return False
+
+    if not parsed(file, is_current):
+        problem = "does not turn the plugin on" if isinstance(file, SharedFile) else "is missing or outdated"
+        raise Problem(f"{shown(file.path)} {problem}. {advice}")
 
 
 def _check_holder(store: str) -> None:

@@ -4,17 +4,19 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from contextlib import suppress
+from itertools import pairwise
 from typing import TYPE_CHECKING, Any, TypeVar
 
-from memoradb.server.hook import REMOTE
+from memoradb.server.hook import REMOTE, SPACES
 
 from .install import NAME
 from .install.clients import Client, clients
 from .install.files import File, read, shown
-from .install.launch import Launch
+from .install.launch import HookCommand, Launch
 
 if TYPE_CHECKING:
     from memoradb.server.client.assistant import Remote
+    from memoradb.server.hook.events import Scope
 
 T = TypeVar("T")
 
@@ -38,6 +40,38 @@ def installed_server() -> Remote | None:
 
                 return Remote(*(option_in(server, name) for name in REMOTE))
     return None
+
+
+def launch_in_force(client: Client) -> Launch | None:
+    """Return how a client starts MemoraDB now. Return None if it is not set up, or its files cannot be read."""
+    with suppress(Problem):
+        server = command_in(server_entry(client.files[0]) or {})
+        if "mcp" in server:
+            return launch_of(server, hooks_of(client))
+    return None
+
+
+def hooks_of(client: Client) -> list[HookCommand]:
+    """Return the distinct commands of a client's hooks, or raise ``Problem``."""
+    return sorted({hook for file in client.files for hook in parsed(file, file.hook_commands)})
+
+
+def launch_of(server: list[str], hooks: list[HookCommand]) -> Launch:
+    """Return the options with which the installer would write these commands."""
+    capturing = next((list(hook.words) for hook in hooks if "--capture" in hook.words), [])
+    names = ("--data",) if option_in(server, "--data") else REMOTE
+    where = [word for name in names if (value := option_in(server, name)) for word in (name, value)]
+    bound = [word for pair in pairwise(server) if pair[0] in SPACES for word in pair]
+    capture = capturing[capturing.index("--capture") :] if capturing else []
+    return Launch(server[: server.index("mcp")], [*where, *bound], capture)
+
+
+def scope_in(capture: list[str]) -> Scope:
+    """Return the folders that the options for capturing name."""
+    from memoradb.server.hook.events import Scope  # loads the readers of transcripts
+
+    only = tuple(folder for option, folder in pairwise(capture) if option == "--only")
+    return Scope(only, tuple(folder for option, folder in pairwise(capture) if option == "--except"))
 
 
 def server_entry(file: File) -> Any:

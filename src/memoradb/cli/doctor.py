@@ -48,6 +48,8 @@ def run() -> bool:
                         advice[health.advice] = None
                     if client.note and not (health.tool_called and (health.hook_called or not health.has_hook)):
                         click.echo(printable(f"  If you have not yet: {client.note}"))
+                    if client.lacks_permission and not health.tool_called:
+                        click.echo("  It may ask before each call of a tool. `memoradb install` offers to allow them.")
                 elif client.is_present:
                     absent.append(name)
             except Problem as problem:

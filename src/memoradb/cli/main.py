@@ -375,13 +375,14 @@ def mcp(
 @store_option()
 @server_options
 @space_options
-@click.option("--capture", is_flag=True, help="Also store what is said in each session.")
+@click.option("--capture", is_flag=True, help="Store what is said. The default is to ask, or with --yes not to.")
 @scope_options
 @click.option(
     "--import/--no-import",
     "imports",
     default=None,
-    help="Import the assistants' earlier sessions and memory files. The default is to ask, or with --yes not to.",
+    help="Import the assistants' earlier sessions and memory files, and this repository's commits. The default is to "
+    "ask, or with --yes not to.",
 )
 @click.option(
     "--follow/--no-follow",
@@ -400,9 +401,9 @@ def mcp(
 def install(clients: tuple[str, ...], only: tuple[str, ...], excepted: tuple[str, ...], **options: Any) -> None:
     """Add the MCP server and the hook to your assistants.
 
-    Names the files that it would change, and asks first. CLIENT is antigravity, claude-code, claude-desktop, cline,
-    codex, continue, copilot, cursor, devin, gemini, goose, lm-studio, opencode, vscode, windsurf or zed; the default is
-    all that are found.
+    Asks what to turn on and names the files, before it changes anything. CLIENT is antigravity, claude-code,
+    claude-desktop, cline, codex, continue, copilot, cursor, devin, gemini, goose, hermes, lm-studio, openclaw,
+    opencode, vscode, windsurf or zed; the default is all that are found.
     """
     from .install import Scope, run
 

@@ -75,7 +75,7 @@ def model(model: str, form: str, data: str | None, url: str | None, token: str |
     if chooses and url:
         raise click.UsageError("Choose a model with --data on the server's machine, or `serve --distilling-model`.")
     if chooses and (model != "none" or given):
-        _try(model, given.get("endpoint", ""), given.get("command"))
+        try_model(model, given.get("endpoint", ""), given.get("command"))
     with opened(data, url, token, creates=chooses) as database:
         if "command" in given:
             allow_command(directory(data), given["command"])
@@ -86,7 +86,7 @@ def model(model: str, form: str, data: str | None, url: str | None, token: str |
         say("The model works while an assistant or a server has the store open. `memoradb memory distil` starts now.")
 
 
-def _try(model: str, endpoint: str, command: list[str] | None) -> None:
+def try_model(model: str, endpoint: str, command: list[str] | None) -> None:
     """Raise an error unless the model answers a request for facts with the JSON that it asks for."""
     from memoradb.memory.distilling import answers, models, prompts
     from memoradb.memory.operations.distilling import new_settings

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import time
+from typing import TYPE_CHECKING, Final
 
 import click
 import msgspec
@@ -12,6 +13,13 @@ from memoradb.memory.embed.choice import SHORT_NAMES, Choice
 from memoradb.sharing.store import directory
 
 from .options import target_options
+
+if TYPE_CHECKING:
+    from memoradb.database import Database
+    from memoradb.memory.operations.embedding import Progress
+
+LOADING_SECONDS: Final = 15
+"""The longest wait for a model to load, when only its state is asked for. Until then, no error or count is known."""
 
 
 @click.command("reembed")
@@ -26,13 +34,8 @@ def command(model: str | None, data: str | None, url: str | None, token: str | N
 
     MODEL is `english` (downloads 90 MB once), `multilingual` (480 MB), a sentence-transformers model on the Hugging
     Face hub or in a folder, a model at --endpoint, or `none`. The previous model answers until all memories are
-    embedded. Without MODEL, finish an interrupted run and show the model in use.
+    embedded. Without MODEL, show the model in use and how many memories wait; the work goes on in the background.
     """
-    from rich.console import Console
-
-    from memoradb.memory.embed.models import Model, pinned
-    from memoradb.memory.operations.embedding import embedder, reembed
-
     from .target import opened
 
     if not model and any(settings.values()):
@@ -40,32 +43,54 @@ def command(model: str | None, data: str | None, url: str | None, token: str | N
     if model and url:
         raise click.UsageError("Choose a model with --data on the server's machine, or `serve --embedding-model`.")
     with opened(data, url, token, creates=bool(model)) as database:
-        if model == "none":
-            database.memory.run(reembed, {"model": model})
-        elif model:
-            choice = pinned(Choice(SHORT_NAMES.get(model, model), **settings))
-            Model(choice).embed_many(["Does the model work?"])
-            database.memory.run(reembed, msgspec.structs.asdict(choice))
-        with Console(stderr=True).status("Loading the model") as status:
-            while not (progress := database.memory.run(embedder, {})).ready and not progress.error:
-                if progress.waiting:
-                    status.update(f"Memories to embed: {progress.waiting:,}")
-                time.sleep(0.1)
-        click.echo(f"Recall uses {progress.active or 'words alone'}.")
-        if progress.skipped:
-            click.echo(f"Memories that the model fails on, and that are found by their words: {progress.skipped:,}")
-        if progress.error:
-            raise click.ClickException(f"{progress.error}\nThe process that holds the store keeps trying.")
+        if model:
+            choose(database, model, **settings)
+        progress = _awaited(database, until_ready=bool(model))
+    click.echo(f"Recall uses {progress.active or 'words alone'}.")
+    if progress.skipped:
+        click.echo(f"Memories that the model fails on, and that are found by their words: {progress.skipped:,}")
+    if progress.error:
+        raise click.ClickException(f"{progress.error}\nThe process that holds the store keeps trying.")
+    if not progress.ready:
+        if progress.waiting:
+            click.echo(f"Memories that {progress.wanted} has yet to embed: {progress.waiting:,}.")
+        click.echo("The model works in the background." if progress.waiting else f"{progress.wanted} is loading.")
+        if not url:
+            embed_in_background(directory(data))
 
 
-def has_model(data: str | None) -> bool:
-    """Return whether a store has chosen a model."""
+def choose(database: Database, model: str, **settings: str) -> None:
+    """Download and try a model, and make it the store's choice. The holder of the store embeds with it."""
+    from memoradb.memory.embed.models import Model, pinned
+    from memoradb.memory.operations.embedding import reembed
+
+    if model == "none":
+        database.memory.run(reembed, {"model": model})
+        return
+    choice = pinned(Choice(SHORT_NAMES.get(model, model), **settings))
+    Model(choice).embed_many(["Does the model work?"])
+    database.memory.run(reembed, msgspec.structs.asdict(choice))
+
+
+def embed_in_background(store: str) -> None:
+    """See that a process holds the store after this one has ended, since only a holder embeds."""
+    from memoradb.assistants.hook.command import start_background
+
+    start_background(os.path.abspath(os.path.expanduser(store)), b"")
+
+
+def _awaited(database: Database, until_ready: bool) -> Progress:
+    """Wait until the model has loaded or fails, and with ``until_ready`` until it has embedded all memories."""
+    from rich.console import Console
+
     from memoradb.memory.operations.embedding import embedder
 
-    from .target import opened
-
-    if not os.path.exists(directory(data, make=False)):
-        return False
-    with opened(data, None, None) as database:
-        progress = database.memory.run(embedder, {})
-    return bool(progress.wanted or progress.active)
+    deadline = time.monotonic() + LOADING_SECONDS
+    with Console(stderr=True).status("Loading the model") as status:
+        while not (progress := database.memory.run(embedder, {})).ready and not progress.error:
+            if not until_ready and (progress.waiting or time.monotonic() > deadline):
+                break
+            if progress.waiting:
+                status.update(f"Memories to embed: {progress.waiting:,}")
+            time.sleep(0.1)
+    return progress

@@ -54,6 +54,7 @@ _ADDITIONS: Final = {
         notices=r"(?:System: Potential loop detected|\[System(?: Note)?: ).*",
         stand_ins=rf"\[The previous response was interrupted.*|{re.escape(ACKNOWLEDGEMENT)}",
     ),
+    "hermes": _Additions(notices=r"\[(?:IMPORTANT: |ASYNC DELEGATION |Continuing toward ).*"),
     "letta": _Additions(blocks="system-reminder"),
 }
 _COMMAND: Final = re.compile(

@@ -1,6 +1,7 @@
 """``memoradb install``: add the MCP server and the hook to assistants' configuration files, or remove them.
 
 - ``clients`` declares each client's files and entries. ``launch`` and ``scripts`` supply the commands in them.
+- ``hermes`` and ``openclaw`` have the plugins of the assistants that also talk to other people.
 - ``entries`` merges entries into a text, and checks that nothing else changes.
 - ``json_text``, ``toml_text`` and ``yaml_text`` each have ``load``, ``insert`` and ``delete``. They splice the text
   instead of serialising it again, so comments and layout stay.

@@ -1,8 +1,8 @@
 """Where each client keeps its settings for all projects, and what MemoraDB adds to them.
 
-``make test-assistants`` runs Claude Code, Codex, Copilot CLI, Gemini CLI, OpenCode and Cline's command line against a
-scripted model. The other entries follow the clients' documentation. Cursor does not document ``additional_context``
-for a prompt's hook, and version 4.1 of Cline's extensions ignores the reply to it.
+``make test-assistants`` runs Claude Code, Codex, Copilot CLI, Gemini CLI, OpenCode, Cline's command line, Hermes and
+OpenClaw against a scripted model. The other entries follow the clients' documentation. Cursor does not document
+``additional_context`` for a prompt's hook, and version 4.1 of Cline's extensions ignores the reply to it.
 
 Gemini CLI has no event for a subagent, and does not tell a subagent's calls from its parent's, so a rule goes to the
 one that meets it first. VS Code shares Copilot CLI's hooks, and ignores their matchers.
@@ -16,13 +16,14 @@ import re
 import shutil
 import sys
 from contextlib import suppress
+from functools import partial
 from pathlib import Path
 from typing import Any, Final, NamedTuple
 
 from memoradb.sharing.store import OFF_VARIABLE
 
-from . import NAME, scripts
-from .entries import Default, Entry, Hook
+from . import NAME, hermes, openclaw, scripts
+from .entries import AllowlistItem, Default, Entry, Hook, Item, Slot
 from .files import File, OwnFile, SharedFile, read
 from .launch import Launch, Shell, shell_line
 
@@ -54,7 +55,9 @@ class Client(NamedTuple):
     files: list[File]
     """The server's file, then those of the hooks and the skill."""
     note: str = ""
-    """What the user still has to do."""
+    """What the user still has to do or know."""
+    permission: SharedFile | None = None
+    """The entry, in one of ``files``, that lets the client call MemoraDB's tools without asking."""
 
     @property
     def is_present(self) -> bool:
@@ -68,6 +71,30 @@ class Client(NamedTuple):
             return self.files[0].is_installed(read(self.files[0].path))
         return False
 
+    @property
+    def has_hook(self) -> bool:
+        """Whether the client can run the hook. Any other has only the server's file."""
+        return len(self.files) > 1
+
+    @property
+    def lacks_permission(self) -> bool:
+        """Whether the client has a ``permission`` that is not given yet."""
+        if self.permission is None:
+            return False
+        with suppress(ValueError, OSError, RecursionError):
+            text = read(self.permission.path)
+            return self.permission.installed(text, None) != text
+        return True
+
+    def with_permission(self) -> Client:
+        """Return the client with its ``permission`` among the entries of its files."""
+        files: list[File] = []
+        for file in self.files:
+            if isinstance(file, SharedFile) and self.permission and file.path == self.permission.path:
+                file = file._replace(entries=[*file.entries, *self.permission.entries])
+            files.append(file)
+        return self._replace(files=files)
+
 
 def clients(launch: Launch) -> dict[str, Client]:
     """Return all clients by name."""
@@ -75,7 +102,7 @@ def clients(launch: Launch) -> dict[str, Client]:
     xdg = _folder("XDG_CONFIG_HOME", home / ".config")
     roaming = _folder("APPDATA", home / "AppData/Roaming")
     apps = {"win32": roaming, "darwin": home / "Library/Application Support"}.get(sys.platform, xdg)
-    packages = _folder("LOCALAPPDATA", home / "AppData/Local") / "Packages"
+    local = _folder("LOCALAPPDATA", home / "AppData/Local")
 
     antigravity = home / ".gemini/config"
     claude = _folder("CLAUDE_CONFIG_DIR", home / ".claude")
@@ -85,9 +112,13 @@ def clients(launch: Launch) -> dict[str, Client]:
     codex = _folder("CODEX_HOME", home / ".codex")
     copilot = _folder("COPILOT_HOME", home / ".copilot")
     devin = (roaming if windows else home / ".config") / "devin"
-    desktop = _existing(*packages.glob("Claude_*/LocalCache/Roaming/Claude"), apps / "Claude")
+    desktop = _existing(*local.glob("Packages/Claude_*/LocalCache/Roaming/Claude"), apps / "Claude")
     gemini = _folder("GEMINI_CLI_HOME", home) / ".gemini"
     goose, goose_plugin = roaming / "Block/goose/config" if windows else xdg / "goose", home / ".agents/plugins" / NAME
+    hermes_home = _folder("HERMES_HOME", local / "hermes" if windows else home / ".hermes")
+    hermes_plugin = hermes_home / "plugins" / NAME
+    claw = _folder("OPENCLAW_STATE_DIR", _folder("OPENCLAW_HOME", home) / ".openclaw")
+    claw_plugin = claw / "extensions" / NAME
     lm_studio = _existing(home / ".lmstudio", home / ".cache/lm-studio")
     opencode = _existing(xdg / "opencode/opencode.json", xdg / "opencode/opencode.jsonc")
     windsurf = home / ".codeium/windsurf"
@@ -149,7 +180,7 @@ def clients(launch: Launch) -> dict[str, Client]:
                 file(claude_servers, Entry(server.keys, {"type": "stdio", **stdio})),
                 file(claude / "settings.json", *grouped("claude-code"), *acting("claude-code")),
             ],
-            f"To allow its tools, add mcp__{NAME} in /permissions.",
+            permission=file(claude / "settings.json", Item(("permissions", "allow"), f"mcp__{NAME}")),
         ),
         "claude-desktop": Client([desktop], [file(desktop / "claude_desktop_config.json", server)]),
         "cline": Client(
@@ -172,7 +203,8 @@ def clients(launch: Launch) -> dict[str, Client]:
                 file(codex / "hooks.json", *grouped("codex"), *acting("codex")),
                 OwnFile(home / ".agents" / SKILL_PATH, scripts.skill(launch)),
             ],
-            'Approve the hooks with /hooks. To allow its tools, set default_tools_approval_mode = "approve" for it.',
+            "Approve the hooks with /hooks.",
+            file(codex / "config.toml", Entry(("mcp_servers", NAME, "default_tools_approval_mode"), "approve")),
         ),
         "continue": Client(
             [home / ".continue"], [OwnFile(home / f".continue/mcpServers/{NAME}.yaml", scripts.continue_block(launch))]
@@ -218,7 +250,7 @@ def clients(launch: Launch) -> dict[str, Client]:
                     *acting("gemini"),
                 )
             ],
-            f'To allow its tools, add "trust": true to {NAME} in settings.json.',
+            permission=file(gemini / "settings.json", Entry((*server.keys, "trust"), True)),
         ),
         "goose": Client(
             [goose],
@@ -233,7 +265,32 @@ def clients(launch: Launch) -> dict[str, Client]:
             ],
             f"For reminders, set GOOSE_MOIM_MESSAGE_FILE to {goose / 'memoradb.txt'} in its environment.",
         ),
+        "hermes": Client(
+            [hermes_home],  # a program of this name may be the JavaScript engine
+            [
+                OwnFile(hermes_plugin / "__init__.py", hermes.provider(launch)),
+                OwnFile(hermes_plugin / "tools.json", partial(scripts.tools_file, launch)),
+                OwnFile(hermes_plugin / "plugin.yaml", hermes.MANIFEST),
+                file(hermes_home / "config.yaml", Slot(("memory", "provider"), NAME)),
+            ],
+            "A direct chat has the memory only if you alone are in its list, such as TELEGRAM_ALLOWED_USERS.",
+        ),
         "lm-studio": Client([lm_studio], [file(lm_studio / "mcp.json", server)]),
+        "openclaw": Client(
+            [claw, "openclaw"],
+            [
+                OwnFile(claw_plugin / "index.js", openclaw.plugin(launch, str(claw))),
+                OwnFile(claw_plugin / "tools.json", partial(scripts.tools_file, launch)),
+                OwnFile(claw_plugin / "openclaw.plugin.json", partial(openclaw.manifest, launch)),
+                OwnFile(claw_plugin / "package.json", openclaw.PACKAGE),
+                file(
+                    _folder("OPENCLAW_CONFIG_PATH", claw / "openclaw.json"),
+                    Entry(("plugins", "entries", NAME), openclaw.SETTINGS),
+                    AllowlistItem(("plugins", "allow"), NAME),
+                ),
+            ],
+            "A direct chat has the memory only if you are in commands.ownerAllowFrom.",
+        ),
         "opencode": Client(
             [opencode.parent, "opencode"],
             [

@@ -16,7 +16,7 @@ class Document:
     """A text and its parsed value. Each edit is made in both, and refused unless they still agree."""
 
     def __init__(self, text: str, suffix: str) -> None:
-        self._format = _FORMATS[suffix]
+        self._format = _FORMATS.get(suffix, json_text)  # a variable may give OpenClaw's file any name
         self.text = text
         self._value: Any = self._format.load(text)
 
@@ -105,6 +105,11 @@ class Entry(NamedTuple):
             raise ValueError(f"{NAME} is already set up as a remote server")
         document.set(self.keys, self.value)
 
+    def remove(self, document: Document, original: Document) -> None:
+        """Remove the entry, with the containers that were created for it."""
+        while place := next(self.places(document), None):
+            document.prune(place, original)
+
 
 class Default(Entry):
     """A value that the client requires, and that other programs may rely on too."""
@@ -134,15 +139,66 @@ class Hook(Entry):
     def add(self, document: Document, original: Document) -> None:
         """Replace MemoraDB's handlers, unless they are up to date."""
         if [document.get(place) for place in self.places(document)] != [self.value]:
-            remove(self, document, original)
+            self.remove(document, original)
             if self.value:
                 document.set((*self.keys, len(_items(document, self.keys))), self.value)
 
 
-def remove(entry: Entry, document: Document, original: Document) -> None:
-    """Remove an entry, with the containers that were created for it."""
-    while place := next(entry.places(document), None):
-        document.prune(place, original)
+class SlotTaken(ValueError):
+    """Another program has a ``Slot``."""
+
+
+class Slot(Entry):
+    """A setting that names one program. MemoraDB takes it only if it is free."""
+
+    def places(self, document: Document) -> Iterator[Keys]:
+        """Yield the setting's keys if it names MemoraDB."""
+        if document.get(self.keys) == self.value:
+            yield self.keys
+
+    def add(self, document: Document, original: Document) -> None:
+        """Take the slot."""
+        if (taken := document.get(self.keys)) and taken != self.value:
+            raise SlotTaken(f"{'.'.join(self.keys)} is {taken}, and there can be only one")
+        document.set(self.keys, self.value)
+
+    def remove(self, document: Document, original: Document) -> None:
+        """Free the slot, in the form that it had."""
+        if any(self.places(document)) and original.has(self.keys) and not original.get(self.keys):
+            document.set(self.keys, original.get(self.keys))
+        else:
+            super().remove(document, original)
+
+
+class Item(Entry):
+    """A name in a list. The user may have put it there, so it is no sign of an installation."""
+
+    def places(self, document: Document) -> Iterator[Keys]:
+        """Yield nothing."""
+        yield from ()
+
+    def add(self, document: Document, original: Document) -> None:
+        """Append the name if it is missing."""
+        if not self._found(document):
+            document.set((*self.keys, len(_items(document, self.keys))), self.value)
+
+    def remove(self, document: Document, original: Document) -> None:
+        """Remove the name, unless it was there before MemoraDB."""
+        if not self._found(original):
+            for place in reversed(self._found(document)):
+                document.prune(place, original)
+
+    def _found(self, document: Document) -> list[Keys]:
+        return [item for item in _items(document, self.keys) if document.get(item) == self.value]
+
+
+class AllowlistItem(Item):
+    """A name in a list that allows everything while it is empty, and so must not be begun."""
+
+    def add(self, document: Document, original: Document) -> None:
+        """Append the name if there are others."""
+        if _items(document, self.keys):
+            super().add(document, original)
 
 
 def _items(document: Document, keys: Keys) -> list[Keys]:

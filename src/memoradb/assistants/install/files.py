@@ -12,6 +12,7 @@ import os
 import re
 import sys
 import tempfile
+from collections.abc import Callable
 from contextlib import suppress
 from hashlib import blake2b
 from pathlib import Path
@@ -20,13 +21,14 @@ from typing import Any, Final, NamedTuple
 from memoradb.sharing.store import own_store
 
 from . import NAME
-from .entries import Document, Entry, Hook, remove
+from .entries import Document, Entry, Hook
 from .launch import HookCommand, hook_of
-from .scripts import MARK, hook_commands
+from .scripts import MARK, hook_commands, server_command
 
 BOM: Final = "\ufeff"
 _CLOSING: Final = re.compile(r"\r?\n[ \t]*(?=[\]}])")
 """A line break before a closing bracket. Whether a removal leaves one depends on the order of earlier changes."""
+_PLUGIN_FOLDERS: Final = ("plugins", "extensions")
 
 
 class SharedFile(NamedTuple):
@@ -75,7 +77,7 @@ class SharedFile(NamedTuple):
         document, first = self._parse(text), self._parse(original)
         for entry in self.entries:
             if removes:
-                remove(entry, document, first)
+                entry.remove(document, first)
             else:
                 entry.add(document, first)
         return (BOM if text and text.startswith(BOM) else "") + document.text
@@ -88,7 +90,8 @@ class OwnFile(NamedTuple):
     """A file that belongs to MemoraDB as a whole."""
 
     path: Path
-    text: str | None
+    text: str | Callable[[], str] | None
+    """A function if the text is slow to make, since the memory commands list all clients' files too."""
 
     def is_installed(self, text: str | None) -> bool:
         """Return whether MemoraDB wrote the text."""
@@ -98,6 +101,8 @@ class OwnFile(NamedTuple):
         """Return the file's text, unless that would replace the user's own."""
         if self.text and text is not None and not self.is_installed(text):
             raise ValueError("it was not written by MemoraDB")
+        if callable(self.text):
+            return self.text()
         return self.text or self.removed(text, original)
 
     def removed(self, text: str | None, original: str | None) -> str | None:
@@ -105,7 +110,9 @@ class OwnFile(NamedTuple):
         return None if self.is_installed(text) else text
 
     def server(self, text: str | None) -> dict[str, Any]:
-        """Return the server's entry, if this is Continue's block."""
+        """Return the server's entry, if this is Continue's block or a plugin that passes the tools on."""
+        if self.path.suffix != ".yaml":
+            return {"command": command} if (command := server_command(text or "")) else {}
         return Document(text or "", self.path.suffix).get(("mcpServers", 0), {})
 
     def hook_commands(self, text: str | None) -> list[HookCommand]:
@@ -140,11 +147,21 @@ def apply(file: File, removes: bool) -> bool:
         _write(_backup(file, "original"), before)
     _write(file.path, after)
     if after is None:
-        for folder in file.path.parents[:2]:
-            if ("plugins", NAME) in (folder.parts[-2:], folder.parts[-3:-1]) or folder.name.startswith(f"{NAME}-"):
-                with suppress(OSError):  # not empty
-                    folder.rmdir()
+        _remove_own_folders(file.path)
     return True
+
+
+def _remove_own_folders(deleted: Path) -> None:
+    """Remove the folders of a plugin or skill once its last file is gone."""
+    cache = deleted.with_name("__pycache__")
+    if deleted.suffix == ".py":
+        for compiled in cache.glob(f"{deleted.stem}.*.pyc"):
+            compiled.unlink()
+    for folder in (cache, *deleted.parents[:2]):
+        is_of_plugin = any((kind, NAME) in (folder.parts[-2:], folder.parts[-3:-1]) for kind in _PLUGIN_FOLDERS)
+        if is_of_plugin or folder.name.startswith(f"{NAME}-"):
+            with suppress(OSError):  # not empty
+                folder.rmdir()
 
 
 def backups() -> Path:

@@ -33,10 +33,14 @@ class Launch(NamedTuple):
     """The hook's options for capturing; empty if that is off."""
 
     @property
+    def is_in_team(self) -> bool:
+        """Whether the assistant may have several spaces, and so gets the tools to share memories."""
+        return "--url" in self.options or self.options.count("--space") > 1
+
+    @property
     def server(self) -> list[str]:
         """The MCP server's command."""
-        is_in_team = "--url" in self.options or self.options.count("--space") > 1
-        return [*self.program, "mcp", "--tools", "team" if is_in_team else "core", *self.options]
+        return [*self.program, "mcp", "--tools", "team" if self.is_in_team else "core", *self.options]
 
     def hook(self, client: str, captures: bool = True) -> list[str]:
         """Return the hook's command; ``captures`` says whether its event has something to capture."""

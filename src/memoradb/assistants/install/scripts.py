@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 import re
 import sys
-from typing import Final
+from typing import Any, Final
 
 import yaml
 
@@ -13,6 +13,7 @@ from . import NAME
 from .launch import HookCommand, Launch, is_hook_line, shell_line, shell_words
 
 MARK: Final = "Written by `memoradb install`, which may replace or remove this file."
+PURPOSE: Final = "Long-term memory for the owner's own sessions, shared with other assistants."
 
 _ASK: Final = """
 // Resolves to the reminder, or to nothing after any failure.
@@ -166,8 +167,37 @@ _PLUGINS: Final = {"opencode": _OPENCODE, "cline": _CLINE}
 
 def plugin(launch: Launch, client: str) -> str:
     """Return a plugin that passes a client's messages to the hook as Claude Code's events."""
-    head = f'// {MARK}\nimport {{ execFile }} from "node:child_process";\n\n'
-    return f"{head}const [program, ...args] = {json.dumps(launch.hook(client))};\n{_ASK}{_PLUGINS[client]}"
+    return plugin_head(launch, client) + _PLUGINS[client]
+
+
+def plugin_head(launch: Launch, client: str, imports: str = "") -> str:
+    """Return the start of a plugin in JavaScript, with the functions that ask the hook."""
+    head = f'// {MARK}\nimport {{ execFile }} from "node:child_process";\n{imports}\n'
+    return f"{head}const [program, ...args] = {json.dumps(launch.hook(client))};\n{_ASK}"
+
+
+def json_file(fields: dict[str, Any]) -> str:
+    """Return a JSON file that is marked as MemoraDB's."""
+    return json.dumps({"//": MARK, **fields}, indent=2) + "\n"
+
+
+def tool_schemas(launch: Launch) -> list[dict[str, Any]]:
+    """Return the server's tools, for a plugin that passes them on. To ask the server would delay each start."""
+    from memoradb.server.mcp.core_tools import TEAM_TOOLS, TOOLS  # loads all memory operations
+
+    tools = TEAM_TOOLS if launch.is_in_team else TOOLS
+    return [{"name": tool.name, "description": tool.description, "parameters": tool.input_schema} for tool in tools]
+
+
+def tools_file(launch: Launch) -> str:
+    """Return the file from which a plugin reads ``tool_schemas``."""
+    return json_file({"tools": tool_schemas(launch)})
+
+
+def server_command(text: str) -> list[str]:
+    """Return the server's command in a plugin that passes the tools on, or an empty list."""
+    listed = re.search(r"(?m)^(?:const )?SERVER = (\[.*\])", text)
+    return json.loads(listed[1]) if listed else []
 
 
 def cline_hook(launch: Launch) -> str:
@@ -177,8 +207,8 @@ def cline_hook(launch: Launch) -> str:
 
 
 def hook_commands(text: str, path: str) -> list[HookCommand]:
-    """Return the command in the text of ``plugin`` or ``cline_hook``."""
-    if listed := re.search(r"\.\.\.args\] = (.*);", text):
+    """Return the command in the text of a plugin, or of ``cline_hook``."""
+    if listed := re.search(r"(?m)(?:\.\.\.args\]|^HOOK) = (\[.*\])", text):
         return [HookCommand(tuple(json.loads(listed[1])))]
     lines = filter(is_hook_line, (line.removeprefix("exec ") for line in text.splitlines()))
     return [HookCommand(tuple(shell_words(line)), script=path) for line in lines]

@@ -1,0 +1,153 @@
+"""The memory provider for Hermes Agent. It runs in Hermes's own Python, so it only starts MemoraDB's commands.
+
+Hermes offers an MCP server's tools in every chat, also to strangers. So the provider passes them on itself.
+
+Hermes has no notion of an owner, and calls every agent "primary". Any allowed user can move the home channel. What is
+left is the list of allowed users: if it names one person, that is the owner.
+"""
+
+from __future__ import annotations
+
+import json
+from typing import Final
+
+from . import NAME
+from .launch import Launch
+from .scripts import MARK, PURPOSE
+
+MANIFEST: Final = f"# {MARK}\nname: {NAME}\ndescription: {PURPOSE}\nkind: exclusive\n"
+
+_PROVIDER: Final = '''
+LOCAL_PLATFORMS = ("cli", "tui", "desktop", "acp")
+# Mail and text messages are left out, since their senders can be forged.
+CHAT_PLATFORMS = ("telegram", "discord", "signal", "whatsapp", "slack")
+HELLO = {"protocolVersion": "2025-11-25", "capabilities": {}, "clientInfo": {"name": "hermes", "version": "1"}}
+
+
+def is_owner(platform="", chat_type="", chat_id="", user_id="", **_):
+    """Return whether the owner writes in a session, and nobody else reads it."""
+    if platform in LOCAL_PLATFORMS:
+        return not os.environ.get("HERMES_KANBAN_TASK")  # a model writes the prompts of such a worker
+    if platform not in CHAT_PLATFORMS or chat_type != "dm":
+        return False
+    if platform == "slack" and not chat_id.startswith("D"):  # its adapter also calls a small group a "dm"
+        return False
+    allowed = (get_secret(f"{platform.upper()}_ALLOWED_USERS") or "").strip(", ")
+    sender = str(user_id)
+    if platform == "whatsapp":  # the list has bare telephone numbers
+        allowed, sender = allowed.lstrip("+"), sender.removesuffix("@s.whatsapp.net")
+    return bool(sender) and allowed == sender
+
+
+def run(command, messages, folder, timeout):
+    """Give a command lines of JSON, and return those that it prints."""
+    lines = "".join(json.dumps(message) + "\\n" for message in messages)
+    hidden = getattr(subprocess, "CREATE_NO_WINDOW", 0)
+    done = subprocess.run(
+        command, input=lines.encode(), capture_output=True, cwd=folder, timeout=timeout, creationflags=hidden
+    )
+    return [json.loads(line) for line in done.stdout.splitlines()]
+
+
+def calls_since(prompt, messages):
+    """Return the tool calls after a prompt. One that removes a memory keeps its turn off the record."""
+    asked = [index for index, message in enumerate(messages) if message.get("role") == "user"]
+    same = [index for index in asked if prompt in str(messages[index].get("content"))]
+    calls = []
+    for message in messages[(same or asked or [0])[-1] :]:
+        for call in message.get("tool_calls") or ():
+            function = call["function"]
+            calls.append({"type": "tool_use", "name": function["name"], "input": function["arguments"]})
+    return calls
+
+
+class MemoraDB(MemoryProvider):
+    name = "memoradb"
+
+    def __init__(self):
+        self.serves = self.is_initialized = False
+        self.session = self.folder = ""
+        self.turns = {}
+
+    def is_available(self):
+        return os.environ.get("MEMORADB_OFF", "").strip().lower() not in ("1", "true", "yes", "on")
+
+    def initialize(self, session_id, **context):
+        self.is_initialized = True
+        self.session, self.folder = session_id, str(resolve_agent_cwd())
+        self.serves = is_owner(**context)
+
+    def on_session_switch(self, new_session_id, **_):
+        self.session = new_session_id
+
+    def ask(self, name, **fields):
+        """Return the hook's text, or nothing after any failure."""
+        if not self.serves:
+            return ""
+        event = {"hook_event_name": name, "session_id": self.session, "cwd": self.folder, **fields}
+        try:
+            return run(HOOK, [event], None, 5)[0]["hookSpecificOutput"]["additionalContext"]
+        except (OSError, ValueError, LookupError, subprocess.SubprocessError):
+            return ""
+
+    def prefetch(self, query, **_):
+        turn = self.turns[query] = uuid.uuid4().hex
+        return self.ask("UserPromptSubmit", prompt=query, turn_id=turn, transcript=[])
+
+    def sync_turn(self, user_content, assistant_content, *, session_id="", messages=None):
+        turn = self.turns.pop(user_content, None) or uuid.uuid4().hex
+        if "--capture" in HOOK:
+            transcript = [
+                {"type": "user", "content": user_content, "id": turn},
+                {"type": "assistant", "content": calls_since(user_content, messages or [])},
+                {"type": "assistant", "content": assistant_content},
+            ]
+            self.ask("Stop", session_id=session_id or self.session, transcript=transcript)
+
+    def on_pre_compress(self, messages):
+        self.ask("PreCompact")
+        return ""
+
+    def get_tool_schemas(self):
+        # Hermes asks once for the names to route, before it says whose session this is, and again for the model.
+        if self.is_initialized and not self.serves:
+            return []
+        return json.loads(Path(__file__).with_name("tools.json").read_bytes())["tools"]
+
+    def handle_tool_call(self, tool_name, args, **_):
+        if not self.serves:
+            return json.dumps({"error": "Only the owner's own sessions have this tool."})
+        requests = [
+            {"id": 0, "method": "initialize", "params": HELLO},
+            {"method": "notifications/initialized"},
+            {"id": 1, "method": "tools/call", "params": {"name": tool_name, "arguments": args}},
+        ]
+        replies = run(SERVER, [{"jsonrpc": "2.0", **request} for request in requests], self.folder, 60)
+        reply = next((reply for reply in replies if reply.get("id") == 1), {})
+        if "result" not in reply:
+            return json.dumps({"error": reply.get("error") or "MemoraDB gives no answer. Run `memoradb doctor`."})
+        text = "\\n".join(part.get("text", "") for part in reply["result"]["content"])
+        return json.dumps({"error": text}) if reply["result"].get("isError") else text
+
+
+def register(context):
+    context.register_memory_provider(MemoraDB())
+'''
+_IMPORTS: Final = """\
+import json
+import os
+import subprocess
+import uuid
+from pathlib import Path
+
+from agent.memory_provider import MemoryProvider
+from agent.runtime_cwd import resolve_agent_cwd
+from agent.secret_scope import get_secret
+"""
+
+
+def provider(launch: Launch) -> str:
+    """Return the provider's module."""
+    # JSON's escapes for characters outside the basic plane mean something else in Python.
+    hook, server = (json.dumps(words, ensure_ascii=False) for words in (launch.hook("hermes"), launch.server))
+    return f"# {MARK}\n{_IMPORTS}\nHOOK = {hook}\nSERVER = {server}\n{_PROVIDER}"
