@@ -31,7 +31,7 @@ def checked(value: int) -> int:
 
 
 def add(a: Value, b: Value) -> Value:
-    """Return ``a + b`` for numbers, strings, lists, durations, or a temporal value and a duration."""
+    """Return ``a + b`` for numbers, strings, lists, maps, durations, or a temporal value and a duration."""
     if a is None or b is None:
         return None
     ta, tb = type(a), type(b)
@@ -55,6 +55,8 @@ def add(a: Value, b: Value) -> Value:
             return b.plus(a)
     if tb is Duration and isinstance(a, _TEMPORALS):
         return a.plus(b)
+    if ta is dict and tb is dict:
+        return a | b
     _wrong("+", a, b)
 
 

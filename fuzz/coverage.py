@@ -18,6 +18,7 @@ CLAUSES: Final = (
     *("MATCH", "OPTIONAL MATCH", "WHERE", "UNWIND", "WITH", "RETURN", "DISTINCT", "*", "ORDER BY", "SKIP", "LIMIT"),
     *("UNION", "UNION ALL", "CALL procedure", "CALL { }", "CREATE", "MERGE", "ON CREATE", "ON MATCH", "SET", "REMOVE"),
     *("DELETE", "DETACH DELETE", "FOREACH", "LOAD CSV", "IN TRANSACTIONS", "LET", "FILTER", "FINISH"),
+    *("WHEN", "GROUP BY", "NULLS FIRST or LAST"),
 )
 OPERATORS: Final = (
     *("OR", "XOR", "AND", "NOT", "=", "<>", "<", "<=", ">", ">=", "+", "-", "*", "/", "%", "^", "||", "IN", "=~"),
@@ -122,6 +123,7 @@ _PLAIN_FORMS: Final[dict[type, tuple[str, str]]] = {
     a.Foreach: ("clause", "FOREACH"),
     a.Let: ("clause", "LET"),
     a.Filter: ("clause", "FILTER"),
+    a.When: ("clause", "WHEN"),
     a.Finish: ("clause", "FINISH"),
     e.IsTyped: ("operator", "IS TYPED"),
     e.IsNormalized: ("operator", "IS NORMALIZED"),
@@ -189,7 +191,9 @@ def _of_clause(node: e.Syntax) -> Iterator[tuple[str, str]]:
             given = {
                 "DISTINCT": node.distinct,
                 "*": node.star,
+                "GROUP BY": node.group_by is not None,
                 "ORDER BY": bool(node.order_by),
+                "NULLS FIRST or LAST": any(item.nulls_first is not None for item in node.order_by),
                 "SKIP": node.skip is not None,
                 "LIMIT": node.limit is not None,
             }

@@ -16,7 +16,7 @@ from typing import Final
 from memoradb.core.errors import MemoraDBError, UnsupportedFeature
 from memoradb.core.extras import extra_hint
 from memoradb.memql.syntax import ast_expr as e
-from memoradb.memql.syntax.ast import Projection
+from memoradb.memql.syntax.ast import Projection, When
 from memoradb.memql.syntax.walk import walk
 
 from .agreement import Comparison, Finding, Verdict
@@ -87,7 +87,7 @@ def _is_left_open(prepared: Prepared, expected: Outcome, found: Outcome) -> bool
 def _is_computed_ahead(part: object) -> bool:
     """Return whether SQL may evaluate what MemQL skips: a subquery, or the later operand of a condition."""
     match part:
-        case e.Binary(operator="AND" | "OR") | e.Comparison(operands=(_, _, _, *_)):
+        case e.Binary(operator="AND" | "OR") | e.Comparison(operands=(_, _, _, *_)) | When():
             return True
         case _:
             return isinstance(part, (e.SubqueryExpression, e.PatternComprehension, e.PatternExpression))

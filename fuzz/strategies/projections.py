@@ -22,6 +22,7 @@ _AGGREGATES: tuple[tuple[str, Kind, Kind], ...] = (
     ("max(DISTINCT {})", "int", "int"),
     ("collect({})", "int", "list of int"),
     ("collect(DISTINCT {})", "str", "list of str"),
+    ("collect_list({})", "str", "list of str"),
     ("size(collect({}))", "any", "int"),
     ("percentileCont({}, 0.5)", "num", "float"),
     ("percentileDisc({}, 0.25)", "int", "int"),
@@ -38,6 +39,8 @@ class Projections:
         self.expressions = expressions
         self.cutting = True
         """Whether SKIP and LIMIT are allowed. False after a write, since new elements sort by arbitrary ids."""
+        self._aggregated: set[str] = set()
+        """The names of the items that aggregate."""
 
     def plain_items(self, env: Env) -> str:
         """Generate one to three aliased items without aggregates."""
@@ -57,6 +60,7 @@ class Projections:
         visible = named if grouped or distinct else {**env, **named}
         shown = [name for name, _ in items]
         text = ", ".join(written for _, written in items)
+        text += self._group_by(items, env) if grouped else ""
         return f"RETURN {'DISTINCT ' if distinct else ''}{text}{self._page(shown, list(named), visible)}"
 
     def passing(self, env: Env) -> tuple[str, dict[str, Kind], float]:
@@ -68,6 +72,7 @@ class Projections:
         items, named, grouped = self._items(env, aliased=True)
         distinct = draw.chance(15)
         text = f"WITH {'DISTINCT ' if distinct else ''}{', '.join(written for _, written in items)}"
+        text += self._group_by(items, env) if grouped else ""
         visible = named if grouped or distinct else {**env, **named}
         page = self._page([name for name, _ in items], list(named), visible)
         text += page
@@ -121,12 +126,25 @@ class Projections:
             for _ in range(draw.integer(1, 2)):
                 name = self.expressions.name("g")
                 text, kind = self._aggregate(env, named, items)
+                self._aggregated.add(name)
                 items.append((name, f"{text} AS {name}"))
                 named[name] = kind
         if not items:
             items.append(("one", "1 AS one"))
             named["one"] = "int"
         return items, named, aggregating
+
+    def _group_by(self, items: list[tuple[str, str]], env: Env) -> str:
+        """Sometimes spell out the keys of aggregating items, perhaps with one more that is not projected."""
+        draw = self.draw
+        if not draw.chance(25):
+            return ""
+        if draw.chance(15):
+            return " GROUP BY ALL"
+        keys = [name for name, _ in items if name not in self._aggregated]
+        if draw.chance(40) and (lookup := self.expressions.about(env)):
+            keys.append(lookup[0])
+        return f" GROUP BY {', '.join(keys) or '()'}"
 
     def _aggregate(self, env: Env, named: dict[str, Kind], items: list[tuple[str, str]]) -> tuple[str, Kind]:
         draw = self.draw
@@ -137,6 +155,10 @@ class Projections:
             other = draw.choice(keys) if keys and draw.chance(60) else str(draw.integer(1, 3))
             return f"{call} {draw.choice('+-*')} {other}", "int"
         return call, kind
+
+    def _direction(self) -> str:
+        nulls = self.draw.choice((" NULLS FIRST", " NULLS LAST")) if self.draw.chance(15) else ""
+        return self.draw.choice(("", " DESC", " ASC", " DESC")) + nulls
 
     def _page(self, shown: list[str], names: list[str], visible: Env) -> str:
         """Generate ORDER BY, SKIP and LIMIT. For determinism, a limited result is nearly always totally ordered."""
@@ -154,7 +176,7 @@ class Projections:
         if cut or draw.chance(60):
             keys.extend(names if draw.chance(70) else reversed(names))
         keys = keys or names[:1]
-        text = " ORDER BY " + ", ".join(f"{key}{draw.choice(('', ' DESC', ' ASC', ' DESC'))}" for key in keys)
+        text = " ORDER BY " + ", ".join(key + self._direction() for key in keys)
         if not cut:
             return text
         if draw.chance(15):

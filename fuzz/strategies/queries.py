@@ -95,7 +95,7 @@ class _Queries:
         return Query("\n".join(clauses))
 
     def union(self) -> Query:
-        """Generate a UNION of two or three branches."""
+        """Generate a UNION or a conditional query of two or three branches."""
         draw = self.draw
         kinds = [draw.choice((*SCALARS, "any", "node")) for _ in range(draw.integer(1, 2))]
         parts = []
@@ -104,6 +104,8 @@ class _Queries:
             clauses = self._clauses(state, draw.integer(0, 2))
             items = [f"{self.expressions.expression(k, state.env, 1)} AS c{i}" for i, k in enumerate(kinds)]
             parts.append("\n".join([*clauses, f"RETURN {', '.join(items)}"]))
+        if draw.chance(20):
+            return Query(self._conditional(parts, {}))
         word = draw.choice(("UNION", "UNION ALL", "UNION ALL"))
         return Query(f"\n{word}\n".join(parts))
 
@@ -219,6 +221,15 @@ class _Queries:
         return Query(f"{source}\n{call}\n{self.projections.returning(inner)}", writes=True)
 
     # --- clauses
+
+    def _conditional(self, queries: list[str], env: dict[str, Kind]) -> str:
+        """Join queries by WHEN, with conditions on ``env``, and perhaps ELSE."""
+        heads = [f"WHEN {self.expressions.where(env, 1)} THEN" for _ in queries]
+        if len(queries) > 1 and self.draw.chance(70):
+            heads[-1] = "ELSE"
+        is_braced = self.draw.chance(50) or any("NEXT" in query for query in queries)
+        form = "{} {{ {} }}" if is_braced else "{} {}"
+        return "\n".join(map(form.format, heads, queries))
 
     def _load(self, state: State) -> str:
         """Generate LOAD CSV from a file of the reference interpreter, and a WITH that names its fields."""
@@ -353,6 +364,8 @@ class _Queries:
             first = self.draw.choice(("", "WITH 1 AS {} ", "WITH count(*) AS {} ")).format(self.expressions.name("w"))
             branches.append(first + self.updates.clause(inner))
             state.env = {name: kind for name, kind in state.env.items() if name in inner}
+        if self.draw.chance(30):
+            return f"CALL (*) {{ {self._conditional(branches, state.env)} }}"
         return f"CALL (*) {{ {self.draw.choice((' UNION ', ' UNION ALL ')).join(branches)} }}"
 
     def _subquery(self, state: State) -> str:
@@ -386,6 +399,9 @@ class _Queries:
         if draw.chance(12):
             other = "\n  ".join(clauses[:1] if older and imported and draw.chance(70) else [])
             query += f"\n  UNION{draw.choice((' ALL', ''))}\n  {other} RETURN {draw.choice(('1', 'null'))} AS {name}"
+        elif not older and draw.chance(30):
+            other = f"RETURN {self.expressions.expression(kind, visible, 1)} AS {name}"
+            query = self._conditional([query, other][: draw.integer(1, 2)], visible)
         state.env[name] = "any" if kind == "any" else kind
         state.rows *= max(factor, 0.5)
         optional = "OPTIONAL " if draw.chance(8) else ""

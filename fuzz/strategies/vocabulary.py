@@ -74,6 +74,11 @@ FUNCTIONS: Final[dict[Kind, tuple[tuple[str, tuple[Kind, ...]], ...]]] = {
         ("vector_dimension_count", ("typed vector",)),
         ("nullIf", ("int", "int")),
         ("coalesce", ("int", "int")),
+        ("path_length", ("path",)),
+        ("string.indexOf", ("str", "str")),
+        ("coll.indexOf", ("list of int", "int")),
+        ("coll.min", ("list of int",)),
+        ("coll.max", ("list of int",)),
     ),
     "float": (
         ("toFloat", ("str",)),
@@ -119,7 +124,12 @@ FUNCTIONS: Final[dict[Kind, tuple[tuple[str, tuple[Kind, ...]], ...]]] = {
     ),
     "str": (
         ("toString", ("scalar",)),
+        ("toString", ("list of int",)),
         ("toStringOrNull", ("any",)),
+        ("format", ("date", "date pattern")),
+        ("format", ("datetime",)),
+        ("string.join", ("list of str", "str")),
+        ("string.regexReplace", ("str", "expression", "replacement")),
         ("toUpper", ("str",)),
         ("toLower", ("str",)),
         ("upper", ("str",)),
@@ -158,6 +168,11 @@ FUNCTIONS: Final[dict[Kind, tuple[tuple[str, tuple[Kind, ...]], ...]]] = {
         ("tail", ("list of int",)),
         ("reverse", ("list of int",)),
         ("toIntegerList", ("list",)),
+        ("coll.sort", ("list of int",)),
+        ("coll.distinct", ("list of int",)),
+        ("coll.flatten", ("list of int",)),
+        ("coll.insert", ("list of int", "first", "int")),
+        ("coll.remove", ("filled list", "first")),
     ),
     "list of str": (
         ("split", ("str", "str")),
@@ -169,6 +184,7 @@ FUNCTIONS: Final[dict[Kind, tuple[tuple[str, tuple[Kind, ...]], ...]]] = {
     ),
     "list of float": (
         ("toFloatList", ("list",)),
+        ("toFloatList", ("typed vector",)),
         ("toFloatList", ("list of int",)),
         ("tail", ("list of float",)),
         ("reverse", ("list of float",)),
@@ -182,6 +198,7 @@ FUNCTIONS: Final[dict[Kind, tuple[tuple[str, tuple[Kind, ...]], ...]]] = {
     "date": (
         ("date", ("now",)),
         ("date", ("datetime",)),
+        ("date", ("written date", "date pattern")),
         ("date.statement", ("now",)),
         ("date.transaction", ("now",)),
         ("date.realtime", ("now",)),
@@ -191,6 +208,7 @@ FUNCTIONS: Final[dict[Kind, tuple[tuple[str, tuple[Kind, ...]], ...]]] = {
     "localtime": (
         ("localtime", ("now",)),
         ("localtime", ("datetime",)),
+        ("local_time", ("datetime",)),
         ("localtime.statement", ("now",)),
         ("localtime.transaction", ("now",)),
         ("localtime.realtime", ("now",)),
@@ -199,6 +217,7 @@ FUNCTIONS: Final[dict[Kind, tuple[tuple[str, tuple[Kind, ...]], ...]]] = {
     "time": (
         ("time", ("now",)),
         ("time", ("localdatetime",)),
+        ("zoned_time", ("localdatetime",)),
         ("time.statement", ("now",)),
         ("time.transaction", ("now",)),
         ("time.realtime", ("now",)),
@@ -207,6 +226,7 @@ FUNCTIONS: Final[dict[Kind, tuple[tuple[str, tuple[Kind, ...]], ...]]] = {
     "localdatetime": (
         ("localdatetime", ("now",)),
         ("localdatetime", ("date",)),
+        ("local_datetime", ("date",)),
         ("localdatetime.statement", ("now",)),
         ("localdatetime.transaction", ("now",)),
         ("localdatetime.realtime", ("now",)),
@@ -215,6 +235,7 @@ FUNCTIONS: Final[dict[Kind, tuple[tuple[str, tuple[Kind, ...]], ...]]] = {
     "datetime": (
         ("datetime", ("now",)),
         ("datetime", ("localdatetime",)),
+        ("zoned_datetime", ("localdatetime",)),
         ("datetime.statement", ("now",)),
         ("datetime.transaction", ("now",)),
         ("datetime.realtime", ("now",)),
@@ -224,6 +245,7 @@ FUNCTIONS: Final[dict[Kind, tuple[tuple[str, tuple[Kind, ...]], ...]]] = {
     ),
     "duration": (
         ("duration.between", ("date", "date")),
+        ("duration_between", ("date", "date")),
         ("duration.between", ("localdatetime", "localdatetime")),
         ("duration.inMonths", ("date", "datetime")),
         ("duration.inDays", ("date", "date")),
@@ -242,6 +264,12 @@ WORDS: Final[dict[Kind, tuple[str, ...]]] = {
     "small": ("1", "0", "2", "-1", "4", "-3", "$p"),
     "step": ("1", "2", "-1"),
     "now": ("",),
+    "first": ("0",),
+    "filled list": ("[1]", "[$p, 2]"),
+    "written date": ("'04/03/2020'", "'12/11/1999'"),
+    "date pattern": ("'dd/MM/yyyy'", "'MM/dd/yyyy'"),
+    "expression": ("'a'", "'(.)b'", "'^'"),
+    "replacement": ("''", "'x'", "'<$0>'"),
     "typed vector": ("vector([1, 2], 2, FLOAT32)", "vector([0.5, -0.5])", "vector('[3, 4]', 2, 'FLOAT32')"),
     "norm": ("EUCLIDEAN", "MANHATTAN"),
     "metric": ("EUCLIDEAN", "EUCLIDEAN_SQUARED", "MANHATTAN", "COSINE", "DOT", "HAMMING"),
@@ -262,5 +290,6 @@ COMPONENTS: Final[dict[Kind, tuple[str, ...]]] = {
 UNLOWERED: Final = re.compile(
     r"(?i)shortest|rand|percentile|=~|\b(local|real)?time\b|point|\.\*,|(ascii|normalize|valueType|List|keys|_norm)\("
     r"|\b(tan|cot|asin|acos|atan2|sinh|cosh|tanh|coth|degrees|radians|haversin|distance)\(|\$(any)?\("
+    r"|\b(coll\.|string\.|format\(|local_time|zoned_time)|yyyy"
 )
 """Finds the forms that ``memql.lower`` usually refuses. A mistake here only changes the mix of generated queries."""

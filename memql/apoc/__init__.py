@@ -2,7 +2,7 @@
 
 - ``names``: loads all declarations, and says what to write for a name that is not built.
 - ``lists``, ``maps``, ``text``, ``dates``, ``convert`` and ``aggregates``: functions of values.
-- ``date_patterns``: Java's patterns for dates and times. ``filters``: the filters of labels and relationships.
+- ``filters``: the filters of labels and relationships.
 - ``elements``, ``paths``, ``trees``, ``meta`` and ``schema`` read the graph; ``create`` and ``refactor`` change it.
 - ``merge_batches``: many calls of ``apoc.merge.*`` at once.
 - ``statements``: procedures that run statements, also in batches.

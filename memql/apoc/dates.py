@@ -11,7 +11,7 @@ from memoradb.core.temporal import Date, DateTime, Duration, LocalDateTime, Loca
 from memoradb.core.temporal_parse import parse_datetime
 from memoradb.core.values import Value
 
-from .date_patterns import local_time, parse, read, write, zone_named
+from ..functions.date_patterns import local_time, parse, read, write, zone_named
 from .declare import Map, choice, function
 from .text import java_text
 

@@ -13,13 +13,13 @@ from memoradb.core import arithmetic
 from memoradb.core.allocation import joined_list, new_list
 from memoradb.core.duration import Duration
 from memoradb.core.errors import ArgumentError
-from memoradb.core.footprint import step_size
-from memoradb.core.pieces import paced, paced_sorted
+from memoradb.core.pieces import paced
 from memoradb.core.semantics import equivalence_key, less, order_key
 from memoradb.core.values import INTEGER_MAX, Value
 
 from ..aggregates.holistic import deviation
 from ..exec.runtime.context import Context
+from ..functions.collections import distinct, ordered
 from ..kernels.compile import property_value
 from .declare import Map, function, option, procedure
 from .text import java_text
@@ -31,23 +31,10 @@ def _keys(items: List | None) -> list[Any]:
     return list(map(equivalence_key, paced(items or ())))
 
 
-def distinct(items: List) -> List:
-    """The list without repetitions."""
-    first: dict[Any, Value] = {}
-    for key, item in zip(_keys(items), items, strict=True):
-        first.setdefault(key, item)
-    return list(first.values())
-
-
 def counted(items: List | None) -> list[Map]:
     """A map of `item` and `count` for each different item."""
     counts = Counter(_keys(items)).values()
     return [{"item": item, "count": count} for item, count in zip(distinct(items or []), counts, strict=True)]
-
-
-def ordered(items: List | None, key: Callable[[Value], Any] = order_key) -> List:
-    """The list in ascending order."""
-    return paced_sorted(items, key, step_size(items)) if items else []
 
 
 def _among(items: List, others: List | None, wanted: bool) -> List:

@@ -9,7 +9,7 @@ from msgspec.structs import replace
 from memoradb.core.caller import Action
 from memoradb.core.errors import SemanticError
 
-from ..functions.registry import instead
+from ..functions.registry import TO_STRING_OF_ITEM, instead
 from ..plan import expr as b
 from ..plan.nodes import Aggregate
 from ..plan.properties import is_volatile
@@ -18,6 +18,7 @@ from ..syntax.ast_pattern import PathPattern
 from ..syntax.suggest import did_you_mean_function
 from ..types import Type, require
 from .aggregation import AGGREGATES, Aggregation, contains_aggregate, is_aggregate
+from .iteration import is_local
 from .scope import Scope
 
 if TYPE_CHECKING:
@@ -82,6 +83,8 @@ class FunctionBinder:
             allowed = definition.parameters[min(i, most - 1)]
             require(kind, allowed, f"be an argument of {definition.name}()", argument.span)
             arguments.append(bound)
+            if name == "tostring" and isinstance(argument, e.Variable) and is_local(scope, argument.name):
+                name = TO_STRING_OF_ITEM
         if name.startswith("apoc.cypher."):  # its statement may call procedures, so the caller must not be restarted
             self._expressions.actions = frozenset((Action.READ,))
         return b.Call(name, tuple(arguments), expr.span), definition.result

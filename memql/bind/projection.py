@@ -19,7 +19,7 @@ from ..syntax import ast as a
 from ..syntax import ast_expr as e
 from ..types import Type
 from .aggregation import Aggregation as Collected
-from .aggregation import contains_aggregate
+from .aggregation import contains_aggregate, is_aggregate
 from .expressions import ExpressionBinder
 from .imports import with_imports
 from .scope import CSV_PLACE, BoundVariable, Names, Scope
@@ -37,9 +37,7 @@ class ProjectionBuilder:
     ) -> tuple[LogicalNode, Scope]:
         """Bind a WITH. ``needed`` names the imported variables that later clauses mention."""
         projection = replace(clause.projection, items=tuple(map(_named, clause.projection.items)))
-        if scope.get(CSV_PLACE) and not (
-            projection.distinct or any(contains_aggregate(i.expression) for i in projection.items)
-        ):
+        if scope.get(CSV_PLACE) and not (projection.distinct or _is_aggregating(projection)):
             place = a.ProjectionItem(e.Variable(CSV_PLACE), None, CSV_PLACE)
             projection = replace(projection, items=(*projection.items, place))
         plan, after, _ = self.project(projection, plan, scope, clause.where, needed)
@@ -106,7 +104,7 @@ class ProjectionBuilder:
         needed: Sequence[str] = (),
     ) -> tuple[LogicalNode, Scope, tuple[tuple[str, str], ...]]:
         items = self._items(projection, scope)
-        aggregating = any(contains_aggregate(x) for _, x in items)
+        aggregating = _is_aggregating(projection)
         after = Scope()
         if aggregating:
             plan, sort_scope, substitutes, collected = self._aggregate(items, projection, plan, scope, after)
@@ -165,28 +163,34 @@ class ProjectionBuilder:
         after: Scope,
     ) -> tuple[LogicalNode, Scope, list[tuple[e.Expression, BoundVariable]], Collected]:
         keys: dict[str, b.Expr] = {}
-        simple: list[tuple[e.Expression, BoundVariable]] = []
-        for name, expression in items:
-            if contains_aggregate(expression):
-                continue
+        key_variables: list[tuple[e.Expression, BoundVariable]] = []
+        for name, expression in _keys(projection, items):
             bound, kind = self._expressions.bind(expression, scope)
             if isinstance(expression, e.Variable):
-                known = scope.need(expression.name, expression.span)
-                column, variable = known.column, known
+                variable = scope.need(expression.name, expression.span)
             else:
-                column = self._names.user(name)
-                variable = BoundVariable(column, kind)
-            keys.setdefault(column, bound)
-            after.add(name, variable)
-            if isinstance(expression, (e.Variable, e.Property)):
-                simple.append((expression, variable))
+                variable = BoundVariable(self._names.user(name) if name else self._names.fresh("key"), kind)
+            keys.setdefault(variable.column, bound)
+            key_variables.append((expression, variable))
+            if name:
+                after.add(name, variable)
+        simple = [(key, variable) for key, variable in key_variables if isinstance(key, (e.Variable, e.Property))]
         collected = Collected(dict(reversed(simple)))
+        keyed = None if projection.group_by is None else _Keyed(scope, key_variables, collected)
         made: list[tuple[str, b.Expr]] = []
         for name, expression in items:
-            if not contains_aggregate(expression):
+            if after.get(name) is not None:
                 continue
-            bound, kind = self._expressions.bind(expression, scope, collected)
-            if isinstance(bound, b.Variable):
+            try:
+                bound, kind = self._expressions.bind(
+                    keyed.substitute(expression) if keyed else expression, keyed or scope, collected
+                )
+            except AmbiguousAggregation as error:
+                if keyed is None:
+                    raise
+                hint = f"Add `{name}` to GROUP BY, or aggregate it."
+                raise AmbiguousAggregation(error.message, span=error.span, hint=hint) from None
+            if isinstance(bound, b.Variable) and contains_aggregate(expression):
                 after.add(name, BoundVariable(bound.name, kind))
                 continue
             column = self._names.user(name)
@@ -203,7 +207,9 @@ class ProjectionBuilder:
             plan = with_imports(plan, (x for _, x in made), scope)
             _check_grouped(made, output_columns(plan), projection, scope)
             plan = _extended(plan, made)
-        return plan, after, list(simple), collected
+        # ORDER BY and WHERE see the keys that are not projected too, unless DISTINCT has dropped them.
+        sortable = [pair for pair in key_variables if not isinstance(pair[0], e.Literal)] if keyed else simple
+        return plan, after, [] if projection.distinct else sortable, collected
 
     def _grouped(self, plan: LogicalNode, keys: dict[str, b.Expr], aggregates: list[nodes.Aggregate]) -> LogicalNode:
         """Add an Aggregation. Assertions are evaluated below it, since unused groups and aggregates are left out."""
@@ -252,6 +258,8 @@ class ProjectionBuilder:
             keys = []
             for item in projection.order_by:
                 bound = self._sort_key(item.expression, scope, both, projected, collected, grouped)
+                if item.nulls_first not in (None, item.descending):  # by itself, null is the greatest value
+                    keys.append(nodes.SortKey(b.IsNull(bound, False), not item.descending))
                 keys.append(nodes.SortKey(bound, item.descending))
             plan = nodes.Sort(with_imports(plan, (key.expression for key in keys), both), tuple(keys))
         if projection.skip is not None:
@@ -307,6 +315,26 @@ class ProjectionBuilder:
         elif not kind & Type.INTEGER:
             raise SemanticError(f"{clause} takes a whole number.", span=expression.span, detail="InvalidArgumentType")
         return bound
+
+
+def _is_aggregating(projection: a.Projection) -> bool:
+    return projection.group_by is not None or any(contains_aggregate(item.expression) for item in projection.items)
+
+
+def _keys(projection: a.Projection, items: list[tuple[str, e.Expression]]) -> list[tuple[str, e.Expression]]:
+    """Return the grouping keys, each with the name of the item that it is, or else an empty one."""
+    if not isinstance(projection.group_by, tuple):
+        return [(name, expression) for name, expression in items if not contains_aggregate(expression)]
+    by_name, keys = dict(items), list[tuple[str, e.Expression]]()
+    for key in projection.group_by:
+        name = key.name if isinstance(key, e.Variable) and key.name in by_name else ""
+        name = name or next((own for own, item in items if item == key and repr(item) == repr(key)), "")
+        expression = by_name[name] if name else key
+        if contains_aggregate(expression):
+            raise SemanticError("GROUP BY cannot name an aggregate.", span=key.span, detail="InvalidAggregation")
+        if not name or all(name != own for own, _ in keys):
+            keys.append((name, expression))
+    return keys
 
 
 def _extended(plan: LogicalNode, items: list[tuple[str, b.Expr]]) -> LogicalNode:
@@ -371,6 +399,21 @@ class _Projected(Scope):
 
         changes = {name: inside(getattr(expression, name)) for name in expression.__struct_fields__ if name != "span"}
         return replace(expression, **changes) if changes else expression
+
+
+class _Keyed(_Projected):
+    """The scope of the items after GROUP BY, with a placeholder for each key that is more than a simple lookup."""
+
+    def __init__(self, scope: Scope, keys: list[tuple[e.Expression, BoundVariable]], collected: Collected) -> None:
+        computed = [(key, variable) for key, variable in keys if key not in collected.keys]
+        super().__init__(scope, computed, scope)
+        placeholders = {e.Variable(str(self.placeholder(key))): variable for key, variable in reversed(computed)}
+        collected.keys = {**collected.keys, **placeholders}
+
+    def substitute(self, expression: e.Expression) -> e.Expression:
+        """Replace the keys outside of aggregates, whose arguments are of single rows."""
+        is_call = isinstance(expression, e.FunctionCall) and is_aggregate(expression.name)
+        return expression if is_call else super().substitute(expression)
 
 
 def _check_grouped(

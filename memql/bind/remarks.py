@@ -85,6 +85,12 @@ class _Reader:
         if isinstance(clause, a.CallSubquery):
             self._subquery(clause, bound)
             return
+        if isinstance(clause, a.When):
+            for test, _ in clause.branches:
+                self._names(a.Filter(test), bound)
+            for query in clause.queries:
+                self.query(query, bound)
+            return
         if isinstance(clause, a.Match):
             self._match(clause, bound)
             bound |= {v for pattern in clause.patterns for v in _variables(pattern)}

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from functools import partial
-from typing import Final
+from typing import Final, TypeAlias
 
 from msgspec import structs
 from msgspec.structs import replace
@@ -29,15 +29,18 @@ from .aggregation import contains_aggregate
 from .call import CallBuilder
 from .catalog import Catalog
 from .expressions import ExpressionBinder
-from .imports import last_mentions
+from .imports import last_mentions, with_imports
 from .loading import load_csv
 from .patterns import GraphBuilder, PatternBinder, with_arguments
-from .projection import ProjectionBuilder
+from .projection import ProjectionBuilder, plan_narrowed
 from .remarks import remarks
 from .scope import BoundVariable, Names, Scope
 from .search import SearchClause
 from .subquery import SubqueryBuilder
 from .updates import UPDATES, WriteBuilder
+
+Columns: TypeAlias = tuple[tuple[str, str], ...]
+"""The name and the variable of each column of a result."""
 
 _NAMES: Final[dict[type, str]] = {a.LoadCsv: "LOAD CSV", a.OrderAndPage: "ORDER BY, SKIP or LIMIT"}
 
@@ -65,9 +68,7 @@ class StatementBuilder:
 
     # --- queries
 
-    def query(
-        self, query: a.Query, scope: Scope, start: LogicalNode
-    ) -> tuple[LogicalNode, tuple[tuple[str, str], ...] | None, Scope]:
+    def query(self, query: a.Query, scope: Scope, start: LogicalNode) -> tuple[LogicalNode, Columns | None, Scope]:
         """Return the plan, the result columns as (name, variable) or None without RETURN, and the final scope."""
         if isinstance(query, a.SingleQuery):
             return self.single(query, scope.copy(), start)
@@ -87,35 +88,62 @@ class StatementBuilder:
                 detail="InvalidClauseComposition",
                 gqlstatus="42I40",
             )
+        bound = [(part, *self.single(part, scope.copy(), start)[:2]) for part in reversed(parts)]
+        inputs, shown = self._aligned(bound, "parts of a UNION")
+        end = Scope()
+        for name, variable in shown:
+            end.add(name, BoundVariable(variable))
+        return nodes.Union(tuple(inputs), tuple(variable for _, variable in shown), kinds == {True}), shown, end
+
+    def _aligned(
+        self, bound: list[tuple[a.Query, LogicalNode, Columns | None]], what: str
+    ) -> tuple[list[LogicalNode], Columns]:
+        """Project the plans of some queries to the same new variables. Return them, and their common columns."""
+        columns = tuple(name for name, _ in bound[0][2] or ())
+        variables = tuple(self.names.fresh("u") for _ in columns)
         inputs: list[LogicalNode] = []
-        columns: tuple[str, ...] | None = None
-        variables: tuple[str, ...] = ()
-        for part in reversed(parts):
-            plan, shown, _ = self.single(part, scope.copy(), start)
-            names = tuple(n for n, _ in shown or ())
-            if columns is None:
-                columns = names
-                variables = tuple(self.names.fresh("u") for _ in names)
-            elif sorted(names) != sorted(columns):
+        for query, plan, shown in bound:
+            names = [name for name, _ in shown or ()]
+            if sorted(names) != sorted(columns):
                 raise SemanticError(
-                    "All parts of a UNION must return the same columns.",
-                    span=part.span,
+                    f"All {what} must return the same columns.",
+                    span=query.span,
                     hint=f"The first returns {', '.join(columns) or 'none'}; this one {', '.join(names) or 'none'}.",
                     detail="DifferentColumnsInUnion",
                 )
             by_name = dict(shown or ())
             items = tuple((u, b.Variable(by_name[name])) for u, name in zip(variables, columns, strict=True))
             inputs.append(nodes.Projection(plan, items))
-        assert columns is not None
-        end = Scope()
-        for name, variable in zip(columns, variables, strict=True):
-            end.add(name, BoundVariable(variable))
-        shown_columns = tuple(zip(columns, variables, strict=True))
-        return nodes.Union(tuple(inputs), variables, kinds == {True}), shown_columns, end
+        return inputs, tuple(zip(columns, variables, strict=True))
+
+    def _when(self, clause: a.When, plan: LogicalNode, scope: Scope) -> tuple[LogicalNode, Columns | None]:
+        """Bind WHEN as a UNION ALL whose parts each run for the rows that have chosen it.
+
+        The choice is a column, so that no test sees what another branch has written.
+        """
+        tests = [self.expressions.predicate(test, scope, "WHEN") for test, _ in clause.branches]
+        numbered = tuple((test, b.Literal(number)) for number, test in enumerate(tests))
+        otherwise, choice = b.Literal(len(tests)), self.names.fresh("branch")
+        chosen = b.Case(numbered, otherwise) if tests else otherwise
+        plan = with_imports(plan, map(b.Variable, scope.columns()), scope)
+        plan = nodes.Projection(plan, ((choice, chosen),), True)
+
+        start = nodes.Argument(scope.columns())
+        bound = [(query, *self.query(query, scope, start)[:2]) for query in clause.queries]
+        inputs, shown = self._aligned(bound, "branches of WHEN" if tests else "parts of a UNION")
+        variables = tuple(variable for _, variable in shown)
+        kind = ApplyKind.CROSS if shown else ApplyKind.UNIT
+        parts: list[LogicalNode] = []
+        for number, inner in enumerate(inputs):
+            is_chosen = b.Call("=", (b.Variable(choice), b.Literal(number)))
+            rows = nodes.Selection(nodes.Argument((*scope.columns(), choice)), is_chosen)
+            parts.append(plan_narrowed(nodes.Apply(rows, inner, kind, variables), variables))
+        together = nodes.Union(tuple(parts), variables, True) if len(parts) > 1 else parts[0]
+        return nodes.Apply(plan, together, kind, variables), shown or None
 
     def single(
         self, query: a.SingleQuery, scope: Scope, start: LogicalNode
-    ) -> tuple[LogicalNode, tuple[tuple[str, str], ...] | None, Scope]:
+    ) -> tuple[LogicalNode, Columns | None, Scope]:
         """Bind a query without UNION; the result has the same form as that of ``query``."""
         self._check_order(query)
         plan, columns = start, None
@@ -146,6 +174,8 @@ class StatementBuilder:
                     updates.append(clause)
                     if not isinstance(following, UPDATES):
                         plan, updates = self.writes.clauses(updates, plan, scope), []
+                case a.When():
+                    plan, columns = self._when(clause, plan, scope)
                 case a.LoadCsv():
                     plan = load_csv(self, clause, plan, scope)
                 case _:  # FINISH
@@ -164,7 +194,7 @@ class StatementBuilder:
                     gqlstatus="42I38",
                 )
         last = clauses[-1]
-        if not isinstance(last, (a.Return, a.Call, a.CallSubquery, a.Finish, *UPDATES)):
+        if not isinstance(last, (a.Return, a.Call, a.CallSubquery, a.Finish, a.When, *UPDATES)):
             name = _NAMES.get(type(last)) or type(last).__name__.upper()
             raise SemanticError(
                 f"A query cannot end with {name}.",

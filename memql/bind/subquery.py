@@ -110,10 +110,14 @@ def _returning(query: a.Query, ignores_repeats: bool) -> a.Query:
         for part in rest:
             whole = replace(query, left=whole, right=part)
         return whole
-    if isinstance(query.clauses[-1], (a.Return, a.Call, a.CallSubquery)):
+    if isinstance(last := query.clauses[-1], a.When):
+        branches = tuple((test, _returning(branch, ignores_repeats)) for test, branch in last.branches)
+        otherwise = last.otherwise and _returning(last.otherwise, ignores_repeats)
+        return replace(query, clauses=(*query.clauses[:-1], replace(last, branches=branches, otherwise=otherwise)))
+    if isinstance(last, (a.Return, a.Call, a.CallSubquery)):
         return query
     everything = a.Return(a.Projection((a.ProjectionItem(e.Literal(1), e.Variable("1"), "1"),)))
-    if isinstance(query.clauses[-1], a.Finish):
+    if isinstance(last, a.Finish):
         return replace(query, clauses=(*query.clauses[:-1], a.Filter(e.Literal(False)), everything))
     return replace(query, clauses=(*query.clauses, everything))
 

@@ -11,13 +11,33 @@ from collections.abc import Callable
 
 from memoradb.core import coercion
 from memoradb.core.allocation import new_list
-from memoradb.core.errors import TypeMismatch
+from memoradb.core.errors import ArgumentError, TypeMismatch
+from memoradb.core.limits import STRING_LENGTH_MAX
 from memoradb.core.pieces import ITEMS, paced, rows_per_check, slices
 from memoradb.core.semantics import type_name
 from memoradb.core.values import Value
+from memoradb.core.vectors import Vector
 
 from ..types import Type
-from .registry import function
+from .registry import TO_STRING_OF_ITEM, declare_operator, function
+
+
+def _written(value: Value) -> Value:
+    """Convert a value to a string, a list or map with what it holds. Strings in those have no quotes."""
+    if type(value) is list:
+        text = f"[{', '.join(map(_part, paced(value)))}]"
+    elif type(value) is dict:
+        text = "{" + ", ".join(f"{key}: {_part(value[key])}" for key in paced(sorted(value))) + "}"
+    else:
+        return coercion.to_string(value)
+    if len(text) > STRING_LENGTH_MAX:
+        raise ArgumentError(f"toString() would make a string longer than {STRING_LENGTH_MAX} characters.")
+    return text
+
+
+def _part(value: Value) -> str:
+    return "null" if value is None else str(_written(value))
+
 
 for _name, _convert, _result, _text in (
     ("toInteger", coercion.to_integer, Type.INTEGER, "The value as an integer; null for an unparsable string."),
@@ -28,7 +48,7 @@ for _name, _convert, _result, _text in (
 
     def _declare(name: str, convert: Callable[[Value], Value], result: Type, text: str) -> None:
         def plain(x: Value) -> Value:
-            return convert(x)
+            return _written(x) if result is Type.STRING else convert(x)
 
         def or_null(x: Value) -> Value:
             try:
@@ -37,6 +57,8 @@ for _name, _convert, _result, _text in (
                 return None
 
         def each(x: Value) -> Value:
+            if type(x) is Vector and result & Type.NUMBER:
+                x = list(x)
             if type(x) is not list:
                 raise TypeMismatch(f"{name}List() takes a list, not {type_name(x)}.")
             made = new_list(len(x), f"{name}List()", item_bytes=56 if result is Type.STRING else 32)
@@ -49,10 +71,13 @@ for _name, _convert, _result, _text in (
         each.__doc__ = f"The list with every element converted by {name}OrNull."
         function(name, (Type.ANY,), result)(plain)
         function(f"{name}OrNull", (Type.ANY,), result)(or_null)
-        function(f"{name}List", (Type.LIST,), Type.LIST)(each)
+        function(f"{name}List", (Type.LIST | Type.VECTOR if result & Type.NUMBER else Type.LIST,), Type.LIST)(each)
 
     _declare(_name, _convert, _result, _text)
 
+
+# openCypher's kit demands an error for a list or map that a loop meets among other values.
+declare_operator(TO_STRING_OF_ITEM, coercion.to_string, (Type.ANY,), Type.STRING)
 
 _TYPE_ORDER = (
     "BOOLEAN",

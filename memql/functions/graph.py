@@ -172,7 +172,7 @@ def _relationships(x: Value) -> Value:
     return [RelationshipRef(r) for r in x.relationships]
 
 
-@function("length", (_P,), Type.INTEGER)
+@function("length", (_P,), Type.INTEGER, aliases=("path_length",))
 def _length(x: Value) -> Value:
     """The number of relationships of a path."""
     if not isinstance(x, (PathRef, Path)):

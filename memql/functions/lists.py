@@ -15,7 +15,8 @@ from .registry import function
 _L, _I, _S = Type.LIST, Type.INTEGER, Type.STRING
 
 
-def _list(value: Value, name: str) -> list[Value]:
+def as_list(value: Value, name: str) -> list[Value]:
+    """Return ``value`` if it is a list; otherwise raise TypeMismatch."""
     if type(value) is list:
         return value
     raise TypeMismatch(f"{name}() takes a list, not {type_name(value)}.")
@@ -32,21 +33,21 @@ def _size(x: Value) -> Value:
 @function("head", (_L,), Type.ANY)
 def _head(x: Value) -> Value:
     """The first element of a list, or null if it is empty."""
-    items = _list(x, "head")
+    items = as_list(x, "head")
     return items[0] if items else None
 
 
 @function("last", (_L,), Type.ANY)
 def _last(x: Value) -> Value:
     """The last element of a list, or null if it is empty."""
-    items = _list(x, "last")
+    items = as_list(x, "last")
     return items[-1] if items else None
 
 
 @function("tail", (_L,), _L)
 def _tail(x: Value) -> Value:
     """The list without its first element."""
-    return sliced_list(_list(x, "tail"), slice(1, None))
+    return sliced_list(as_list(x, "tail"), slice(1, None))
 
 
 @function("reverse", (_L | _S,), _L | _S)

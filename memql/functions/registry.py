@@ -68,10 +68,12 @@ def type_text(type: Type) -> str:
 
 
 _FUNCTIONS: dict[str, FunctionDefinition] = {}
-_unloaded = "operators aggregate graph lists text conversion numeric labels vector temporal".split()
+_unloaded = "operators aggregate graph lists text conversion numeric labels vector temporal collections".split()
 """The modules that have yet to register their functions, most used first."""
 _loading = threading.RLock()
 
+TO_STRING_OF_ITEM: Final = "tostring of item"
+"""The name under which ``toString`` of a loop variable is registered. Like an operator's, no statement can spell it."""
 FAMILIES: Final = ("apoc", "gds")
 
 

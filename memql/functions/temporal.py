@@ -7,13 +7,17 @@ from typing import Any
 
 from memoradb.core import temporal_between as between
 from memoradb.core import temporal_build as build
-from memoradb.core.temporal import DateTime, at_instant
+from memoradb.core.coercion import to_string
+from memoradb.core.errors import ArgumentError, TypeMismatch
+from memoradb.core.semantics import type_name
+from memoradb.core.temporal import Date, DateTime, Duration, LocalDateTime, LocalTime, Time, at_instant, at_zone
 from memoradb.core.temporal_parse import parse_zone
 from memoradb.core.temporal_truncate import truncate as truncated
 from memoradb.core.values import Value
 
 from ..types import Type
 from .registry import function
+from .text import string
 
 _RESULTS = {
     "date": Type.DATE,
@@ -29,6 +33,13 @@ _MAKERS: dict[str, Callable[[Value, DateTime], Value]] = {
     "localdatetime": build.localdatetime,
     "datetime": build.datetime,
 }
+_GQL_NAMES = {
+    "date": (),
+    "localtime": ("local_time",),
+    "time": ("zoned_time",),
+    "localdatetime": ("local_datetime",),
+    "datetime": ("zoned_datetime",),
+}
 _SOURCE = Type.STRING | Type.MAP | Type.TEMPORAL
 
 
@@ -36,15 +47,28 @@ def _now(context: Any) -> DateTime:
     return at_instant(context.now_ns, 0)
 
 
+def _read(kind: str, text: Value, pattern: Value) -> Value:
+    """Read a text by a pattern, which must give a day unless ``kind`` is a time of day."""
+    from .date_patterns import local_time, read  # few statements need it
+
+    parts = read(string(text, kind), string(pattern, kind), is_strict=True)
+    needed = {"hour"} if kind in ("time", "localtime") else {"year", "weekYear"}
+    if needed.isdisjoint(parts):
+        raise ArgumentError(f"The pattern of {kind}() lacks the {min(needed, key=len)}.")
+    return at_zone(local_time(parts), parts.get("timezone", 0))
+
+
 def _declare(kind: str) -> None:
     make, result = _MAKERS[kind], _RESULTS[kind]
 
     def construct(context: Any, *arguments: Value) -> Value:
         now = _now(context)
+        if len(arguments) == 2:
+            return make(_read(kind, *arguments), now)
         return make(arguments[0] if arguments else now, now)
 
-    construct.__doc__ = f"A {kind} from a string, a map or another temporal value; defaults to the current {kind}."
-    function(kind, (_SOURCE,), result, required=0, needs_context=True)(construct)
+    construct.__doc__ = f"A {kind} from a string and its optional pattern, a map or a temporal value; by default now."
+    function(kind, (_SOURCE, Type.STRING), result, required=0, needs_context=True, aliases=_GQL_NAMES[kind])(construct)
 
     def clock(instant: Callable[[Any], int], name: str, volatile: bool) -> None:
         def current(context: Any, *arguments: Value) -> Value:
@@ -91,7 +115,8 @@ for _name, _compute, _text in (
             return compute(a, b)
 
         evaluate.__doc__ = text
-        function(name, (Type.TEMPORAL, Type.TEMPORAL), Type.DURATION)(evaluate)
+        aliases = ("duration_between",) if name == "duration.between" else ()
+        function(name, (Type.TEMPORAL, Type.TEMPORAL), Type.DURATION, aliases=aliases)(evaluate)
 
     _declare_between(_name, _compute, _text)
 
@@ -106,6 +131,16 @@ def _from_epoch(seconds: Value, nanoseconds: Value) -> Value:
 def _from_epoch_millis(milliseconds: Value) -> Value:
     """The datetime at the given milliseconds since the Unix epoch."""
     return build.datetime_from_epoch_millis(milliseconds)
+
+
+@function("format", (Type.TEMPORAL | Type.DURATION, Type.STRING), Type.STRING, required=1)
+def _format(value: Value, pattern: Value = None) -> Value:
+    """A temporal value or a duration as text, by a pattern such as `dd/MM/yyyy`, or else in ISO 8601."""
+    from .date_patterns import write  # few statements need it
+
+    if not isinstance(value, (Date, DateTime, Duration, LocalDateTime, LocalTime, Time)):
+        raise TypeMismatch(f"format() takes a temporal value or a duration, not {type_name(value)}.")
+    return to_string(value) if pattern is None else write(value, string(pattern, "format"))
 
 
 @function("timestamp", (), Type.INTEGER, needs_context=True)

@@ -14,7 +14,8 @@ from memoradb.core.semantics import type_name
 from memoradb.core.values import Value
 
 from ..types import Type
-from .registry import function
+from .lists import as_list
+from .registry import function, lookup
 
 _S, _I = Type.STRING, Type.INTEGER
 
@@ -117,6 +118,31 @@ def _split(x: Value, delimiter: Value) -> Value:
             finer += paced(strings.split(part, mark))
         parts = counted(finer, len(text)) if len(text) > SHORT_TEXT else finer
     return parts
+
+
+@function("string.indexOf", (_S, _S), _I)
+def _index_of(x: Value, part: Value) -> Value:
+    """The index of the first occurrence of a substring, or -1."""
+    return string(x, "string.indexOf").find(string(part, "string.indexOf"))
+
+
+@function("string.join", (Type.LIST, _S), _S)
+def _join(items: Value, delimiter: Value) -> Value:
+    """The strings of a list with a delimiter between them. Nulls are left out."""
+    texts = [string(item, "string.join") for item in paced(as_list(items, "string.join")) if item is not None]
+    return _as_in_apoc("apoc.text.join", texts, string(delimiter, "string.join"))
+
+
+@function("string.regexReplace", (_S, _S, _S), _S)
+def _regex_replace(*arguments: Value) -> Value:
+    """The string with each match of a regular expression replaced; `$1` and `${name}` stand for groups."""
+    return _as_in_apoc("apoc.text.replace", *(string(x, "string.regexReplace") for x in arguments))
+
+
+def _as_in_apoc(name: str, *arguments: Value) -> Value:
+    definition = lookup(name)
+    assert definition is not None
+    return definition.evaluate(None, *arguments)  # neither of them reads the context
 
 
 @function("char_length", (_S,), _I, aliases=("character_length",))

@@ -218,7 +218,7 @@ lowers("tointeger,tointegerornull", _I + _B)(lambda a: Term("INTEGER", s.cast(a.
 lowers("tofloat,tofloatornull", _S)(texts.parsed_float)
 lowers("tofloat,tofloatornull", NUMBERS)(lambda a: Term("FLOAT", as_float(a), nan=a.kind == "FLOAT" and a.nan))
 lowers("toboolean,tobooleanornull", _I + _B)(lambda a: boolean(s.cast(a.sql, "BOOLEAN")))
-lowers("tostring,tostringornull", _S + _I + _B)(lambda a: _string(s.cast(a.sql, "TEXT")))
+lowers("tostring,tostring of item,tostringornull", _S + _I + _B)(lambda a: _string(s.cast(a.sql, "TEXT")))
 
 # --- strings
 

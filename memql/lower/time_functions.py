@@ -126,7 +126,7 @@ def _time_text(time: Term) -> Sql:
     return s.call("regexp_replace", text, r"[.]?0*\z", "")
 
 
-@lowers("tostring,tostringornull", DATED)
+@lowers("tostring,tostring of item,tostringornull", DATED)
 @strict
 def _text(time: Term) -> Term:
     pieces = [_date_text(time)]

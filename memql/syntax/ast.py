@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from enum import Enum
-from typing import TypeAlias
+from typing import Literal, TypeAlias
 
 from .ast_expr import Expression, Parameter, Syntax, Variable
 from .ast_pattern import LabelExpression, MatchMode, PathPattern
@@ -24,14 +24,18 @@ class ProjectionItem(Syntax, frozen=True):
 
 
 class SortItem(Syntax, frozen=True):
-    """``expression [ASC|DESC]``."""
+    """``expression [ASC|DESC] [NULLS FIRST|LAST]``. ``nulls_first`` is None if the order leaves that open."""
 
     expression: Expression
     descending: bool = False
+    nulls_first: bool | None = None
 
 
 class Projection(Syntax, frozen=True):
-    """The body of a WITH or RETURN clause; ``star`` is set if it includes ``*``."""
+    """The body of a WITH or RETURN clause; ``star`` is set if it includes ``*``.
+
+    ``group_by`` has the keys of GROUP BY, or "ALL". Without that subclause it is None, and grouping is implicit.
+    """
 
     items: tuple[ProjectionItem, ...]
     star: bool = False
@@ -39,6 +43,7 @@ class Projection(Syntax, frozen=True):
     order_by: tuple[SortItem, ...] = ()
     skip: Expression | None = None
     limit: Expression | None = None
+    group_by: tuple[Expression, ...] | Literal["ALL"] | None = None
 
 
 # --- reading clauses ---------------------------------------------------------
@@ -268,6 +273,22 @@ class Foreach(Syntax, frozen=True):
     updates: tuple[Clause, ...]
 
 
+class When(Syntax, frozen=True):
+    """``WHEN test THEN query ... [ELSE query]``, which runs at most one query for each row, and ends its own.
+
+    Without ``branches``, it stands for the braces around a UNION that is part of another.
+    """
+
+    branches: tuple[tuple[Expression, Query], ...]
+    otherwise: Query | None = None
+
+    @property
+    def queries(self) -> tuple[Query, ...]:
+        """The queries of all branches, that of ELSE last."""
+        chosen = tuple(query for _, query in self.branches)
+        return chosen if self.otherwise is None else (*chosen, self.otherwise)
+
+
 Clause: TypeAlias = (
     Match
     | Unwind
@@ -286,6 +307,7 @@ Clause: TypeAlias = (
     | Delete
     | Merge
     | Foreach
+    | When
 )
 
 # --- queries -----------------------------------------------------------------

@@ -7,6 +7,7 @@ that names the feature.
 
 from __future__ import annotations
 
+from collections import Counter
 from typing import TYPE_CHECKING, Final
 
 from memoradb.core.cancellation import check_cancelled
@@ -32,12 +33,13 @@ _PREFIX_TAGS: Final = {"PATH": None, "PATHS": None, "GROUP": "GROUPS", "GROUPS":
 _NOT_A_NAME_AFTER: Final = frozenset(("DOT", "AS", "COLON", "COMMA", "DOLLAR", "AMP", "BANG", "BAR", "YIELD"))
 _ENDS_OPERAND: Final = frozenset(
     "IDENT INT FLOAT STRING PARAM RPAR RSQB RBRACE NULL TRUE FALSE END TYPE ISNULL ISNOTNULL ISNORMALIZED "
-    "STAR ASC DESC".split()
+    "STAR ASC DESC NULLSFIRST NULLSLAST".split()
 )
 _ENDS_SEARCH_OPERAND: Final = (_ENDS_OPERAND - {"STAR"}) | {"PLAIN", "SYNTAX"}
 _OPERANDS: Final = frozenset("IDENT INT FLOAT STRING PARAM".split())
 _BEFORE_PATH: Final = frozenset("MATCH CREATE INSERT MERGE COMMA EQ RELATIONSHIPS ELEMENTS LBRACE".split())
 _BEGIN: Final = frozenset("SHOW DROP LET FILTER FOR FINISH INSERT LOAD USE EXPLAIN PROFILE".split())
+_AFTER_RETRY: Final = frozenset(("OF", "REPORT", "DISJOINT"))
 _CLAUSES: Final = frozenset("MATCH OPTIONAL WITH UNWIND RETURN CREATE MERGE CALL DELETE DETACH SET REMOVE".split())
 
 
@@ -91,7 +93,20 @@ def tag_as_of(row: Retagger) -> None:
 
 
 def _may_begin(row: Retagger, i: int) -> bool:
-    return row.type(i) in _CLAUSES or row.type(i) == "FOREACH" or (row.type(i) == "IDENT" and row.word(i) in _BEGIN)
+    if row.type(i) in _CLAUSES or row.type(i) == "FOREACH" or (row.type(i) == "WHEN" and i in row.branch_words):
+        return True
+    return row.type(i) == "IDENT" and row.word(i) in _BEGIN
+
+
+def find_branch_words(row: Retagger) -> set[int]:
+    """Return the indexes of each WHEN, THEN and ELSE that belongs to a conditional query, and not to a CASE."""
+    found, open_cases = set[int](), Counter[int]()
+    for i, kind in enumerate(checked(row.types)) if "WHEN" in row.types else ():
+        if kind in ("CASE", "END"):
+            open_cases[row.parent[i]] += 1 if kind == "CASE" else -1
+        elif kind in ("WHEN", "THEN", "ELSE") and open_cases[row.parent[i]] <= 0:
+            found.add(i)
+    return found
 
 
 # --- schema commands
@@ -231,15 +246,34 @@ def _transactions(row: Retagger, i: int, _: str) -> None:
         if types[j] != "IDENT" or types[j - 1] in ("AS", "DOT"):
             continue
         if word == "RETRY" and types[j - 1] == "ERROR":
-            _refuse(row, j, "ON ERROR RETRY", "Leave it out: a batch that conflicts runs again by itself.")
-        if word in ("OF", "ROWS", "ROW", "ERROR", "CONTINUE", "BREAK", "FAIL"):
+            _retry(row, j)
+        elif word == "DISJOINT" and row.type(j + 1) == "BY":  # it schedules batches, which run one at a time here
+            last = row.match[j + 2] if row.type(j + 2) == "LPAR" else j + 2
+            if last > j + 2 or row.word(last) in ("AUTO", "NONE"):
+                types[j : last + 1] = [None] * (last + 1 - j)
+        elif word in ("OF", "ROWS", "ROW", "ERROR", "CONTINUE", "BREAK", "FAIL"):
             types[j] = "ROWS" if word == "ROW" else word
         elif word == "REPORT" and row.word(j + 1) == "STATUS":
             types[j], types[j + 1] = "REPORT", "STATUS"
 
 
+def _retry(row: Retagger, i: int) -> None:
+    """Reduce ``RETRY [[FOR] n SECONDS] [THEN x]`` to ``x``, or FAIL. A batch that conflicts runs again anyway."""
+    last = j = i
+    while row.type(j + 1) not in (None, "THEN", "RBRACE", *_CLAUSES) and row.word(j + 1) not in _AFTER_RETRY:
+        j = max(j + 1, row.match[j + 1])
+        if row.word(j) in ("SEC", "SECOND", "SECONDS") and _behind_operand(row, j):
+            last = j
+            break
+    has_then = row.type(last + 1) == "THEN" and row.word(last + 2) in ("CONTINUE", "BREAK", "FAIL")
+    last += 2 * has_then
+    row.types[i : last + 1] = [row.word(last) if has_then else "FAIL", *[None] * (last - i)]
+
+
 def _begins_clause(row: Retagger, i: int) -> bool:
-    """Return whether a clause can start at ``i``: at the beginning, or after ``{``, UNION or an operand."""
+    """Return whether a clause can start at ``i``: at the beginning, or after ``{``, UNION, THEN or an operand."""
+    if i - 1 in row.branch_words and row.type(i - 1) != "WHEN":
+        return True
     return i == row.start() or row.before(i) in ("LBRACE", "UNION", "ALL", "NEXT") or _behind_operand(row, i)
 
 
@@ -267,7 +301,9 @@ def _for(row: Retagger, i: int, word: str) -> None:
 
 def _finish(row: Retagger, i: int, word: str) -> None:
     is_last = row.type(i + 1) in (None, "SEMI", "RBRACE", "UNION") or row.word(i + 1) == "NEXT"
-    if _begins_clause(row, i) and row.type(i - 1) != "LBRACE" and is_last:
+    is_last |= i + 1 in row.branch_words and row.type(i + 1) != "THEN"
+    may_be_key = row.type(i - 1) == "LBRACE" and not (i - 2 in row.branch_words and row.type(i - 2) != "WHEN")
+    if _begins_clause(row, i) and not may_be_key and is_last:
         row.types[i] = word
 
 
@@ -283,8 +319,22 @@ def _offset(row: Retagger, i: int, word: str) -> None:
 
 def _next(row: Retagger, i: int, word: str) -> None:
     follows = row.before(i) == "FINISH" or _behind_operand(row, i)
-    if follows and _may_begin(row, i + 1) and (row.before(i) != "STAR" or row.type(i - 2) in ("RETURN", "DISTINCT")):
+    begins = _may_begin(row, i + 1) or (row.type(i + 1) == "LBRACE" and _may_begin(row, i + 2))
+    if follows and begins and (row.before(i) != "STAR" or row.type(i - 2) in ("RETURN", "DISTINCT")):
         row.types[i] = word
+
+
+def _group(row: Retagger, i: int, word: str) -> None:
+    if row.type(i + 1) == "BY" and _behind_operand(row, i):
+        row.types[i] = word
+        if row.word(i + 2) == "ALL" and row.type(i + 3) not in ("LPAR", "DOT", "COMMA"):
+            row.types[i + 2] = "ALL"
+
+
+def _nulls(row: Retagger, i: int, word: str) -> None:
+    if row.word(i + 1) in ("FIRST", "LAST") and _behind_operand(row, i):
+        row.types[i], row.types[i + 1] = word + row.word(i + 1), None
+        row.join(i, i + 1)
 
 
 def _nodetach(row: Retagger, i: int, _: str) -> None:
@@ -400,12 +450,6 @@ def _use(row: Retagger, i: int, _: str) -> None:
         _refuse(row, i, "USE in this place", "USE comes first, and names one database.")
 
 
-def refuse_conditional(row: Retagger) -> None:
-    """Reject a conditional query, ``WHEN ... THEN { } ELSE { }``, as unsupported."""
-    if row.type(row.start()) == "WHEN":
-        _refuse(row, row.start(), "A query that begins with WHEN", "CASE chooses between values.")
-
-
 _TAGS: Final = {
     "SEARCH": _search,
     "LOAD": _load,
@@ -426,6 +470,8 @@ _TAGS: Final = {
     "DIFFERENT": _match_mode,
     "REPEATABLE": _match_mode,
     "NEXT": _next,
+    "GROUP": _group,
+    "NULLS": _nulls,
     "USE": _use,
     "USING": _using,
     "NODETACH": _nodetach,
@@ -435,7 +481,7 @@ _TAGS: Final = {
 CONTEXTUAL: Final = frozenset(
     "EXPLAIN PROFILE VERBOSE CYPHER SHOW DROP INDEX CONSTRAINT IF FOR OPTIONS REQUIRE SCORE CSV HEADERS FROM "
     "ASSERT FIELDTERMINATOR TERMINATE PLAIN SYNTAX WEIGHT FUSE RANK PARTS PASSAGE "
-    "CONCURRENT TRANSACTION OF ROWS ROW ERROR CONTINUE BREAK FAIL REPORT STATUS TYPED LABELED GROUPS GROUP PATH PATHS "
+    "CONCURRENT TRANSACTION OF ROWS ROW ERROR CONTINUE BREAK FAIL REPORT STATUS TYPED LABELED GROUPS PATH PATHS "
     "NONE SINGLE REDUCE EXISTS COUNT COLLECT SHORTESTPATH ALLSHORTESTPATHS RELATIONSHIPS ELEMENTS "
     "VECTOR FULLTEXT RANGE TEXT POINT LOOKUP NORMALIZED ALLREDUCE BOTH LEADING TRAILING".split()
 ) | frozenset(_TAGS)

@@ -66,11 +66,8 @@ _WORDS_MAX: Final = 9
 _FOREIGN: Final = {
     "SELECT": "MemQL reads with MATCH and answers with RETURN: MATCH (n:Person) RETURN n.name.",
     "UPDATE": "MemQL changes what MATCH found with SET: MATCH (n:Person) SET n.age = 30.",
-    "GROUP": "There is no GROUP BY: an aggregate groups by the other items of its RETURN or WITH.",
     "HAVING": "Conditions on aggregates follow a WITH: WITH n.city AS city, count(*) AS c WHERE c > 1.",
     "OVER": "There are no window functions: sort with WITH ... ORDER BY, collect the rows, and UNWIND their positions.",
-    "NULLS": "Null sorts as the greatest value. To put it last, write ORDER BY n.x IS NULL, n.x DESC; to put it first, "
-    "ORDER BY n.x IS NOT NULL, n.x.",
     "JOIN": "Patterns join: MATCH (a)-[:KNOWS]->(b).",
     "LIKE": "Strings are compared by STARTS WITH, ENDS WITH, CONTAINS, and by =~ for regular expressions.",
     "BETWEEN": "Comparisons chain: 1 <= n.x <= 10.",
@@ -179,6 +176,16 @@ def _in_relationship(tokens: Sequence[Token], place: int) -> bool:
     return before == "MINUS" and tokens[place - 2].type in ("MINUS", "RSQB", "RPAR") and tokens[place].type != "LPAR"
 
 
+def _is_in_call(tokens: Sequence[Token], place: int, name: str) -> bool:
+    """Return whether the innermost open parenthesis before a token follows the word ``name``."""
+    depth = 0
+    for i in range(place - 1, 0, -1):
+        depth += {"RPAR": 1, "LPAR": -1}.get(tokens[i].type, 0)
+        if depth < 0:
+            return tokens[i - 1].value.upper() == name
+    return False
+
+
 def _habit(text: str, tokens: Sequence[Token], place: int, expected: set[str]) -> str | None:
     """Return a hint if the unexpected token matches a common mistake."""
     token = tokens[place]
@@ -207,6 +214,10 @@ def _habit(text: str, tokens: Sequence[Token], place: int, expected: set[str]) -
         return "An arrow is written --> or -[...]->."
     if kind == "COMMA" and before is not None and _parenthesised_list(tokens, place):
         return "A list stands in square brackets: [1, 2]."
+    if kind == "WHEN" and "NEXT" in expected:
+        return "WHEN begins a query. After other clauses, write CALL (*) { WHEN ... THEN ... ELSE ... }."
+    if kind == "AS" and _is_in_call(tokens, place, "CAST"):
+        return "Conversions are functions: toString(x), toInteger(x), toFloat(x), toBoolean(x), date(x)."
     if word in ("IS",) or (before is not None and before.type == "IS"):
         return "After IS come NULL, NOT NULL, :: with a type, or LABELED with a label."
     if kind in ("IDENT", "FNAME"):

@@ -52,10 +52,24 @@ class Lower(LowerExpressions):
         return left
 
     def unions(self, c: list[Any]) -> a.Query:
-        left: a.Query = c[0]
+        left: a.Query = _as_single(c[0])
         for i in range(1, len(c), 2):
-            left = a.Union(left, c[i + 1], c[i], span=span_of([left, c[i + 1]]))
+            left = a.Union(left, _as_single(c[i + 1]), c[i], span=span_of([left, c[i + 1]]))
         return left
+
+    def conditional(self, c: list[Any]) -> a.SingleQuery:
+        *branches, otherwise = c
+        span = span_of([branches[0][0], branches[-1][1], otherwise])
+        return a.SingleQuery((a.When(tuple(branches), otherwise, span=span),), span=span)
+
+    def branch(self, c: list[Any]) -> tuple[e.Expression, a.Query]:
+        return c[1], c[3]
+
+    def otherwise(self, c: list[Any]) -> a.Query:
+        return c[1]
+
+    def block(self, c: list[Any]) -> a.Query:
+        return c[1]
 
     def union(self, c: list[Any]) -> bool:
         return bool(tokens(c, "ALL"))
@@ -125,8 +139,12 @@ class Lower(LowerExpressions):
         return a.Return(c[1], span=span_of(c))
 
     def projection(self, c: list[Any]) -> a.Projection:
-        distinct, (star, items), order, skip, limit = c
-        return a.Projection(items, star, distinct is not None, order or (), skip, limit, span=span_of(list(items)))
+        distinct, (star, items), keys, order, skip, limit = c
+        span = span_of(list(items))
+        return a.Projection(items, star, distinct is not None, order or (), skip, limit, keys, span=span)
+
+    def group_by(self, c: list[Any]) -> tuple[e.Expression, ...] | str:
+        return "ALL" if tokens(c, "ALL") else nodes(c)
 
     def projection_items(self, c: list[Any]) -> tuple[bool, tuple[a.ProjectionItem, ...]]:
         return bool(tokens(c, "STAR")), nodes(c)
@@ -145,7 +163,9 @@ class Lower(LowerExpressions):
         return nodes(c)
 
     def sort_item(self, c: list[Any]) -> a.SortItem:
-        return a.SortItem(c[0], c[1] is not None and c[1].type == "DESC", span=span_of(c))
+        expression, direction, nulls = c
+        descending = direction is not None and direction.type == "DESC"
+        return a.SortItem(expression, descending, nulls and nulls.type == "NULLSFIRST", span=span_of(c))
 
     def skip(self, c: list[Any]) -> e.Expression:
         return c[1]
@@ -383,6 +403,13 @@ class Lower(LowerExpressions):
             verb.type,
             span=span_of(c[:3]),
         )
+
+
+def _as_single(query: a.Query) -> a.SingleQuery:
+    """Return a query as one part of a UNION."""
+    if isinstance(query, a.SingleQuery):
+        return query
+    return a.SingleQuery((a.When((), query, span=query.span),), span=query.span)
 
 
 def _handing_on(query: a.Query) -> tuple[a.Clause, ...]:

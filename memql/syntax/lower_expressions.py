@@ -120,6 +120,22 @@ def _bad_escape(token: Token, found: re.Match[str]) -> MemQLSyntaxError:
     )
 
 
+_GQL_AGGREGATES: Final = {
+    "collect_list": "collect",
+    "percentile_cont": "percentileCont",
+    "percentile_disc": "percentileDisc",
+    "stdev_samp": "stDev",
+    "stdev_pop": "stDevP",
+}
+"""GQL's names of aggregates, which everything after the parser knows by Cypher's."""
+
+
+def _property_exists(element: e.Expression, key: str, span: Span) -> e.Expression:
+    """Return what ``PROPERTY_EXISTS(element, key)`` stands for. It is null for a null element."""
+    has_key = e.IsNull(e.Property(element, key, span=span), True, span=span)
+    return e.Case(None, ((e.IsNull(element, True, span=span), has_key),), None, span=span)
+
+
 class LowerExpressions:
     """The parser actions for expressions and patterns."""
 
@@ -225,7 +241,10 @@ class LowerExpressions:
 
     def function(self, c: list[Any]) -> e.Expression:
         distinct = bool(tokens(c, "DISTINCT"))
-        return e.FunctionCall(c[0].value, nodes(c), distinct, span=span_of(c))
+        name, arguments, span = c[0].value, nodes(c), span_of(c)
+        if name.lower() == "property_exists" and len(arguments) == 2 and isinstance(arguments[1], e.Variable):
+            return _property_exists(arguments[0], arguments[1].name, span)
+        return e.FunctionCall(_GQL_AGGREGATES.get(name.lower(), name), arguments, distinct, span=span)
 
     def function_star(self, c: list[Any]) -> e.Expression:
         return e.FunctionCall(c[0].value, (), star=True, span=span_of(c))

@@ -53,12 +53,38 @@ def _as_of(as_of: a.AsOf) -> str:
 def print_query(query: a.Query, separator: str = "\n") -> str:
     """Format a query, joining its clauses with ``separator``."""
     match query:
+        case a.SingleQuery((*before, a.When() as last)) if before:
+            return separator.join((print_query(_before_next(before), separator), "NEXT", print_clause(last)))
         case a.SingleQuery(clauses):
             return separator.join(print_clause(c) for c in clauses)
         case a.Union(left, right, every):
             word = "UNION ALL" if every else "UNION"
-            return separator.join((print_query(left, separator), word, print_query(right, separator)))
+            return separator.join((_part(left, separator), word, _part(right, separator)))
     assert_never(query)
+
+
+def _before_next(clauses: list[a.Clause]) -> a.Query:
+    """Return the query of which NEXT has made these clauses."""
+    match clauses:
+        case [*before, a.With(projection)]:
+            return a.SingleQuery((*before, a.Return(projection)))
+        case [a.CallSubquery(query)]:
+            return query
+        case _:
+            return a.SingleQuery(tuple(clauses))
+
+
+def _part(query: a.Query, separator: str) -> str:
+    """Format one side of a UNION. A WHEN needs braces there."""
+    last = query.clauses[-1] if isinstance(query, a.SingleQuery) else None
+    return _braced(query) if isinstance(last, a.When) and last.branches else print_query(query, separator)
+
+
+def _when(clause: a.When) -> str:
+    parts = [f"WHEN {print_expression(test)} THEN {_braced(query)}" for test, query in clause.branches]
+    if clause.otherwise is not None:
+        parts.append(f"ELSE {_braced(clause.otherwise)}" if parts else _braced(clause.otherwise))
+    return " ".join(parts)
 
 
 def _braced(query: a.Query) -> str:
@@ -92,6 +118,8 @@ def print_clause(clause: a.Clause) -> str:
             return _order_and_page(order_by, skip, limit).lstrip()
         case a.Finish():
             return "FINISH"
+        case a.When():
+            return _when(clause)
         case a.Create(patterns):
             return f"CREATE {print_pattern_list(patterns)}"
         case a.Set(items):
@@ -153,7 +181,15 @@ def _projection(projection: a.Projection) -> str:
     items = ["*"] if projection.star else []
     items.extend(map(_projection_item, projection.items))
     text = "DISTINCT " if projection.distinct else ""
-    return text + ", ".join(items) + _order_and_page(projection.order_by, projection.skip, projection.limit)
+    text += ", ".join(items)
+    if (keys := projection.group_by) is not None:
+        text += f" GROUP BY {keys if isinstance(keys, str) else ', '.join(map(print_expression, keys)) or '()'}"
+    return text + _order_and_page(projection.order_by, projection.skip, projection.limit)
+
+
+def _sort_item(item: a.SortItem) -> str:
+    nulls = {None: "", True: " NULLS FIRST", False: " NULLS LAST"}[item.nulls_first]
+    return print_expression(item.expression) + (" DESC" if item.descending else "") + nulls
 
 
 def _projection_item(item: a.ProjectionItem) -> str:
@@ -167,8 +203,7 @@ def _projection_item(item: a.ProjectionItem) -> str:
 def _order_and_page(order_by: tuple[a.SortItem, ...], skip: e.Expression | None, limit: e.Expression | None) -> str:
     text = ""
     if order_by:
-        keys = (print_expression(s.expression) + (" DESC" if s.descending else "") for s in order_by)
-        text += f" ORDER BY {', '.join(keys)}"
+        text += f" ORDER BY {', '.join(map(_sort_item, order_by))}"
     if skip is not None:
         text += f" SKIP {print_expression(skip)}"
     if limit is not None:

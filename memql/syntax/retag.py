@@ -22,7 +22,7 @@ from memoradb.core.limits import NESTING_DEPTH_MAX
 from memoradb.core.pieces import checked
 from memoradb.core.spans import Span
 
-from .contextual import refuse_conditional, tag_as_of, tag_clauses, tag_prefix, tag_schema
+from .contextual import find_branch_words, tag_as_of, tag_clauses, tag_prefix, tag_schema
 from .tokens import RESERVED, Token
 from .variables import tag_variables
 
@@ -42,6 +42,8 @@ class Retagger:
         self.types: list[str | None] = [t.type for t in tokens]
         self.match, self.parent = self._brackets()
         self._begin: int | None = None
+        self.branch_words: set[int] = set()
+        """The indexes of WHEN, THEN and ELSE in conditional queries."""
 
     def _brackets(self) -> tuple[list[int], list[int]]:
         count = len(self.types)
@@ -102,8 +104,8 @@ class Retagger:
         else:
             self._names()
         self._operators()
+        self.branch_words = find_branch_words(self)
         tag_as_of(self)
-        refuse_conditional(self)
         tag_schema(self)
         tag_clauses(self)
         self._patterns()

@@ -153,7 +153,6 @@ def test_durations_are_scaled_and_subtracted():
     ("operation", "a", "b"),
     [
         (add, 1, True),
-        (add, {}, {}),
         (add, "a", {}),
         (add, Date(0), Date(0)),
         (subtract, "a", "b"),

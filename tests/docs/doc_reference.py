@@ -36,7 +36,7 @@ FAMILIES = {
     ),
     "numeric": ("Numbers", "Integers and floats; a result that does not fit 64 bits is an error."),
     "text": ("Strings", "Positions are zero-based character offsets."),
-    "lists": ("Lists", "Most of these also accept strings."),
+    "lists": ("Lists", "`size`, `reverse` and `isEmpty` also accept strings."),
     "graph": ("Graph elements and maps", "Nodes, relationships, paths, and their properties."),
     "temporal": ("Temporal functions", "See [Temporal values](../expressions.md#dates-times-and-durations)."),
     "vector": ("Vectors and points", "See [Vectors](../search.md#vectors) and [Points](../expressions.md#points)."),
@@ -67,7 +67,7 @@ def family_of(definition: FunctionDefinition) -> str:
         return "aggregate"
     if definition.name.startswith("ai."):
         return "ai"
-    return definition.evaluate.__module__.rpartition(".")[2]
+    return definition.evaluate.__module__.rpartition(".")[2].replace("collections", "lists")
 
 
 def functions(database: Database) -> Iterator[tuple[FunctionDefinition, list[str]]]:

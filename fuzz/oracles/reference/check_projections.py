@@ -14,7 +14,7 @@ from memoradb.memql.syntax import ast as a
 from memoradb.memql.syntax import ast_expr as e
 from memoradb.memql.types import Type
 
-from .projection import item_names
+from .projection import grouping_keys, item_names
 
 if TYPE_CHECKING:
     from .checks import Checks
@@ -56,12 +56,17 @@ class ProjectionChecks:
                 )
         self._checks.columns[id(projection)] = tuple(names)
         after = Scope()
-        aggregating = any(contains_aggregate(x) for _, x in items)
+        aggregating = projection.group_by is not None or any(contains_aggregate(x) for _, x in items)
         keys: dict[e.Expression, BoundVariable] = {}
         collected = Aggregation(keys) if aggregating else None
+        if projection.group_by is not None:
+            keys |= self._explicit_keys(projection, items, scope)
         # Bind grouping keys first, because aggregating items may refer to them.
         for name, expression in sorted(items, key=lambda item: contains_aggregate(item[1])):
-            inside = collected if contains_aggregate(expression) else None
+            inside = collected if contains_aggregate(expression) and projection.group_by is None else None
+            if contains_aggregate(expression) and inside is None:  # it was checked with the keys
+                after.add(name, BoundVariable(self._checks.names.user(name)))
+                continue
             _, kind = self._checks.expressions.bind(expression, scope, inside)
             if isinstance(expression, e.Variable):
                 variable = scope.need(expression.name, expression.span)
@@ -86,6 +91,19 @@ class ProjectionChecks:
             else:
                 self._checks.expressions.predicate(where, both)
         return after
+
+    def _explicit_keys(
+        self, projection: a.Projection, items: list[tuple[str, e.Expression]], scope: Scope
+    ) -> dict[e.Expression, BoundVariable]:
+        """Check that the items consist of the keys of GROUP BY, aggregates and constants. Return the keys."""
+        bind, known = self._checks.expressions.bind, Known()
+        for key in grouping_keys(projection, items):
+            known.append((key, BoundVariable(self._checks.names.fresh("key"), bind(key, scope)[1])))
+        named = _with_names(scope, known)
+        grouped = Aggregation({_named(key, known): variable for key, variable in known} | dict(known))
+        for _, expression in items:
+            bind(_named(expression, known), named, grouped)
+        return dict(known)
 
     def _sort_key(
         self,

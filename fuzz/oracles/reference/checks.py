@@ -121,6 +121,8 @@ class Checks:
                     pass
                 case a.Return():
                     columns, scope = self._projections.returning(clause, scope)
+                case a.When():
+                    columns = self._when(clause, scope)
                 case a.Call():
                     self._calls.in_query(clause, scope)
                 case a.CallSubquery():
@@ -131,6 +133,15 @@ class Checks:
                     raise UnsupportedFeature(f"{type(clause).__name__} is not supported yet.", span=clause.span)
         return columns
 
+    def _when(self, clause: a.When, scope: Scope) -> tuple[str, ...] | None:
+        for test, _ in clause.branches:
+            self.expressions.predicate(test, scope)
+        first, *others = (self.query(query, scope) or () for query in clause.queries)
+        if any(sorted(columns) != sorted(first) for columns in others):
+            raise SemanticError("The branches differ in columns.", span=clause.span, detail="DifferentColumnsInUnion")
+        self.columns[id(clause)] = first
+        return first or None
+
     def _check_order(self, query: a.SingleQuery) -> None:
         for clause in query.clauses[:-1]:
             if isinstance(clause, (a.Return, a.Finish)):
@@ -138,7 +149,7 @@ class Checks:
                     "RETURN or FINISH must be the last clause.", span=clause.span, detail="InvalidClauseComposition"
                 )
         last = query.clauses[-1]
-        if not isinstance(last, (a.Return, a.Finish, a.Call, a.CallSubquery, *UPDATES)):
+        if not isinstance(last, (a.Return, a.Finish, a.Call, a.CallSubquery, a.When, *UPDATES)):
             raise SemanticError(
                 "A query ends with RETURN, or with a clause that writes.",
                 span=last.span,
@@ -194,7 +205,14 @@ class Checks:
             for part, _ in _parts(query):
                 self._inner_query(part, scope, kind)
             return ("1",)
-        if not isinstance(query.clauses[-1], (a.Return, a.Finish, a.Call, a.CallSubquery)):
+        last = query.clauses[-1]
+        if isinstance(last, a.When) and len(query.clauses) == 1 and kind is not e.SubqueryKind.COLLECT:
+            for test, _ in last.branches:
+                self.expressions.predicate(test, scope)
+            for branch in last.queries:
+                self._inner_query(branch, scope, kind)
+            return ("1",)
+        if not isinstance(last, (a.Return, a.Finish, a.Call, a.CallSubquery, a.When)):
             item = a.ProjectionItem(e.Literal(1), e.Variable("1"), "1")
             self.query(structs.replace(query, clauses=(*query.clauses, a.Return(a.Projection((item,))))), scope)
             return ("1",)

@@ -38,7 +38,13 @@ def updates_in(query: a.Query) -> bool:
     """Return whether a query or one of its subqueries writes."""
     if isinstance(query, a.Union):
         return updates_in(query.left) or updates_in(query.right)
-    return any(isinstance(c, UPDATES) or (isinstance(c, a.CallSubquery) and updates_in(c.query)) for c in query.clauses)
+    return any(isinstance(clause, UPDATES) or any(map(updates_in, _inner(clause))) for clause in query.clauses)
+
+
+def _inner(clause: a.Clause) -> tuple[a.Query, ...]:
+    if isinstance(clause, a.When):
+        return clause.queries
+    return (clause.query,) if isinstance(clause, a.CallSubquery) else ()
 
 
 class Clauses:
@@ -48,11 +54,11 @@ class Clauses:
         self._run = run
         self._updates = Updates(run)
 
-    def query(self, query: a.Query, imported: Row) -> Table:
-        """Execute ``query`` once. The variables ``imported`` are visible in all of its clauses."""
+    def query(self, query: a.Query, imported: Row, first: Row | None = None) -> Table:
+        """Execute ``query`` once, from the row ``first``. The variables ``imported`` are visible in all its clauses."""
         if isinstance(query, a.SingleQuery):
-            return self.single(query, [imported], imported)
-        left, right = self.query(query.left, imported), self.query(query.right, imported)
+            return self.single(query, [imported if first is None else first], imported)
+        left, right = self.query(query.left, imported, first), self.query(query.right, imported, first)
         together = _chained(left.rows, right.rows)
         return Table(left.columns, together if query.all else _distinct(together))
 
@@ -78,6 +84,8 @@ class Clauses:
                     rows = paged(self._run, clause, rows)
                 case a.Finish():
                     pass
+                case a.When():
+                    return self._when(clause, rows, imported)
                 case a.Match():
                     rows = self._match(clause, rows)
                     if self._run.shuffle is not None:
@@ -95,6 +103,19 @@ class Clauses:
                 case _:
                     raise UnsupportedFeature(f"{type(clause).__name__} is not supported.", span=clause.span)
         return Table(None, rows)
+
+    def _when(self, clause: a.When, rows: Iterable[Row], imported: Row) -> Table:
+        def found() -> Iterator[Row]:
+            for row in settled(rows) if writes else rows:
+                if (query := self._chosen(clause, row)) is not None:
+                    yield from _chained(self.query(query, imported, row).rows)
+
+        writes = any(map(updates_in, clause.queries))
+        return Table(self._run.columns[id(clause)] or None, list(found()) if writes else found())
+
+    def _chosen(self, clause: a.When, row: Row) -> a.Query | None:
+        passing = (query for test, query in clause.branches if self._run.expressions.passes(test, row))
+        return next(passing, clause.otherwise)
 
     def _filter(self, clause: a.Filter, rows: Iterable[Row]) -> Iterator[Row]:
         return (row for row in rows if self._run.expressions.passes(clause.predicate, row))
@@ -119,6 +140,9 @@ class Clauses:
 
     def counted(self, query: a.Query, imported: Row) -> Iterable[Row]:
         """Return the rows of the query inside EXISTS or COUNT. It may lack RETURN, and has no rows after FINISH."""
+        if isinstance(query, a.SingleQuery) and isinstance(first := query.clauses[0], a.When):
+            chosen = self._chosen(first, imported)
+            return () if chosen is None else self.counted(chosen, imported)
         if isinstance(query, a.SingleQuery):
             return () if isinstance(query.clauses[-1], a.Finish) else self.query(query, imported).rows
         if isinstance(query.right.clauses[-1], a.Return):

@@ -11,6 +11,7 @@ from memoradb.core.semantics import and_, equals, index, or_, property_of, slice
 from memoradb.core.value_type import predicate_for
 from memoradb.core.values import NodeRef, RelationshipRef, Value
 from memoradb.memql.bind.aggregation import AGGREGATES
+from memoradb.memql.functions.registry import TO_STRING_OF_ITEM
 from memoradb.memql.syntax import ast_expr as e
 from memoradb.memql.syntax import ast_pattern as p
 
@@ -19,6 +20,7 @@ from .elements import FUNCTIONS, properties_of
 from .run import Row, Run, read
 
 _SUBJECT = " subject"
+_LOOPING = " looping"
 """The name under which a row holds the subject of a CASE, for tests such as ``WHEN > 5``."""
 
 
@@ -267,6 +269,8 @@ class Expressions:
             # exists() tests a pattern for a match, and any other argument for being non-null.
             pattern = isinstance(expr.arguments[0], e.PatternExpression)
             return arguments[0] if pattern else arguments[0] is not None
+        if name == "tostring" and isinstance(given[0], e.Variable) and given[0].name in row.get(_LOOPING, ()):
+            name = TO_STRING_OF_ITEM
         own = FUNCTIONS.get(name)
         if own is not None:
             return None if arguments[0] is None else own(self._run, *arguments)
@@ -292,7 +296,7 @@ class Expressions:
             return None
         out = []
         for item in elements_of(source, "A list comprehension"):
-            inner = {**row, expr.variable.name: item}
+            inner = _looping(row, {expr.variable.name: item})
             if self.holds(expr.predicate, inner):
                 out.append(item if expr.projection is None else self.evaluate(expr.projection, inner))
         return out
@@ -307,7 +311,7 @@ class Expressions:
         deciding = expr.kind is not e.QuantifierKind.ALL
         verdicts = []
         for item in elements_of(source, f"{expr.kind.value}()"):
-            verdict = truth(self.evaluate(expr.predicate, {**row, expr.variable.name: item}))
+            verdict = truth(self.evaluate(expr.predicate, _looping(row, {expr.variable.name: item})))
             verdicts.append(verdict)
             if verdict is deciding and expr.kind is not e.QuantifierKind.SINGLE:
                 return expr.kind is e.QuantifierKind.ANY
@@ -330,7 +334,7 @@ class Expressions:
             return None
         verdict: Value = True
         for item in elements_of(source, "reduce()"):
-            inner = {**row, expr.accumulator.name: accumulated, expr.variable.name: item}
+            inner = _looping(row, {expr.accumulator.name: accumulated, expr.variable.name: item})
             accumulated = self.evaluate(expr.step, inner)
             if expr.predicate is not None:
                 verdict = and_(verdict, self.evaluate(expr.predicate, {**inner, expr.accumulator.name: accumulated}))
@@ -367,3 +371,8 @@ class Expressions:
         if expr.kind is e.SubqueryKind.EXISTS:
             return next(found, None) is not None
         return sum(1 for _ in found)
+
+
+def _looping(row: Row, variables: Row) -> Row:
+    """Return a row with the variables of a loop, and their names."""
+    return {**row, **variables, _LOOPING: [*row.get(_LOOPING, ()), *variables]}

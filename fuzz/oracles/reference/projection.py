@@ -75,8 +75,8 @@ def project(
     starred = shown[: len(shown) - len(projection.items)] if projection.star else ()
     expressions = (*map(e.Variable, starred), *(item.expression for item in projection.items))
     items = list(zip(shown, expressions, strict=True))
-    if any(contains_aggregate(x) for _, x in items):
-        made: Iterable[_Made] = _grouped(run, items, rows, imported)
+    if projection.group_by is not None or any(contains_aggregate(x) for _, x in items):
+        made: Iterable[_Made] = _grouped(run, items, grouping_keys(projection, items), rows, imported)
     else:
         made = _plain(run, items, rows)
     if projection.distinct:
@@ -130,10 +130,18 @@ def _plain(run: Run, items: list[tuple[str, e.Expression]], rows: Iterable[Row])
         yield _Made({name: _later(run, x, row) for name, x in items}, row)
 
 
-def _grouped(run: Run, items: list[tuple[str, e.Expression]], rows: Iterable[Row], imported: Row) -> Iterator[_Made]:
+def grouping_keys(projection: a.Projection, items: list[tuple[str, e.Expression]]) -> list[e.Expression]:
+    """Return the keys of GROUP BY, where an item's name means that item; otherwise the items without an aggregate."""
+    if isinstance(projection.group_by, tuple):
+        return [dict(items).get(key.name, key) if isinstance(key, e.Variable) else key for key in projection.group_by]
+    return [x for _, x in items if not contains_aggregate(x)]
+
+
+def _grouped(
+    run: Run, items: list[tuple[str, e.Expression]], keys: list[e.Expression], rows: Iterable[Row], imported: Row
+) -> Iterator[_Made]:
     """Yield one row per group. Without grouping keys there is exactly one group, even for empty input."""
     evaluate = run.expressions.evaluate
-    keys = [x for _, x in items if not contains_aggregate(x)]
     groups: dict[Any, list[Row]] = {} if keys else {(): []}
     for row in rows:
         groups.setdefault(tuple(equivalence_key(evaluate(x, row)) for x in keys), []).append(row)
@@ -177,13 +185,19 @@ class _Descending:
         return hash(self.key)
 
 
+def _directed(value: Value, item: a.SortItem) -> tuple[bool, Any]:
+    """Return what sorts a value ascending as an item asks for."""
+    nulls_first = item.descending if item.nulls_first is None else item.nulls_first
+    return (value is None) != nulls_first, _Descending(order_key(value)) if item.descending else order_key(value)
+
+
 def _sorted(run: Run, sorting: tuple[a.SortItem, ...], made: list[_Made]) -> tuple[list[_Made], list[Any]]:
     keyed = []
     for m in made:
         both = m.both()
-        key = tuple(order_key(run.expressions.evaluate(item.expression, both, m.group)) for item in sorting)
-        directed = tuple(_Descending(k) if i.descending else k for k, i in zip(key, sorting, strict=True))
-        keyed.append((directed, key, m))
+        values = [run.expressions.evaluate(item.expression, both, m.group) for item in sorting]
+        directed = tuple(_directed(value, item) for value, item in zip(values, sorting, strict=True))
+        keyed.append((directed, tuple(map(order_key, values)), m))
     keyed.sort(key=lambda found: found[0])
     return [m for _, _, m in keyed], [key for _, key, _ in keyed]
 

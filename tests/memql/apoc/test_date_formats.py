@@ -2,7 +2,7 @@
 
 import pytest
 
-from memoradb.memql.apoc.date_patterns import _NAMED
+from memoradb.memql.functions.date_patterns import _NAMED
 
 MOMENT = "datetime('2021-01-03T04:05:06.12+01:00[Europe/Berlin]')"
 TEXTS = {

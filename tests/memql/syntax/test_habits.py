@@ -13,8 +13,6 @@ import memoradb
         ("MATCH (e) WHERE e.x NOT CONTAINS 'a' RETURN e", "NOT stands before"),
         ("RETURN SUBSTR('ab', 1)", "`substring`"),
         ("MATCH (e) RETURN row_number() OVER (ORDER BY e.x)", "no window functions"),
-        ("MATCH (e) RETURN e ORDER BY e.x DESC NULLS LAST", "ORDER BY n.x IS NULL, n.x DESC"),
-        ("MATCH (e) RETURN e ORDER BY e.x NULLS FIRST", "ORDER BY n.x IS NOT NULL, n.x"),
         ("RETURN len('ab')", "`size`"),
     ],
 )

@@ -140,7 +140,7 @@ def test_clauses_of_gql_follow_others() -> None:
 
 @pytest.mark.parametrize(
     "text",
-    ["USE g RETURN 1", "WHEN true THEN RETURN 1"],
+    ["USE g RETURN 1"],
 )
 def test_what_is_known_and_not_parsed_is_refused_by_name(text: str) -> None:
     with pytest.raises(UnsupportedFeature) as caught:

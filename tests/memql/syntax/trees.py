@@ -223,9 +223,10 @@ def projections(draw: Draw, inner: st.SearchStrategy[Any]) -> a.Projection:
         draw(few(builds(_item, inner, maybe(variables)), 0 if star else 1, 2)),
         star,
         draw(st.booleans()),
-        draw(few(builds(a.SortItem, inner, st.booleans()), 0, 2)),
+        draw(few(builds(a.SortItem, inner, st.booleans(), maybe(st.booleans())), 0, 2)),
         draw(maybe(inner)),
         draw(maybe(inner)),
+        draw(maybe(st.just("ALL") | few(inner, 0, 2))),
     )
 
 
@@ -327,7 +328,11 @@ def queries(draw: Draw, inner: st.SearchStrategy[Any]) -> a.Query:
             follows = found and isinstance(found[-1], (a.With, a.Return, a.OrderAndPage))
             if not (isinstance(clause, a.OrderAndPage) and follows):
                 found.append(clause)
-        parts.append(a.SingleQuery(tuple(found)))
+        part = a.SingleQuery(tuple(found))
+        if not draw(st.integers(0, 5)):
+            branches = tuple((test, part) for test in draw(few(inner, 1, 2)))
+            part = a.SingleQuery((a.When(branches, draw(maybe(st.just(part)))),))
+        parts.append(part)
     return _union(tuple(parts), draw(st.booleans()))
 
 

@@ -252,10 +252,14 @@ def _place(word: str, names: Sequence[str]) -> int:
     raise ArgumentError(f"`{word[:100]}` is none of {', '.join(names)}.")
 
 
-def read(text: str, pattern: str) -> dict[str, Value]:
-    """Return the components that a text gives. What follows the pattern is ignored, as by ``SimpleDateFormat``."""
+def read(text: str, pattern: str, is_strict: bool = False) -> dict[str, Value]:
+    """Return the components that a text gives.
+
+    By default, as by ``SimpleDateFormat``, what follows the pattern is ignored, and a year of two digits may be before
+    2000. With ``is_strict``, as by ``DateTimeFormatter``, neither is so.
+    """
     reader, fields = _reader(pattern)
-    if (found := reader.match(text)) is None:
+    if (found := (reader.fullmatch if is_strict else reader.match)(text)) is None:
         raise ArgumentError(f"The text {text[:100]!r} does not fit the pattern {pattern[:100]!r}.")
     parts: dict[str, Value] = {}
     is_afternoon = None
@@ -274,7 +278,7 @@ def read(text: str, pattern: str) -> dict[str, Value]:
         elif _is_name(field):
             parts["dayOfWeek"] = _place(piece, _DAYS)
         elif letter in "yuY" and len(piece) == 2 >= len(field):
-            parts[_COMPONENTS[letter]] = int(piece) + (1900 if int(piece) >= 69 else 2000)
+            parts[_COMPONENTS[letter]] = int(piece) + (1900 if int(piece) >= 69 and not is_strict else 2000)
         else:
             parts[_COMPONENTS[letter]] = int(piece) % {"h": 12, "k": 24}.get(letter, 1 << 62)
     if is_afternoon and "hour" in parts:
