@@ -30,7 +30,7 @@ CALL (node) {{
 }}
 RETURN node, {OPENING}"""
 _SINGLE: Final = f"UNWIND $nodes AS node MATCH (m:Memory) WHERE id(m) = node AND {_MAY_BE_TITLE} RETURN node, {OPENING}"
-_SESSION_FOLDERS: Final = {
+_SESSION_FOLDERS: Final[dict[tuple[str, ...], str]] = {
     (".claude", "projects"): "Claude Code sessions",
     (".codex", "sessions"): "Codex sessions",
     (".gemini", "tmp"): "Gemini CLI sessions",

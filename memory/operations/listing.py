@@ -20,14 +20,11 @@ from ..model.status import has_lapsed, status_of
 from ..operation import Limit, Skip, operation
 from ..schema import CURRENT, IS_MEMORY, TEXT_INDEX, Grade, MemoryType, Status
 from ..search.traversal import named_nodes
+from ..search.typed_words import searches_for
 from ..selection import session_in
 
 EXCERPT: Final = 300
 """Leading characters of a memory that lists show."""
-_WORDS_MAX: Final = 32
-"""Leading words of a search that count."""
-_PUNCTUATION: Final = re.compile(r"""[-+!?*~^:&|/\\"(){}\[\]]""")
-"""Characters that a full-text query would read as operators."""
 _FACETS: Final = {"client": "", "source": "", "space": "", "project": "", "speaker": "", "trust": 3}
 """The properties whose values are counted, each with the value that stands for null."""
 _FLAGS: Final = ("pinned", "locked", "hidden")
@@ -174,17 +171,6 @@ def browse(
     text = f"{match}\nWHERE {where}\nWITH {kept} ORDER BY {ordering} SKIP $skip LIMIT $limit\nRETURN {LISTED}"
     memories = [listed(call, row) for row in call.rows(text, **parameters)]
     return Page(memories, counts["state"].get(state, 0), counts, with_values(text, parameters))
-
-
-def searches_for(call: Call, search: str) -> list[str]:
-    """Return the full-text queries to try in turn, or none if the index cannot serve the search."""
-    words = [word for word in _PUNCTUATION.sub(" ", search.lower()).split() if re.search(r"\w", word)][:_WORDS_MAX]
-    if not words or all(index.name != TEXT_INDEX for index in call.context.view.indexes()):
-        return []
-    if len(words[-1]) >= 3:  # it may still be being typed
-        words[-1] = f"({words[-1]} {words[-1]}*)"
-    # A required term must be among a memory's own words, not only its neighbours'.
-    return [" ".join(f"+{word}" for word in words), f"+({' '.join(words)})"]
 
 
 def _counts(groups: list[tuple[Any, ...]], chosen: dict[str, str]) -> dict[str, dict[str, int]]:

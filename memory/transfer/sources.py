@@ -28,9 +28,9 @@ from ..local_time import local
 from ..model.changing import Edit
 from ..model.headings import listed_heading
 from ..model.status import has_lapsed, status_of
-from ..operations.listing import searches_for
 from ..operations.sources import ImportedSource, RemovedSource, SourceItem
 from ..schema import CAPTURED, CURRENT, IS_MEMORY, RESTS_ON, TEXT_INDEX
+from ..search.typed_words import searches_for
 
 PAGE: Final = 2_000
 """Number of memories that are read at once."""
@@ -241,7 +241,8 @@ def _by_time(call: Call, documents: list[_Source]) -> list[_Source]:
     rows: list[Any] = call.rows(_TIMES, nodes=[document.first for document in documents])
     times = {node: at for node, at in rows if isinstance(at, DateTime)}
     for document in documents:
-        document.shown.at = local(times.get(document.first), call.zone)
+        if at := times.get(document.first):
+            document.shown.at = local(at, call.zone)
     return sorted(documents, key=lambda document: -document.shown.at.utc_ns() if document.shown.at else 0)
 
 
