@@ -53,7 +53,7 @@ def _about(access: Access) -> dict[str, Any]:
     session = access.session
     path = session.directory
     return {
-        "name": session.database_name or (Path(path).name if path else "In memory"),
+        "name": session.database_name or (Path(path).name if path else None),
         "is_own": path is not None and _is_own_store(Path(path)),
         "path": str(path) if path and session.may(Action.ADMINISTER) else None,
         "home": session.spaces and session.spaces.home,

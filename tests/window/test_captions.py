@@ -48,7 +48,7 @@ def test_the_list_and_the_log_have_the_same_caption(sessions, window) -> None:
     for address in ("memories", "log"):
         captions = window(address).locator(".caption", has_text="Why is the cart slow?")
         for who in ("You", "Assistant"):
-            parts = captions.filter(has_text=who).locator("> *")
+            parts = captions.filter(has_text=who).first.locator("> *")
             expect(parts).to_have_text([who, "Why is the cart slow? · Claude Code sessions", "4 Jul 2023"])
     expect(window("timeline").get_by_role("heading", name="Rename the till")).to_be_visible()
 
@@ -74,9 +74,9 @@ def test_facts_and_stale_have_tabs_only_with_content(db, window) -> None:
     evidence = db.memory.store("The ferry leaves at nine").id
     db.memory.store("We take the ferry", type="decision", based_on=[evidence])
     memories, review = (window(address).get_by_role("banner") for address in ("memories", "review"))
-    expect(memories).to_contain_text("Store store")
+    expect(memories).to_contain_text("Store “store”")
     expect(memories.get_by_role("link")).to_have_text(["List", "Topics", "Timeline"])
-    expect(review).to_contain_text("Store store")
+    expect(review).to_contain_text("Store “store”")
     expect(review.get_by_role("link")).to_have_count(0)
 
     db.memory.store("Ada lives in Rome", subject="Ada", predicate="lives_in", object="Rome")

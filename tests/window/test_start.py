@@ -55,7 +55,7 @@ def test_an_empty_store_is_filled_by_hand_and_from_a_file(db, window, axe) -> No
     expect(page.get_by_role("link", name="kiln")).to_have_count(1)
     for view in ("Memories", "Timeline"):
         page.get_by_role("link", name=view, exact=True).click()
-        expect(page.get_by_role("main")).to_contain_text("Bo: Mind the kiln door")
+        expect(page.locator("main li", has_text="Mind the kiln door").locator(".caption b")).to_have_text("Bo")
     page.get_by_role("link", name="Topics").click()
     expect(page.get_by_role("link", name="2 memories with this word")).to_be_visible()
 

@@ -30,7 +30,7 @@
   {/if}
   <p>
     <b title="The store {about?.path ?? ''}">
-      {#if about?.is_own}Your memory{:else if about}Store <q><bdi>{about.name}</bdi></q>{/if}
+      {#if about?.is_own}Your memory{:else if about?.name}Store “<bdi>{about.name}</bdi>”{:else if about}Temporary store{/if}
     </b>
     {#if space !== undefined || about?.home || isOneSpace}
       <span>

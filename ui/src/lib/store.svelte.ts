@@ -4,7 +4,8 @@ import { post } from './api';
 import { route } from './route.svelte';
 
 export interface About {
-  name: string;
+  /** Missing if the store is only in memory. */
+  name?: string;
   /** Whether it is the user's default store. */
   is_own: boolean;
   path?: string;
