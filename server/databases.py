@@ -64,7 +64,7 @@ def check_name(name: str) -> None:
     elif _NAME.fullmatch(name):
         return
     elif name.isascii() and _NAME.fullmatch(name.lower()):
-        # Folding the case would silently give two customers one database.
+        # Statements and Bolt fold the case, as Neo4j does. Here that could silently give two customers one database.
         hint = f"Names are in lower case, because some file systems ignore case. Did you mean `{name.lower()}`?"
     else:
         hint = "Use up to 63 of a-z, 0-9 and _ . -, with a letter or digit at each end."

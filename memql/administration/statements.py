@@ -64,7 +64,7 @@ def databases_table(command: Command, found: Iterable[tuple[str, bool]], home: s
 
 def inside_use(command: Command, text: str, parameters: Any) -> Command | str:
     """Return what a USE runs in a process with one database, where ``system`` leads to that database's catalogue."""
-    name, rest = command.fields["name"].lower(), command.fields["rest"]
+    name, rest = command.fields["name"], command.fields["rest"]
     inner = parse_administration(rest, parameters)
     if name not in (ONLY_NAME, ALIAS, "system"):
         raise DatabaseNotFound(f"There is one database here, `{ONLY_NAME}`.", hint=_SEVERAL)

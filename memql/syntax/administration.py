@@ -13,7 +13,7 @@ from typing import Any, Final
 
 from msgspec import Struct
 
-from memoradb.core.errors import ArgumentError, MemQLSyntaxError, ParameterMissing
+from memoradb.core.errors import ArgumentError, MemQLSyntaxError, ParameterMissing, UnsupportedFeature
 
 from .tokens import OPERATORS, Token, tokenize
 
@@ -26,7 +26,7 @@ _PRIVILEGE: Final = (
     "| WRITE ON (GRAPH | GRAPHS) | ERASE ON (GRAPH | GRAPHS):privilege) "
     "<databases> [FOR '(' <n> ')' WHERE <m> '.' <key> ('=' <space> | IN <spaces>)]"
 )
-_WAIT: Final = "[WAIT [<seconds> [SECONDS]] | NOWAIT]"
+_WAIT: Final = "[WAIT [<seconds> [SECONDS | SECOND | SEC]] | NOWAIT]"
 PATTERNS: Final = {
     "create_database": "CREATE [OR REPLACE:replaces] DATABASE <name> [IF NOT EXISTS:if_not_exists] " + _WAIT,
     "drop_database": "DROP DATABASE <name> [IF EXISTS:if_exists] [DESTROY DATA:destroys] " + _WAIT,
@@ -61,6 +61,32 @@ PATTERNS: Final = {
 }
 """By kind. ``[]`` is optional and ``(|)`` a choice; either records its words in a field if it ends with ``:field``."""
 
+_NO_TYPES: Final = (
+    "Describe the graph with constraints, such as CREATE CONSTRAINT FOR (n:Person) REQUIRE n.name IS :: STRING. "
+    "SHOW CONSTRAINTS lists them."
+)
+_PLAIN_DATABASES: Final = "Databases are only created and dropped by name. SHOW DATABASES lists them."
+_UNSUPPORTED: Final = (
+    ("(ALTER|SHOW) CURRENT GRAPH ", "Graph types are not supported.", _NO_TYPES),
+    ("(CREATE|DROP) (OR REPLACE )?GRAPH TYPE ", "Graph types are not supported.", _NO_TYPES),
+    ("(CREATE|DROP) (OR REPLACE )?GRAPH ", "A database has one graph.", "CREATE DATABASE makes another."),
+    ("(CREATE|ALTER|DROP) TABLE ", "A graph has no tables.", f"CREATE and SET add labels and properties. {_NO_TYPES}"),
+    ("SHOW (GRAPH|TABLE)S? ", "A database has one graph, and no tables.", "CALL db.schema.outline() describes it."),
+    ("ALTER (INDEX|CONSTRAINT) ", "An index or constraint cannot be altered.", "Drop it, and create it again."),
+    ("(START|STOP) DATABASE ", "Databases cannot be started or stopped.", "They open on use, and close when idle."),
+    (r"\w+ (OR REPLACE )?(ALIAS|ALIASES|COMPOSITE) ", "Databases have no aliases or parts.", _PLAIN_DATABASES),
+    (
+        r"\w+ (OR REPLACE )?DATABASE \S+ (\w+ )*(OPTIONS?|TOPOLOGY|ACCESS|LANGUAGE|DUMP|CASCADE|RESTRICT) ",
+        "Databases have no such options.",
+        _PLAIN_DATABASES,
+    ),
+)
+"""Statements of Neo4j, GQL and SQL that have no pattern: how their shape starts, the message and the hint."""
+
+_ALTERED: Final = ("USER", "CURRENT", "DATABASE", "SERVER")
+_ON_A_DATABASE: Final = ("create_database", "drop_database", "restore_database", "drop_dropped", "show_databases")
+"""The kinds whose field ``name`` names a database."""
+
 TEXT_MAX: Final = 65_536
 """Characters of an administration statement. A server parses them on its event loop."""
 
@@ -88,9 +114,10 @@ _GAP: Final = r"(?:\s++|//[^\n]*+|/\*(?s:.*?)\*/)"
 _START: Final = re.compile(
     rf"{_GAP}*+(?:CYPHER\s++\d++\s++)?(?P<explain>EXPLAIN{_GAP}++)?"
     rf"(?:(?P<use>USE){_GAP}++(?P<name>\w+|`[^`]+`|\$\w+)(?=[\s;/]|$)"
-    rf"|(?P<alone>GRANT|DENY|REVOKE|ALTER)\b|(?P<verb>CREATE|DROP|SHOW){_GAP}++"
+    rf"|(?P<alone>GRANT|DENY|REVOKE|ALTER)\b|(?P<verb>CREATE|DROP|SHOW|START|STOP){_GAP}++"
     rf"(?:(?:OR|REPLACE|HOME|DEFAULT|DROPPED)\s++){{0,2}}"
-    rf"(?P<noun>USER(?!\s+DEFINED)|ROLE|TOKEN|DATABASE|SERVER|PRIVILEGE|QUOTA|CURRENT)S?\b"
+    rf"(?P<noun>USER(?!\s+DEFINED)|ROLE|TOKEN|DATABASE|SERVER|PRIVILEGE|QUOTA|CURRENT"
+    r"|ALIAS(?:ES)?|COMPOSITE|GRAPH|TABLE)S?\b"
     rf"(?!{_GAP}*+=))",  # `CREATE user = (a)` names a path
     re.IGNORECASE,
 )
@@ -139,7 +166,7 @@ def parse_administration(text: str, parameters: Mapping[str, Any] | None = None)
     if start["use"]:
         name, rest = _field("name", tokenize(start["name"]), parameters or {}), text[start.end() :].strip()
         rest = "" if rest == ";" else "EXPLAIN " * bool(start["explain"]) + rest
-        return Command("use", {"name": name, "rest": rest}, text[: start.end()])
+        return Command("use", {"name": _folded(name), "rest": rest}, text[: start.end()])
     try:
         tokens = tokenize(text) if len(text) <= TEXT_MAX else []
     except MemQLSyntaxError:
@@ -160,12 +187,26 @@ def parse_administration(text: str, parameters: Mapping[str, Any] | None = None)
             for name, words in found.groupdict().items():
                 if words and f"<{name}>" in pattern and not start["explain"]:
                     first = shape.count(" ", 0, found.start(name))
-                    fields[name] = _field(name, tokens[first : first + words.count(" ")], parameters or {})
+                    value = _field(name, tokens[first : first + words.count(" ")], parameters or {})
+                    is_database = name in ("home", "dropped") or (name == "name" and kind in _ON_A_DATABASE)
+                    fields[name] = _folded(value) if is_database else value
                 elif words:
                     fields[name] = words.strip()
             shown = " ".join("******" if token.type == "STRING" else token.value for token in tokens)
             return Command(kind, fields, shown if "password" in fields else text, tail, bool(start["explain"]))
-    raise _malformed((start["alone"] or start["verb"]).upper(), (start["noun"] or "").upper(), text)
+    for beginning, message, hint in _UNSUPPORTED:
+        if re.match(beginning, shape):
+            raise UnsupportedFeature(message, hint=hint)
+    verb, noun = (start["alone"] or start["verb"]).upper(), (start["noun"] or "").upper()
+    if verb == "ALTER" and (noun := shape.removeprefix("ALTER ").partition(" ")[0]) not in _ALTERED:
+        hint = "ALTER concerns a USER, a DATABASE's quota or a SERVER. MATCH and SET change the graph."
+        raise MemQLSyntaxError("This ALTER statement is not valid.", hint=hint)
+    raise _malformed(verb, noun, text)
+
+
+def _folded(database: str) -> str:
+    """Return a database's name in lower case, as Neo4j does. Other letters than ASCII stay, and are refused later."""
+    return database.lower() if database.isascii() else database
 
 
 def _shape(token: Token) -> str:
@@ -214,8 +255,9 @@ def _field(name: str, tokens: list[Token], parameters: Mapping[str, Any]) -> Any
 
 def _malformed(verb: str, noun: str, text: str) -> MemQLSyntaxError:
     forms = [pattern for pattern in PATTERNS.values() if re.match(rf"(\((\w+ \| )?)?{verb}", pattern)]
-    shown = ", or ".join(re.sub(r":\w+|'", "", pattern) for pattern in forms if noun in pattern.split("[SET")[0])
+    forms = [pattern for pattern in forms if noun in pattern.split("[SET")[0]]
+    shown = ", or ".join(re.sub(r":\w+|'| \| SECOND \| SEC", "", pattern) for pattern in forms)
     shown = re.sub(r"\((\w+) \| \1S\)", r"\1", shown).replace("( <n> ) WHERE <m> . <key>", "(n) WHERE n.space")
     rules = " Rights concern databases and spaces, not labels or properties." * (verb in ("GRANT", "DENY", "REVOKE"))
     rules += " A name with - or . goes in backticks." * (noun == "DATABASE" and bool(re.search(r"[-.]", text)))
-    return MemQLSyntaxError(f"This {verb} statement is not valid.{rules}", hint=f"Write {shown}.")
+    return MemQLSyntaxError(f"This {verb} statement is not valid.{rules}", hint=f"Write {shown}." if forms else None)

@@ -5,14 +5,16 @@ from __future__ import annotations
 import re
 from collections.abc import Mapping, Sequence
 from functools import lru_cache
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 
 from msgspec.structs import asdict
 
 from memoradb.core.errors import (
     Cancelled,
+    ConfigurationError,
     ConnectionLost,
     DatabaseClosed,
+    DatabaseNotFound,
     DeadlineExceeded,
     MemoraDBError,
     NotLeader,
@@ -20,9 +22,11 @@ from memoradb.core.errors import (
     ProcedureError,
     ProposalDropped,
     SchemaError,
+    UnsupportedFeature,
 )
 from memoradb.core.printable import printable
 from memoradb.core.spans import Position
+from memoradb.memql.administration.statements import ALIAS
 from memoradb.memql.notifications import Notification, NotificationKind
 from memoradb.memql.result import StatementResult
 
@@ -46,15 +50,46 @@ _INDEX_DROP: Final = "Neo.DatabaseError.Schema.IndexDropFailed"
 _CONSTRAINT_DROP: Final = "Neo.DatabaseError.Schema.ConstraintDropFailed"
 _CALL: Final = "Neo.ClientError.Procedure.ProcedureCallFailed"
 _NO_PROCEDURE: Final = "There is no procedure with the name `{}` registered for this database instance."
-_KNOWN_ERRORS: Final = (
-    (True, "There is no procedure `(.*)`", "Neo.ClientError.Procedure.ProcedureNotFound", _NO_PROCEDURE),
-    (True, "There is no index `(.*)`", _INDEX_DROP, "Unable to drop index called `{}`. There is no such index."),
-    (True, "`(.*)` is a constraint", _INDEX_DROP, "Unable to drop index: Index belongs to constraint: `{}`"),
-    (True, "There is no constraint `(.*)`", _CONSTRAINT_DROP, "Unable to drop constraint: No such constraint {}."),
-    (False, "There is no FULLTEXT index called `(.*)`", _CALL, "There is no such fulltext schema index: {}"),
-    (False, "There is no VECTOR index called `(.*)`", _CALL, "There is no such vector schema index: {}"),
+_NO_DATABASE: Final = "Database does not exist. Database name: '{}'."
+_ADMINISTRATION: Final = (
+    "Neo.ClientError.Statement.UnsupportedAdministrationCommand",
+    "Unsupported administration command.",
 )
-"""Whether our error has a position, and its start; then Neo4j's code and words, which programs look for."""
+
+
+class _KnownError(NamedTuple):
+    """One of our errors, with the code and the words of Neo4j's that programs look for."""
+
+    has_position: bool
+    start: str
+    """A pattern for the start of our message. Its group fills ``words``."""
+    code: str
+    words: str
+    is_alone: bool = False
+    """Whether the words replace our text instead of following it, because programs compare or show all of it."""
+
+
+_KNOWN_ERRORS: Final = (
+    _KnownError(True, "There is no procedure `(.*)`", "Neo.ClientError.Procedure.ProcedureNotFound", _NO_PROCEDURE),
+    _KnownError(
+        True, "There is no index `(.*)`", _INDEX_DROP, "Unable to drop index called `{}`. There is no such index."
+    ),
+    _KnownError(True, "`(.*)` is a constraint", _INDEX_DROP, "Unable to drop index: Index belongs to constraint: `{}`"),
+    _KnownError(
+        True, "There is no constraint `(.*)`", _CONSTRAINT_DROP, "Unable to drop constraint: No such constraint {}."
+    ),
+    _KnownError(False, "There is no FULLTEXT index called `(.*)`", _CALL, "There is no such fulltext schema index: {}"),
+    _KnownError(False, "There is no VECTOR index called `(.*)`", _CALL, "There is no such vector schema index: {}"),
+    _KnownError(True, r"(?s)(The validation failed\. .*)", _CALL, "{}", is_alone=True),
+    # By this code, programs learn to use the default database.
+    _KnownError(False, r"There is one database here\.|This is not one of several servers", *_ADMINISTRATION),
+    _KnownError(False, "Databases (?:cannot be started|have no)", *_ADMINISTRATION),
+    _KnownError(False, "This server has one database, and no `(.*)`", DatabaseNotFound.code, _NO_DATABASE),
+    # Our hint on the default database is worth more than an equal text.
+    _KnownError(False, f"There is no database `({ALIAS})`", DatabaseNotFound.code, _NO_DATABASE),
+    _KnownError(False, "There is no database `(.*)`", DatabaseNotFound.code, _NO_DATABASE, is_alone=True),
+)
+"""The first that matches counts."""
 
 
 def success(metadata: dict[str, Any]) -> bytes:
@@ -78,9 +113,12 @@ def failure(error: MemoraDBError, version: Version, is_routed: bool = False, is_
     code, message = code_of(error, is_routed), str(error).removesuffix(f"  [{error.code}, {error.gqlstatus}]")
     if is_overdue and code == DeadlineExceeded.code:
         code += "ClientConfiguration"
-    for is_placed, start, theirs, words in _KNOWN_ERRORS if isinstance(error, SchemaError | ProcedureError) else ():
-        if is_placed == (error.position is not None) and (found := re.match(start, error.message)):
-            code, message = theirs, f"{message}\n{printable(words.format(found[1]))}"
+    if isinstance(error, SchemaError | ProcedureError | ConfigurationError | UnsupportedFeature):
+        for known in _KNOWN_ERRORS:
+            if known.has_position == (error.position is not None) and (found := re.match(known.start, error.message)):
+                words = printable(known.words.format(*found.groups()))
+                code, message = known.code, words if known.is_alone else f"{message}\n{words}"
+                break
     if version < (5, 7):
         return chunked(Packer().structure("\x7f", {"code": code, "message": message}))
     record = {"_classification": code.split(".")[1].upper().replace("ERROR", "_ERROR")} | _at(error.position, "_")

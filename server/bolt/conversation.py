@@ -365,7 +365,7 @@ def _inside(transaction: _Transaction, text: str, parameters: dict[str, Any]) ->
         raise ArgumentError("A statement that changes users or databases must be alone in its transaction.")
     request = structs.replace(transaction.request, text=text, parameters=parameters)
     command = parse_administration(text, parameters)
-    if command and command.kind == "use" and command.fields["name"].lower() == SYSTEM:
+    if command and command.kind == "use" and command.fields["name"] == SYSTEM:
         command = parse_administration(command.fields["rest"], parameters)
     if command and (command.kind.startswith("show") or command.is_explained):
         return structs.replace(request, transaction=None)

@@ -67,18 +67,46 @@ def test_a_request_must_name_a_database_and_stay_in_it(tmp_path, url):
 
 
 def test_a_name_is_one_folder_on_every_system(tmp_path):
-    names = ["../up", "a/b", "a\\b", ".", "..", "C:", "nul", "com1.txt", "Ada", "ada.", "é", "a\0", "a" * 64, "", "a\n"]
+    names = [
+        "../up",
+        "a/b",
+        "a\\b",
+        ".",
+        "..",
+        "C:",
+        "nul",
+        "Com1.txt",
+        "\u212a",
+        "ada.",
+        "é",
+        "a\0",
+        "a" * 64,
+        "",
+        "a\n",
+    ]
     with several(tmp_path / "all", "ada") as served, memoradb.connect(served.wire_url) as client:
         for name in names:
             for statement in ("CREATE DATABASE $name", "DROP DATABASE $name", "USE $name RETURN 1"):
                 with pytest.raises(errors.ConfigurationError, match="not a valid name"):
                     client.execute(statement, {"name": name})
         assert served.request("POST", "/db/..%2Fall%2Fada/query", {"query": "RETURN 1"}).status == 400
-        assert "`ada`" in served.query("CREATE DATABASE Ada").json()["hint"]
+        assert "`ada`" in served.request("POST", "/db/Ada/query", {"query": "RETURN 1"}).json()["hint"]
         assert "cannot be dropped" in served.query("DROP DATABASE system").json()["detail"]
         assert list(shown(client)) == ["ada", "system"]
     with pytest.raises(errors.ConfigurationError, match="one database"):
         memoradb.connect(served.wire_url, database="")
+
+
+def test_statements_ignore_the_case_of_a_name(tmp_path):
+    with several(tmp_path, "ada") as served, memoradb.connect(served.wire_url) as client:
+        client.execute("CREATE DATABASE Sales WAIT 5 SEC")
+        with pytest.raises(errors.ConfigurationError, match="`sales` exists"):
+            client.execute("CREATE DATABASE $name", {"name": "SALES"})
+        assert list(shown(client)) == ["ada", "sales", "system"]
+        assert list(client.execute("SHOW DATABASE SALES YIELD name")) == [("sales",)]
+        assert owner(client, "USE Ada") == "ada"
+        client.execute("DROP DATABASE `Sales`")
+        assert list(shown(client)) == ["ada", "system"]
 
 
 @every

@@ -42,6 +42,18 @@ def db() -> Iterator[memoradb.Database]:
         ("CREATE TOKEN t FOR ada EXPIRES '2001-01-01'", "no time in the future"),
         ("CALL access.change('grant', '{}')", "Use statements"),
         ("DROP DATABASE neo4j", "one database"),
+        (
+            "ALTER CURRENT GRAPH TYPE SET {(:A => {x :: STRING})}",
+            "Graph types are not supported.*\n.*CREATE CONSTRAINT",
+        ),
+        ("SHOW CURRENT GRAPH TYPE", "SHOW CONSTRAINTS"),
+        ("CREATE GRAPH g", "CREATE DATABASE"),
+        ("ALTER TABLE Person ADD x INT", "no tables"),
+        ("SHOW TABLES", "db.schema.outline"),
+        ("ALTER INDEX i", "Drop it"),
+        ("ALTER Person", "MATCH and SET"),
+        ("ALTER SERVER", r"Write ALTER SERVER <server> \(DRAIN \| RESUME\)\. "),
+        ("STOP DATABASE neo4j", "close when idle"),
         ("SHOW SERVERS", "not one of several servers"),
         ("ALTER SERVER 'a:1' DRAIN", "not one of several servers"),
     ],
@@ -72,7 +84,8 @@ def test_privileges_are_listed_and_revoked_by_space(db: memoradb.Database) -> No
 
 
 def test_paths_may_still_be_named_user_and_restricted_callers_do_not_administer(db: memoradb.Database) -> None:
-    assert db.execute("CREATE user = (a) RETURN length(user)").value() == 0
+    for name in ("user", "graph", "alias", "tables"):
+        assert db.execute(f"CREATE {name} = (a) RETURN length({name})").value() == 0
     with pytest.raises(MemoraDBError, match="restricted"):
         db.restricted(spaces="a").execute("GRANT ROLE admin TO ada")
     with db.begin() as transaction, pytest.raises(MemoraDBError, match="part of a transaction"):

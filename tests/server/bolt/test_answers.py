@@ -38,6 +38,38 @@ def test_what_is_missing_is_reported_as_neo4j_does(session, text, code, words):
     assert caught.value.code.endswith(code)
 
 
+@pytest.mark.parametrize(
+    "text",
+    [
+        "CREATE DATABASE foo IF NOT EXISTS",
+        "CREATE OR REPLACE DATABASE neo4j WAIT",
+        "CREATE DATABASE foo IF NOT EXISTS OPTIONS {existingData: 'use'}",
+        "CREATE COMPOSITE DATABASE foo",
+        "CREATE ALIAS foo FOR DATABASE neo4j",
+        "DROP DATABASE foo IF EXISTS",
+        "DROP DATABASE foo DUMP DATA",
+        "ALTER DATABASE neo4j SET ACCESS READ ONLY",
+        "START DATABASE foo",
+        "STOP DATABASE foo",
+        "SHOW ALIASES FOR DATABASE",
+        "SHOW SERVERS",
+    ],
+)
+def test_commands_for_several_databases_are_refused_as_by_the_community_edition(session, text):
+    for run in (lambda: session.run(text).consume(), lambda: session.execute_write(lambda tx: tx.run(text).consume())):
+        with pytest.raises(neo4j.exceptions.ClientError, match="Unsupported administration command") as caught:
+            run()
+        assert caught.value.code == "Neo.ClientError.Statement.UnsupportedAdministrationCommand"
+
+
+@pytest.mark.parametrize("call", ["RETURN apoc.util.validatePredicate", "CALL apoc.util.validate"])
+def test_a_failed_validation_gives_only_its_message(session, call):
+    with pytest.raises(neo4j.exceptions.ClientError) as caught:
+        session.run(call + "(true, 'Post %s is needed\\nonce', [1])").consume()
+    assert caught.value.message.partition("java.lang.RuntimeException: ")[2] == "Post 1 is needed\nonce"
+    assert caught.value.code == "Neo.ClientError.Procedure.ProcedureCallFailed"
+
+
 def test_the_schema_has_a_row_for_each_set_of_labels_and_the_types_of_java(session):
     def rows(text):
         return [tuple(record) for record in transaction.run(text)]

@@ -260,6 +260,9 @@ def test_each_of_several_databases_is_reached_by_name(tmp_path):
             ]:
                 with failing(code):
                     session.run(text)
+        with pytest.raises(errors.ClientError) as caught:
+            driver.execute_query("RETURN 1", database_="other")
+        assert caught.value.message == "Database does not exist. Database name: 'other'."
         for name in ("neo4j", "other"):
             driver.execute_query("CREATE DATABASE $name WAIT", name=name, database_="system")
             driver.execute_query("CREATE ({name: $name})", name=name, database_=name.title())
