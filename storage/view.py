@@ -116,7 +116,8 @@ class IndexDefinition(Struct, frozen=True):
     FULLTEXT one or more of each, and LOOKUP none.
 
     The ``options`` of VECTOR are ``dimensions`` (int), ``similarity`` (``cosine`` | ``euclidean``), ``m`` and
-    ``ef_construction``. FULLTEXT has ``analyzer``. TYPE has ``type``, in the syntax of ``core.property_type``.
+    ``ef_construction``. FULLTEXT has those of ``text.settings``. TYPE has ``type``, in the syntax of
+    ``core.property_type``.
     """
 
     name: str

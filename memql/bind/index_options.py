@@ -101,6 +101,7 @@ _SETTINGS: Final[dict[IndexKind, dict[str, _Setting]]] = {
     IndexKind.FULLTEXT: {
         "fulltext.analyzer": _Setting("an analyzer's name", lambda value: value in _analyzers(), "analyzer", "english"),
         "fulltext.stop_words": _Setting(_STOP_WORDS, _are_stop_words, "stop_words"),
+        "fulltext.scale": _Setting("'lucene' or 'okapi'", lambda value: value in ("lucene", "okapi"), "scale"),
         "fulltext.eventually_consistent": _TRUTH,
         "fulltext.weights": _Setting("a map from properties to numbers from 0.001 to 1000", _are_weights, "weights"),
         "fulltext.passages": _Setting("true or false", _is_boolean, "passages"),
@@ -114,6 +115,13 @@ _SETTINGS: Final[dict[IndexKind, dict[str, _Setting]]] = {
         for end in ("min", "max")
     },
 }
+
+_PLAIN_FULLTEXT: Final[dict[str, Value]] = {"fulltext.stop_words": "none", "fulltext.scale": "lucene"}
+"""The settings of a full-text index that has none with an effect.
+
+Libraries for Neo4j create such indexes on names, like *Will* or *IT*, and compare the scores with thresholds. The
+settings are stored in the definition, so indexes of earlier releases and their ``createStatement`` keep their meaning.
+"""
 
 Command: TypeAlias = a.CreateIndex | a.CreateConstraint
 
@@ -136,6 +144,8 @@ def index_options(command: Command, kind: IndexKind) -> tuple[tuple[str, Value],
         raise SemanticError(f"{what} has no setting `{name}`.", span=command.span, hint=hint)
     if "vector.dimensions" in config:
         _check_dimensions(config["vector.dimensions"], command)
+    if kind is IndexKind.FULLTEXT and all(known[name].option is None for name in config):
+        config |= _PLAIN_FULLTEXT
     found: list[tuple[str, Value]] = []
     for name, setting in known.items():
         value = config.get(name, setting.default)

@@ -79,7 +79,7 @@ def constraint_row(number: int, index: IndexDefinition) -> dict[str, Value]:
 
 
 _SETTINGS: Final = {
-    **{name: f"fulltext.{name}" for name in ("weights", "passages", "neighbours", "partition", "stored")},
+    **{name: f"fulltext.{name}" for name in ("weights", "passages", "neighbours", "partition", "stored", "scale")},
     "dimensions": "vector.dimensions",
     "similarity": "vector.similarity_function",
     "m": "vector.hnsw.m",

@@ -80,10 +80,12 @@ class Corpus:
         version: Version,
         groups: Sequence[int] | None,
         weights: Sequence[float],
+        saturation: float,
         passages: bool,
         shown: BoolArray | None = None,
     ) -> None:
-        """``shown`` masks the rows that a guarded view has."""
+        """A term's weight is its IDF times ``saturation``. ``shown`` masks the rows that a guarded view has."""
+        self._saturation = saturation
         self.version, self._weights, self._has_passages = version, weights, passages
         self.visible: BoolArray | None = None
         """A mask of the corpus's rows, followed by False for the row -1. None if it has all rows."""
@@ -270,10 +272,10 @@ class Corpus:
         seen = None if self.visible is None else self.visible.take(rows)
         documents = len(rows) if seen is None else int(np.count_nonzero(seen))
         if self._partitions is None or not documents:
-            return Postings(name, rows, values, documents, (K1 + 1) * float(idf(documents, self.size)))
+            return Postings(name, rows, values, documents, self._saturation * float(idf(documents, self.size)))
         partitions = self._partitions.take(rows)
         rarity = idf(np.bincount(partitions, seen).take(partitions), self._sizes.take(partitions))
-        return Postings(name, rows, values * (rarity / rarity.max()), documents, (K1 + 1) * float(rarity.max()))
+        return Postings(name, rows, values * (rarity / rarity.max()), documents, self._saturation * float(rarity.max()))
 
     def _damping(self, rows: Numbers, field: int) -> FloatArray:
         """Return the count at which a term in this field of each row has half its highest score."""

@@ -102,7 +102,8 @@ class TextReader:
                 corpora.clear()
             shown = None if self._hidden is None else ~contained(self.version.slots, self._hidden)
             settings = self.settings
-            found = corpora[key] = Corpus(self.version, groups, settings.weights, settings.has_passages, shown)
+            found = Corpus(self.version, groups, settings.weights, settings.saturation, settings.has_passages, shown)
+            corpora[key] = found
         return found
 
     def links(self) -> Links | None:

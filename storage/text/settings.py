@@ -10,6 +10,7 @@ from memoradb.core.spaces import SPACE
 from memoradb.core.values import Value
 
 from ..view import IndexDefinition
+from .corpus import K1
 from .table import Row
 
 LAYOUT: Final = 2
@@ -36,6 +37,8 @@ class Settings:
         self._passages = passages
         self.fields = definition.fields
         self.weights = [float(options.get("weights", {}).get(name, 1)) for name in self.fields]
+        self.saturation = 1.0 if options.get("scale") == "lucene" else K1 + 1
+        """The most that a term can score, in units of its IDF. Lucene's BM25Similarity omits Okapi's factor."""
         self.has_passages = bool(options.get("passages"))
         neighbours = options.get("neighbours", {})
         self.relationship: str | None = neighbours.get("type")
