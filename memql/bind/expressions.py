@@ -74,7 +74,7 @@ class ExpressionBinder:
                 self.parameters.add(name)
                 return b.Parameter(name), self._parameter_types.get(name, Type.ANY)
             case e.Variable(name):
-                variable = scope.need(name, expr.span)
+                variable = scope.need(name, expr.span, is_value=True)
                 if aggregation is not None and not is_local(scope, name) and scope.imported.get(name) != variable:
                     raise AmbiguousAggregation(
                         f"`{name}` is neither a grouping key nor inside an aggregate.",
@@ -178,6 +178,8 @@ class ExpressionBinder:
     def _property(
         self, expr: e.Property, subject: e.Expression, key: str, scope: Scope, aggregation: Aggregation | None
     ) -> Bound:
+        if isinstance(subject, e.Variable) and (aggregation is None or subject not in aggregation.keys):
+            scope.need(subject.name, subject.span)  # without the advice to quote it: a text has no properties
         target, kind = self.bind(subject, scope, aggregation)
         allowed = Type.ELEMENT | Type.MAP | Type.TEMPORAL | Type.DURATION | Type.POINT
         require(kind, allowed, "have properties", subject.span, "SyntaxError" if kind & Type.PATH else "TypeError")

@@ -17,6 +17,9 @@ from ..types import Type, type_text
 CSV_PLACE: Final = " place"
 """The variable behind ``file()`` and ``linenumber()``. It lasts until rows are grouped."""
 
+_LISTED_MAX: Final = 10
+"""Variables that a hint lists."""
+
 
 class BoundVariable(Struct, frozen=True):
     """A variable's plan column and static type. ``of_relationships`` marks a list of relationships."""
@@ -73,13 +76,32 @@ class Scope:
             return self._outer.get(name)
         return found
 
-    def need(self, name: str, span: Span, hint: str | None = None) -> BoundVariable:
-        """Return the variable called ``name``, or raise UndefinedVariable with a suggestion or ``hint``."""
+    def need(self, name: str, span: Span, hint: str | None = None, is_value: bool = False) -> BoundVariable:
+        """Return the variable called ``name``, or raise UndefinedVariable with a suggestion or ``hint``.
+
+        ``is_value`` says that a property, a string or a parameter could stand in its place.
+        """
         found = self.get(name)
         if found is None:
             guess = self._lost_hint(name) or did_you_mean(name, list(self.names())) or hint
-            raise UndefinedVariable(f"Undefined variable `{name}`.", span=span, hint=guess or _quoting(name))
+            hint = guess or self._alternatives(name, is_value)
+            raise UndefinedVariable(f"Undefined variable `{name}`.", span=span, hint=hint)
         return found
+
+    def _alternatives(self, name: str, is_value: bool) -> str:
+        """Return the fallback hint for an undefined variable: those in scope, and what else may have been meant."""
+        variables = [(known, variable) for known, variable in self.items() if known != CSV_PLACE]
+        if variables:
+            listed = ", ".join(f"`{known}`" for known, _ in variables[:_LISTED_MAX])
+            hint = f"In scope: {listed}{' and more' if len(variables) > _LISTED_MAX else ''}."
+        else:
+            hint = "Variables come from patterns, UNWIND, WITH and CALL."
+        if not is_value or not name.isidentifier():
+            return hint
+        elements = [known for known, variable in variables if variable.type in (Type.NODE, Type.RELATIONSHIP)]
+        if len(elements) == 1 and elements[0].isidentifier() and name[0].islower():  # `Ada` is hardly a key
+            return f"{hint} Write {elements[0]}.{name} for a property, '{name}' for a text, or ${name} for a parameter."
+        return f"{hint} Write '{name}' for a text, or ${name} for a parameter."
 
     def lose(self, names: Iterable[str], hint: str) -> None:
         """Record an error hint for names that go out of scope; ``{}`` in the hint is replaced by the name."""
@@ -140,13 +162,6 @@ class Scope:
         self.imported = before.imported
         self._unlisted = frozenset(name for name in names if name not in self._variables)
         self._variables.update((name, self.imported[name]) for name in sorted(self._unlisted))
-
-
-def _quoting(name: str) -> str:
-    """Return the fallback hint for an undefined variable: a string or parameter may have been intended."""
-    if not name.isidentifier():
-        return "Variables come from patterns, UNWIND, WITH and CALL."
-    return f"A text goes between quotes, '{name}'; a parameter begins with a dollar sign, ${name}."
 
 
 def type_conflict(name: str, span: Span, known: Type, wanted: str) -> SemanticError:

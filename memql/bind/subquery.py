@@ -46,6 +46,7 @@ class SubqueryBuilder:
             query, inner_scope = clause.query, inner_scope.of_subquery()
         else:
             query = _importing_with(clause.query, scope, inner_scope)
+        inner_scope.lose(scope.names(), "A subquery sees only what it imports: CALL ({0}) {{ ... }}.")
         start = nodes.Argument(inner_scope.columns())
         inner, columns, _ = self._builder.query(query, inner_scope, start)
         if not columns:

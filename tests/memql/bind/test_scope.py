@@ -53,7 +53,7 @@ def test_an_unknown_name_is_answered_by_what_may_have_been_meant() -> None:
     scope = Scope()
     scope.add("friend", BoundVariable("friend"))
     assert hint_of(scope, "freind") == "Did you mean `friend`?"
-    assert "'Ada'" in hint_of(scope, "Ada")
+    assert hint_of(scope, "Ada") == "In scope: `friend`."
     assert hint_of(scope, "Ada", "Do this.") == "Do this."
     scope.lose(["person", "friend"], "`{}` is gone.")
     assert hint_of(scope, "person") == "`person` is gone."
