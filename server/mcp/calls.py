@@ -32,9 +32,11 @@ from ..request import Request
 from ..session import Session, at_owner
 from .catalogue import LEARNING_PROMPT, QUERY, REMIND, SKIP, Tool
 from .core_tools import brief, outside_sections
-from .replies import first_part, model_value, shortened
+from .replies import ROOM, first_part, model_value, shortened
 
 NOTHING_FOUND: Final = "Nothing was found. Try other words, or give no `question` to list what is remembered."
+NOTES_BYTES: Final = 2_000
+"""The room for notifications in a reply of ``query``."""
 _LATE: Final = NotificationKind.EMBEDDER_LATE.value.code
 
 T = TypeVar("T")
@@ -235,6 +237,12 @@ async def _context_text(session: Session, arguments: Mapping[str, str], place: P
 # --- query
 
 
+def _notes(result: StatementResult) -> list[str]:
+    """Return what the shell would print below a result, warnings first. Without it, a misspelt label means no data."""
+    notes = sorted(result.summary.notifications, key=lambda note: note.severity != "WARNING")
+    return first_part(list(dict.fromkeys(note.description for note in notes)), "notes", NOTES_BYTES)[0]
+
+
 def _query(arguments: Mapping[str, Any]) -> Work:
     inputs = QUERY.input_schema["properties"]
     for name in arguments:
@@ -253,7 +261,9 @@ def _query(arguments: Mapping[str, Any]) -> Work:
         if not columns:
             lines = (result.summary.plan or "").splitlines()
             columns, found, count = ("plan",) if lines else (), ((line,) for line in lines), len(lines)
-        rows, cut = first_part([model_value(row) for row in islice(found, start, start + limit)], "rows")
+        notes = _notes(result)
+        room = ROOM - NOTES_BYTES if notes else ROOM
+        rows, cut = first_part([model_value(row) for row in islice(found, start, start + limit)], "rows", room)
         end = start + len(rows)
         return {
             "columns": list(columns),
@@ -261,6 +271,7 @@ def _query(arguments: Mapping[str, Any]) -> Work:
             "row_count": len(rows),
             "truncated": end < count,
             **_parts(end if end < count else None, cut),
+            **({"notes": notes} if notes else {}),
         }
 
     timeout_ms = integer(arguments, "timeout_ms", inputs["timeout_ms"]["default"], 1)

@@ -101,6 +101,7 @@ QUERY: Final = Tool(
             "rows": {"type": "array", "items": {"type": "array"}, "description": "One list of values for each row."},
             "row_count": {"type": "integer", "description": "Number of rows in this reply."},
             "truncated": {"type": "boolean", "description": "Whether there are more rows."},
+            "notes": {"type": "array", "items": {"type": "string"}, "description": "Likely mistakes and advice."},
             **PARTS,
         },
         "required": ["columns", "rows", "row_count", "truncated"],

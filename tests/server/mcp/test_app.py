@@ -83,6 +83,12 @@ async def _queries(client: Any) -> None:
     await refused(client, "query", query="MATCH (p:Person) CALL { WITH p SET p.x = 1 } RETURN p")
     count = await call(client, "query", query="MATCH (p:Person) RETURN count(p) AS n, count(p.x) AS x")
     assert count["rows"] == [[2, 0]]
+    misspelt = await call(client, "query", query="MATCH (p:Persn) RETURN p.name")
+    assert misspelt["notes"] == ["No node has the label `Persn`. Did you mean `Person`?"]
+    many = ", ".join(f"p.{'x' * 90}{number}" for number in range(200))
+    crowded = await call(client, "query", query=f"MATCH (p), (q) UNWIND range(1, 30) AS i RETURN [{many}] AS x")
+    assert "xxx" in crowded["notes"][0]  # warnings come before the advice on the product
+    assert 2 * len(json.dumps(crowded, separators=",:")) < MCP_REPLY_BYTES
     wrong = await refused(client, "query", query="MATCH (person) RETURN persn")
     assert "^^^^^" in wrong
     assert "`person`" in wrong
