@@ -547,6 +547,8 @@ def take_or_null(column: Column, positions: IntArray) -> Column:
         return column.take(positions)
     if len(column) == 0:
         return ConstantColumn(None, len(positions))
+    if isinstance(column, ConstantColumn):
+        return take_or_null(lift([column.value]), np.minimum(positions, 0))
     if isinstance(column, (RaggedColumn, PathColumn)):
         hits = column.take(positions.compress(~missing))
         if isinstance(hits, (RaggedColumn, PathColumn)):

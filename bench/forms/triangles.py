@@ -16,6 +16,10 @@ _SETUP = (
     "UNWIND $pairs AS pair MATCH (a:P {id: pair / $people}), (b:P {id: pair % $people}) CREATE (a)-[:KNOWS]->(b)",
 )
 _SQL = "SELECT count(*) FROM knows x, knows y, knows z WHERE x.b = y.a AND y.b = z.b AND x.a = z.a"
+_ORDERED_SQL = (
+    "WITH either AS (FROM knows UNION ALL SELECT b, a FROM knows) "
+    f"{_SQL.replace('knows', 'either')} AND x.a < x.b AND y.a < y.b"
+)
 
 
 def pairs(people: int) -> list[Pair]:
@@ -32,12 +36,21 @@ def pairs(people: int) -> list[Pair]:
         made.register("given", {"a": packed // people, "b": packed % people})
         return made.execute("CREATE TABLE knows AS FROM given")
 
+    parameters = {"people": people, "pairs": packed.tolist()}
     return [
         Pair(
             "all triangles, against DuckDB",
             "MATCH (a:P)-[:KNOWS]->(b:P)-[:KNOWS]->(c:P), (a)-[:KNOWS]->(c) RETURN count(*)",
             lambda _: connection().execute(_SQL).fetchall(),
-            {"people": people, "pairs": packed.tolist()},
+            parameters,
             _SETUP,
-        )
+        ),
+        Pair(
+            "each triangle once, by the order of ids, against DuckDB",
+            "MATCH (a:P)-[:KNOWS]-(b:P)-[:KNOWS]-(c:P), (a)-[:KNOWS]-(c) WHERE a.id < b.id AND b.id < c.id "
+            "RETURN count(*)",
+            lambda _: connection().execute(_ORDERED_SQL).fetchall(),
+            parameters,
+            _SETUP,
+        ),
     ]

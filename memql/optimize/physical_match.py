@@ -411,13 +411,15 @@ class _Match:
             labels = self._catalog.labels_to_check(follow.relationship.types, follow.direction, labels)
         legs: list[intersect.Leg] = []
         known = set(solved)
-        for follow in step.legs:
+        for follow, terms in zip(step.legs, step.conditions, strict=True):
             relationship = follow.relationship
             variable = relationship.variable
             unique = tuple(sorted(self._uniqueness.of(variable) & known))
-            legs.append(
-                intersect.Leg(follow.source, variable, relationship.types, follow.direction, variable in live, unique)
-            )
+            leg = intersect.Leg(follow.source, variable, relationship.types, follow.direction, variable in live, unique)
+            if terms:
+                self._catalog.use("filter_adjacency")
+                leg = replace(leg, condition=self._expression(conjunction(terms)), far_end=step.target)
+            legs.append(leg)
             known.add(variable)
         return intersect.Intersect(input, step.target if step.target in live else None, tuple(legs), labels)
 

@@ -20,6 +20,7 @@ ALTERNATIVES: Final[dict[str, str]] = {
     "index_union": "Find the matches of an OR, or of a choice of labels or types, with one lookup per arm.",
     "type_scan": "Start a pattern from the relationships of a rare type instead of from its nodes.",
     "multiway_intersection": "Find a node by intersecting the adjacency lists of its bound neighbours.",
+    "filter_adjacency": "Apply a condition on one relationship and its ends to the lists that are intersected.",
     "expand_into": "Close a cycle with ExpandInto even if an intersection could (off: only as a fallback).",
     "expand_halves": "Expand to a part of a pattern even if a hash join could reach it (off: only as a fallback).",
     "factorised_aggregation": "Compute aggregates over a tree pattern by message passing.",

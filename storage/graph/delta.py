@@ -11,10 +11,9 @@ import numpy as np
 from numpy.typing import NDArray
 
 from memoradb.core.cancellation import check_cancelled
-from memoradb.core.columns import IntArray
+from memoradb.core.columns import IntArray, ragged_positions
 from memoradb.core.footprint import array_bytes
 from memoradb.core.growth import grown
-from memoradb.core.pieces import CHECKED_ITEMS
 
 Int32Array = NDArray[np.int32]
 
@@ -23,8 +22,12 @@ _NONE = np.zeros(0, np.int64)
 COUNTED_MIN = 1_024
 """Minimum number of nodes in a request that justifies counting the degrees of all nodes."""
 
-SCANNED_MAX = 16
-"""Maximum number of long lists that ``walk`` finishes by one scan each, instead of following their links."""
+ROUND_EDGES = 500
+"""The edges that a scan reads in the time of one round of ``walk``, which scans once its rounds have cost as much."""
+
+ROUNDS_MIN = 16
+"""The rounds that cost as much as the smallest scan."""
+
 FEW = 32
 """Up to this many sources and edges, following links one by one is faster than with arrays."""
 
@@ -174,17 +177,29 @@ class Delta:
             positions.append(inside)
             found.append(edges)
             edges = following.take(edges)
-            if not len(found) % CHECKED_ITEMS:  # a hub takes one round per relationship
-                check_cancelled()
-                if len(edges) <= SCANNED_MAX:
-                    near = self.source if outgoing else self.target
-                    for position, edge in zip(inside, edges, strict=True):
-                        found.append(np.flatnonzero(near[: edge + 1] == sources[position])[::-1].astype(np.int32))
-                        positions.append(np.full(len(found[-1]), position))
-                    break
+            if len(found) >= ROUNDS_MIN and len(found) * ROUND_EDGES >= self.count:  # a hub takes a round for each edge
+                live = (edges >= 0).nonzero()[0]
+                if len(live):
+                    lists, rest = self._scanned(sources.take(inside.take(live)), edges.take(live), outgoing)
+                    positions.append(inside.take(live).take(lists))
+                    found.append(rest)
+                break
+            check_cancelled()
         if not found:
             return _NONE, _NONE, _NONE
         return self._with_ends(np.concatenate(positions), np.concatenate(found), outgoing)
+
+    def _scanned(self, sources: IntArray, newest: Int32Array, outgoing: bool) -> tuple[IntArray, Int32Array]:
+        """Find the edges of each source up to its ``newest`` by one scan. Return (source position, edge) arrays."""
+        nodes, firsts, which = np.unique(sources, return_index=True, return_inverse=True)
+        near = (self.source if outgoing else self.target)[: int(newest.max()) + 1]
+        edges = np.flatnonzero(np.isin(near, nodes))
+        owners = nodes.searchsorted(near.take(edges))
+        is_older = edges <= newest.take(firsts).take(owners)
+        edges, owners = edges.compress(is_older), owners.compress(is_older)
+        offsets, places = ragged_positions(np.append(0, np.bincount(owners, minlength=len(nodes)).cumsum()), which)
+        by_owner = edges.take(owners.argsort(kind="stable")).astype(np.int32)
+        return np.arange(len(sources)).repeat(np.diff(offsets)), by_owner.take(places)
 
     def _with_ends(self, positions: IntArray, edges: Int32Array, outgoing: bool) -> tuple[IntArray, IntArray, IntArray]:
         ends = self.target if outgoing else self.source

@@ -2,6 +2,7 @@
 
 - ``expand``: single hops.
 - ``intersect``: multiway intersection, which closes cycles in a pattern. ``common_neighbours`` only counts.
+  Both read ``neighbour_lists``.
 - ``connecting_relationships``: batched lookup of the relationships between node pairs, used by both operators.
 - ``var_expand``: variable-length patterns, by enumerating trails (paths that repeat no relationship).
 - ``reach``: variable-length patterns of which only the distinct endpoints matter.

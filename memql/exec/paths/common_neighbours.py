@@ -16,20 +16,17 @@ from numpy.typing import NDArray
 
 from memoradb.core.columns import IntArray
 from memoradb.core.sparse import sparse_routine
-from memoradb.storage.view import Direction
 
 from ..runtime.context import Context
 from ..runtime.traversal import degree_slices
 from .connecting_relationships import ranked
+from .neighbour_lists import STEP_NEIGHBOURS, Lists
 
 CELLS: Final = 1 << 20
 """The number of four-byte cells in the table. Pairs are sorted by its rows, so the cache needs only one row."""
 
 SCANNED_MIN: Final = 1_000
 """The fewest neighbours to scan for each filling of the table, for it to be worth its fixed cost."""
-
-STEP_NEIGHBOURS: Final = 1 << 16
-"""The number of neighbours that are listed or scanned between two checks for cancellation."""
 
 LISTED_BYTES: Final = 48
 """The memory for each entry of an adjacency list, in bytes."""
@@ -46,8 +43,7 @@ class Side(Struct, frozen=True):
     """For each pair, the index of its node in ``nodes``."""
     degrees: IntArray
     """The degree of each of ``nodes``."""
-    types: tuple[str, ...]
-    direction: Direction
+    lists: Lists
 
 
 class _Lists(Struct, frozen=True):
@@ -59,13 +55,17 @@ class _Lists(Struct, frozen=True):
     which: IntArray
 
 
+def has_room(size: int, context: Context) -> bool:
+    """Return whether ``size`` bytes may be spent on speed alone."""
+    return size * 4 < context.memory_limit - context.held_bytes
+
+
 def pays_off(sides: Sequence[Side], scanned: int, context: Context) -> bool:
     """Return whether a product may suit pairs whose shorter lists have ``scanned`` entries in all."""
     listed = sum(int(side.degrees.sum()) for side in sides)
     # Parallel relationships multiply, so a count can reach the product of two degrees.
     fits = int(sides[0].degrees.max()) * int(sides[1].degrees.max()) <= _COUNT_MAX and listed <= _COUNT_MAX
-    has_room = LISTED_BYTES * listed * 4 < context.memory_limit - context.held_bytes
-    return fits and has_room and scanned >= max(listed, SCANNED_MIN)
+    return fits and has_room(LISTED_BYTES * listed, context) and scanned >= max(listed, SCANNED_MIN)
 
 
 def common_neighbours(sides: Sequence[Side], labels: Sequence[str], context: Context) -> IntArray | None:
@@ -116,7 +116,7 @@ def _expanded(side: Side, context: Context) -> tuple[IntArray, IntArray]:
     ends: list[IntArray] = []
     for start, stop in degree_slices(side.degrees, STEP_NEIGHBOURS):
         context.check()
-        found = context.view.expand(side.nodes[start:stop], side.types or None, side.direction)
+        found = side.lists.expand(side.nodes[start:stop])
         owners.append(found.source_position + start)
         ends.append(found.node)
     return np.concatenate(owners), np.concatenate(ends)

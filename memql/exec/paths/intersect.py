@@ -5,11 +5,15 @@ variable for every row and then filters. The generic join instead expands each r
 other adjacency lists. Its work is bounded by the smallest list, which makes it worst-case optimal (Ngo, Porat, Ré,
 Rudra 2012; Veldhuizen's leapfrog join, 2014, has the same bound on sorted lists). ``connecting_relationships`` does the
 probing for a whole batch at once. If only the number of matches is needed, ``common_neighbours`` finds that.
+
+A condition on one relationship and its two ends is a smaller adjacency. It is tested on the lists, before they meet,
+if that reads no more than the intersection would; otherwise on the matches.
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterator
+from functools import partial, reduce
 from typing import Any, Final, TypeAlias
 
 import numpy as np
@@ -20,11 +24,23 @@ from memoradb.core.batch import Batch
 from memoradb.core.columns import BoolArray, IntArray, node_column, relationship_column
 from memoradb.storage.view import Direction
 
-from ..runtime.context import Context
+from ...kernels.compile import compile_predicate
+from ...plan.expr import Expr, conjunction, free_variables
+from ...plan.printer import show
+from ..runtime.context import Context, Held
 from ..runtime.operator import Frame, Operator
-from ..runtime.traversal import arrow, counted_rows, degree_slices, relationship_conflicts, weighted_rows, with_nodes
-from .common_neighbours import Side, common_neighbours, pays_off
+from ..runtime.traversal import (
+    Predicate,
+    arrow,
+    counted_rows,
+    degree_slices,
+    relationship_conflicts,
+    weighted_rows,
+    with_nodes,
+)
+from .common_neighbours import Side, common_neighbours, has_room, pays_off
 from .connecting_relationships import between, ranked
+from .neighbour_lists import FILTERED_BYTES, WholeLists
 from .var_expand import growing
 
 LOOK_UP_NS: Final = 20
@@ -47,7 +63,8 @@ class Leg(Struct, frozen=True):
     """A pattern relationship from the bound node ``source`` to the target; ``direction`` is relative to source.
 
     ``shown`` is set if a later operator reads ``variable``. ``unique`` names the relationships, from the input or from
-    earlier legs, that this one must differ from.
+    earlier legs, that this one must differ from. ``condition`` cannot fail, and reads at most ``source``, ``variable``
+    and the target, by the name ``far_end``.
     """
 
     source: str
@@ -56,6 +73,8 @@ class Leg(Struct, frozen=True):
     direction: Direction
     shown: bool = False
     unique: tuple[str, ...] = ()
+    condition: Expr | None = None
+    far_end: str = ""
 
 
 class Intersect(Operator):
@@ -69,6 +88,11 @@ class Intersect(Operator):
     target: str | None
     legs: tuple[Leg, ...]
     target_labels: tuple[str, ...] = ()
+    _conditions: dict[int, Predicate] | None = None
+
+    def __post_init__(self) -> None:
+        numbered = enumerate(self.legs)
+        self._conditions = {n: compile_predicate(leg.condition) for n, leg in numbered if leg.condition is not None}
 
     def run(self, frame: Frame, context: Context) -> Iterator[Batch]:
         demand = frame.demand
@@ -78,34 +102,59 @@ class Intersect(Operator):
                 batch = demand.open(batch)
             batch, sources = with_nodes(batch, *(leg.source for leg in self.legs))
             if batch.length:
-                yield from self._intersected(batch, sources, None if demand is None else demand.rows, context)
+                with context.held() as memory:
+                    first = None if demand is None else demand.rows
+                    yield from self._intersected(batch, sources, first, memory, context)
 
     @property
     def _only_counts(self) -> bool:
         """Whether two legs meet, and neither the node nor a relationship is read."""
         return self.target is None and len(self.legs) == 2 and not any(leg.shown or leg.unique for leg in self.legs)
 
+    def _passing(
+        self, number: int, context: Context, sources: IntArray, relationships: IntArray, ends: IntArray
+    ) -> IntArray:
+        """Return the positions of the relationships that pass the condition of a leg."""
+        assert self._conditions is not None
+        leg = self.legs[number]
+        columns = {
+            leg.source: node_column(sources),
+            leg.variable: relationship_column(relationships),
+            leg.far_end: node_column(ends),
+        }
+        return self._conditions[number](Batch(columns, len(ends)), context) if len(ends) else ends
+
+    def _filter_lists(self, sides: list[Side], memory: Held, context: Context) -> set[int]:
+        """Apply the conditions that pay to the lists of ``sides``. Return the numbers of their legs."""
+        filtered = set[int]()
+        scanned = int(_fewest(sides).sum()) if self._conditions else 0
+        for number in self._conditions or ():
+            side = sides[number]
+            listed = int(side.degrees.sum())
+            if listed and pays_to_filter(listed, scanned) and has_room(FILTERED_BYTES * listed, context):
+                assert isinstance(side.lists, WholeLists)
+                memory.add(FILTERED_BYTES * listed)
+                lists = side.lists.filtered(side.nodes, side.degrees, partial(self._passing, number, context))
+                sides[number] = Side(side.nodes, side.which, lists.degrees(side.nodes), lists)
+                filtered.add(number)
+        return filtered
+
     def _intersected(
-        self, batch: Batch, sources: list[IntArray], first: int | None, context: Context
+        self, batch: Batch, sources: list[IntArray], first: int | None, memory: Held, context: Context
     ) -> Iterator[Batch]:
-        view = context.view
-        ends = [ranked(slots) for slots in sources]
-        each = [view.degrees(e, leg.types or None, leg.direction) for (e, _), leg in zip(ends, self.legs, strict=True)]
-        degrees = [own.take(which) for own, (_, which) in zip(each, ends, strict=True)]
-        fewest = degrees[0]
-        for more in degrees[1:]:
-            fewest = np.minimum(fewest, more)
-        if first is None and self._only_counts:
-            pairs = zip(ends, each, self.legs, strict=True)
-            sides = [Side(*end, own, leg.types, leg.direction) for end, own, leg in pairs]
+        sides = [_side(leg, nodes, context) for leg, nodes in zip(self.legs, sources, strict=True)]
+        filtered = self._filter_lists(sides, memory, context) if first is None else set[int]()
+        fewest = _fewest(sides)
+        if first is None and self._only_counts and filtered.issuperset(self._conditions or ()):
             is_suitable = pays_off(sides, int(fewest.sum()), context)
             if is_suitable and (counts := common_neighbours(sides, self.target_labels, context)) is not None:
                 if counts.any():
                     yield weighted_rows(batch, counts)
                 return
+        degrees = [side.degrees.take(side.which) for side in sides]
         # Probing a leg reads the adjacency lists of all its distinct nodes. Expanding the same leg for all rows avoids
         # that cost for one leg, which can beat choosing the lowest degree per row.
-        lists = [LIST_NS * int(own.sum()) for own in each]
+        lists = [LIST_NS * int(side.degrees.sum()) for side in sides]
         costs = [LOOK_UP_NS * int(d.sum()) + sum(lists) - own for d, own in zip(degrees, lists, strict=True)]
         least = min(costs)
         if least < LOOK_UP_NS * int(fewest.sum()) + sum(lists):
@@ -116,43 +165,40 @@ class Intersect(Operator):
             parts = [(n, np.flatnonzero((begun == n) & (fewest > 0)), fewest) for n in range(len(self.legs))]
         for number, rows, made in parts:
             other = 0 if number else 1
-            tables = 1 + len(ends[other][0]) * view.nodes_top // SIEVE_CELLS
+            tables = 1 + len(sides[other].nodes) * context.view.nodes_top // SIEVE_CELLS
             if first is None and int(made.take(rows).sum()) > SIEVE_NEIGHBOURS_MIN * tables:
-                reached = self._sieved(sources, rows, made, number, other, context)
+                reached = self._sieved(sides, rows, made, number, other, context)
             else:
-                reached = self._expanded(sources[number], rows, made, number, first, context)
+                reached = self._expanded(sides[number], rows, made, number, first, context)
             for found in reached:
-                yield from self._probed(batch, sources, *found, context)
+                yield from self._probed(batch, sources, *found, filtered, context)
 
     def _expanded(
-        self, nodes: IntArray, rows: IntArray, degrees: IntArray, number: int, first: int | None, context: Context
+        self, side: Side, rows: IntArray, degrees: IntArray, number: int, first: int | None, context: Context
     ) -> Iterator[_Reached]:
-        """Expand leg ``number``, whose source column is ``nodes``, for the given rows."""
-        leg = self.legs[number]
+        """Expand leg ``number``, which has that ``side``, for the given rows."""
         for start, stop in degree_slices(degrees.take(rows), context.expand_rows_max, first):
             context.check()
             some = rows[start:stop]
-            found = context.view.expand(nodes.take(some), leg.types or None, leg.direction)
+            found = side.lists.expand(side.nodes.take(side.which.take(some)))
             yield some.take(found.source_position), found.node, {number: found.relationship}
 
     def _sieved(
-        self, sources: list[IntArray], rows: IntArray, degrees: IntArray, number: int, other: int, context: Context
+        self, sides: list[Side], rows: IntArray, degrees: IntArray, number: int, other: int, context: Context
     ) -> Iterator[_Reached]:
         """Expand leg ``number``, and keep the nodes that leg ``other`` reaches too.
 
         Rows are sorted by the source of ``other``, whose neighbours are then marked once. A cell holds one of
         several parallel relationships, so if there are any, ``other`` remains to be probed for the nodes that are kept.
         """
-        view, top, leg, probed = context.view, context.view.nodes_top, self.legs[number], self.legs[other]
-        different, which = ranked(sources[other].take(rows))
+        top, side, probed = context.view.nodes_top, sides[number], sides[other]
+        different, which = ranked(probed.which.take(rows))
         order = which.argsort(kind="stable")
         rows, which = rows.take(order), which.take(order)
         most = max(1, SIEVE_CELLS // top)
         marks = np.zeros(min(most, len(different)) * top, np.int32)
-        # An expansion in both directions would merge the two, which costs more than all the rest.
-        ways = (Direction.OUT, Direction.IN) if leg.direction is Direction.BOTH else (leg.direction,)
         for begin in range(0, len(different), most):
-            near = view.expand(different[begin : begin + most], probed.types or None, probed.direction)
+            near = probed.lists.expand(probed.nodes.take(different[begin : begin + most]))
             cells = near.source_position * top + near.node
             numbers = np.arange(1, len(cells) + 1, dtype=np.int32)
             marks[cells] = numbers
@@ -162,14 +208,13 @@ class Intersect(Operator):
             for start, stop in degree_slices(degrees.take(rows[low:high]), 2 * context.expand_rows_max):
                 context.check()
                 some = rows[low + start : low + stop]
-                nodes, bases = sources[number].take(some), (which[low + start : low + stop] - begin) * top
-                for way in ways:
-                    found = view.expand(nodes, leg.types or None, way)
+                nodes, bases = side.nodes.take(side.which.take(some)), (which[low + start : low + stop] - begin) * top
+                for found, repeats_loops in side.lists.parts(nodes):
                     wanted = bases.take(found.source_position)
                     wanted += found.node
                     marked = marks.take(wanted)
                     hits = np.flatnonzero(marked != 0)
-                    if way is not ways[0]:  # the first direction has found the self-loops
+                    if repeats_loops:
                         hits = hits.compress(found.node.take(hits) != nodes.take(found.source_position.take(hits)))
                     positions = some.take(found.source_position.take(hits))
                     kept.append((positions, found.node.take(hits), found.relationship.take(hits), marked.take(hits)))
@@ -190,10 +235,12 @@ class Intersect(Operator):
         positions: IntArray,
         nodes: IntArray,
         chosen: dict[int, IntArray],
+        filtered: set[int],
         context: Context,
     ) -> Iterator[Batch]:
-        """Probe the legs that are not in ``chosen`` for the nodes that the others have reached."""
+        """Probe the legs that are not in ``chosen`` for the nodes that the others have reached, and test conditions."""
         view = context.view
+        untested = [number for number in self._conditions or () if number not in filtered or number not in chosen]
         keep: BoolArray | None = None
         for label in self.target_labels:
             has = view.has_label(nodes, label)
@@ -213,6 +260,11 @@ class Intersect(Operator):
             positions, nodes = positions.take(hits), nodes.take(hits)
             chosen = {known: column.take(hits) for known, column in chosen.items()}
             chosen[other] = relationships
+        for number in untested:
+            if len(positions):
+                kept = self._passing(number, context, sources[number].take(positions), chosen[number], nodes)
+                positions, nodes = positions.take(kept), nodes.take(kept)
+                chosen = {known: column.take(kept) for known, column in chosen.items()}
         if not len(positions):
             return
         yield from self._checked(batch, positions, nodes, chosen, context)
@@ -260,18 +312,37 @@ class Intersect(Operator):
 
     @property
     def switches(self) -> tuple[str, ...]:
-        return ("multiway_intersection",)
+        return ("multiway_intersection", "filter_adjacency") if self._conditions else ("multiway_intersection",)
 
     def describe(self) -> str:
+        conditions = tuple(leg.condition for leg in self.legs if leg.condition is not None)
+        tested = frozenset[str]().union(*map(free_variables, conditions))
+        target = next((leg.far_end for leg in self.legs if leg.far_end in tested), self.target)
         parts = [
             arrow(
                 leg.source,
-                leg.variable if leg.shown else None,
-                self.target,
+                leg.variable if leg.shown or leg.variable in tested else None,
+                target,
                 leg.types,
                 leg.direction,
                 self.target_labels if number == 0 else (),
             )
             for number, leg in enumerate(self.legs)
         ]
-        return ", ".join(parts)
+        return ", ".join(parts) + (f" WHERE {show(conjunction(conditions))}" if conditions else "")
+
+
+def pays_to_filter(listed: int, scanned: int) -> bool:
+    """Return whether to test ``listed`` entries of lists, to shorten an intersection that would read ``scanned``."""
+    return listed <= scanned
+
+
+def _side(leg: Leg, sources: IntArray, context: Context) -> Side:
+    nodes, which = ranked(sources)
+    lists = WholeLists(leg.types, leg.direction, context)
+    return Side(nodes, which, lists.degrees(nodes), lists)
+
+
+def _fewest(sides: list[Side]) -> IntArray:
+    """Return the length of each row's shortest list."""
+    return reduce(np.minimum, (side.degrees.take(side.which) for side in sides))

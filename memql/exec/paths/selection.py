@@ -115,9 +115,8 @@ class Selection:
             for moves in transition.moves(nodes, distances.batch, searches, context):
                 left = distances.of(state, searches.take(moves.origin) * distances.top + moves.nodes[:, -1])
                 # Sorted by node and distance, the moves that suit a walk are a range.
-                ranked = (moves.origin << 32) + left
-                order = ranked.argsort()
-                ranked = np.append(ranked.take(order), len(nodes) << 32)
+                order, ranked = _in_order(moves.origin, left, int(spare.max()))
+                ranked = np.append(ranked, len(nodes) << 32)
                 stop = ranked.searchsorted(head + spare, "right")
                 np.minimum.at(self._next, walks.origin, ranked.take(stop) - head + length)
                 counts = stop - ranked.searchsorted(head)
@@ -177,6 +176,23 @@ class Selection:
             for i in np.flatnonzero(lengths + child.length <= self._longest).tolist():
                 context.check()
                 yield child.length + int(lengths[i]), child.take(np.array([i]))
+
+
+def _in_order(origins: IntArray, left: IntArray, spare: int) -> tuple[IntArray, IntArray]:
+    """Sort moves by their node, then by the distance ``left``. Return their positions and those two numbers in one.
+
+    Most moves lead further than ``spare``. Of those, only each node's nearest are kept, for the next round's length.
+    """
+    is_far = left > spare
+    nearest = np.full(int(origins.max()) + 1, UNREACHABLE, np.int64)
+    np.minimum.at(nearest, origins, np.where(is_far, left, UNREACHABLE))
+    one_of_them = np.full(len(nearest), -1, np.int64)
+    candidates = np.flatnonzero(left == nearest.take(origins))
+    one_of_them[origins.take(candidates)] = candidates
+    kept = np.concatenate((np.flatnonzero(~is_far), one_of_them.compress(one_of_them >= 0)))
+    ranked = (origins.take(kept) << 32) + left.take(kept)
+    order = ranked.argsort()
+    return kept.take(order), ranked.take(order)
 
 
 def _ranks(ordered: IntArray) -> IntArray:

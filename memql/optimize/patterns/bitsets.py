@@ -70,6 +70,8 @@ class PatternIndex:
     def _index_predicates(self, graph: PatternGraph, reads: Sequence[frozenset[str]]) -> None:
         # A predicate without variables is evaluated on the input rows.
         self.reads = [self.mask_of(names) or self.input for names in reads]
+        self.names = reads
+        """The variables of each predicate. Unlike ``reads``, it tells those of the input apart."""
         self.all_predicates = (1 << len(reads)) - 1
         self.alike: dict[int, int] = {}
         """Maps a bitset of variables to the bitset of the predicates that read exactly those."""

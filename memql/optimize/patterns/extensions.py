@@ -7,7 +7,11 @@ from __future__ import annotations
 
 import heapq
 from collections.abc import Iterable, Iterator, Sequence
+from math import prod
+from operator import mul
 from typing import Final
+
+from msgspec.structs import replace
 
 from memoradb.core.cancellation import check_cancelled
 from memoradb.core.pieces import checked
@@ -45,6 +49,7 @@ class Extensions:
         self._known_trails: dict[tuple[object, ...], tuple[float, float]] = {}
         self._has_subqueries = any(pattern.has_subquery)
         self._intersects = pattern.catalog.enabled("multiway_intersection")
+        self._filters_lists = pattern.catalog.enabled("filter_adjacency")
 
     def extended(self, left: State, second: int, few: bool = False) -> Iterator[Sequence[State]]:
         """Yield the plans that add the vertices ``second`` to ``left``. ``few`` keeps only the two best expands."""
@@ -198,7 +203,9 @@ class Extensions:
                 rows /= self._estimates.nodes_with(target)
         elif step.into:
             rows = state.rows * kept / self._estimates.nodes_with(target) * self._estimates.target_weight(state, step)
-            work = state.rows * self._costs.into_row_ns
+            # From a node with few relationships, such as its one city, the operator lists them and compares.
+            listing = self._costs.expand_source_ns + mean * self._costs.expand_row_ns
+            work = state.rows * min(self._costs.into_row_ns, listing)
             work += 0.0 if self._pattern.catalog.enabled("expand_into") else UNWANTED_NS
         else:
             rows = state.rows * kept
@@ -219,25 +226,54 @@ class Extensions:
 
     def _intersected(self, state: State, variable: str, legs: Sequence[Follow]) -> State:
         """Append a multiway intersection: each row iterates over its smallest leg and probes the others."""
-        rows, least = state.rows, float("inf")
+        rows, means = state.rows, list[float]()
         nodes = self._estimates.nodes_with(self._pattern.labels.get(variable, ()))
         bound, solved = self._pattern.bit[variable], 0
-        lists: list[float] = []
+        entries: list[float] = []
         for number, leg in enumerate(legs):
             mean, kept = self._estimates.degrees(state, leg)
             different = min(
                 state.rows, label_rows(self._estimates.statistics, self._pattern.labels.get(leg.source, ()))
             )
-            lists.append(different * mean * self._costs.intersect_list_ns)
+            entries.append(different * mean)
             rows *= kept if number == 0 else kept / nodes
-            least = min(least, mean)
+            means.append(mean)
             bound |= self._pattern.bit[leg.relationship.variable]
             solved |= self._pattern.number[leg.relationship.variable]
         each = self._costs.expand_row_ns + (len(legs) - 1) * self._costs.intersect_row_ns
-        work = state.rows * (2 * len(legs) * self._costs.expand_source_ns + least * each)
-        work += sum(lists) - max(lists)  # the longest lists are iterated, not probed
-        step = Intersection(variable, tuple(legs))
-        return state.after(step, rows, (1 + len(legs)) * self._costs.operator_ns + work, bound, solved)
+        work = (1 + len(legs)) * self._costs.operator_ns + state.rows * 2 * len(legs) * self._costs.expand_source_ns
+        work += (sum(entries) - max(entries)) * self._costs.intersect_list_ns  # the longest are iterated, not probed
+
+        numbers = self._conditions(state, legs)
+        after = replace(state, bound=state.bound | bound, solved=state.solved | solved)
+        shares = [1.0] * len(legs)
+        for leg, own in enumerate(numbers):
+            for number in own:
+                shares[leg] *= self._estimates.share_kept(number, after)
+                after.done |= 1 << number
+        tests = [len(own) * self._costs.filter_row_ns for own in numbers]
+        on_matches = state.rows * min(means) * each + rows * sum(tests)
+        on_lists = state.rows * min(map(mul, means, shares)) * each + sum(map(mul, entries, tests))
+        predicates = self._pattern.graph.predicates
+        step = Intersection(variable, tuple(legs), tuple(tuple(predicates[n] for n in own) for own in numbers))
+        return state.after(step, rows * prod(shares), work + min(on_matches, on_lists), bound, solved, after.done)
+
+    def _conditions(self, state: State, legs: Sequence[Follow]) -> list[list[int]]:
+        """Return for each leg the open predicates that can filter its lists.
+
+        They also meet relationships that belong to no match, so they must not be able to fail.
+        """
+        pattern, found = self._pattern, [list[int]() for _ in legs]
+        if not self._filters_lists or state.done == pattern.all_predicates:
+            return found
+        ends = [{leg.source, leg.relationship.variable, leg.target} for leg in legs]
+        for number in sorted(pattern.candidates((legs[0].target,)), key=pattern.rank.__getitem__):
+            if state.done >> number & 1 or pattern.has_subquery[number] or not pattern.reads[number] & ~state.bound:
+                continue
+            leg = next((leg for leg, names in enumerate(ends) if pattern.names[number] <= names), None)
+            if leg is not None and cannot_fail(pattern.graph.predicates[number]):
+                found[leg].append(number)
+        return found
 
     def tested(self, state: State, subqueries: bool, fresh: Iterable[str] | None = None) -> State:
         """Apply the predicates whose variables are bound; include those with subqueries only if ``subqueries``.

@@ -65,6 +65,8 @@ class Intersection(Struct, frozen=True):
 
     target: str
     legs: tuple[Follow, ...]
+    conditions: tuple[tuple[Expr, ...], ...]
+    """For each leg, the predicates that read only its relationship and its two ends."""
 
     @property
     def binds(self) -> frozenset[str]:

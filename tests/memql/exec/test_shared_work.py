@@ -46,10 +46,24 @@ def shortest_paths(draw: random.Random) -> str:
     return f"{head} {match} RETURN a, b, v, {shown}"
 
 
+CONDITIONS = (
+    "a.id < b.id",
+    "b.id <= c.id",
+    "a.x <> c.x",
+    "q.x > 0",
+    "r.x >= c.x",
+    "s.x < a.id",
+    "c.x < 2",
+    "r.x <> s.x",
+)
+
+
 def cycles(draw: random.Random) -> str:
     a, b, c, d = (an_arrow(draw, name + draw.choice(("", ":R"))) for name in "qrst")
     more = draw.choice(("", f", (c){d}(a)"))
-    return f"MATCH (a){a}(b){b}(c{draw.choice(('', ':A'))}){c}(a){more} RETURN {draw.choice(('count(*)', '*'))}"
+    where = " AND ".join(draw.sample(CONDITIONS, draw.randint(0, 3))) or "true"
+    cycle = f"(a){a}(b){draw.choice(('', ' MATCH (b)'))}{b}(c{draw.choice(('', ':A'))}){c}(a){more}"
+    return f"MATCH {cycle} WHERE {where} RETURN {draw.choice(('count(*)', '*'))}"
 
 
 def lists_as_keys(draw: random.Random) -> str:
@@ -100,6 +114,7 @@ def test_sharing_changes_no_answer(form, seeds, monkeypatch):
     monkeypatch.setattr(var_expand, "BATCH_ROWS", 1)
     monkeypatch.setattr(intersect, "SIEVE_NEIGHBOURS_MIN", 0)
     monkeypatch.setattr(intersect, "SIEVE_CELLS", 24)
+    monkeypatch.setattr(intersect, "pays_to_filter", lambda listed, _: listed % 3 != 0)
     monkeypatch.setattr(connecting_relationships, "SCAN_DEGREE", 0)
     monkeypatch.setattr(connecting_relationships, "HASHED_PAIRS_MIN", 8)
     monkeypatch.setattr(grouping, "SHARED_ITEMS_MIN", 1)

@@ -474,6 +474,22 @@ def multiway_intersection(p: Pieces) -> str:
     return f"MATCH {cycle}{more} WHERE {p.simple(p.one(('a', 'b', 'c')))} RETURN {shown}"
 
 
+def filter_adjacency(p: Pieces) -> str:
+    hops = (("a", "r", "b"), ("b", "s", "c"), ("a", "t", "c"))
+    cycle = p.one((", ", " MATCH ")).join(f"({x}){p.arrow(name)}({y}{p.label()})" for x, name, y in hops)
+    forms = (
+        "{0}.id < {2}.id",
+        "{0}.x <= {2}.x",
+        "{0} <> {2}",
+        "{1}.x IS NULL",
+        "({1}.x >= {2}.x OR {0}.b)",
+        "NOT {2}:B",
+    )
+    where = " AND ".join(p.one(forms).format(*hop) for hop in hops if hop is hops[0] or p.chance(70))
+    shown = p.one(("count(*) AS n", "count(*) AS n", "a.id AS i, count(*) AS n", "a.id AS i, c.id AS k, type(s) AS u"))
+    return f"MATCH {cycle} WHERE {where} RETURN {shown}"
+
+
 def expand_into(p: Pieces) -> str:
     return multiway_intersection(p)
 
@@ -724,6 +740,7 @@ BIASED: Final[dict[str, Biased]] = {
         run_once,
         hash_join,
         multiway_intersection,
+        filter_adjacency,
         expand_into,
         expand_halves,
         index_union,

@@ -19,7 +19,7 @@ from memoradb.fuzz.oracles.reference.run import Exhausted
 from memoradb.fuzz.strategies.drawing import RandomDraw
 from memoradb.fuzz.strategies.graphs import generate_graph
 from memoradb.fuzz.strategies.queries import Query, generate_parameters
-from memoradb.memql.exec.paths import intersect
+from memoradb.memql.exec.paths import common_neighbours, intersect
 from memoradb.memql.exec.runtime.context import KernelUse
 from memoradb.memql.kernels import compile as compiler
 from memoradb.memql.kernels import numeric
@@ -110,8 +110,11 @@ def check_switch(name: str, seeds: range, monkeypatch: pytest.MonkeyPatch) -> No
         monkeypatch.setattr(outer_join, "SAVED_NS_MIN", -math.inf)
     if name == "count_by_subtraction":
         monkeypatch.setattr(subtracting, "SAVED_NS_MIN", -math.inf)
-    if name in ("count_by_subtraction", "multiway_intersection"):
+    if name in ("count_by_subtraction", "multiway_intersection", "filter_adjacency"):
         monkeypatch.setattr(intersect, "pays_off", lambda *_: True)
+    if name == "filter_adjacency":  # by turns on the lists and on the matches
+        monkeypatch.setattr(intersect, "pays_to_filter", lambda listed, _: listed % 4 != 0)
+        monkeypatch.setattr(common_neighbours, "SCANNED_MIN", 0)
     if name == "type_scan":
         monkeypatch.setattr(lookups, "RARE_NODES_MIN", 0)
         monkeypatch.setattr(lookups, "RARE_RATIO", 0)

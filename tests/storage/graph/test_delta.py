@@ -3,13 +3,12 @@
 import numpy as np
 import pytest
 
-from memoradb.core.pieces import CHECKED_ITEMS
-from memoradb.storage.graph.delta import Delta
+from memoradb.storage.graph.delta import ROUNDS_MIN, Delta
 
 
 @pytest.mark.parametrize("outgoing", [True, False])
 def test_a_walk_finds_each_relationship_of_hubs_once(outgoing: bool) -> None:
-    degrees = [3, CHECKED_ITEMS, CHECKED_ITEMS + 1, 3 * CHECKED_ITEMS]
+    degrees = [3, ROUNDS_MIN, ROUNDS_MIN + 1, 300 * ROUNDS_MIN]
     near = np.random.default_rng(0).permutation(np.repeat(np.arange(4, dtype=np.int32), degrees))
     slots = np.arange(len(near), dtype=np.int32)
     delta, sources = Delta(), np.array([3, 99, 1, 0, 2, 3])

@@ -4,6 +4,7 @@ import numpy as np
 import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
+from msgspec.structs import replace
 
 from memoradb.core.values import NodeRef
 from memoradb.memql.exec.paths import common_neighbours, intersect
@@ -11,8 +12,10 @@ from memoradb.memql.exec.paths import connecting_relationships as between
 from memoradb.memql.exec.paths.connecting_relationships import ranked
 from memoradb.memql.exec.paths.expand import Expand, ExpandInto
 from memoradb.memql.exec.paths.intersect import Intersect, Leg
+from memoradb.memql.exec.rows.filter import Filter
 from memoradb.memql.exec.runtime.operator import Frame
 from memoradb.memql.exec.scans.node_scan import ArgumentScan, NodeScan
+from memoradb.memql.plan.expr import Call, Variable, conjunction
 from memoradb.storage.view import Direction
 from tests.memql.exec.simple_graph import SimpleGraph, a_context, a_frame, same_at_every_bound
 
@@ -104,6 +107,34 @@ def test_a_sparse_product_counts_the_rows_of_an_intersection(graph, first, secon
         patch.setattr(common_neighbours, "STEP_NEIGHBOURS", size)
         counted = same_at_every_bound(intersected(None), graph, "a", "b")
     assert counted == same_at_every_bound(intersected("c"), graph, "a", "b")
+
+
+@pytest.mark.parametrize("way", ["on the matches", "on the lists", "sieved", "multiplied"])
+@settings(max_examples=40)
+@given(graphs, some_types, directions, directions, labels, st.sampled_from([(0,), (1,), (0, 1)]))
+def test_conditions_on_legs_keep_what_a_later_filter_would(way, graph, types, one, other, wanted, conditional):
+    tests = [Call("<", (Call("id", (Variable(x),)), Call("id", (Variable(y),)))) for x, y in ("ac", "sc")]
+    legs = (Leg("a", "r", types, one), Leg("b", "s", (), other))
+    target = None if way == "multiplied" else "c"
+
+    def early():
+        narrowed = [
+            replace(leg, condition=tests[i], far_end="c") if i in conditional else leg for i, leg in enumerate(legs)
+        ]
+        return Intersect(pairs(), target, tuple(narrowed), wanted)
+
+    def late():
+        matches = Intersect(pairs(), "c", (legs[0], replace(legs[1], shown=True)), wanted)
+        return Filter(matches, conjunction(tuple(tests[i] for i in conditional)))
+
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(intersect, "pays_to_filter", lambda *_: way != "on the matches")
+        patch.setattr(intersect, "pays_off", lambda *_: True)
+        patch.setattr(common_neighbours, "SCANNED_MIN", 0)
+        if way == "sieved":
+            patch.setattr(intersect, "SIEVE_NEIGHBOURS_MIN", 0)
+        columns = ("a", "b", target) if target else ("a", "b")
+        assert same_at_every_bound(early, graph, *columns) == same_at_every_bound(late, graph, *columns)
 
 
 @given(graphs, st.lists(st.one_of(st.none(), st.integers(0, NODES - 1)), min_size=1, max_size=4))
