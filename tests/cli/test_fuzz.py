@@ -22,6 +22,8 @@ def test_a_stress_campaign_prints_what_occurred():
 def test_a_quick_campaign_runs_chosen_oracles():
     result = run("quick", "--iterations", 5, "--mode", "reference", "--mode", "print", "--timeout", 60)
     assert result.exit_code == 0, result.output
+    assert result.output.splitlines()[2:] == ["Nothing found."]
+    assert "functions (" in run("quick", "--iterations", 2, "--mode", "reference", "--coverage").output
 
 
 def test_scripts_of_a_directory_are_replayed(tmp_path):

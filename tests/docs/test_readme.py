@@ -5,6 +5,8 @@ import re
 
 import pytest
 
+import memoradb
+from memoradb.sample.python_library import SCHEMA
 from tests.docs.doc_blocks import read_page
 from tests.docs.doc_reference import NOTE
 from tests.docs.doc_runner import ROOT
@@ -19,6 +21,18 @@ def test_the_questions_are_those_of_the_sample() -> None:
     assert shown == [q.query for q in QUESTIONS]
     words = " ".join(page.read_text("utf-8").split())
     assert [q.title for q in QUESTIONS if q.title not in words] == []
+
+
+def test_the_plan_is_that_of_the_statement() -> None:
+    text = README.read_text("utf-8")
+    statement = next(block.text for block in read_page(README).examples if block.language == "memql")
+    with memoradb.open() as database:
+        for command in (*SCHEMA, "CREATE (:Module)-[:CALLS]->(:Function)-[:CALLS]->(:Function)"):
+            database.execute(command)
+        plan = database.execute(f"EXPLAIN {statement}").summary.plan
+    shown = text.partition("without listing them:")[2].split("```")[1].splitlines()[1:]
+    assert len(shown) > 3
+    assert [line for line in shown if line.removesuffix(" ...").strip() not in plan] == []
 
 
 def test_the_picture_is_there_and_drawn_by_a_script() -> None:

@@ -75,11 +75,12 @@ def _end(report: Report, coverage: bool = True) -> None:
 
 @fuzz.command()
 @_options(200)
-def quick(**given: Any) -> None:
+@click.option("--coverage", is_flag=True, help="Also count how often each clause, function and rule was used.")
+def quick(coverage: bool, **given: Any) -> None:
     """Generate cases with Hypothesis and check each with every oracle."""
     from memoradb.fuzz.campaign import quick as campaign
 
-    _end(campaign(_settings(**given)))
+    _end(campaign(_settings(**given)), coverage)
 
 
 @fuzz.command()
