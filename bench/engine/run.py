@@ -4,8 +4,8 @@
 
 ``ONLY`` takes sections and single operations (``q9,point``). Times are end to end, from query text to Python rows. Each
 engine runs on one thread in its own process, and their order rotates every round. A plan is *warm* (a repeated text),
-*fresh* (a unique text with literals instead of parameters) or *new* (fresh, with the plan cache cleared). The run fails
-if the engines' results differ, before or after the writes.
+*fresh* (a unique text with literals instead of parameters) or *new* (fresh, with the plan cache cleared). Ladybug and
+DuckDB also read *parallel*: warm, on all cores. The run fails if results differ, before or after the writes.
 """
 
 from __future__ import annotations
@@ -33,6 +33,7 @@ from .worker import Worker, WorkerError
 from .workload import OPERATIONS, TITLES, Operation, parameters, write_parameters
 
 ENGINES = ("memoradb", "ladybug", "duckdb", "sqlite", "floor")
+PARALLEL = ("ladybug", "duckdb")
 SECTIONS = ("load", "open", "queries", "point", "paths", "twohop", "scans", "matches", "writes", "growth")
 LOAD_ROUNDS = 3
 """Maximum rounds of bulk loading when peers take part, since some load slowly."""
@@ -50,6 +51,8 @@ class EngineRow(Row):
     floor: float | None = None
     target: float | None = None
     peers: tuple[tuple[str, float], ...] = ()
+    on_all_cores: float | None = None
+    """The time of the fastest peer if each may use all cores, for a warm read."""
 
     @property
     def of_floor(self) -> float | None:
@@ -190,7 +193,7 @@ class Run:
                 start = number * 7 % len(sets)
                 turn = many[start:] + many[:start]
                 for name in names:
-                    for plan, share in (("warm", 1.0), ("fresh", 0.5), ("new", 0.5)):
+                    for plan, share in (("warm", 1.0), ("fresh", 0.5), ("new", 0.5), ("parallel", 0.5)):
                         if plan != "warm" and not self.is_worth_measuring(name, operation, plan):
                             continue
                         found = self.request(name, "measure", operation.name, turn, budget * share, plan)
@@ -200,7 +203,9 @@ class Run:
             self.print_progress(operation.name)
 
     def is_worth_measuring(self, name: str, operation: Operation, plan: str) -> bool:
-        """Return whether to time an uncached plan: always for MemoraDB, and only ``fresh`` for peers under 20 ms."""
+        """Return whether to time a plan. Peers are timed ``fresh`` only under 20 ms, and never ``new``."""
+        if plan == "parallel":
+            return name in PARALLEL
         if name in self.sources:
             return True
         known = self.median(name, operation.name)
@@ -268,6 +273,9 @@ class Run:
                 peers[name] = round(found * scale, 5)
         best = min(peers, key=lambda name: peers[name]) if peers else ""
         floor = self.median("floor", operation)
+        parallel = [
+            found for name in PARALLEL if plan == "warm" and (found := self.median(name, operation, "parallel"))
+        ]
         cpu = statistics.median(self.cpus["memoradb", operation, plan]) * 1e3 * scale
         return EngineRow(
             title,
@@ -281,6 +289,7 @@ class Run:
             None if floor is None else round(floor * scale, 5),
             target,
             tuple(peers.items()),
+            round(min(*parallel, peers[best]), 5) if parallel else None,
         )
 
     def rows(self) -> list[EngineRow]:
@@ -351,7 +360,7 @@ def kept_rows(new: set[tuple[str, str]]) -> list[EngineRow]:
     for row in load(RESULTS / "engine.json")["rows"]:
         if "operation" in row and (row["operation"], row["plan"]) not in new:
             row["peers"] = tuple(map(tuple, row["peers"]))
-            kept.append(EngineRow(*(row[f.name] for f in fields(EngineRow))))
+            kept.append(EngineRow(*(row.get(f.name) for f in fields(EngineRow))))
     return kept
 
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 import hashlib
 import importlib
 import multiprocessing
+import os
 import shutil
 import signal
 import sys
@@ -105,8 +106,14 @@ class Service:
     ) -> tuple[list[float], list[float]]:
         """Return the wall and CPU time of each call, stopping after the call that exhausts ``budget``.
 
-        ``plan`` is ``warm``, ``fresh`` or ``new``, as defined in ``bench/engine/run.py``.
+        ``plan`` is ``warm``, ``fresh``, ``new`` or ``parallel``, as defined in ``bench/engine/run.py``.
         """
+        if plan == "parallel":
+            self.engine.use_threads(os.cpu_count() or 1)
+            try:
+                return self.measure(operation, sets, budget, "warm")
+            finally:
+                self.engine.use_threads(1)
         times, cpus = [], []
         run, fresh = self.engine.run, plan != "warm"
         for values in sets:

@@ -172,8 +172,17 @@ def queries() -> Table:
     rows = _rows_of("engine", ["engine", "--only", "queries,point,paths", "--rounds", str(ROUNDS), "--budget", "0.05"])
     peers = {"duckdb": "DuckDB", "ladybug": "Ladybug", "sqlite": "SQLite"}
     shown = ((words, rows[f"{name}, warm plan"]) for name, words in QUERIES.items())
-    table = [[words, row["measured"], row["reference"], peers[row["reference_name"]]] for words, row in shown]
-    return [["", "MemoraDB, ms", "Best peer, ms", "Peer"], *table]
+    table = [
+        [
+            words,
+            row["measured"],
+            row["reference"],
+            peers[row["reference_name"]],
+            row["on_all_cores"] or row["reference"],
+        ]
+        for words, row in shown
+    ]
+    return [["", "MemoraDB, ms", "Best peer, ms", "Peer", "Best peer on all cores, ms"], *table]
 
 
 def public(mirror: Path) -> Table:

@@ -41,6 +41,10 @@ class Engine(ABC):
     def run(self, operation: str, values: Parameters, fresh: bool = False) -> Rows:
         """Run an operation and fetch all its rows as Python objects. ``fresh`` is passed on to ``text``."""
 
+    def use_threads(self, count: int) -> None:
+        """Let a statement use this many threads. Only the engines of ``run.PARALLEL`` can."""
+        raise NotImplementedError
+
     def text(self, operation: str, fresh: bool) -> str:
         """Return the statement of an operation; if ``fresh``, with a unique comment that defeats caches by text."""
         if not fresh:

@@ -35,6 +35,9 @@ class Adapter(Engine):
     def open(self) -> None:
         self.connection = duckdb.connect(str(self.path / "db.duckdb"), config={"threads": 1})
 
+    def use_threads(self, count: int) -> None:
+        self.connection.execute(f"SET threads = {count}")
+
     def close(self) -> None:
         self.connection.close()
 

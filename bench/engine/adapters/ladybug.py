@@ -46,6 +46,9 @@ class Adapter(Engine):
         self.connection = ladybug.Connection(self.db, num_threads=1)
         self.prepared: dict[str, Any] = {}
 
+    def use_threads(self, count: int) -> None:
+        self.connection.set_max_threads_for_exec(count)
+
     def close(self) -> None:
         self.prepared.clear()
         self.connection.close()
