@@ -211,8 +211,6 @@ def test_no_file_and_no_group(db, tmp_path):
         db.import_csv(nodes={"A": 5})
     with pytest.raises(ArgumentError, match="holds no files"):
         db.import_csv(tmp_path)
-    with pytest.raises(ConfigurationError, match="not both"):
-        db.import_csv(tmp_path, nodes="x.csv")
 
 
 # --- bad rows

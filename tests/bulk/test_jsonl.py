@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from memoradb.bulk import jsonl
+from memoradb.bulk import json_records
 from memoradb.core.errors import ArgumentError, TooManyBadRows
 
 APOC = [
@@ -98,7 +98,7 @@ def test_integers_keep_all_their_digits(db, tmp_path):
 
 
 def test_objects_without_a_common_key_do_not_make_a_huge_table(db, tmp_path, monkeypatch):
-    monkeypatch.setattr(jsonl, "CELLS_MAX", 50)
+    monkeypatch.setattr(json_records, "CELLS_MAX", 50)
     path = lines(tmp_path / "g.jsonl", [{f"k{i}": i} for i in range(40)])
     assert db.import_jsonl(path, label="A").nodes == 40
     assert db.execute("MATCH (a:A) RETURN sum(size(keys(a)))").value() == 40

@@ -116,7 +116,6 @@ def test_nodes_that_are_there_already_are_matched(files):
     ("arguments", "message"),
     [
         (["import", "--data", "d"], "Give files or a directory"),
-        (["import", "--data", "d", "n.csv", "--nodes", "n.csv"], "Give files or a directory"),
         (["import", "--data", "d", "--nodes", "n.csv", "--label", "A"], "--nodes LABEL=FILE"),
         (["import", "--data", "d", "--nodes", "n.what"], "tell no format"),
         (["import", "--data", "d", "--nodes", "a.csv", "--nodes", "b.parquet"], "several formats: csv, parquet"),

@@ -8,11 +8,14 @@ Imports work in *parts*: columnar batches of rows, each committed as one transac
   ``graphml``. ``ids`` maps external ids to nodes, ``storable`` and ``bad_rows`` handle invalid rows, and ``identity``
   fingerprints files for resuming.
 - Parsing: ``blocks`` reads text files, ``csv_arrow`` parses CSV, and ``assembly`` builds the parts.
-- Other tools' data: ``json_files`` (over ``json_scanner``) finds JSON records, ``json_shapes`` whole tables and
-  graphs, ``workbooks`` sheets, ``flattening`` nested values, ``frames`` data frames, ``partitions`` Spark's folders and
-  ``kuzu`` Kuzu's exports. ``foreign`` explains the rest, and ``wording`` adapts messages to Python.
+- Other tools' data: ``json_files`` (over ``json_scanner``) finds JSON records, ``json_records`` parses them,
+  ``json_tables`` reads plain objects, ``json_shapes`` whole tables and graphs, ``workbooks`` sheets, ``flattening``
+  nested values, ``frames`` data frames, ``partitions`` Spark's folders and ``kuzu`` Kuzu's exports. ``foreign``
+  explains the rest, and ``wording`` writes the options in messages.
 - Detection: ``charsets`` finds the encoding, ``csv_layout`` the dialect and header, ``guessing`` the types and their
-  ``spellings``, and ``links`` the keys of tables. ``csv_options`` override it, and ``archives`` opens zip files.
+  ``spellings``. ``csv_options`` override it, and ``archives`` opens zip files.
+- Sets of tables: ``table_sets`` lists them, ``recognition`` (over ``references``) finds those of relationships,
+  ``links`` applies keys and ends to their headers, and ``linked_source`` reads them.
 - Export: ``graph_export`` reads a snapshot in batches for the other ``*_export`` modules. ``open_tables``
   writes and describes the tables that other engines query.
 - Conventions for both directions: ``header``, ``text_values``, ``typed_json`` and ``file_groups``.

@@ -17,6 +17,8 @@ Choices = Mapping[int, tuple[Sequence[tuple[str, ...]], IntArray]]
 """By column number: the distinct label sets or types, and each row's code. An empty tuple means none."""
 
 INTEGER_IDS = frozenset(("integer", "int", "long"))
+_PART_ROWS_MAX = 1 << 27
+"""More rows than any part has."""
 
 
 class Assembly:
@@ -38,6 +40,7 @@ class Assembly:
         self._place = {one.role: i for i, one in enumerate(fields) if one.role is not Role.PROPERTY}
         self._key = next((i for i, one in enumerate(fields) if one.key_of is not None), None)
         self._owners = IdMap()
+        self._row_key, self._row_space = header.first_row_key, f"the rows of {header.at}"
 
     def rows(
         self,
@@ -48,31 +51,45 @@ class Assembly:
         describe: Describe,
         bytes: int,
         bad: list[BadRow],
+        kept: Sequence[int] | IntArray | None = None,
     ) -> NodeRows | RelationshipRows:
-        """Build one part from columns keyed by their position in the header."""
+        """Build one part from columns keyed by their position in the header.
+
+        If the reader left out bad rows, ``kept`` has the position in the part of each remaining row.
+        """
+        numbered = None
+        if self._row_key is not None:
+            places = np.arange(count) if kept is None else np.asarray(kept, np.int64)
+            numbered = self._row_space, Keys(self._row_key + places)
+            self._row_key += _PART_ROWS_MAX  # not the count, since each reading of a file may reject other rows
         properties: dict[str, Column] = {}
         for i, column in columns.items():
             name = self._fields[i].name
             properties[name] = merged(properties[name], column) if name in properties else column
         rows: NodeRows | RelationshipRows
         if self._relationships:
-            start, end = self._place[Role.START_ID] if self._key is None else self._key, self._place[Role.END_ID]
-            starts = self._fields[start].key_of or self._fields[start].space, keys[start]
+            starts, end = numbered or self._starts(keys), self._place[Role.END_ID]
             ends = self._fields[end].space, keys[end]
             rows = RelationshipRows(count, self._types(choices), properties, starts, ends, describe, bytes, bad)
         else:
             rows = NodeRows(count, self._labels(choices), properties, "", None, describe, bytes, bad)
-            if self._key is not None:
+            if numbered is not None:
+                rows.space, rows.keys = numbered
+            elif self._key is not None:
                 rows.space, rows.keys = self._fields[self._key].key_of or "", Keys.of_column(columns[self._key])
             elif (place := self._place.get(Role.ID)) is not None:
                 rows.space, rows.keys = self._fields[place].space, keys[place]
         if any(one.selects for one in self._fields):
             rows = rows.take(self._selected(keys))
-        if isinstance(rows, NodeRows) and rows.keys is not None:
+        if isinstance(rows, NodeRows) and rows.keys is not None and numbered is None:
             one = self._fields[self._place[Role.ID]] if self._key is None else IGNORED
             if kept_as := one.name or self._id_property:
                 return with_ids(rows, kept_as, one.options.get("id-type", self._id_type).lower() in INTEGER_IDS)
         return rows
+
+    def _starts(self, keys: Mapping[int, Keys]) -> tuple[str, Keys]:
+        start = self._place[Role.START_ID] if self._key is None else self._key
+        return self._fields[start].key_of or self._fields[start].space, keys[start]
 
     def _selected(self, keys: Mapping[int, Keys]) -> IntArray:
         """Return the rows that have a selecting id. A foreign key counts only in the first row of each node."""

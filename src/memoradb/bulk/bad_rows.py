@@ -111,7 +111,9 @@ class BadRows:
         if self.count > self._tolerance:
             # If an earlier attempt had a higher tolerance, even the first of these rows exceeds it.
             row = rows[-min(len(rows), self.count - self._tolerance)]
-            allowed = f" Only {self._tolerance:,} bad rows are tolerated." if self._tolerance else ""
+            allowed = (
+                f" Only {self._tolerance:,} bad rows are tolerated; see --bad-tolerance." if self._tolerance else ""
+            )
             raise TooManyBadRows(
                 f"{row}.{allowed}",
                 hint="Nothing of this part was loaded; the parts before it are, and the import can be resumed.",

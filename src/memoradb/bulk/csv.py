@@ -26,7 +26,8 @@ from .guessing import Guess
 from .header import IGNORED, Field, Header, Role, parse_headers, reader_of
 from .identity import file_identity
 from .ids import Keys
-from .links import NO_LINKS, LinkedSource, Links, link
+from .linked_source import LinkedSource
+from .links import NO_LINKS, Links
 from .rows import NodeRows, RelationshipRows, choice_of
 
 if TYPE_CHECKING:
@@ -141,9 +142,10 @@ class _BlockReader:
         fields, width = self._fields, len(self._fields)
         table: list[list[Value]] = [[] for _ in fields]
         kept: list[Record] = []
+        places: list[int] = []
         bad: list[BadRow] = []
         whole = is_utf8(block.data)
-        for record in records(decoded(block.data), self._dialect, block.line):
+        for place, record in enumerate(records(decoded(block.data), self._dialect, block.line)):
             error = record.error
             if error is None and not whole and not is_utf8(record.text.encode("utf-8", "surrogateescape")):
                 error = "the row is not UTF-8; --encoding names another encoding"
@@ -170,6 +172,7 @@ class _BlockReader:
                         break
                 else:
                     kept.append(record)
+                    places.append(place)
                     for column, value in zip(table, row, strict=True):
                         column.append(value)
             if error is not None:
@@ -185,7 +188,7 @@ class _BlockReader:
         def describe(row: int, reason: str) -> BadRow:
             return BadRow(block.file, kept[row].line, reason, kept[row].text)
 
-        return self._assembly.rows(len(kept), columns, keys, choices, describe, block.bytes, bad)
+        return self._assembly.rows(len(kept), columns, keys, choices, describe, block.bytes, bad, places)
 
 
 def arrow_blocks(fields: Sequence[Field], dialect: Dialect, array_delimiter: str) -> ArrowBlocks | None:
@@ -222,11 +225,11 @@ class CsvSource(LinkedSource):
     """The import ``Source`` for groups of CSV files. All headers are validated before anything is loaded."""
 
     def __init__(self, nodes: Sequence[CsvGroup], relationships: Sequence[CsvGroup], links: Links = NO_LINKS) -> None:
-        self._groups, self._links = (*nodes, *relationships), links
+        self._groups = (*nodes, *relationships)
         self._notes: dict[str, None] = {}
         self.files = [file for group in self._groups for file in group.files]
         note = self._notes.setdefault
-        self._headers = link([header for group in self._groups for header in group.headers(note)], links, note)
+        super().__init__([header for group in self._groups for header in group.headers(note)], links, note)
         self.bytes = sum(size_of(header.origin.path) for header in self._headers)
         tables: dict[object, list[Header]] = {}
         for header in self._headers:
@@ -241,7 +244,7 @@ class CsvSource(LinkedSource):
     def identity(self) -> list[object]:
         parts = [[g.relationships, list(g.names), [file_identity(f) for f in g.files]] for g in self._groups]
         options = [group.options.identity() for group in self._groups[:1]]
-        return ["csv", blocks.BLOCK_BYTES, *options, *parts, *self._links.identity()]
+        return ["csv", blocks.BLOCK_BYTES, *options, *parts, *self._linking]
 
     def _parts(self, header: Header) -> Iterator[NodeRows | RelationshipRows]:
         return map(_BlockReader(header).part, header.origin.blocks())

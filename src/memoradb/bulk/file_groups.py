@@ -1,4 +1,4 @@
-"""Resolve an import's file arguments, or an exported directory, into groups of files."""
+"""Resolve an import's file arguments into groups of files."""
 
 from __future__ import annotations
 
@@ -13,10 +13,10 @@ from typing import Any, Final
 from memoradb.core.errors import ArgumentError, ConfigurationError
 
 from .archives import open_archive, split_archive
-from .blocks import read_blocks, size_of
+from .blocks import size_of
 from .foreign import refuse_ending, refuse_folder
 from .frames import is_frame
-from .workbooks import ENDINGS, sheet_paths, skipped_sheets, split_workbook
+from .workbooks import ENDINGS, sheet_paths, split_workbook
 
 FileGroups = Mapping[str, Any] | Sequence[Any] | str | os.PathLike[str] | None
 """One path, a sequence of groups, or a mapping from labels or type to the files of a group."""
@@ -32,7 +32,6 @@ FORMATS: Final = {
     **dict.fromkeys((".graphml", ".xml"), "graphml"),
 }
 """The format of each file ending."""
-_BY_NAME: Final = "Name each file, or pass them as --nodes LABEL=PATH and --relationships TYPE=PATH."
 
 
 def file_groups(given: FileGroups, frames: bool = False) -> list[tuple[tuple[str, ...], list[str]]]:
@@ -77,8 +76,8 @@ def paths_of(given: object, frames: bool = False) -> list[Any]:
 
 
 def ending_of(path: str) -> str:
-    """Return a file's ending in lower case, ignoring ``.gz``. A sheet has that of its workbook."""
-    path = (split_workbook(path) or (path,))[0]
+    """Return a file's ending in lower case, ignoring ``.gz``. A sheet or a member has that of its file."""
+    path = (split_workbook(path) or split_object(path) or (path,))[0]
     return os.path.splitext(path.lower().removesuffix(".gz"))[1]
 
 
@@ -90,16 +89,10 @@ def files_at(path: str) -> list[str]:
     """
     if book := split_workbook(path):
         return [path] if book[1] else sheet_paths(path)
-    if member := split_archive(path):
-        with open_archive(member[0]) as archive:
-            names = [name for name in archive.namelist() if not name.endswith("/")]
-        if member[1] in names:
-            return [path]
-        inner = member[1].rstrip("/") or "*"
-        found = data_files(member[0], [*fnmatch.filter(names, inner), *fnmatch.filter(names, f"{inner}/*")])
-    elif os.path.isdir(path):
-        names = glob.glob("**", root_dir=path, recursive=True)
-        found = data_files(path, [name for name in names if os.path.isfile(os.path.join(path, name))])
+    if split_object(path) or _is_archived(path):
+        return [path]
+    if split_archive(path) or os.path.isdir(path):
+        found = data_files(*listing(path))
     elif not os.path.lexists(path) and (matches := _matches(path)):
         found = {file for match in matches for file in files_at(match)}
     else:
@@ -112,12 +105,43 @@ def files_at(path: str) -> list[str]:
         refuse_ending(path, endings.pop())
     if book := next((file for file in found if file.lower().endswith(ENDINGS)), None):
         raise ArgumentError(f"{path} holds the workbook {book}.", hint="Name each file, and unpack archives first.")
-    return sorted(found, key=_order)
+    return sorted(found, key=part_order)
+
+
+def split_object(path: str) -> tuple[str, str] | None:
+    """Return the JSON file that a path such as ``shop.json/orders`` leads into, and the member's name."""
+    found = re.fullmatch(r"(?is)(.+?\.json(?:\.gz)?)[/\\](.+)", path)
+    return (found[1], found[2]) if found and (os.path.isfile(found[1]) or _is_archived(found[1])) else None
+
+
+def _is_archived(path: str) -> bool:
+    if (member := split_archive(path)) is None or member[1].endswith("/"):
+        return False
+    with open_archive(member[0]) as archive:
+        return member[1] in archive.namelist()
+
+
+def listing(path: str) -> tuple[str, list[str]]:
+    """Return a folder or an archive, and the names of the files in it that a path covers."""
+    if member := split_archive(path):
+        with open_archive(member[0]) as archive:
+            names = [name for name in archive.namelist() if not name.endswith("/")]
+        inner = member[1].rstrip("/") or "*"
+        return member[0], [*fnmatch.filter(names, inner), *fnmatch.filter(names, f"{inner}/*")]
+    names = [n for n in glob.glob("**", root_dir=path, recursive=True) if os.path.isfile(os.path.join(path, n))]
+    # `memoradb import .` creates its database among the files.
+    databases = tuple(name.removesuffix("memoradb.json") for name in names if name.endswith(f"{os.sep}memoradb.json"))
+    return path, [name for name in names if not name.startswith(databases)]
+
+
+def is_visible(name: str) -> bool:
+    """Return whether a file in a folder is neither hidden, a marker such as ``_SUCCESS``, nor Excel's lock."""
+    return not re.search(r"(^|[/\\])([._]|~\$)[^=/\\]*([/\\]|$)", name)
 
 
 def data_files(folder: str, names: Sequence[str]) -> set[str]:
-    """Drop markers such as ``_SUCCESS``, and files of no known format if there are others."""
-    visible = [name for name in names if not re.search(r"(^|[/\\])[._][^=/\\]*([/\\]|$)", name)]
+    """Keep the visible files, without those of no known format if there are others."""
+    visible = list(filter(is_visible, names))
     known = [name for name in visible if ending_of(name) in FORMATS and ending_of(name) not in ENDINGS]
     return {os.path.join(folder, name) for name in known or visible}
 
@@ -132,7 +156,8 @@ def _matches(pattern: str) -> list[str]:
     return found
 
 
-def _order(path: str) -> tuple[bool, bool, str, str]:
+def part_order(path: str) -> tuple[bool, bool, str, str]:
+    """Return the key that sorts the files of a table: its header first, then by their numbers."""
     numbered = re.sub(r"\d+", lambda digits: digits[0].zfill(20), path)
     return not size_of(path), "header" not in os.path.basename(path).lower(), numbered, path
 
@@ -148,65 +173,15 @@ def label_of(path: str) -> str:
         name = re.sub(r"(?i)( \(\d+\))?\.\w+(\.gz)?$", "", name)
     elif re.fullmatch(r"(Sheet|Tabelle|Feuil|Hoja|Blad|Foglio) ?1?", name):
         name = os.path.splitext(os.path.basename(book[0]))[0]
+    return label_for(name)
+
+
+def label_for(name: str) -> str:
+    """Return a name with each word capitalised, and without anything between the words."""
     return "".join(word[0].upper() + word[1:] for word in re.findall(r"[^\W_]+", name)) or "Row"
-
-
-def _named_groups(paths: Sequence[str], notes: list[str]) -> tuple[list[Any], list[Any]]:
-    """Make a group of each file or sheet, named after it unless its header or an export names the rows."""
-    nodes: list[Any] = []
-    relationships: list[Any] = []
-    for path in paths:
-        if (book := split_workbook(path)) and not book[1]:
-            notes += skipped_sheets(path)
-        for file in files_at(path):
-            header = b""
-            if FORMATS.get(ending_of(file), "csv") == "csv":
-                header = next((block.data for block in read_blocks(file, len, size=4096)), b"").partition(b"\n")[0]
-            name, label = os.path.basename(file), label_of(file)
-            is_named = name.startswith((NODES, RELATIONSHIPS)) or re.search(rb":LABEL|:TYPE|\b_labels|~label", header)
-            if name.startswith(RELATIONSHIPS) or re.search(rb":START_ID|~from", header):
-                relationships.append(file if is_named else {label.upper(): file})
-            elif is_named:
-                nodes.append(file)
-            else:
-                nodes.append({label: file})
-                notes.append(f"{file}: each row is a node with the label `{label}` (--nodes LABEL=FILE sets this)")
-    return nodes, relationships
-
-
-def groups_in(
-    directory: Any, endings: Sequence[str], nodes: FileGroups, relationships: FileGroups, notes: list[str]
-) -> tuple[list[Any], list[Any]]:
-    """Return the groups of nodes and of relationships in an exported directory, or in one or more files.
-
-    Raises:
-        ArgumentError: the directory is unreadable or has no matching files.
-        ConfigurationError: ``nodes`` or ``relationships`` is given as well.
-    """
-    if nodes is not None or relationships is not None:
-        raise ConfigurationError("Give a directory, or files of nodes and relationships, not both.")
-    if is_frame(directory):
-        raise ConfigurationError("A data frame has no name.", hint='Give it a label: nodes={"Person": frame}.')
-    places = [os.fspath(path) for path in ([directory] if isinstance(directory, (str, os.PathLike)) else directory)]
-    if len(places) != 1 or not is_folder(place := places[0]):
-        if folder := next(filter(is_folder, places), None):
-            raise ArgumentError(f"{folder} is a folder among other files.", hint=_BY_NAME)
-        return _named_groups(places, notes)
-    try:
-        files = files_at(place) if split_archive(place) else [os.path.join(place, n) for n in os.listdir(place)]
-    except OSError as error:
-        raise ArgumentError(f"{place} is not a directory that can be read: {error}.", hint=_BY_NAME) from error
-    files = sorted(file for file in files if file.endswith(tuple(endings)))
-    found = [[f for f in files if os.path.basename(f).startswith(kind)] for kind in (NODES, RELATIONSHIPS)]
-    if not any(found):
-        raise ArgumentError(
-            f"{place} holds no files {NODES}* or {RELATIONSHIPS}* that end in {' or '.join(endings)}.",
-            hint=_BY_NAME,
-        )
-    return found[0], found[1]
 
 
 def is_folder(path: str) -> bool:
     """Return whether a path names a directory, a zip archive or a folder in one."""
     member = split_archive(path)
-    return os.path.isdir(path) or (member is not None and ending_of(member[1]) not in FORMATS)
+    return os.path.isdir(path) or (member is not None and ending_of(path) not in FORMATS)

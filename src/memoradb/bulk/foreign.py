@@ -2,7 +2,10 @@
 
 from __future__ import annotations
 
+import os
 import shlex
+from collections.abc import Sequence
+from pathlib import PurePath
 from typing import Any, Final
 
 from memoradb.core.errors import ArgumentError
@@ -39,6 +42,17 @@ def refuse_folder(path: str, names: set[str]) -> None:
         raise _refusal(path, "an export of conversations", _MEMORY)
     if any(name.endswith(".md") for name in names - {"README.md"}):
         refuse_ending(path, ".md")
+
+
+def refuse_versioned(path: str, names: Sequence[str]) -> None:
+    """Raise ``ArgumentError`` if a folder holds Iceberg or Delta tables, whose files include superseded rows."""
+    folders = {os.path.join(path, os.path.dirname(name)) for name in names}
+    is_iceberg = any(name.endswith(".metadata.json") and PurePath(name).parent.name == "metadata" for name in names)
+    if is_iceberg or any(os.path.isdir(os.path.join(folder, "_delta_log")) for folder in {path, *folders}):
+        way = (
+            "Save each table as plain Parquet. Tables of `memoradb export --tables` are for `memoradb query --tables`."
+        )
+        raise _refusal(path, "tables of Iceberg or Delta", way)
 
 
 def check_record(path: str, record: dict[str, Any], has_label: bool) -> str | None:

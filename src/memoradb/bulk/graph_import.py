@@ -27,7 +27,7 @@ from memoradb.storage.view import Element
 
 from .bad_rows import BadRow, BadRows
 from .identity import file_identity
-from .ids import ANY_SPACE, IdMap, Keys
+from .ids import ANY_SPACE, IdMap, Keys, zeros_differ
 from .rows import NodeRows, RelationshipRows, Source, without
 from .storable import storable
 from .workbooks import split_workbook
@@ -165,7 +165,10 @@ class GraphImport:
             return Imported(done.nodes, done.relationships, done.bad, done.relationship_parts, (note,))
         marks = list(chain.from_iterable(map(_marks_of, self._source.files)))  # a file may change while it is read
         repeated = imported_before(self._engine, dict.fromkeys(self._source.files))
-        again = [f"{file}: already imported before; its rows were added again" for file in repeated]
+        again = [
+            f"{file}: already imported before; its rows were added again (to start over, import into a new directory)"
+            for file in repeated
+        ]
         self._bad.begin(done.bad, done.bad_size)
         try:
             for number, rows in enumerate(self._source.nodes()):
@@ -270,7 +273,7 @@ class GraphImport:
 
     def _ends(self, space: str, keys: Keys) -> IntArray:
         """Return the node id for each key, or -1."""
-        spaces = [IdMap(), *self._spaces.values()] if space == ANY_SPACE else [self._space(space)]
+        spaces = self._maps(space)
 
         def find(keys: Keys) -> IntArray:
             return reduce(np.maximum, (ids.find(keys) for ids in spaces))
@@ -285,13 +288,18 @@ class GraphImport:
     def _why(self, rows: RelationshipRows, row: int, sources: IntArray, targets: IntArray) -> str:
         for (space, keys), found, what in ((rows.starts, sources, "start"), (rows.ends, targets, "end")):
             if found[row] < 0:
-                if keys.key(row) is None:
+                if (key := keys.key(row)) is None:
                     return f"the {what} is missing"
                 where = f" in `{space}`" if space not in ("", ANY_SPACE) else ""
-                return f"there is no node {_shown(keys, row)}{where} for the {what}"
+                alike = [one for ids in self._maps(space) if (one := ids.lookalike(key)) is not None]
+                cause = f": {zeros_differ(key, alike[0])}" if alike else ""
+                return f"there is no node {_shown(keys, row)}{where} for the {what}{cause}"
         return "the type is missing"
 
     # --- id spaces and bad rows
+
+    def _maps(self, space: str) -> list[IdMap]:
+        return [IdMap(), *self._spaces.values()] if space == ANY_SPACE else [self._space(space)]
 
     def _space(self, name: str) -> IdMap:
         """Return the id map of a space, seeding it on first use with the existing nodes selected by ``match``."""

@@ -103,6 +103,8 @@ class Header:
     """The file and line of the header, for errors."""
     is_reread: bool = False
     """Whether the same rows are also read as nodes."""
+    first_row_key: int | None = None
+    """If the rows are identified by their positions rather than by a column, the id of the first."""
 
     def place(self, role: Role) -> int | None:
         """Return the position of the column with a role."""

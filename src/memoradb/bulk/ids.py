@@ -163,6 +163,18 @@ def _key(text: str) -> Key:
     return text
 
 
+def _number(key: Key) -> Key | None:
+    return key if isinstance(key, int) else _key(key.lstrip("0") or "0") if key.isdecimal() else None
+
+
+def zeros_differ(key: Key, lookalike: Key) -> str:
+    """Explain why an id does not find its ``IdMap.lookalike``."""
+    return (
+        f"keys are compared as text, so {str(key)!r} is not {str(lookalike)!r}; "
+        "write them alike in both tables, with or without leading zeros"
+    )
+
+
 class IdMap:
     """Maps external ids to node ids within one id space."""
 
@@ -172,6 +184,8 @@ class IdMap:
         """Node ids indexed by ``key - _low``, with -1 for gaps. None after switching to ``_map``."""
         self._map: dict[Key, int] = {}
         self._count = 0
+        self._padded: dict[Key | None, str] | None = None
+        """The ids with leading zeros, by their number. Built when a lookup has failed."""
 
     def __len__(self) -> int:
         return self._count
@@ -189,6 +203,14 @@ class IdMap:
             return found
         get = self._map.get
         return np.fromiter(map(get, keys.listed(), itertools.repeat(-1)), np.int64, len(keys))  # pyright: ignore[reportArgumentType, reportCallIssue]
+
+    def lookalike(self, key: Key) -> Key | None:
+        """Return the id that differs from an unknown one only by leading zeros, which spreadsheets drop."""
+        if self._padded is None:
+            self._padded = {_number(one): one for one in self._map if type(one) is str}
+        if (number := _number(key)) is None:
+            return None
+        return number if self.find(Keys(None, [number]))[0] >= 0 else self._padded.get(number)
 
     def _look_up(self, table: IntArray, numbers: IntArray) -> IntArray:
         if not len(table):
@@ -226,6 +248,7 @@ class IdMap:
     def add(self, keys: Keys, ids: IntArray) -> None:
         """Map new keys to node ids. The caller must have removed duplicates using ``repeated``."""
         self._count += len(keys)
+        self._padded = None
         if self._table is not None and keys.numbers is not None and self._fits(keys.numbers):
             if len(keys):
                 self._table[keys.numbers - self._low] = ids

@@ -246,14 +246,16 @@ class Imports:
         How the files are written is detected unless an argument says it. The result's ``notes`` tell what was found.
 
         Args:
-            directory: instead of ``nodes`` and ``relationships``, a directory written by ``export_csv``, or one or more
-                files. Each file or sheet then holds nodes, with its name as their label.
+            directory: one or more files, workbooks or folders, such as one that ``export_csv`` wrote. Each table in
+                them holds nodes with its name as their label, or relationships if its ends are recognised. ``nodes``
+                and ``relationships`` overrule this for the tables that they name.
             nodes: a path, a list of paths, or a mapping from labels (``"Person:Actor"``) to paths. Paths under one
                 label form one table. Its header is the first line of the first file, which may contain nothing else.
                 A path may be a folder, a zip archive, a pattern or a sheet (``shop.xlsx/Orders``).
                 Data frames are passed on to ``import_tables``.
             relationships: files in the same forms, keyed by type.
             key: ``[LABEL=]COLUMN``, the column that identifies the nodes of a plain table; one or a list.
+                ``:ROW`` stands for the row's position.
             source: ``[TYPE=]COLUMN[:LABEL]``, the column with each relationship's start; one or a list.
             target: the column with each relationship's end, in the same form.
             foreign_keys: ``TYPE=LABEL.COLUMN:LABEL``, a column of a node table that makes relationships; one or a list.
@@ -287,11 +289,12 @@ class Imports:
         self._check_import()
         from .csv import CsvGroup, CsvSource
         from .csv_options import CsvOptions
-        from .file_groups import file_groups, groups_in
+        from .file_groups import file_groups
         from .frames import is_frame
         from .kuzu import kuzu_source
         from .kuzu_schema import is_export
         from .links import Links
+        from .table_sets import groups_in
 
         nodes, relationships = (list(side) if isinstance(side, Iterator) else side for side in (nodes, relationships))
         given = [item for side in (nodes, relationships) for _, group in file_groups(side, True) for item in group]
@@ -311,11 +314,11 @@ class Imports:
                 resume=resume,
                 progress=progress,
             )
-        notes: list[str] = []
+        notes, undecided = list[str](), list[str]()
         if directory is not None:
             if isinstance(directory, (str, os.PathLike)) and is_export(directory) and nodes is relationships is None:
                 return self._import(kuzu_source(os.fspath(directory)), bad_rows, bad_tolerance, resume, progress, match)
-            nodes, relationships = groups_in(directory, (".csv", ".csv.gz"), nodes, relationships, notes)
+            nodes, relationships, undecided = groups_in(directory, ("csv",), nodes, relationships, notes)
             multiline_fields = True
         options = CsvOptions(
             delimiter,
@@ -334,7 +337,7 @@ class Imports:
         tables = CsvSource(
             [CsvGroup(files, names, False, options) for names, files in file_groups(nodes)],
             [CsvGroup(files, names, True, options) for names, files in file_groups(relationships)],
-            Links(*map(_texts, (key, source, target, foreign_keys, list(match or ())))),
+            Links(*map(_texts, (key, source, target, foreign_keys, list(match or ()), undecided))),
         )
         return self._import(tables, bad_rows, bad_tolerance, resume, progress, match, notes)
 
@@ -369,21 +372,22 @@ class Imports:
             ArgumentError, TooManyBadRows, ConstraintError: see ``import_csv``.
         """
         self._check_import()
-        from .file_groups import file_groups, groups_in
+        from .file_groups import file_groups
         from .kuzu import kuzu_source
         from .kuzu_schema import is_export
         from .links import Links
+        from .table_sets import groups_in
         from .table_source import TableGroup, TableSource
 
-        notes: list[str] = []
+        notes, undecided = list[str](), list[str]()
         if directory is not None:
             if isinstance(directory, (str, os.PathLike)) and is_export(directory) and nodes is relationships is None:
                 return self._import(kuzu_source(os.fspath(directory)), bad_rows, bad_tolerance, resume, progress, match)
-            nodes, relationships = groups_in(directory, (".parquet", ".arrow", ".feather"), nodes, relationships, notes)
+            nodes, relationships, undecided = groups_in(directory, ("parquet", "arrow"), nodes, relationships, notes)
         tables = TableSource(
             [TableGroup(files, names, False, id_property) for names, files in file_groups(nodes, frames=True)],
             [TableGroup(files, names, True, None) for names, files in file_groups(relationships, frames=True)],
-            Links(*map(_texts, (key, source, target, foreign_keys, list(match or ())))),
+            Links(*map(_texts, (key, source, target, foreign_keys, list(match or ()), undecided))),
         )
         return self._import(tables, bad_rows, bad_tolerance, resume, progress, match, notes)
 
@@ -391,9 +395,16 @@ class Imports:
     @forwarded
     def import_jsonl(
         self,
-        path: PathLike | Sequence[PathLike],
+        path: PathLike | Sequence[PathLike] | None = None,
         *,
         label: str | Sequence[str] | None = None,
+        nodes: FileGroups = None,
+        relationships: FileGroups = None,
+        key: Texts = (),
+        source: Texts = (),
+        target: Texts = (),
+        foreign_keys: Texts = (),
+        match: Match = None,
         encoding: str | None = None,
         id_property: str | None = None,
         bad_rows: PathLike | None = None,
@@ -404,18 +415,22 @@ class Imports:
         """Load a graph from JSON lines, an array or an object, as APOC, D3, NetworkX or pandas write them.
 
         ``path`` is one or more files, optionally gzipped. A plain object is a node with ``label``, by default the
-        file's name, and its flattened members are the properties. The other arguments are those of ``import_csv``.
+        file's name, and its flattened members are the properties. An object with several arrays of objects is a set of
+        tables, of which ``shop.json/orders`` names one. The other arguments are those of ``import_csv``.
 
         Raises:
             ArgumentError, TooManyBadRows, ConstraintError: see ``import_csv``.
         """
         self._check_import()
-        from .file_groups import paths_of
+        from .file_groups import file_groups, paths_of
         from .jsonl import JsonLines
+        from .links import Links
 
         labels = () if label is None else _texts(label)
-        source = JsonLines(paths_of(path), labels, id_property, encoding)
-        return self._import(source, bad_rows, bad_tolerance, resume, progress)
+        links = Links(*map(_texts, (key, source, target, foreign_keys, list(match or ()))))
+        paths = [] if path is None and (nodes or relationships) else paths_of(path)
+        files = JsonLines(paths, labels, id_property, encoding, file_groups(nodes), file_groups(relationships), links)
+        return self._import(files, bad_rows, bad_tolerance, resume, progress, match)
 
     @_for_python
     @forwarded

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import re
+from collections import deque
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
 from typing import Any, Final
@@ -15,12 +16,10 @@ from . import blocks
 from .blocks import read_blocks
 from .columns import named
 from .json_scanner import TWO_LINES, JsonScanner
-from .json_shapes import table_rows
+from .json_shapes import WRAPPERS, table_rows
 from .typed_json import loads
 
 _GRAPH: Final = frozenset(("nodes", "rels", "relationships"))
-_WRAPPERS: Final = frozenset(("data", "items", "records", "results", "rows", "value"))
-"""Members in which web services return their records."""
 _SEVERAL_OBJECTS: Final = re.compile(r"\n\}\s*\{")
 
 
@@ -41,9 +40,7 @@ def read_records(path: str, encoding: str, is_graph: bool, note: Callable[[str],
         ArgumentError: the file is unreadable, or damaged so that the next record cannot be found.
         LimitError: a record exceeds ``IMPORT_RECORD_BYTES_MAX``.
     """
-    head = next((block.data for block in read_blocks(path, len, encoding)), b"").decode(errors="replace").strip()
-    is_lines, unwraps = _is_lines(head), not _SEVERAL_OBJECTS.search(head)
-    del head
+    is_lines, unwraps = _layout(path, encoding)
     if is_lines:
         for block in read_blocks(path, encoding=encoding):
             texts = block.data.split(b"\n")
@@ -51,6 +48,54 @@ def read_records(path: str, encoding: str, is_graph: bool, note: Callable[[str],
             yield Records(path, texts, lines, block.bytes)
     else:
         yield from _Document(path, encoding, is_graph, note).parts(unwraps)
+
+
+def members_of(path: str, encoding: str) -> dict[str, bool]:
+    """If a file is one object, return for each member whether it is a table: an array of objects."""
+    if _layout(path, encoding) != (False, True):
+        return {}
+    try:
+        return {name: records is not None for name, records in _Document(path, encoding, False, _ignore).members()}
+    except (ValueError, RecursionError):  # reading the records reports any damage
+        return {}
+
+
+def read_tables(path: str, encoding: str) -> dict[str, list[Records]]:
+    """Return the records of each table in an object. They stay in memory, since each table is read several times."""
+    tables: dict[str, list[Records]] = {}
+    try:
+        for name, records in _Document(path, encoding, False, _ignore).members():
+            if records is not None:
+                parts = (Records(path, texts, lines, sum(map(len, texts))) for texts, lines in _batches(records))
+                tables.setdefault(name, []).extend(parts)
+    except (ValueError, RecursionError) as error:
+        raise ArgumentError(f"{path} is not one JSON object: {error}.") from None
+    return tables
+
+
+def _ignore(note: str) -> None:
+    """Drop a note."""
+
+
+def _layout(path: str, encoding: str) -> tuple[bool, bool]:
+    """Return whether a file has a record on each line, and whether it seems to have at most one outer object."""
+    head = next((block.data for block in read_blocks(path, len, encoding)), b"").decode(errors="replace").strip()
+    return _is_lines(head), not _SEVERAL_OBJECTS.search(head)
+
+
+def _batches(records: Iterator[tuple[int, str]]) -> Iterator[tuple[list[bytes], list[int]]]:
+    """Yield the texts and lines of records in batches of about ``BLOCK_BYTES``. The last may be empty."""
+    texts: list[bytes] = []
+    lines: list[int] = []
+    size = 0
+    for line, text in records:
+        texts.append(text.encode("latin-1"))
+        lines.append(line)
+        size += len(text)
+        if size >= blocks.BLOCK_BYTES:
+            yield texts, lines
+            texts, lines, size = [], [], 0
+    yield texts, lines
 
 
 def head_of(path: str, encoding: str) -> bytes:
@@ -102,17 +147,26 @@ class _Document:
 
     def parts(self, unwraps: bool) -> Iterator[Records]:
         """Yield the records in parts of about ``BLOCK_BYTES``."""
-        texts: list[bytes] = []
-        lines: list[int] = []
-        size = 0
-        for line, text in self._records(unwraps):
-            texts.append(text.encode("latin-1"))
-            lines.append(line)
-            size += len(text)
-            if size >= blocks.BLOCK_BYTES:
-                yield Records(self._path, texts, lines, self._bytes)
-                texts, lines, size, self._bytes = [], [], 0, 0
-        yield Records(self._path, texts, lines, self._bytes)
+        for texts, lines in _batches(self._records(unwraps)):
+            size, self._bytes = self._bytes, 0
+            yield Records(self._path, texts, lines, size)
+
+    def members(self) -> Iterator[tuple[str, Iterator[tuple[int, str]] | None]]:
+        """Yield each member's name, and its records if it is a table. Raise ``ValueError`` unless all is one object."""
+        scanner = self._scanner
+        if scanner.peek() != "{":
+            raise ValueError("it does not begin with {")
+        for _ in scanner.elements("}"):
+            name = str(loads(scanner.source().encode("latin-1")))
+            scanner.expect(":")
+            if scanner.at_array_of_objects():
+                yield name, (records := self._elements())
+                deque(records, 0)  # skip what the caller has not read
+            else:
+                scanner.value()
+                yield name, None
+        if scanner.peek():
+            raise ValueError("more follows it")
 
     def _records(self, unwraps: bool) -> Iterator[tuple[int, str]]:
         scanner = self._scanner
@@ -162,7 +216,7 @@ class _Document:
             if self._is_graph:
                 holds_records = name in _GRAPH and scanner.peek() in ("[", "{")
             else:
-                holds_records = not wrapped and (not number or name in _WRAPPERS) and scanner.at_array_of_objects()
+                holds_records = not wrapped and (not number or name in WRAPPERS) and scanner.at_array_of_objects()
             if holds_records:
                 wrapped.append(name)
                 self._note(f"records are read from `{name}`")

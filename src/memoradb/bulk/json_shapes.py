@@ -1,14 +1,36 @@
-"""Recognise JSON that is one whole table or graph: the orients of pandas, and the nodes and links of D3."""
+"""Recognise JSON that is a whole table, a set of tables or a graph: the orients of pandas, D3's nodes and links."""
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Iterable
+from collections.abc import Callable, Collection, Iterable, Mapping
 from typing import Any, Final
 
+from .columns import named
 from .flattening import flat_object
+from .wording import quoted
 
 Note = Callable[[str], None]
+WRAPPERS: Final = frozenset(("data", "items", "records", "results", "rows", "value"))
+"""Members in which web services return their records."""
+_OF_A_RECORD: Final = frozenset(("id", "_id", "name", "title"))
+"""Members that show an object to be one thing, whose arrays are its parts."""
 _ENDS: Final = (("source", "target"), ("from", "to"))
+
+
+def is_table_set(members: Mapping[str, bool], path: str, note: Note) -> bool:
+    """Return whether an object is a set of tables, given which of its members are arrays of objects."""
+    tables = [name for name, is_table in members.items() if is_table]
+    others = [name for name in members if name not in tables]
+    if not tables or ("nodes" in tables and members.keys() & {"links", "edges"}):
+        return False
+    is_wrapper = members[next(iter(members))] or not WRAPPERS.isdisjoint(tables)
+    if len(tables) > 1 and (is_wrapper or _OF_A_RECORD.isdisjoint(map(str.lower, others))):
+        if others:
+            note(f"left out beside the tables: {named(others)}; to import the object as one node, put it in [ ]")
+        return True
+    if not is_wrapper:
+        note(f"to read {named(tables)} as tables, name each one, as in {quoted(f'{path}/{tables[0]}')}")
+    return False
 
 
 def table_rows(tree: dict[str, Any], note: Note) -> list[dict[str, Any]] | None:

@@ -27,7 +27,8 @@ from .frames import table_of
 from .header import ARRAY_DELIMITER, Field, Header, Role, parse_headers, reader_of
 from .identity import file_identity, table_identity
 from .ids import Keys
-from .links import NO_LINKS, LinkedSource, Links, link
+from .linked_source import LinkedSource
+from .links import NO_LINKS, Links
 from .parquet import MAGIC, ParquetParts
 from .partitions import with_partitions
 from .rows import NodeRows, RelationshipRows, choice_of
@@ -171,6 +172,7 @@ def _part(
         lambda row, reason: describe(int(good[row]), reason),
         bytes,
         bad,
+        good,
     )
 
 
@@ -258,17 +260,16 @@ class TableSource(LinkedSource):
         require_pyarrow("Reading Parquet and Arrow")
         self._nodes = nodes
         self._relationships = relationships
-        self._links = links
         self._notes: list[str] = []
         self.files = [file for group in (*nodes, *relationships) for file in group.files if isinstance(file, str)]
-        self._headers = link([h for g in (*nodes, *relationships) for h in g.headers()], links, self._notes.append)
-        self.bytes = 0
-        for header in self._headers:
+        headers = [header for group in (*nodes, *relationships) for header in group.headers()]
+        for header in headers:
             _, table = header.origin
-            self.bytes += table.bytes
             for field, column in zip(header.fields, table.schema, strict=True):
                 if field.role not in (Role.IGNORE, Role.LABEL, Role.TYPE):
                     _check_type(column, table.where)
+        super().__init__(headers, links, self._notes.append)
+        self.bytes = sum(header.origin[1].bytes for header in self._headers)
 
     @property
     def notes(self) -> list[str]:
@@ -279,7 +280,7 @@ class TableSource(LinkedSource):
             [g.relationships, list(g.names), g.id_property or "", g.fingerprints()]
             for g in (*self._nodes, *self._relationships)
         ]
-        return ["tables", tables.PART_ROWS, tables.RELATIONSHIP_PART_ROWS, *groups, *self._links.identity()]
+        return ["tables", tables.PART_ROWS, tables.RELATIONSHIP_PART_ROWS, *groups, *self._linking]
 
     def _parts(self, header: Header) -> Iterator[NodeRows | RelationshipRows]:
         group, table = header.origin

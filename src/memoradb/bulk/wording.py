@@ -1,17 +1,44 @@
-"""Notes and errors name the options of ``memoradb import``. Rewrite them as arguments for callers in Python."""
+"""Notes and errors name the options of ``memoradb import``: quoted for a shell, or as arguments for Python."""
 
 from __future__ import annotations
 
+import json
 import re
+import shlex
+from collections.abc import Iterable
 from typing import Final
 
+ADVICE: Final = "import into a new directory with "
+"""Precedes the options with which a note ends, if the graph is incomplete without them."""
 _RENAMED: Final = {"from": "source", "to": "target", "foreign-key": "foreign_keys"}
 _SWITCHES: Final = "guess-types|trim|multiline-fields|resume"
+_QUOTED: Final = r""""[^"]*"|'[^']*'(?:"'"'[^']*')*"""
 _OPTION: Final = re.compile(
     rf"(?<![\w'`-])--(?:(no-)?({_SWITCHES})|(nodes|relationships|match|key|from|to|foreign-key|label|delimiter|encoding"
-    r"|skip-lines|null|id-property|dates)"
-    r'(?: ("[^"]*"|\d+|[A-Z]{4,}(?![=\w])|\w+-first|[^\s=]+=\w+(?:\.[A-Z]+)?))?)(?![\w-])'
+    r"|skip-lines|null|id-property|dates|bad-tolerance)"
+    rf"""(?: ({_QUOTED}|\d+|[A-Z]{{4,}}(?![=\w])|\w+-first|[^\s=]+=\w+(?:\.[A-Z]+)?))?)(?![\w-])"""
 )
+
+
+def quoted(text: str) -> str:
+    """Quote a word for a shell. Double quotes come first, since Windows knows no others."""
+    return shlex.quote(text) if re.search(r'["$`!]|\\(?:\\|$)', text) else f'"{text}"'
+
+
+def option(name: str, value: str) -> str:
+    """Write an option so that it can be pasted.
+
+    >>> print(option("key", "Bo's id"), option("key", "US$"))
+    --key "Bo's id" --key 'US$'
+    """
+    return f"--{name} {quoted(value)}"
+
+
+def advised(notes: Iterable[str]) -> list[tuple[str, str]]:
+    """Return each option that the notes advise, with its value."""
+    found = (re.search(rf"{ADVICE}((?:--[a-z-]+ (?:{_QUOTED}) ?)+)$", note) for note in notes)
+    words = [word for advice in found if advice for word in shlex.split(advice[1])]
+    return list(dict.fromkeys(zip(words[::2], words[1::2], strict=True)))
 
 
 def in_python(text: str) -> str:
@@ -30,7 +57,11 @@ def _argument(found: re.Match[str]) -> str:
         return f"{name}={not negation}"
     if value is None:
         return f"`{name}`"
-    if value.isdigit() or value.startswith('"'):
+    if value.isdigit():
         return f"{name}={value}"
-    key, _, item = value.partition("=")
-    return f'{name}={{"{key}": "{item}"}}' if item else f'{name}="{value}"'
+    if value.startswith(("'", '"')):
+        (value,) = shlex.split(value) if value[0] == "'" else [value[1:-1]]
+    key, mark, item = value.partition("=")
+    if mark and name in ("nodes", "relationships", "match"):
+        return f"{name}={json.dumps({key: item}, ensure_ascii=False)}"
+    return f"{name}={json.dumps(value, ensure_ascii=False)}"

@@ -171,7 +171,7 @@ def query(
       memoradb query --tables t --engine sc://spark:15002 'MATCH (p:Person)-->(q) RETURN count(*)'
     """  # noqa: D301
     from .output import show, write_plan
-    from .target import opened, parse_parameters
+    from .target import mention_imports, opened, parse_parameters
 
     parameters = parse_parameters(params)
     if text == "-":
@@ -194,6 +194,7 @@ def query(
             write_plan(result, plan_file)
         if plan_file != "-":
             show(result, form)
+        mention_imports(result, data, url)
 
 
 @commands.command()

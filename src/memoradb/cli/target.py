@@ -162,7 +162,23 @@ def _similar(path: str) -> str:
     name = closest(Path(path).name, (os.path.dirname(file) for file in iglob("*/memoradb.json", root_dir=parent)))
     if name is not None:
         return f" Did you mean {parent / name}?"
-    return next((f" Did you mean --data {here}?" for here in iglob("*.memoradb")), "")
+    return next((f" Did you mean --data {here}?" for here in _imported_here()), "")
+
+
+def mention_imports(result: Result, data: str | None, url: str | None) -> None:
+    """If a statement missed a label in the default store, name the imported graphs in the working directory."""
+    if data or url or not any(note.code.endswith("UnknownLabelWarning") for note in result.summary.notifications):
+        return
+    own = directory(None, make=False)
+    graphs = [name for name in _imported_here() if os.path.realpath(name) != os.path.realpath(own)]
+    if graphs and not _is_unused(own):  # ``_Deferred`` has said it otherwise
+        ways = " ".join(f"For ./{name}, add --data {shlex.quote(name)}." for name in graphs)
+        click.echo(printable(f"This statement ran on your own store, {own}. {ways}"), err=True)
+
+
+def _imported_here() -> list[str]:
+    """Return the databases in the working directory that are named as `memoradb import` names them."""
+    return sorted(filter(os.path.isdir, iglob("*.memoradb")), key=lambda name: (len(name), name))
 
 
 def parse_parameters(pairs: tuple[str, ...]) -> dict[str, Any]:

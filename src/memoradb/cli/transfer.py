@@ -2,8 +2,11 @@
 
 from __future__ import annotations
 
+import itertools
 import os
+import re
 import sys
+from collections.abc import Sequence
 from pathlib import Path
 from typing import Any
 
@@ -34,7 +37,7 @@ _DATA = "graph.memoradb"
     "--relationships", multiple=True, metavar="[TYPE=]FILE[,FILE...]", help="Relationship files. May be repeated."
 )
 @click.option(
-    "--key", multiple=True, metavar="[LABEL=]COLUMN", help="The column that identifies a plain table's nodes."
+    "--key", multiple=True, metavar="[LABEL=]COLUMN", help="The column that identifies a table's nodes, or :ROW."
 )
 @click.option("--from", "source", multiple=True, metavar="[TYPE=]COLUMN[:LABEL]", help="The column of the start nodes.")
 @click.option("--to", "target", multiple=True, metavar="[TYPE=]COLUMN[:LABEL]", help="The column of the end nodes.")
@@ -104,9 +107,9 @@ def import_command(
 ) -> None:
     """Load tables or a graph from files.
 
-    SOURCES are CSV, Excel, ODS, Parquet, Arrow, JSON or GraphML files, or a directory that `memoradb export` wrote.
-    Each row becomes a node, labelled with the name of its file or sheet. For tables of relationships, use --nodes and
-    --relationships instead.
+    SOURCES are CSV, Excel, ODS, Parquet, Arrow, JSON or GraphML files, or folders. Each row becomes a node, labelled
+    with the name of its table, or a relationship if the table's ends are recognised. --nodes and --relationships
+    overrule that.
 
     An interrupted import keeps what it loaded, and --resume continues without losing or duplicating rows.
 
@@ -115,49 +118,45 @@ def import_command(
 
     \b
     Examples:
-      memoradb import customers.csv
+      memoradb import nodes.csv edges.csv
       memoradb import shop.xlsx --foreign-key PLACED_BY=Orders.customer_id:Customers
       memoradb import --data d --nodes Person=people.csv --relationships KNOWS=knows.csv --from a --to b
       memoradb import --data d --nodes Person=people.csv --foreign-key REPORTS_TO=Person.manager:Person
       memoradb import --data d --nodes "Person=header.csv,part-1.csv.gz,part-2.csv.gz" --bad-rows bad.csv
       memoradb import --data d graph.jsonl
     """  # noqa: D301
-    from memoradb.bulk.archives import split_archive
-    from memoradb.bulk.file_groups import files_at, is_folder
+    from memoradb.bulk.file_groups import files_at, is_folder, split_object
+    from memoradb.bulk.table_sets import tables_at
     from memoradb.bulk.workbooks import split_workbook
     from memoradb.sharing import bulk
 
     from .progress import finished, progress
 
-    if bool(sources) == bool(nodes or relationships):
+    if not (sources or nodes or relationships):
         raise click.UsageError("Give files or a directory, or else --nodes and --relationships.")
-    paths = sources or [path for group in (*nodes, *relationships) for path in split_group(group)[1]]
-    files = [file for path in paths for file in files_at(path)]
-    if sources and (
-        missing := [file for file in files if not (os.path.exists(file) or split_archive(file) or split_workbook(file))]
-    ):
+    forms = FORMATS if form is None else _TABLES if form in _TABLES else (form,)
+    files = [file for path in sources for _, table in tables_at(path, forms, []) for file in table]
+    if missing := [file for file in files if not _exists(file)]:
         raise click.UsageError(f"{missing[0]} does not exist.")
+    files += [file for group in (*nodes, *relationships) for path in split_group(group)[1] for file in files_at(path)]
     found = form or _format_of(files, None if any(map(is_folder, sources)) else "csv")
     links = {name: given for name in ("key", "source", "target", "foreign_keys") if (given := options.pop(name))}
-    if found not in ("csv", *_TABLES) and (links or not sources):
-        raise click.UsageError("Pass JSON and GraphML files as arguments; --nodes, --from and the like are for tables.")
+    if found == "graphml" and (links or nodes or relationships):
+        raise click.UsageError("Pass GraphML files as arguments; --nodes, --from and the like are for tables.")
     if label and (found == "graphml" or not sources):
         raise click.UsageError("--label is for tables and JSON given as arguments; or write --nodes LABEL=FILE.")
     common: dict[str, Any] = {"bad_rows": bad_rows and Path(bad_rows), "bad_tolerance": bad_tolerance, "resume": resume}
     if id_property is not None:
         common["id_property"] = id_property
-    if found in ("csv", *_TABLES):
-        if label:
-            common["nodes"] = [{":".join(label): Path(source)} for source in sources]
-        elif sources:
-            common["directory"] = list(map(Path, sources)) if sources[1:] else Path(sources[0])
-        else:
-            common |= {"nodes": _groups(nodes), "relationships": _groups(relationships)}
-        common |= {"match": dict(map(_match, match)), **links}
-    else:
-        common["path"] = [Path(source) for source in sources]
-        if label:
-            common["label"] = label
+    if found != "graphml":  # an older holder lacks these arguments for JSON, so only those that are given are sent
+        tables = {"nodes": _groups(nodes), "relationships": _groups(relationships), "match": dict(map(_match, match))}
+        common |= {name: given for name, given in tables.items() if given} | links
+    if found in ("jsonl", "graphml"):
+        common |= {"path": list(map(Path, sources)) or None} | ({"label": label} if label else {})
+    elif label:
+        common["nodes"] = [{":".join(label): Path(source)} for source in sources] + _groups(nodes)
+    elif sources:
+        common["directory"] = list(map(Path, sources)) if sources[1:] else Path(sources[0])
     if found == "csv":
         common |= {
             "delimiter": "\t" if delimiter and delimiter.lower() in ("tab", "\\t") else delimiter,
@@ -168,7 +167,8 @@ def import_command(
         common["encoding"] = options["encoding"]
     place = data or _default_place()
     if resume is None and os.path.isdir(place):
-        _warn_of_doubling(place, [file for file in files if os.path.isfile(file) or split_workbook(file)])
+        read = dict.fromkeys((split_object(file) or (file,))[0] for file in files)
+        _warn_of_doubling(place, [file for file in read if os.path.isfile(file) or split_workbook(file)], data is None)
     with finished() as done:
         with progress("Importing") as report:
             loaded = bulk.run(place, "import_tables" if found in _TABLES else f"import_{found}", common, report)
@@ -184,6 +184,8 @@ def import_command(
             err=True,
         )
     context = click.get_current_context()
+    if command := _linking_command(context, place, loaded.get("notes", ())):
+        click.echo(f"To link the tables as noted above, start over in a new directory:\n  {command}", err=True)
     if left_out and not (loaded["nodes"] or loaded["relationships"]):
         context.exit(1)
     if left_out and not bad_rows and context.get_parameter_source("bad_tolerance") is ParameterSource.DEFAULT:
@@ -270,19 +272,64 @@ def _export_tables(target: str, data: str, spaces: tuple[str, ...]) -> None:
         done(f"Exported {elements(written)} to {target}, writing {_counted(len(written['files']), 'data file')}")
 
 
-def _warn_of_doubling(place: str, files: list[str]) -> None:
-    """Name the files that were imported before. In a terminal, ask whether to go on."""
+def _warn_of_doubling(place: str, files: list[str], is_default: bool) -> None:
+    """Name the files that were imported before, and say how to start over. In a terminal, ask whether to go on."""
     from memoradb.core.errors import ArgumentError
     from memoradb.sharing import bulk
 
     try:
-        repeated = bulk.run(place, "imported_before", {"path": list(map(Path, files))}, lambda *_: None)["files"]
+        before = bulk.run(place, "imported_before", {"path": list(map(Path, files))}, lambda *_: None)
     except ArgumentError:  # the holder is of an earlier release, or the import will say what is wrong with a file
         return
-    for file in repeated:
+    for file in (repeated := before["files"]):
         click.echo(printable(f"{file} was imported before. Importing it again doubles its rows.", keep=""), err=True)
+    if repeated or (is_default and before.get("has_nodes")):
+        way = f"add --data {_word(_unused_beside(place))}, or delete {place} if it holds nothing else"
+        click.echo(printable(f"This import adds to what {place} holds. To start over, {way}.", keep=""), err=True)
     if repeated and sys.stdin.isatty() and sys.stderr.isatty():
         click.confirm("Import again?", abort=True, err=True)
+
+
+def _linking_command(context: click.Context, place: str, notes: Sequence[str]) -> str | None:
+    """Return the running command with a new directory and the options that the notes advise, if there are any."""
+    from memoradb.bulk.wording import advised
+
+    if not (advice := advised(notes)):
+        return None
+    words = ["memoradb", "import", *(f"./{path}" if path[:1] == "-" else path for path in context.params["sources"])]
+    for option in context.command.params:
+        name = option.name or ""
+        if name in ("sources", "data", "resume") or context.get_parameter_source(name) is ParameterSource.DEFAULT:
+            continue
+        value = context.params[name]
+        if isinstance(value, bool):
+            words.append((option.opts if value else option.secondary_opts)[0])
+        else:
+            words += (word for one in (value if option.multiple else [value]) for word in (option.opts[0], str(one)))
+    words += ["--data", _unused_beside(place), *(word for pair in advice for word in pair)]
+    return printable(" ".join(map(_word, words)), keep="")
+
+
+def _word(text: str) -> str:
+    from memoradb.bulk.wording import quoted
+
+    return text if re.fullmatch(r"[\w./:-]+", text) else quoted(text)
+
+
+def _unused_beside(place: str) -> str:
+    """Return a name such as ``graph-2.memoradb``."""
+    stem, ending = os.path.splitext(os.path.normpath(place) if os.path.basename(place) != "." else _DATA)
+    names = (f"{re.sub(r'-[0-9]$', '', stem)}-{number}{ending}" for number in itertools.count(2))
+    return next(name for name in names if not os.path.lexists(name))
+
+
+def _exists(path: str) -> bool:
+    """Return whether a path names a file or a folder, or leads into an archive, a workbook or a JSON object."""
+    from memoradb.bulk.archives import split_archive
+    from memoradb.bulk.file_groups import split_object
+    from memoradb.bulk.workbooks import split_workbook
+
+    return bool(os.path.exists(path) or split_archive(path) or split_workbook(path) or split_object(path))
 
 
 def _default_place() -> str:
@@ -313,7 +360,8 @@ def _format_of(paths: list[str], default: str | None = None) -> str:
         return "parquet"
     if len(found) != 1:
         shown = f"several formats: {', '.join(sorted(found))}" if found else "no format"
-        raise click.UsageError(f"The names of the files tell {shown}; --format says which it is.")
+        example = f", as in --format {min(found)}" if found else ""
+        raise click.UsageError(f"The names of the files tell {shown}; --format says which it is{example}.")
     return found.pop()
 
 
@@ -322,7 +370,9 @@ def split_group(group: str) -> tuple[str, list[str]]:
     names, mark, files = group.partition("=")
     if not mark or os.path.exists(group):
         names, files = "", group
-    return names, [files] if os.path.exists(files) else [file for file in files.split(",") if file]
+    # A sheet's name may have a comma, but `a.zip/x.csv,a.zip/y.csv` is two files.
+    is_one = os.path.exists(files) or (_exists(files) and not any(map(_exists, files.split(",")[1:])))
+    return names, [files] if is_one else [file for file in files.split(",") if file]
 
 
 def _groups(options: tuple[str, ...]) -> list[Any]:

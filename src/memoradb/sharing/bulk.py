@@ -53,7 +53,8 @@ def run(place: str | Database, operation: str, arguments: Mapping[str, Any], rep
         if operation == "imported_before":
             from memoradb.bulk.graph_import import imported_before
 
-            return {"files": imported_before(place.storage, map(str, arguments["path"]))}
+            files = imported_before(place.storage, map(str, arguments["path"]))
+            return {"files": files, "has_nodes": place.storage.snapshot().node_count() > 0}
         done = _function(place, operation)(**arguments, progress=report)
         return {"rows": done} if isinstance(done, int) else asdict(done)
     with attach(place, "wire", partial(hold, place, create=not operation.startswith("export_"))) as found:

@@ -1,0 +1,119 @@
+"""Read plain JSON objects as the rows of a table. Unlike in CSV, each row may bring columns of its own."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Iterator
+from dataclasses import dataclass
+from functools import partial
+from itertools import islice
+from typing import Any, Final
+
+from memoradb.core.columns import lift
+from memoradb.core.errors import MemoraDBError
+from memoradb.core.values import Value
+
+from .assembly import Assembly
+from .bad_rows import BadRow
+from .flattening import Note, flat_object
+from .foreign import check_record
+from .guessing import Guess
+from .header import Field, Header, Role
+from .ids import Keys
+from .json_files import Records
+from .json_records import BadRecord, bad_row, column_runs, parsed, properties_of, rejected
+from .rows import NodeRows, RelationshipRows, choice_of
+
+_NESTED: Final = frozenset((dict, list))
+_EPOCH_MS: Final = range(10**11, 4 * 10**12)
+"""The years 1973 to 2096 as pandas writes them."""
+_MEMBERS_MAX: Final = 100
+"""Members of the first record that are examined for dates and money."""
+
+
+@dataclass(frozen=True)
+class JsonTable:
+    """The objects of a file, or of an array in it. ``where`` names the table, and ``records`` reads it."""
+
+    file: str
+    where: str
+    bytes: int
+    records: Callable[[], Iterable[Records]]
+    has_label: bool
+    """Whether the caller gave the label."""
+    note: Note
+
+    def header(self, names: tuple[str, ...], relationships: bool, is_linked: bool) -> Header:
+        """Return the header. It lists the columns only if the table ``is_linked``, since that takes a reading."""
+        parts = map(self._rows, self._checked()) if is_linked else ()
+        columns = list(dict.fromkeys(name for _, rows, _ in parts for row in rows for name in row))
+        fields = [Field(name, is_guessed=True) for name in columns]
+        return Header(self, self.where, columns, fields, names, relationships, self.where)
+
+    def parts(self, header: Header) -> Iterator[NodeRows | RelationshipRows]:
+        """Yield the parts."""
+        assembly = Assembly(header)
+        for part in self._checked():
+            lines, rows, bad = self._rows(part)
+            for first, stop, found in column_runs(rows, 0, len(rows)):
+                columns, keys, choices = {}, {}, {}
+                for i, (name, one) in enumerate(zip(header.columns, header.fields, strict=True)):
+                    if one.role is Role.IGNORE or (name not in found and one == Field(name, is_guessed=True)):
+                        continue
+                    column = found[name] if name in found else lift([None] * (stop - first))
+                    if one.role is Role.PROPERTY:
+                        columns[i] = column
+                    elif one.role is Role.TYPE:
+                        types = choice_of([(str(type),) if type else () for type in column.values()])
+                        choices[i] = types.options, types.codes
+                    else:
+                        keys[i] = Keys.of_column(column)
+                describe = partial(bad_row, self.file, lines[first:stop])
+                size, left_out = part.bytes * (stop == len(rows)), bad * (not first and not header.is_reread)
+                done = assembly.rows(stop - first, columns, keys, choices, describe, size, left_out)
+                if not header.columns:
+                    done.columns = found
+                yield done
+
+    def _checked(self) -> Iterator[Records]:
+        """Yield the records, after a look at the first."""
+        for number, part in enumerate(self.records()):
+            first = None if number else next((tree for _, _, tree in parsed(part)), None)
+            if type(first) is dict and (remark := check_record(self.file, first, self.has_label)):
+                self.note(remark)
+            if type(first) is dict and (names := _untyped(first)):
+                self.note(
+                    f"JSON has no dates or money, so {names} stay as written; convert them with date(), "
+                    "datetime({epochMillis: ...}) or toFloat(), or import the table as CSV"
+                )
+            yield part
+
+    def _rows(self, part: Records) -> tuple[list[tuple[int, bytes]], list[dict[str, Value]], list[BadRow]]:
+        """Return the line and text of each good record, its properties, and the bad records."""
+        lines: list[tuple[int, bytes]] = []
+        rows: list[dict[str, Value]] = []
+        bad: list[BadRow] = []
+        for line, raw, tree in parsed(part):
+            try:
+                if isinstance(tree, BadRecord):
+                    raise tree
+                flat = tree if _NESTED.isdisjoint(map(type, tree.values())) else flat_object(tree, self.note)
+                rows.append(properties_of(flat))
+                lines.append((line, raw))
+            except (BadRecord, MemoraDBError, RecursionError) as error:
+                bad.append(rejected(self.file, line, raw, error))
+        return lines, rows, bad
+
+
+def _untyped(record: dict[str, Any]) -> str:
+    """Name the members that look like dates, money or percentages."""
+    names: list[str] = []
+    for name, value in islice(record.items(), _MEMBERS_MAX):
+        guess = Guess(dates="day-first")
+        guess.see([value] if type(value) is str else [])
+        if (
+            guess.spelling
+            or "date" in (guess.type or "")
+            or (type(value) is int and value in _EPOCH_MS and not value % 1000)
+        ):
+            names.append(f"`{name}`")
+    return ", ".join(names)

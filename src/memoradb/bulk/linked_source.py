@@ -1,0 +1,61 @@
+"""The part of an import ``Source`` that all formats of tables share: it links their headers, then reads them."""
+
+from __future__ import annotations
+
+from abc import ABC, abstractmethod
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from dataclasses import replace
+from itertools import chain
+from typing import Any
+
+import numpy as np
+
+from .header import Header
+from .ids import ANY_SPACE, IdMap
+from .links import Links, link, unclear_ends
+from .recognition import Recognition
+from .rows import NodeRows, RelationshipRows
+
+
+class LinkedSource(ABC):
+    """A set of tables, each of nodes or of relationships."""
+
+    def __init__(self, headers: Sequence[Header], links: Links, note: Callable[[str], None]) -> None:
+        """Complete the headers. ``_parts`` must work by now, since the values decide what the options leave open."""
+        recognition = Recognition(headers, links, self._parts, note)
+        types = recognition.choose_relationships()
+        self._headers = link(headers, links, note)
+        recognition.advise()
+        self._linking: list[object] = [*links.identity(), *types]
+        """What the links add to the identity of the import."""
+
+    @abstractmethod
+    def _parts(self, header: Header) -> Iterator[Any]:
+        """Yield the parts of one file."""
+
+    def nodes(self) -> Iterator[NodeRows]:
+        """Yield the node parts."""
+        _check_spaces(self._headers, self._all_parts(relationships=False))
+        return self._all_parts(relationships=False)
+
+    def relationships(self) -> Iterator[RelationshipRows]:
+        """Yield the relationship parts."""
+        return self._all_parts(relationships=True)
+
+    def _all_parts(self, relationships: bool) -> Iterator[Any]:
+        return chain.from_iterable(self._parts(h) for h in self._headers if h.relationships == relationships)
+
+
+def _check_spaces(headers: Sequence[Header], nodes: Iterable[NodeRows]) -> None:
+    """If an end may have any label, read the nodes and raise ``ArgumentError`` if two labels share an id."""
+    header = next((h for h in headers for one in h.fields if one.space == ANY_SPACE), None)
+    if header is None:
+        return
+    spaces: dict[str, IdMap] = {}
+    for rows in nodes:
+        if rows.keys is not None:
+            for name, ids in spaces.items():
+                if name != rows.space and (ids.find(rows.keys) >= 0).any():
+                    ends = [replace(one, space="") for one in header.fields if one.space == ANY_SPACE]
+                    raise unclear_ends(header, ends, [name, rows.space])
+            spaces.setdefault(rows.space, IdMap()).add(rows.keys, np.zeros(rows.count, np.int64))

@@ -1,0 +1,224 @@
+"""Find the table whose keys a column holds, by the column's name and by a sample of its values.
+
+A name alone misleads (``start`` may be a time), and so do small integers alone, which nearly every table has as keys.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable, Iterator, Sequence
+from dataclasses import dataclass, replace
+from enum import IntEnum
+from functools import cached_property
+from typing import Any, Final
+
+import numpy as np
+
+from memoradb.core.columns import Column
+
+from .header import IGNORED, Field, Header, Role
+from .ids import IdMap, Key, Keys
+from .links import ROW, find_column, id_space, likely_key, plain_name
+
+Reader = Callable[[Header], Iterator[Any]]
+"""Yields the parts of a file."""
+
+NULLS: Final = frozenset(("NULL", "null", "\\N", "N/A", "n/a", "NaN", "nan"))
+"""What programs write for a missing value."""
+_SAMPLE_ROWS: Final = 1_000
+_MOST: Final = 0.5
+"""The share of a column's values that must be keys, if its name points to the table. The rest are bad rows."""
+_NEARLY_ALL: Final = 0.9
+"""That share if the name says nothing, and the share of rows that a key must tell apart."""
+_KEY_WORDS: Final = frozenset(("id", "key", "code", "no", "nr", "number", "fk", "uuid"))
+_SUPERIORS: Final = frozenset(("parent", "manager", "boss", "supervisor", "reportsto"))
+"""Names of columns that refer to another row of their own table."""
+
+
+class Naming(IntEnum):
+    """How clearly a column's name points to a table."""
+
+    NONE = 0
+    KEY = 1
+    """It is the name of the table's key."""
+    ENDING = 2
+    """It ends with the label, as in ``home_team_id``."""
+    LABEL = 3
+
+
+class Table:
+    """The files of one id space. Columns are those of the first, and values are read only when they are needed."""
+
+    def __init__(self, headers: Sequence[Header], keys: Sequence[str], read: Reader) -> None:
+        """Choose the key as ``links`` will, given the ``key`` options."""
+        self.headers, self.header, self._read = headers, headers[0], read
+        self.space, self.label = id_space(self.header), next(iter(self.header.names), "")
+        self.names = [one.name for one in self.header.fields]
+        split = [given.rpartition("=")[::2] for given in sorted(keys, key=lambda given: "=" not in given)]
+        columns = [column for label, column in split if label in ("", self.space, *self.header.names)]
+        self.is_numbered = ROW in columns
+        given = [place for column in columns if (place := find_column(self.header, column)) is not None]
+        self.key = given[0] if given and self.header.place(Role.ID) is None else likely_key(self.header)
+        self._values: dict[int, tuple[IdMap, float]] = {}
+
+    def place_in(self, header: Header, place: int) -> int | None:
+        """Return the position of a column in another of the table's files."""
+        name = self.header.columns[place]
+        if header.columns == self.header.columns:
+            return place
+        return header.columns.index(name) if name in header.columns else None
+
+    def _columns(self, header: Header, places: Sequence[int]) -> Iterator[dict[str, Column]]:
+        fields = [Field(str(i)) if i in places else IGNORED for i in range(len(header.fields))]
+        alone = replace(header, fields=fields, relationships=False, first_row_key=None)
+        return (part.columns for part in self._read(alone) if part.count)
+
+    @cached_property
+    def samples(self) -> dict[int, list[Key]]:
+        """The distinct values of rows across the first part, for each column that could hold keys."""
+        places = [i for i, one in enumerate(self.header.fields) if one.role in (Role.PROPERTY, Role.ID)]
+        parts = (part for h in self.headers if h.columns == self.header.columns for part in self._columns(h, places))
+        found: dict[int, list[Key]] = {}
+        for place, column in next(parts, {}).items():
+            values = column.take(np.arange(0, len(column), len(column) // _SAMPLE_ROWS + 1)).values()
+            texts = (f"{value}".strip() for value in values if type(value) in (str, int, float))
+            whole = [re.sub(r"^(-?\d+)\.0+$", r"\1", text) for text in dict.fromkeys(texts) if text]
+            found[int(place)] = [key for key in Keys.of_texts(whole).listed() if key is not None]
+        return found
+
+    def sample(self, place: int) -> list[Key]:
+        """Return the sample of a column, without what stands for a missing value."""
+        return [key for key in self.samples.get(place, ()) if key not in NULLS]
+
+    def values(self, place: int) -> tuple[IdMap, float]:
+        """Return all values of a column, and the share of the rows that they tell apart."""
+        if place not in self._values:
+            ids, rows, distinct = IdMap(), 0, 0
+            for header in self.headers:
+                own = self.place_in(header, place)
+                for part in () if own is None else self._columns(header, [own]):
+                    keys = Keys.of_column(column := part[str(own)])
+                    nulls = column.nulls()
+                    distinct += len(keys) - len(ids.repeated(keys)) - (0 if nulls is None else int(nulls.sum()))
+                    rows += len(keys)
+                    ids.add(keys, np.zeros(len(keys), np.int64))
+            self._values[place] = ids, distinct / max(1, rows)
+        return self._values[place]
+
+    @property
+    def is_unique(self) -> bool:
+        """Whether the key identifies every row."""
+        return self.values(self.key)[1] == 1
+
+    def held(self, keys: Sequence[Key], place: int | None = None) -> set[Key]:
+        """Return those of the keys that the table has in a column, by default its key."""
+        ids, distinct = self.values(self.key if place is None else place)
+        # A column named like a key is meant as one, and its repeated values are bad rows.
+        is_meant = place is None and self.has_named_key
+        if self.is_numbered or (distinct < _NEARLY_ALL and not is_meant):
+            return set()
+        asked = Keys(None, list(keys))
+        found = np.maximum(ids.find(asked), ids.find(asked.respelled()))
+        return {key for key, id in zip(keys, found.tolist(), strict=True) if id >= 0}
+
+    def lookalikes(self, keys: Sequence[Key]) -> list[tuple[Key, Key]]:
+        """Pair the keys that the table has only with other leading zeros with its own."""
+        ids, held = self.values(self.key)[0], self.held(keys)
+        return [(key, alike) for key in keys if key not in held and (alike := ids.lookalike(key)) not in (None, key)]
+
+    @property
+    def has_named_key(self) -> bool:
+        """Whether the key is declared, or has a name such as ``id`` or the table's name with ``id``."""
+        name = self.names[self.key]
+        is_own = is_key_name(name) and "".join(stem_of(name)) in ("", "node", *_singulars(self.label))
+        return is_own or self.header.place(Role.ID) is not None
+
+    def naming(self, column: str, is_own: bool) -> Naming:
+        """Return how clearly the name of a column, of this or of another table, points to this table."""
+        stem, labels = stem_of(column), {one for label in self.header.names for one in _singulars(label)}
+        if is_own and "".join(stem) in _SUPERIORS:
+            return Naming.ENDING
+        if "".join(stem) in labels:
+            return Naming.NONE if is_own else Naming.LABEL
+        if is_key_name(column) and any("".join(stem[i:]) in labels for i in range(1, len(stem))):
+            return Naming.ENDING
+        is_same = stem and is_key_name(column) and plain_name(column) == plain_name(self.names[self.key])
+        return Naming.KEY if is_same and not is_own else Naming.NONE
+
+
+@dataclass(frozen=True, slots=True)
+class Reference:
+    """The tables whose keys a column may hold."""
+
+    tables: Sequence[Table]
+    naming: Naming
+    is_sure: bool
+    """Whether the name or the values leave only one table."""
+
+
+def reference_of(table: Table, place: int, tables: Sequence[Table]) -> Reference | None:
+    """Return the tables that a column refers to, or None if nothing suggests that it does."""
+    name = table.names[place]
+    namings = {other: other.naming(name, other is table) for other in tables}
+    if len(tables) < 2 and not any(namings.values()):
+        return None
+    if place == table.key and table.has_named_key and Naming.LABEL not in namings.values():
+        return None
+    if not (keys := table.sample(place)):
+        return None
+    # Tables of the same kind, such as a sheet for each month, share their keys without referring to each other.
+    is_own_key = place == table.key and table.is_unique
+    least = Naming.KEY if not is_own_key else Naming.LABEL if table.has_named_key else Naming.ENDING
+    for naming in (naming for naming in reversed(Naming) if naming >= least):
+        named = [other for other in tables if namings[other] is naming and (other is not table or place != table.key)]
+        if found := [other for other in named if holds_most(other, keys)]:
+            found = [other for other in found if other.is_unique] or found
+            return Reference(found, naming, len(found) == 1)
+    is_text = all(isinstance(key, str) and re.search(r"[^\W\d]", key) for key in keys)
+    if is_own_key or max(namings.values()) >= Naming.ENDING or not (is_text or is_key_name(name)):
+        return None
+    others = [other for other in tables if other is not table and not (is_text and _has_numbers(other))]
+    found = [other for other in others if len(other.held(keys)) >= len(keys) * (_NEARLY_ALL if is_text else 1)]
+    return Reference(found, Naming.NONE, is_text and len(keys) > 1 and len(found) == 1) if found else None
+
+
+def holds_most(table: Table, keys: Sequence[Key], place: int | None = None) -> bool:
+    """Return whether a table has enough of the keys to be what their column's name points to."""
+    return bool(keys) and len(table.held(keys, place)) >= _MOST * len(keys)
+
+
+def _has_numbers(table: Table) -> bool:
+    return all(isinstance(key, int) for key in table.sample(table.key))
+
+
+def words_of(name: str) -> list[str]:
+    """Split a name into its words, in lower case and without numbers.
+
+    >>> words_of("SupportRep2ID"), words_of("order-details")
+    (['support', 'rep', 'id'], ['order', 'details'])
+    """
+    return re.findall(r"[^\W\d_]+", re.sub(r"(?<=[a-z])(?=[A-Z])", " ", name).lower())
+
+
+def is_key_name(name: str) -> bool:
+    """Return whether a column's name ends like that of a key."""
+    return not _KEY_WORDS.isdisjoint(words_of(name)[-1:]) or bool(re.fullmatch(r"[a-z]{4,}id|[A-Z]{4,}ID", name))
+
+
+def stem_of(name: str) -> list[str]:
+    """Return the words of a column's name that say what it refers to.
+
+    >>> stem_of("customer_id"), stem_of("CUSTOMERID"), stem_of("team name"), stem_of("paid")
+    (['customer'], ['customer'], ['team'], ['paid'])
+    """
+    *first, last = words_of(name) or [""]
+    if last in _KEY_WORDS or last == "name":
+        return first
+    return [*first, last.removesuffix("id") if is_key_name(name) else last]
+
+
+def _singulars(label: str) -> set[str]:
+    """Return a label in lower case, and what its singular may be."""
+    name = "".join(words_of(label))
+    endings = (("s", ""), ("es", ""), ("ies", "y"), ("people", "person"))
+    return {name, *(name.removesuffix(plural) + one for plural, one in endings if name.endswith(plural))} - {""}

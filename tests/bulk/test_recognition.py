@@ -1,0 +1,133 @@
+"""In a set of tables, those whose ends are recognised are relationships, and the notes say how to link the others."""
+
+import csv
+import io
+import json
+from pathlib import Path
+
+import pytest
+
+from memoradb.core.errors import ArgumentError, ConfigurationError
+
+PEOPLE = "id,name\n1,Ana\n2,Bo\n3,Cy\n"
+CITIES = "id,name\n1,Ystad\n2,Lund\n3,Graz\n"
+
+
+@pytest.fixture(params=["csv", "parquet", "json files", "json object"])
+def load(request, db, tmp_path, monkeypatch):
+    """Save CSV texts as the tables of a folder or of a JSON object, and import that."""
+    monkeypatch.chdir(tmp_path)
+    Path("in").mkdir()
+
+    def run(tables, **options):
+        rows = {
+            name: [
+                {k: json.loads(v) if v.isdigit() and v[0] != "0" else v or None for k, v in row.items()}
+                for row in found
+            ]
+            for name, found in ((name, csv.DictReader(io.StringIO(text))) for name, text in tables.items())
+        }
+        if request.param == "json object":
+            Path("in.json").write_text(json.dumps(rows))
+            return db.import_jsonl("in.json", **options)
+        for name, text in tables.items():
+            if request.param == "parquet":
+                pandas = pytest.importorskip("pandas")
+                pandas.read_csv(io.StringIO(text), dtype=str).to_parquet(f"in/{name}.parquet")
+            elif request.param == "csv":
+                Path(f"in/{name}.csv").write_text(text)
+            else:
+                Path(f"in/{name}.json").write_text(json.dumps(rows[name]))
+        method = {"csv": db.import_csv, "parquet": db.import_tables, "json files": db.import_jsonl}[request.param]
+        return method("in", **options)
+
+    return run
+
+
+def edges(db):
+    return sorted(db.execute("MATCH (a)-[r]->(b) RETURN a.name, type(r), b.name").rows)
+
+
+def said(done):
+    return "\n".join(done.notes)
+
+
+@pytest.mark.parametrize(
+    ("tables", "edge"),
+    [
+        ({"edges": "Source,Target,Type,Id\n1,2,Directed,1\n"}, ("Ana", "EDGES", "Bo")),
+        ({"edges": "from,to,type\n1,2,LIKES\n"}, ("Ana", "LIKES", "Bo")),
+        ({"payments": "id,from,to,type\n1,1,2,cash\n"}, ("Ana", "PAYMENTS", "Bo")),
+        ({"knows": "to_person_id,from_person_id\n2,1\n"}, ("Ana", "KNOWS", "Bo")),
+        ({"cities": CITIES, "lives in": "person_id,city_id,from,to\n1,2,1999,2001\n"}, ("Ana", "LIVES_IN", "Lund")),
+        ({"cities": "name\nLund\n", "visited": "source,target\n1,Lund\n"}, ("Ana", "VISITED", "Lund")),
+    ],
+)
+def test_a_table_whose_ends_are_recognised_is_relationships(db, load, tables, edge):
+    done = load({"people": PEOPLE} | tables)
+    assert edges(db) == [edge] and done.nodes == 3 + tables.get("cities", "\n").count("\n") - 1
+
+
+@pytest.mark.parametrize(
+    ("tables", "note"),
+    [
+        ({"shifts": "start,end\n1,2\n"}, 'source="SHIFTS=start:People" target="SHIFTS=end:People"'),
+        ({"knows": "a,b\n1,2\n"}, 'source="KNOWS=a:People" target="KNOWS=b:People"'),
+        ({"mails": "from,to\nx@a.se,y@a.se\n"}, "the text 'x@a.se', unlike `id`"),
+        ({"knows": "source,target\nAna,Bo\n"}, 'key="People=name"'),
+        ({"cities": CITIES, "shops": "name,person_id,city_id\nIca,1,2\n"}, '"HAS_CITY=Shops.city_id:Cities"'),
+        ({"calls": "id,from,to\n7,1,2\n", "bills": "id,call_id\n1,7\n"}, '"HAS_CALL=Bills.call_id:Calls"'),
+        ({"ratings": "user_id,person_id\n1,2\n1,3\n"}, "`user_id` may hold keys of `People`"),
+        ({"staff": "id,manager\n8,\n9,8\n"}, '"HAS_MANAGER=Staff.manager:Staff"'),
+        ({"lands": "code\nSE\nAT\n", "shops": "id,origin\n1,SE\n2,AT\n"}, '"HAS_ORIGIN=Shops.origin:Lands"'),
+        ({"orders": "id,person_id\n1,P1\n"}, "it has the text 'P1', unlike `id`"),
+        ({"orders": "id,person_id\n1,001\n"}, "'001' is not '1'"),
+    ],
+)
+def test_any_other_table_stays_nodes_and_a_note_says_what_would_link_it(db, load, tables, note):
+    done = load({"people": PEOPLE} | tables)
+    assert note in said(done) and not done.relationships
+    assert done.nodes == 3 + sum(text.count("\n") - 1 for text in tables.values())
+
+
+def test_tables_of_one_kind_get_no_advice(load):
+    assert "link" not in said(load({"january": "sku,sold\nA,1\nB,2\n", "february": "sku,sold\nA,2\nB,1\n"}))
+
+
+def test_the_options_for_ends_choose_the_table_that_has_them(db, load):
+    load({"people": PEOPLE, "knows": "a,b\n1,2\n", "likes": "from,to\n2,3\n"}, source="a", target="b")
+    assert edges(db) == [("Ana", "KNOWS", "Bo"), ("Bo", "LIKES", "Cy")]
+
+
+def test_ends_that_fit_two_tables_are_refused_with_the_options_that_settle_it(db, load):
+    tables = {"people": PEOPLE, "cities": CITIES, "in": "source,target\n1,2\n"}
+    with pytest.raises(ArgumentError, match=r'(Cities or People|People or Cities)\.\n.*source="IN=source:\w+" target='):
+        load(tables)
+    assert load(tables, source="IN=source:People", target="IN=target:Cities").nodes == 6
+    assert edges(db) == [("Ana", "IN", "Lund")] and db.execute("MATCH (n) RETURN count(*)").value() == 6
+
+
+@pytest.mark.parametrize(("keys", "ends"), [("007\n008", "7,8"), ("7\n8", "007,008")])
+def test_keys_that_lost_their_zeros_in_one_table_are_named_as_the_cause(db, load, keys, ends):
+    tables = {"agents": f"id\n{keys}\n", "knows": f"source,target\n{ends}\n"}
+    with pytest.raises(ArgumentError, match=r"compared as text, so '(00)?7' is not '(00)?7'"):
+        load(tables)
+    assert db.execute("MATCH (n) RETURN count(*)").value() == 0
+    assert "leading zeros" in load(tables, source="source", target="target", bad_tolerance=1).reasons[0]
+
+
+def test_a_table_without_a_unique_column_is_linked_by_its_rows(db, load):
+    tables = {"people": PEOPLE, "tips": "person_id,name\n1,x\n1,y\n,z\n2,x\n"}
+    assert 'foreign_keys="HAS_PERSON=Tips.person_id:People" key="Tips=:ROW"' in said(load(tables))
+    assert load(tables, foreign_keys="TO=Tips.person_id:People", key="Tips=:ROW").nodes == 7
+    assert edges(db) == [("x", "TO", "Ana"), ("x", "TO", "Bo"), ("y", "TO", "Ana")]
+    with pytest.raises(ConfigurationError, match="Nothing can refer to `People`"):
+        load(tables, foreign_keys="TO=Tips.person_id:People", key=":ROW")
+
+
+def test_bad_rows_do_not_shift_the_rows_that_are_linked(db, tmp_path, reader, monkeypatch):
+    monkeypatch.setattr("memoradb.bulk.blocks.BLOCK_BYTES", 40)
+    (tmp_path / "people.csv").write_text(PEOPLE)
+    (tmp_path / "tips.csv").write_text("to,name,sum:int\n" + "1,x,many\n\n2,Bo,1\n1,2,3,4\n3,Cy,2\n" * 5)
+    db.import_csv(tmp_path, foreign_keys="TO=Tips.to:People", key="Tips=:ROW", bad_tolerance=20)
+    assert edges(db) == [("Bo", "TO", "Bo")] * 5 + [("Cy", "TO", "Cy")] * 5
