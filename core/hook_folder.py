@@ -64,6 +64,13 @@ class HookFolder:
         except OSError:
             return 0.0
 
+    def is_store_read_only(self) -> bool:
+        """Return whether the store, or the folder in which it would be made, refuses writes. So may this folder."""
+        nearest = self.store
+        while not os.path.exists(nearest) and nearest != os.path.dirname(nearest):
+            nearest = os.path.dirname(nearest)
+        return not os.access(nearest, os.W_OK)
+
     def has_store_changed(self) -> bool:
         """Return whether the store's identity file has changed since it could not be opened."""
         try:

@@ -50,12 +50,17 @@ async def serve(endpoint: Endpoint, connection: socket, address: str) -> None:
         await reader.read()
 
 
+def _left_ms(event: Event) -> int:
+    """Return the time that can be spent, so that the reply still arrives before the hook's deadline."""
+    return round((event.deadline - monotonic()) * 1_000) - DELIVERY_MS if event.deadline else REMINDER_MS
+
+
 async def _text(session: Session, event: Event, setting: dict[str, Any], given: list[str]) -> str:
     """Return what the model is told, and add the ids of the memories in it to ``given``."""
     hint = ""
     if (event.is_start or event.is_prompt) and event.reaches_model and not (event.remote or event.agent):
         hint = await follow(session, Place(tuple(setting["current_project"]), setting["branch"]), event.session)
-    left_ms = round((event.deadline - monotonic()) * 1_000) - DELIVERY_MS if event.deadline else REMINDER_MS
+    left_ms = _left_ms(event)
     is_awaited = event.reaches_model and left_ms > 0
 
     async def ask(operation: Operation[..., Any], inputs: dict[str, Any], limit_ms: int) -> str | None:
@@ -104,9 +109,10 @@ async def _summary(session: Session, event: Event, given: list[str]) -> str:
     if not (given and event.is_start and event.shows_lines) or event.is_quiet or event.agent or event.loses_context:
         return ""
     new = 0
-    with suppress(MemoraDBError):
-        request = Request(_NEW_RULES, {"ids": given, "since": first_id_at(time_ns() - _NEW_NS)}, None, DELIVERY_MS // 2)
-        new = 0 if event.remote else await session.run(request, lambda found: found.values[0][0])
+    if not event.remote and (left_ms := _left_ms(event)) > 0:
+        request = Request(_NEW_RULES, {"ids": given, "since": first_id_at(time_ns() - _NEW_NS)}, None, left_ms)
+        with suppress(MemoraDBError):  # the briefing matters more than this count
+            new = await session.run(request, lambda found: found.values[0][0])
     count = "1 memory" if len(given) == 1 else f"{len(given)} memories"
     learned = f", with {'a new rule' if new == 1 else f'{new} new rules'} since yesterday" if new else ""
     return f"MemoraDB gave this session {count}{learned}. `memoradb window` shows them."

@@ -192,6 +192,14 @@ def test_while_a_store_cannot_be_opened_hooks_wait_for_no_holder(machine, monkey
     assert len(machine.started) == 1 and machine.folder.faults() == [CLOSED]
 
 
+def test_in_a_read_only_home_a_start_says_so_and_no_hook_waits(machine, monkeypatch):
+    monkeypatch.setattr(os, "access", lambda *_: False)  # the tests may run as root, whom no mode stops
+    monkeypatch.setattr(HookFolder, "write", lambda *_: False)
+    monkeypatch.setattr(command.time, "sleep", lambda _: pytest.fail("the hook waited"))
+    assert "is read-only" in machine.shown()
+    assert not machine.hook("UserPromptSubmit", prompt="What is the plan for today?")
+
+
 @pytest.mark.slow
 @pytest.mark.skipif(sys.platform != "linux", reason="only Linux tells that a process is stopped")
 def test_a_stopped_holder_is_named(machine):

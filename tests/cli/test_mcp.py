@@ -21,6 +21,7 @@ from memoradb.server.mcp.relay import Client
 from memoradb.sharing.call import call
 from memoradb.sharing.holder import holder_of
 from tests.cli.assistant import GREETING, Assistant
+from tests.waiting import eventually
 from tests.windows.skips import IS_WINDOWS
 
 
@@ -94,6 +95,18 @@ def test_a_successor_opens_the_store_although_its_own_client_is_silent(tmp_path:
         successor.hear(successor.say("tools/list"))  # needs a holder, but no database
         with memoradb.open(tmp_path) as joined:
             assert joined.execute("RETURN 1").value() == 1
+
+
+@pytest.mark.slow
+def test_a_server_that_holds_the_store_warms_it_up_unasked(tmp_path: Path) -> None:
+    sign = tmp_path / "warm"
+    watched = (
+        "from memoradb.cli import main; from memoradb.sharing import ready; "
+        f"ready.warm_up = lambda database: open({str(sign)!r}, 'w').close(); main.main()"
+    )
+    with closing(Assistant(tmp_path / "store", program=("-c", watched))) as assistant:
+        assistant.greet()
+        eventually(sign.exists)
 
 
 def test_joiners_prepare_one_at_a_time_and_the_prepared_go_first(tmp_path: Path, monkeypatch: Any) -> None:

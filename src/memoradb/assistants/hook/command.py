@@ -173,7 +173,7 @@ def _answer(store: str, event: bytes, capture: bool, deadline: float) -> None:
     if _is_start(event) and has_other_version(store, __version__) and (warning := notice.find(deadline)):
         return _deliver(warning)  # such a holder cannot add the line itself. The first prompt gets the briefing.
     is_closed = CLOSED in faults and not folder.has_store_changed()
-    if (reply := _ask(store, event, deadline)) is None and not is_closed:
+    if (reply := _ask(store, event, deadline)) is None and not (is_closed or folder.is_store_read_only()):
         folder.remove(CLOSED)
         start_background(store, event if capture else _without_event(event))
         capture, is_tried = False, True

@@ -66,6 +66,8 @@ def _problem(store: str) -> str | None:
 
     folder = HookFolder(store)
     if (holder := holder_of(store)) is None:
+        if folder.is_store_read_only():
+            return f"The store {store} is read-only, so nothing is recalled or captured."
         return folder.error(CLOSED) or None
     if not holder.pid:  # it could not write its lock file
         return folder.write_problem()
