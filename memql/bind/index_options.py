@@ -97,6 +97,7 @@ _SETTINGS: Final[dict[IndexKind, dict[str, _Setting]]] = {
         "vector.hnsw.m": _Setting(_OF_GRAPHS, _is_graph_setting, "m"),
         "vector.hnsw.ef_construction": _Setting(_OF_GRAPHS, _is_graph_setting, "ef_construction"),
         "vector.quantization.enabled": _TRUTH,
+        "vector.quantization.type": _Setting("the name of a quantization", _is_name),
     },
     IndexKind.FULLTEXT: {
         "fulltext.analyzer": _Setting("an analyzer's name", lambda value: value in _analyzers(), "analyzer", "english"),
