@@ -98,3 +98,12 @@ def test_a_path_names_a_table_of_a_json_object(db):
 def test_a_record_with_arrays_stays_one_node(db):
     put({"ana.json": {"name": "Ana"} | SHOP})
     assert '"ana.json/people"' in db.import_jsonl("ana.json").notes[0] and labels(db) == {"Ana": 1}
+
+
+def test_objects_with_members_of_their_own_keep_them_all(db, monkeypatch):
+    monkeypatch.setattr("memoradb.bulk.json_tables._COLUMNS_MAX", 3)
+    monkeypatch.setattr("memoradb.bulk.json_records.CELLS_MAX", 8)
+    people = [{"id": i, f"k{i}": i} for i in range(10)] + [{f"x{i}": i} for i in range(5)]
+    put({"shop.json": SHOP | {"people": people}})
+    assert db.import_jsonl("shop.json").relationships == 1
+    assert db.execute("MATCH (n) RETURN properties(n) AS p ORDER BY id(n)").column("p") == people

@@ -22,10 +22,13 @@ from .ids import Keys
 from .json_files import Records
 from .json_records import BadRecord, bad_row, column_runs, parsed, properties_of, rejected
 from .rows import NodeRows, RelationshipRows, choice_of
+from .storable import key_fault
 
 _NESTED: Final = frozenset((dict, list))
 _EPOCH_MS: Final = range(10**11, 4 * 10**12)
 """The years 1973 to 2096 as pandas writes them."""
+_COLUMNS_MAX: Final = 1_000
+"""Columns that a header lists. The others are stored too, but cannot be keys or ends."""
 _MEMBERS_MAX: Final = 100
 """Members of the first record that are examined for dates and money."""
 
@@ -45,19 +48,22 @@ class JsonTable:
     def header(self, names: tuple[str, ...], relationships: bool, is_linked: bool) -> Header:
         """Return the header. It lists the columns only if the table ``is_linked``, since that takes a reading."""
         parts = map(self._rows, self._checked()) if is_linked else ()
-        columns = list(dict.fromkeys(name for _, rows, _ in parts for row in rows for name in row))
+        found = dict.fromkeys(name for _, rows, _ in parts for row in rows for name in row)
+        columns = list(islice((name for name in found if key_fault(name) is None), _COLUMNS_MAX))
         fields = [Field(name, is_guessed=True) for name in columns]
         return Header(self, self.where, columns, fields, names, relationships, self.where)
 
     def parts(self, header: Header) -> Iterator[NodeRows | RelationshipRows]:
         """Yield the parts."""
-        assembly = Assembly(header)
+        assembly, listed = Assembly(header), set(header.columns)
         for part in self._checked():
             lines, rows, bad = self._rows(part)
             for first, stop, found in column_runs(rows, 0, len(rows)):
                 columns, keys, choices = {}, {}, {}
                 for i, (name, one) in enumerate(zip(header.columns, header.fields, strict=True)):
-                    if one.role is Role.IGNORE or (name not in found and one == Field(name, is_guessed=True)):
+                    if one.role is Role.IGNORE or (
+                        name not in found and one.role is Role.PROPERTY and one.key_of is None
+                    ):
                         continue
                     column = found[name] if name in found else lift([None] * (stop - first))
                     if one.role is Role.PROPERTY:
@@ -70,8 +76,8 @@ class JsonTable:
                 describe = partial(bad_row, self.file, lines[first:stop])
                 size, left_out = part.bytes * (stop == len(rows)), bad * (not first and not header.is_reread)
                 done = assembly.rows(stop - first, columns, keys, choices, describe, size, left_out)
-                if not header.columns:
-                    done.columns = found
+                if not header.is_reread:
+                    done.columns |= {name: column for name, column in found.items() if name not in listed}
                 yield done
 
     def _checked(self) -> Iterator[Records]:

@@ -6,7 +6,7 @@ A name alone misleads (``start`` may be a time), and so do small integers alone,
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Collection, Iterator, Sequence
 from dataclasses import dataclass, replace
 from enum import IntEnum
 from functools import cached_property
@@ -68,15 +68,15 @@ class Table:
             return place
         return header.columns.index(name) if name in header.columns else None
 
-    def _columns(self, header: Header, places: Sequence[int]) -> Iterator[dict[str, Column]]:
+    def _columns(self, header: Header, places: Collection[int]) -> Iterator[dict[str, Column]]:
         fields = [Field(str(i)) if i in places else IGNORED for i in range(len(header.fields))]
-        alone = replace(header, fields=fields, relationships=False, first_row_key=None)
+        alone = replace(header, fields=fields, relationships=False, is_reread=True, first_row_key=None)
         return (part.columns for part in self._read(alone) if part.count)
 
     @cached_property
     def samples(self) -> dict[int, list[Key]]:
         """The distinct values of rows across the first part, for each column that could hold keys."""
-        places = [i for i, one in enumerate(self.header.fields) if one.role in (Role.PROPERTY, Role.ID)]
+        places = {i for i, one in enumerate(self.header.fields) if one.role in (Role.PROPERTY, Role.ID)}
         parts = (part for h in self.headers if h.columns == self.header.columns for part in self._columns(h, places))
         found: dict[int, list[Key]] = {}
         for place, column in next(parts, {}).items():
@@ -97,8 +97,10 @@ class Table:
             for header in self.headers:
                 own = self.place_in(header, place)
                 for part in () if own is None else self._columns(header, [own]):
-                    keys = Keys.of_column(column := part[str(own)])
-                    nulls = column.nulls()
+                    if (column := part.get(str(own))) is None:  # no object of this part has the member
+                        rows += 1
+                        continue
+                    keys, nulls = Keys.of_column(column), column.nulls()
                     distinct += len(keys) - len(ids.repeated(keys)) - (0 if nulls is None else int(nulls.sum()))
                     rows += len(keys)
                     ids.add(keys, np.zeros(len(keys), np.int64))
