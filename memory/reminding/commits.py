@@ -28,6 +28,8 @@ WHOLE_BYTES_MAX: Final = 3_000
 """The length up to which a message is given whole."""
 PERHAPS_LEAD: Final = 2.2
 """How many times the baseline a weak match reaches. With the 1.6 of threads, a team got twice as much text."""
+NEARLY_ALL: Final = 0.95
+"""The share of a text from which a commit is a weak match without any lead."""
 _HASH_CHARACTERS: Final = 8
 
 
@@ -57,7 +59,11 @@ class Commits:
         if is_clear.any():
             scores = match.scores + nearness
             return self._lines(best_first(scores, is_clear & (scores >= NEAR_BEST * scores[is_clear].max()))), []
-        return [], self._lines(best_first(match.scores, stands_out)[:1])
+        if stands_out.any() or sum(match.weights.values()) <= 1:  # such a text tells no more than one rare word
+            return [], self._lines(best_first(match.scores, stands_out)[:1])
+        # On a subject with many commits none leads, and the last one stored says how things stand.
+        covering = np.flatnonzero((match.covered >= NEARLY_ALL) & (match.scores >= thresholds.clear))
+        return [], self._lines(covering[-1:].tolist())
 
     def _lines(self, numbers: list[int]) -> list[Line]:
         hits: list[Hit] = []

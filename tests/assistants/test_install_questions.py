@@ -190,6 +190,17 @@ def test_the_commits_of_this_repository_are_offered_with_the_history(home, monke
     assert any("by a cent" in text for text in contents(home / "store")) == (not options)
 
 
+def test_the_commits_of_the_sessions_repositories_are_offered_from_any_folder(home, monkeypatch):
+    monkeypatch.setenv("PATH", os.path.dirname(GIT))
+    for name in ("ledger", "secret"):
+        repository = a_repository(home / name, f"https://example.org/{name}.git")
+        git(repository, "commit", "--allow-empty", "-m", f"Round each total once\n\nThe {name} was off by a cent.")
+        a_session(home, name)
+    monkeypatch.chdir(home)
+    answering("zed", "--data", home / "store", "--except", "~/secret", Import=True)
+    assert [text.split()[-6] for text in contents(home / "store") if "by a cent" in text] == ["ledger"]
+
+
 @pytest.mark.parametrize(
     ("options", "answers", "chosen"),
     [

@@ -98,6 +98,17 @@ def test_a_commit_is_offered_whole_in_its_project_and_is_never_a_rule(db, reposi
     assert "AKIAIOSFODNN7" not in " ".join(current(db))
 
 
+def test_on_a_subject_with_many_commits_the_last_that_has_all_words_is_offered(db, repository):
+    for number in range(40):
+        repository.commit(f"Rename helper {number}\n\nIts old name hid what it returns.")
+    for place in ("cookie", "header", "profile", "storage", "session", "address"):
+        repository.commit(f"Derive the visitor's locale and currency\n\nFrom now on the {place} decides.")
+    import_source(db, repository.git)
+    asked = {"prompt": "How do we derive a visitor's locale and currency?", **here(repository)}
+    told = db.memory.run(remind, asked).text
+    assert "perhaps" in told and "the address decides" in told and "cookie" not in told
+
+
 def test_an_erased_commit_does_not_return_after_a_rebase_and_a_new_remote(db, repository):
     for message in (ROUNDING, RETRIES):
         repository.commit(message)

@@ -29,7 +29,7 @@ from .install_store import Store
 from .options import space_words
 
 TRY: Final = """Restart your assistants. Then try it: say "Remember that I am allergic to peanuts", and in a new
-session ask "What am I allergic to?". If that fails, `memoradb doctor` says why."""
+session in the same folder ask "What am I allergic to?". If that fails, `memoradb doctor` says why."""
 
 
 def run(

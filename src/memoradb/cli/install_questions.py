@@ -24,6 +24,8 @@ from memoradb.server.hook.events import Scope
 
 from .install_store import LEARNERS, LEARNING_REQUESTS, Learner, Store, has_embed_extra
 
+FOLDERS_MAX: Final = 10
+"""The folders of the latest sessions whose commits are offered."""
 CAPTURE: Final = """\
 Capture stores what you type and the assistant's answers, so that later sessions know them.
 Without it, only what an assistant chooses to store is remembered."""
@@ -128,8 +130,8 @@ def has_terminal() -> bool:
 
 
 def history_sources(scope: Scope) -> list[Path]:
-    """Return the assistants' sessions and memory files, and the commits of the repository that this runs in."""
+    """Return the assistants' sessions and memory files, and the commits of the repositories in use."""
     from memoradb.exchange.commits import history_of  # loads the importer
 
-    commits = history_of(Path()) if scope.has(".") else None
-    return [*history.found(), *([commits] if commits else [])]
+    folders = (folder for folder in (Path(), *history.latest_folders(FOLDERS_MAX)) if scope.has(str(folder)))
+    return [*history.found(), *dict.fromkeys(filter(None, map(history_of, folders)))]

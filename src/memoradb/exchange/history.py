@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import os
 import re
 from collections.abc import Iterable
@@ -18,6 +19,9 @@ _SLUG: Final = r"(?:[A-Za-z]-)?-[A-Za-z0-9-]*"
 """Claude Code names a project's directory by its path, with a dash for all but ASCII letters and digits."""
 _UUID: Final = r"[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}"
 _WORKING_FILE: Final = re.compile(rf"/{_SLUG}/(?:{_UUID}/|sessions-index\.json$)")
+_CWD: Final = re.compile(rb'"cwd": ?("(?:[^"\\]|\\.)*")')
+_HEAD_BYTES: Final = 64 << 10
+_LATEST_SESSIONS: Final = 200
 _SESSION_MARKS: Final = (
     {"type", "sessionId"},
     {"type", "leafUuid"},
@@ -31,6 +35,18 @@ def found() -> list[Path]:
     claude, codex, gemini = Homes.here()
     folders = [claude / "projects", codex / "sessions", codex / "archived_sessions", *gemini.glob("tmp/*/memory")]
     return [*personal_files(), *(one for one in folders if any(one.rglob("*.jsonl")) or any(one.rglob("*.md")))]
+
+
+def latest_folders(most: int) -> list[Path]:
+    """Return the folders of this machine in which Claude Code and Codex worked last, the latest first."""
+    claude, codex, _ = Homes.here()
+    sessions = [*claude.glob("projects/*/*.jsonl"), *codex.glob("sessions/**/*.jsonl")]
+    folders: dict[str, None] = {}
+    for session in sorted(filter(Path.is_file, sessions), key=os.path.getmtime, reverse=True)[:_LATEST_SESSIONS]:
+        with suppress(OSError, ValueError), session.open("rb") as file:
+            if named := _CWD.search(file.read(_HEAD_BYTES)):
+                folders[json.loads(named[1])] = None
+    return [Path(folder) for folder in folders if os.path.isdir(folder)][:most]
 
 
 def personal_files() -> list[Path]:

@@ -273,7 +273,7 @@ def clients(launch: Launch) -> dict[str, Client]:
                 OwnFile(hermes_plugin / "plugin.yaml", hermes.MANIFEST),
                 file(hermes_home / "config.yaml", Slot(("memory", "provider"), NAME)),
             ],
-            "A direct chat has the memory only if you alone are in its list, such as TELEGRAM_ALLOWED_USERS.",
+            "Chats get the memory only if you are the one allowed user, as in TELEGRAM_ALLOWED_USERS.",
         ),
         "lm-studio": Client([lm_studio], [file(lm_studio / "mcp.json", server)]),
         "openclaw": Client(
