@@ -60,6 +60,9 @@ CYPHER_MANUAL = ExternalData(
 MOVIES = ExternalData(
     "MOVIES", "movies", "a checkout of https://github.com/neo4j-graph-examples/movies, commit fb0e497"
 )
+NEO4J_GRAPHQL = ExternalData(
+    "NEO4J_GRAPHQL", "neo4j-graphql", "a checkout of https://github.com/neo4j/graphql, commit 1419ecc"
+)
 NORTHWIND = ExternalData(
     "NORTHWIND", "northwind", "a checkout of https://github.com/neo4j-graph-examples/northwind, commit 47c5b50"
 )

@@ -63,10 +63,10 @@ class Server:
 
 
 @contextmanager
-def _serve(data: Path) -> Iterator[Server]:
+def _serve(data: Path, option: str = "--data") -> Iterator[Server]:
     port, log = free_port(), data.with_suffix(".log")
     ports = ["--bolt-port", str(port), "--http-port", "0", "--wire-port", "0", "--mcp-port", "0"]
-    command = [PYTHON, "-m", "memoradb", "serve", "--data", data, *ports]
+    command = [PYTHON, "-m", "memoradb", "serve", option, data, *ports]
     with (
         log.open("w") as errors,
         subprocess.Popen(command, stdout=subprocess.PIPE, stderr=errors, text=True) as process,
@@ -82,6 +82,13 @@ def _serve(data: Path) -> Iterator[Server]:
 def empty_server(tmp_path: Path) -> Iterator[Server]:
     """A server without data, for calls that read or delete every node."""
     with _serve(tmp_path / "empty") as server:
+        yield server
+
+
+@pytest.fixture
+def server_of_databases(tmp_path: Path) -> Iterator[Server]:
+    """A server on which clients can create databases."""
+    with _serve(tmp_path / "databases", "--databases") as server:
         yield server
 
 

@@ -38,7 +38,7 @@ SUITES: Final = (
     Suite("check-wheels"),
     Suite("test-assistants", programs=("npm", "unshare", "ip")),
     Suite("test-conformance", programs=("npm",)),
-    Suite("test-clients"),
+    Suite("test-clients", programs=("npm",)),
     Suite("test-embed"),
     Suite("test-objects", programs=("micromamba",)),
     Suite("test-graphiti"),
