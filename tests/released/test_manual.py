@@ -25,8 +25,10 @@ PRINTS_OTHERWISE = {
     "docs/memory/operations.md": "recall has other reasons and memories more properties",
     "docs/memory/programs.md": "`match` is measured against chance",
     "docs/memql/call.md": "the version",
+    "docs/memql/search.md": "a full-text index without options has stop words and Lucene's scale",
     "docs/operations/http-api.md": "the version",
     "docs/operations/cluster.md": "the cluster's format",
+    "docs/operations/python-api.md": "the hint for an undefined variable",
     "docs/operations/settings.md": "there are more settings",
 }
 """The pages whose examples run, but print something else on purpose. The others print what they did."""
