@@ -76,6 +76,20 @@ class NotificationKind(Enum):
         "GENERIC",
         "A comparison of different types",
     )
+    NEVER_MATCHES = _Kind(
+        "Neo.ClientNotification.Statement.NeverMatches",
+        "03M01",
+        "INFORMATION",
+        "GENERIC",
+        "A pattern or condition that nothing can meet",
+    )
+    CONSTANT_SORT_KEY = _Kind(
+        "Neo.ClientNotification.Statement.ConstantSortKey",
+        "03M02",
+        "INFORMATION",
+        "GENERIC",
+        "A number in ORDER BY",
+    )
     DEPRECATED = _Kind(
         "Neo.ClientNotification.Statement.FeatureDeprecationWarning",
         "01N01",

@@ -57,6 +57,10 @@ class Catalog(Protocol):
         """Return the number of nodes with ``label``."""
         ...
 
+    def connects(self, source: str, type: str, target: str) -> bool:
+        """Return whether a relationship of ``type`` leads from a node with one label to a node with the other."""
+        ...
+
 
 class GraphCatalog:
     """A ``Catalog`` backed by a graph view and a database's function and procedure registries."""
@@ -104,6 +108,9 @@ class GraphCatalog:
 
     def nodes_with_label(self, label: str) -> int:
         return self._view.statistics.nodes_with_label(label)
+
+    def connects(self, source: str, type: str, target: str) -> bool:
+        return self._view.statistics.relationships_between(source, type, target) > 0
 
     def examples(self, label: str, key: str) -> list[Value]:
         return self._view.statistics.examples(label, key)

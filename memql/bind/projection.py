@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from typing import Any, cast
 
 from msgspec.structs import replace
@@ -330,6 +330,9 @@ def _keys(projection: a.Projection, items: list[tuple[str, e.Expression]]) -> li
         name = key.name if isinstance(key, e.Variable) and key.name in by_name else ""
         name = name or next((own for own, item in items if item == key and repr(item) == repr(key)), "")
         expression = by_name[name] if name else key
+        if isinstance(key, e.Literal) and type(key.value) is int and not name:
+            hint = "Write the column's name, also in ORDER BY."
+            raise SemanticError("GROUP BY takes no positions of columns.", span=key.span, hint=hint)
         if contains_aggregate(expression):
             raise SemanticError("GROUP BY cannot name an aggregate.", span=key.span, detail="InvalidAggregation")
         if not name or all(name != own for own, _ in keys):
@@ -413,7 +416,13 @@ class _Keyed(_Projected):
     def substitute(self, expression: e.Expression) -> e.Expression:
         """Replace the keys outside of aggregates, whose arguments are of single rows."""
         is_call = isinstance(expression, e.FunctionCall) and is_aggregate(expression.name)
-        return expression if is_call else super().substitute(expression)
+        if is_call or (isinstance(expression, e.PatternComprehension) and self.placeholder(expression) is None):
+            return expression
+        return super().substitute(expression)
+
+    def names(self) -> Iterator[str]:
+        """Yield no placeholder. A subquery would take it as an argument, also below the aggregation."""
+        return (name for name in super().names() if name not in self._variables)
 
 
 def _check_grouped(

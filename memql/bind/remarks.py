@@ -1,7 +1,8 @@
 """Find notifications for a valid statement, using its syntax tree and the catalog.
 
-They cover names unknown to the graph and comparisons of different types (probably mistakes); Cartesian products,
-unbounded paths and unindexed lookups (probably slow); and deprecated Cypher syntax, with its replacement.
+They cover names unknown to the graph, reversed arrows, comparisons that never hold and SQL's numbers in ORDER BY
+(probably mistakes); Cartesian products, unbounded paths and unindexed lookups (probably slow); and deprecated Cypher
+syntax, with its replacement.
 """
 
 from __future__ import annotations
@@ -33,7 +34,8 @@ _OLD_PROCEDURES: Final = {
     "db.index.fulltext.querynodes": "MATCH (n) SEARCH n IN (FULLTEXT INDEX name FOR text) SCORE AS score",
 }
 _NAMING: Final = frozenset(
-    (e.SubqueryExpression, p.NodePattern, p.RelationshipPattern, e.HasLabels, e.Property, e.FunctionCall)
+    {e.SubqueryExpression, p.NodePattern, p.RelationshipPattern, e.HasLabels, e.Property, e.FunctionCall}
+    | {e.Comparison, a.SortItem}
 )
 
 
@@ -161,6 +163,12 @@ class _Reader:
                     self._key(key, node.span)
                 case e.FunctionCall(name, (e.Property(),)) if name.lower() == "exists":
                     self._deprecated("exists(n.key) is the older form of n.key IS NOT NULL.", node.span)
+                case e.Comparison((_, e.Literal(None)), ("=" | "<>",)):
+                    description = "A comparison with null is never true. Write IS NULL or IS NOT NULL."
+                    self._add(Remark(NotificationKind.NEVER_MATCHES, description, node.span), description)
+                case a.SortItem(e.Literal(int())):
+                    description = "A number in ORDER BY is a constant, and sorts nothing. Write the column's name."
+                    self._add(Remark(NotificationKind.CONSTANT_SORT_KEY, description, node.span), description)
                 case _:
                     pass
 
@@ -201,6 +209,7 @@ class _Reader:
         if len(clause.patterns) > 1:
             self._cartesian(clause, bound)
         for pattern in clause.patterns:
+            self._arrows(pattern)
             shortest = pattern.selector is not None
             for element in pattern.elements:
                 if isinstance(element, p.RelationshipPattern) and element.length is not None:
@@ -215,8 +224,26 @@ class _Reader:
                     self._index(element, clause.where)
                     self._compared(element, clause.where)
 
+    def _arrows(self, pattern: p.PathPattern) -> None:
+        """Remark on a relationship that connects two labels only the other way round."""
+        for left, hop, right in zip(pattern.elements, pattern.elements[1:], pattern.elements[2:], strict=False):
+            match left, hop, right:
+                case (
+                    p.NodePattern(labels=p.LabelName(source)),
+                    p.RelationshipPattern(p.Arrow.RIGHT | p.Arrow.LEFT as arrow, types=p.LabelName(type), length=None),
+                    p.NodePattern(labels=p.LabelName(target)),
+                ) if source != target and type not in self._made:
+                    if arrow is p.Arrow.LEFT:
+                        source, target = target, source
+                    connects = self._catalog.connects
+                    if not connects(source, type, target) and connects(target, type, source):
+                        description = f"`{type}` leads from `{target}` to `{source}`, and never back. Turn the arrow."
+                        self._add(Remark(NotificationKind.NEVER_MATCHES, description, hop.span), description)
+                case _:
+                    pass
+
     def _compared(self, node: p.NodePattern, where: e.Expression | None) -> None:
-        """Remark on a string or number that is compared with a property of another type, as in ``age > '30'``."""
+        """Remark on a constant that is compared with a property of another type, as in ``age > '30'``."""
         if not isinstance(node.labels, p.LabelName):
             return
         pairs = list(node.properties.entries) if isinstance(node.properties, e.MapLiteral) else []
@@ -236,7 +263,7 @@ class _Reader:
                     f"which are never equal to, less than or greater than {kind}."
                 )
                 quoted: tuple[Span, ...] = ()
-                if kind == "a string" and (function := _TEMPORAL_FUNCTIONS.get(type(stored[0]))):
+                if kind not in ("a number", "a boolean") and (function := _TEMPORAL_FUNCTIONS.get(type(stored[0]))):
                     escaped = description.replace("{", "{{").replace("}", "}}")
                     description, quoted = f"{escaped} Write {function}({{}}).", (given.span,)
                 self._add(Remark(NotificationKind.DIFFERENT_TYPES, description, node.span, quoted=quoted), description)
@@ -300,14 +327,19 @@ class _Reader:
 
 
 _LOOK_UPS: Final = (IndexKind.RANGE, IndexKind.UNIQUE, IndexKind.KEY)
-_LITERAL_KINDS: Final[dict[type | None, str]] = {str: "a string", int: "a number", float: "a number"}
 _TEMPORAL_FUNCTIONS: Final[dict[type, str]] = {
     kind: kind.__name__.lower() for kind in (Date, DateTime, LocalDateTime, Time, LocalTime)
 }
-"""The function that reads a value of each type from a string."""
+"""The function that makes a value of each type from a string or another temporal value."""
+_LITERAL_KINDS: Final[dict[type | None, str]] = {
+    **{str: "a string", int: "a number", float: "a number", bool: "a boolean"},
+    **{kind: f"a {function}" for kind, function in _TEMPORAL_FUNCTIONS.items()},
+}
 
 
 def _literal_kind(given: e.Expression) -> str | None:
+    if isinstance(given, e.FunctionCall) and given.name.lower() in _TEMPORAL_FUNCTIONS.values():
+        return f"a {given.name.lower()}"
     if isinstance(given, e.Parameter):
         return _LITERAL_KINDS.get(lifted_type(given.name))
     return _LITERAL_KINDS.get(type(given.value)) if isinstance(given, e.Literal) else None

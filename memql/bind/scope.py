@@ -99,8 +99,9 @@ class Scope:
         if not is_value or not name.isidentifier():
             return hint
         elements = [known for known, variable in variables if variable.type in (Type.NODE, Type.RELATIONSHIP)]
-        if len(elements) == 1 and elements[0].isidentifier() and name[0].islower():  # `Ada` is hardly a key
-            return f"{hint} Write {elements[0]}.{name} for a property, '{name}' for a text, or ${name} for a parameter."
+        if elements and elements[-1].isidentifier() and name[0].islower():  # `Ada` is hardly a key
+            owner = elements[0] if len(elements) == 1 else "variable"
+            return f"{hint} Write {owner}.{name} for a property, '{name}' for a text, or ${name} for a parameter."
         return f"{hint} Write '{name}' for a text, or ${name} for a parameter."
 
     def lose(self, names: Iterable[str], hint: str) -> None:

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from functools import partial
+from itertools import pairwise
 from typing import Final, TypeAlias
 
 from msgspec import structs
@@ -184,12 +185,15 @@ class StatementBuilder:
 
     def _check_order(self, query: a.SingleQuery) -> None:
         clauses = query.clauses
-        for clause in clauses[:-1]:
+        for clause, following in pairwise(clauses):
             if isinstance(clause, (a.Return, a.Finish)):
+                is_misordered = isinstance(clause, a.Return) and isinstance(following, a.OrderAndPage)
                 raise SemanticError(
                     f"{type(clause).__name__.upper()} must be the last clause.",
                     span=clause.span,
-                    hint="To go on with its rows, write WITH.",
+                    hint="The order is ORDER BY, SKIP or OFFSET, LIMIT."
+                    if is_misordered
+                    else "To go on with its rows, write WITH.",
                     detail="InvalidClauseComposition",
                     gqlstatus="42I38",
                 )

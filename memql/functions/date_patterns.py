@@ -195,6 +195,8 @@ def _written(value: Value, field: str) -> str:
         name = _MONTHS[_component(value, "month") - 1] if letter in "ML" else _DAYS[_component(value, "dayOfWeek") - 1]
         return name if width == 4 else name[:3]
     number = _component(value, _COMPONENTS[letter])
+    if letter in "Qq" and width in (3, 4):
+        return f"Q{number}" if width == 3 else f"{number}{('st', 'nd', 'rd', 'th')[number - 1]} quarter"
     number = {"h": number % 12 or 12, "K": number % 12, "k": number or 24}.get(letter, number)
     return f"{number % 100 if width == 2 and letter in 'yuY' else number:0{width}}"
 

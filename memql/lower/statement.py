@@ -264,6 +264,10 @@ class _Catalog(Struct):
     def property_keys(self) -> frozenset[str]:
         return frozenset(c.key for table in (*self.schema.nodes, *self.schema.relationships) for c in table.columns)
 
+    def connects(self, source: str, type: str, target: str) -> bool:
+        tables = (table for table in self.schema.relationships if table.name == type)
+        return any(source in table.start_labels and target in table.end_labels for table in tables)
+
     def examples(self, label: str, key: str) -> list[Value]:
         return []
 

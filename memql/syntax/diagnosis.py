@@ -7,6 +7,7 @@ SQL or another language.
 
 from __future__ import annotations
 
+import re
 from collections.abc import Collection, Sequence
 from typing import Any, Final
 
@@ -63,6 +64,7 @@ _WORDS: Final = {
 }
 _WORDS_MAX: Final = 9
 
+_SQL_COMMENT: Final = re.compile(r"(?:^|\s)-- +[^\W\d]", re.MULTILINE)
 _FOREIGN: Final = {
     "SELECT": "MemQL reads with MATCH and answers with RETURN: MATCH (n:Person) RETURN n.name.",
     "UPDATE": "MemQL changes what MATCH found with SET: MATCH (n:Person) SET n.age = 30.",
@@ -192,6 +194,8 @@ def _habit(text: str, tokens: Sequence[Token], place: int, expected: set[str]) -
     before = tokens[place - 1] if place else None
     kind, word = token.type, token.value.upper()
     adjacent = before is not None and before.end_pos == token.start_pos
+    if _SQL_COMMENT.search(text, text.rfind("\n", 0, token.start_pos) + 1, token.start_pos + 1):
+        return "A comment begins with //."
     if kind == "BANG" and text.startswith("!=", token.start_pos):
         return "Write <> for not equal."
     if kind == "EQ" and adjacent and before is not None and before.type == "EQ":
@@ -214,6 +218,8 @@ def _habit(text: str, tokens: Sequence[Token], place: int, expected: set[str]) -
         return "An arrow is written --> or -[...]->."
     if kind == "COMMA" and before is not None and _parenthesised_list(tokens, place):
         return "A list stands in square brackets: [1, 2]."
+    if before is not None and before.type in ("THEN", "ELSE") and "MATCH" in expected:
+        return "A branch of WHEN is a query, as in THEN RETURN 1 AS x. CASE ... END chooses between values."
     if kind == "WHEN" and "NEXT" in expected:
         return "WHEN begins a query. After other clauses, write CALL (*) { WHEN ... THEN ... ELSE ... }."
     if kind == "AS" and _is_in_call(tokens, place, "CAST"):

@@ -25,6 +25,7 @@ _FOREIGN_FUNCTIONS: Final = {
     "now": "datetime",
     "nvl": "coalesce",
     "str": "toString",
+    "string_agg": "string.join",
     "strip": "trim",
     "substr": "substring",
     "today": "date",
@@ -75,7 +76,12 @@ def did_you_mean_function(name: str, candidates: Iterable[str]) -> str | None:
     >>> did_you_mean_function("len", ["ln", "size"])
     'Did you mean `size`?'
     """
-    ours = _FOREIGN_FUNCTIONS.get(name.lower())
+    if name.lower() in ("year", "quarter", "month", "week", "day", "hour", "minute", "second"):
+        return f"Write x.{name.lower()}."
+    namespace, _, last = name.lower().rpartition(".")
+    candidates = list(candidates)
+    plain = (known for known in candidates if namespace in ("string", "coll") and known.lower() == last)
+    ours = _FOREIGN_FUNCTIONS.get(name.lower()) or next(plain, None)
     return f"Did you mean `{ours}`?" if ours else did_you_mean(name, candidates)
 
 

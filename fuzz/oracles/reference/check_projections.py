@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any, cast
 
 from msgspec.structs import replace
 
@@ -185,18 +185,17 @@ def _with_names(scope: Scope, known: Known) -> Scope:
 def _named(expression: e.Expression, known: Known) -> e.Expression:
     """Replace each subexpression that equals a projected item by that item's placeholder variable."""
     for i, (item, _) in enumerate(known):
-        if item == expression:
+        if item == expression and repr(item) == repr(expression):  # 1 and true are equal
             return e.Variable(_placeholder(i), span=expression.span)
     if isinstance(expression, (e.SubqueryExpression, e.PatternExpression)):
         return expression
-    changes = {}
-    for name in expression.__struct_fields__:
-        value = getattr(expression, name)
-        if isinstance(value, e.Syntax):
-            changes[name] = _named(value, known)  # pyright: ignore[reportArgumentType]
-        elif isinstance(value, tuple) and value and all(isinstance(v, e.Syntax) for v in value):
-            changes[name] = tuple(_named(v, known) for v in value)
-    return replace(expression, **changes)
+
+    def inside(value: Any) -> Any:
+        if isinstance(value, tuple):
+            return tuple(map(inside, value))
+        return _named(cast("e.Expression", value), known) if isinstance(value, e.Syntax) else value
+
+    return replace(expression, **{name: inside(getattr(expression, name)) for name in expression.__struct_fields__})
 
 
 def _lone_lookups(expression: e.Expression) -> bool:

@@ -70,6 +70,9 @@ class _Catalog:
         records = (*self._graph.nodes.values(), *self._graph.relationships.values())
         return frozenset(key for record in records for key in record.properties)
 
+    def connects(self, source: str, type: str, target: str) -> bool:
+        return True  # only notifications ask, and the reference gives none
+
     def examples(self, label: str, key: str) -> list[Value]:
         return [node.properties.get(key) for node in self._graph.nodes.values() if label in node.labels]
 

@@ -41,6 +41,11 @@ ANSWERS = [
     ("MATCH (p {c: 'x'}) RETURN p.c, count(*) GROUP BY p", [("x", 1), ("x", 1)]),
     ("MATCH (p:None) RETURN 1, count(*) GROUP BY ()", [(1, 0)]),
     ("MATCH (p {n: 'a'}) RETURN p.age / 10 + 1, sum(p.age / 10) GROUP BY p.age / 10", [(7, 6)]),
+    (
+        "MATCH (p {n: 'a'}) RETURN min(COUNT { MATCH (p)-->() WHERE 1 / p.age = 0 RETURN 1 AS v }) GROUP BY size(p.n)",
+        [(1,)],
+    ),
+    ("MATCH (p {n: 'a'}) RETURN [(p)-->(q) | size(p.n) + q.age], count(*) GROUP BY p, size(p.n)", [([26], 1)]),
     ("MATCH (p) WITH p.c AS c, count(*) AS k GROUP BY c WHERE k > 1 RETURN *", [("x", 2)]),
     ("MATCH (p) RETURN p.age ORDER BY p.age DESC NULLS LAST LIMIT 2", [(65,), (25,)]),
     ("MATCH (p) ORDER BY p.age NULLS FIRST LIMIT 2 RETURN p.n", [("c",), ("d",)]),
@@ -54,6 +59,12 @@ REFUSALS = [
     ("MATCH (p) RETURN p.c, p.n, count(*) GROUP BY p.c", "Add `p.n` to GROUP BY"),
     ("MATCH (p) RETURN p.age / 20 AS d, count(*) GROUP BY p.age / 10", "Add `d` to GROUP BY"),
     ("MATCH (p) RETURN count(*) AS k GROUP BY k", "GROUP BY cannot name an aggregate"),
+    ("MATCH (p) RETURN p.c, count(*) GROUP BY 1", "takes no positions"),
+    ("WHEN true THEN 'a' ELSE 'b'", "THEN RETURN"),
+    ("MATCH (p) RETURN p LIMIT 2 OFFSET 1", "SKIP or OFFSET, LIMIT"),
+    ("MATCH (p) RETURN count(*) -- all people", "A comment begins with //"),
+    ("RETURN string.split('a b', ' ')", "Did you mean `split`"),
+    ("RETURN YEAR(date())", "Write x.year"),
     ("RETURN CAST(1 AS STRING)", r"toString\(x\)"),
 ]
 

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import pytest
+
 import memoradb
 from memoradb.core.spans import Position, Span
 from memoradb.memql.notifications import Notification, NotificationKind, Remark
@@ -20,6 +22,26 @@ def test_a_name_that_comes_into_the_graph_is_known_from_then_on() -> None:
         assert sorted(codes(db, text)) == unknown[1:]
         db.execute("MATCH (n:Robot) SET n.serial = 1 CREATE (n)-[:SERVES]->(:Person)")
         assert codes(db, text) == []
+
+
+@pytest.mark.parametrize(
+    ("rest", "advice"),
+    [
+        ("(c:Customer)-[:BY]->(o:Order) RETURN c", "`BY` leads from `Order` to `Customer`, and never back"),
+        ("(o:Order)<-[:BY]-(c:Customer) RETURN c", "Turn the arrow"),
+        ("(o:Order) WHERE o.at >= date('1998-01-01') RETURN o", "Write localdatetime(date('1998-01-01'))"),
+        ("(o:Order) WHERE o.paid = true RETURN o", "INTEGER values in `paid`"),
+        ("(o:Order) WHERE o.paid = null RETURN o", "IS NULL"),
+        ("(o:Order) RETURN o.at, count(*) ORDER BY 2 DESC", "sorts nothing"),
+        ("(o:Order)-[:BY]->(:Customer)<-[:BY]-(:Order) WHERE o.at > localdatetime() RETURN o ORDER BY o.paid", None),
+        ("(:Customer)-[:BY]-(o:Order) RETURN o", None),
+    ],
+)
+def test_a_habit_that_gives_a_plausible_wrong_answer_is_remarked_on(rest, advice) -> None:
+    with memoradb.open(None) as db:
+        db.execute("CREATE (:Order {at: localdatetime('1998-02-01T00:00'), paid: 1})-[:BY]->(:Customer)")
+        said = [n.description for n in db.execute(f"MATCH {rest}").summary.notifications]
+    assert [advice in description for description in said] == [True] if advice else not said
 
 
 def test_a_transaction_sees_its_own_names() -> None:

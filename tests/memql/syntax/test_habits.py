@@ -8,7 +8,7 @@ import memoradb
 @pytest.mark.parametrize(
     ("query", "said"),
     [
-        ("SHOW TABLES", "Unexpected `TABLES`"),
+        ("SHOW TABLES", "no tables"),
         ("MATCH (e) WHERE e.x NOT IN [1] RETURN e", "NOT stands before"),
         ("MATCH (e) WHERE e.x NOT CONTAINS 'a' RETURN e", "NOT stands before"),
         ("RETURN SUBSTR('ab', 1)", "`substring`"),
