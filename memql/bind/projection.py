@@ -174,7 +174,7 @@ class ProjectionBuilder:
             key_variables.append((expression, variable))
             if name:
                 after.add(name, variable)
-        simple = [(key, variable) for key, variable in key_variables if isinstance(key, (e.Variable, e.Property))]
+        simple = [pair for pair in key_variables if isinstance(pair[0], (e.Variable, e.Property))]
         collected = Collected(dict(reversed(simple)))
         keyed = None if projection.group_by is None else _Keyed(scope, key_variables, collected)
         made: list[tuple[str, b.Expr]] = []

@@ -6,7 +6,7 @@ errors are raised along the way.
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from functools import partial
 from itertools import pairwise
 from typing import Final, TypeAlias
@@ -97,7 +97,7 @@ class StatementBuilder:
         return nodes.Union(tuple(inputs), tuple(variable for _, variable in shown), kinds == {True}), shown, end
 
     def _aligned(
-        self, bound: list[tuple[a.Query, LogicalNode, Columns | None]], what: str
+        self, bound: Sequence[tuple[a.Query, LogicalNode, Columns | None]], what: str
     ) -> tuple[list[LogicalNode], Columns]:
         """Project the plans of some queries to the same new variables. Return them, and their common columns."""
         columns = tuple(name for name, _ in bound[0][2] or ())

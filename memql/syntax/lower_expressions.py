@@ -244,7 +244,7 @@ class LowerExpressions:
         name, arguments, span = c[0].value, nodes(c), span_of(c)
         if name.lower() == "property_exists" and len(arguments) == 2 and isinstance(arguments[1], e.Variable):
             return _property_exists(arguments[0], arguments[1].name, span)
-        return e.FunctionCall(_GQL_AGGREGATES.get(name.lower(), name), arguments, distinct, span=span)
+        return e.FunctionCall(_GQL_AGGREGATES.get(name.lower()) or name, arguments, distinct, span=span)
 
     def function_star(self, c: list[Any]) -> e.Expression:
         return e.FunctionCall(c[0].value, (), star=True, span=span_of(c))

@@ -21,7 +21,7 @@ from msgspec import Struct
 from numpy.typing import NDArray
 
 from memoradb.core.batch import Batch
-from memoradb.core.columns import BoolArray, IntArray, node_column, relationship_column
+from memoradb.core.columns import BoolArray, Column, IntArray, node_column, relationship_column
 from memoradb.storage.view import Direction
 
 from ...kernels.compile import compile_predicate
@@ -117,7 +117,7 @@ class Intersect(Operator):
         """Return the positions of the relationships that pass the condition of a leg."""
         assert self._conditions is not None
         leg = self.legs[number]
-        columns = {
+        columns: dict[str, Column] = {
             leg.source: node_column(sources),
             leg.variable: relationship_column(relationships),
             leg.far_end: node_column(ends),
