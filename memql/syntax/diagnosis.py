@@ -120,6 +120,7 @@ def in_words(expected: Collection[str]) -> str:
     if {"MATCH", "RETURN", "UNWIND"} <= rest:
         words.append("a clause")
         rest -= _CLAUSES | _STATEMENTS | _PAGE | {"EXPLAIN", "PROFILE", "VERBOSE", "ASOF", "SEARCH"}
+        rest -= {"GROUP", "NULLSFIRST", "NULLSLAST", "WHEN", "LBRACE"}
     if len(rest & _PATH) > 2:
         rest -= _PATH
     words += sorted({_WORDS.get(kind, kind) for kind in rest}, key=_order)
