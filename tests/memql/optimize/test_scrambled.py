@@ -51,9 +51,10 @@ def test_plans_made_with_scrambled_statistics_give_the_same_rows(seeds, monkeypa
             continue
         options = Options(batch_rows=batch_rows(bench, prepared, number))
         for seed in (number, -number - 1):
-            scramble(seed, monkeypatch.setattr)
-            bench.database.query_engine.forget_plans()
-            found = bench.engine(prepared.query, options)
+            with monkeypatch.context() as patch:  # otherwise each seed would wrap the one before
+                scramble(seed, patch.setattr)
+                bench.database.query_engine.forget_plans()
+                found = bench.engine(prepared.query, options)
             assert comparison.judge(found) is not Verdict.WRONG, (
                 f"seed {seed}\n{bench.graph}\n\n{prepared.query.text}\n{prepared.query.parameters}\n"
                 f"expected: {comparison.expected.text()}\nfound: {found.text()}"
