@@ -151,7 +151,6 @@ class _BlockReader:
                 error = "the row is not UTF-8; --encoding names another encoding"
             if error is None and len(record.fields) != width:
                 error = f"{len(record.fields)} fields where the header has {width}"
-                error += "; does a value with the delimiter lack its quotes?" if len(record.fields) > width else ""
             if error is not None and self._is_reread:
                 continue  # reported with the nodes
             if "\n" in record.text:
