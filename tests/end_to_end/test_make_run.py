@@ -52,6 +52,10 @@ def paste_examples(checkout: Path, ports: Ports) -> None:
     assert [block.language for block in of_sample] == ["bash", "bash", "python"]
     for block in (*read_page(checkout / "README.md").examples, *of_sample):
         text = block.text.replace("8080", str(ports.http)).replace("7688", str(ports.wire))
+        if block.language == "memql":
+            with memoradb.connect(ports.wire_url) as client:
+                assert client.execute(text).rows
+            continue
         if block.language == "python":
             text = f"python -qi <<'END'\n{text}\n\nEND"
         printed = paste(f"set -e; . .venv/bin/activate\n{text}", checkout)
