@@ -4,14 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping
 from itertools import islice
-from typing import Any, Final, TypeAlias
+from typing import Any, Final
 
 from memoradb.storage.view import GraphView, Statistics
 
 from ..syntax.print_expressions import print_map_key, print_name, print_property_key
-
-Properties: TypeAlias = Iterable[tuple[str, Mapping[str, Any]]]
-"""Labels or types, each with a row that has ``propertyName`` and ``propertyTypes``."""
 
 ENDS_MAX: Final = 12
 """Maximum label pairs listed per relationship type."""
@@ -20,34 +17,29 @@ NAME_MAX: Final = 300
 """Characters shown of a name, so that one name cannot crowd out the rest."""
 
 
-def schema_lines(view: GraphView, nodes: Properties, relationships: Properties) -> Iterator[str]:
-    """Describe labels, relationship types and indexes, given the properties of each label and type."""
+def schema_lines(view: GraphView, node_types: Iterable[Mapping[str, Any]]) -> Iterator[str]:
+    """Describe labels, relationship types and indexes, given the rows of ``db.schema.nodeTypeProperties``."""
     yield "# Nodes"
-    properties, of_types = _listed(nodes), _listed(relationships)
+    properties: dict[str, list[str]] = {}
+    for row in node_types:
+        if (name := row["propertyName"]) is not None:
+            shown = f"{_shown(print_property_key(name))}: {'|'.join(row['propertyTypes'])}"
+            properties.setdefault(row["nodeLabels"][0], []).append(shown)
     labels = {label: _shown(print_map_key(label)) for label in view.labels()}
     for label, shown in labels.items():
         count = view.statistics.nodes_with_label(label)
-        yield f"(:{shown}) {count} nodes {{{properties.get(label, '')}}}"
+        yield f"(:{shown}) {count} nodes {{{', '.join(properties.get(label, []))}}}"
     yield "\n# Relationships"
     for type in view.relationship_types():
         shown = _shown(print_map_key(type))
         pairs = islice(label_pairs(view.statistics, type, list(labels)), ENDS_MAX)
         ends = (f"(:{labels[source]})-[:{shown}]->(:{labels[target]})" for source, target in pairs)
-        own = f" {{{of_types[type]}}}" if type in of_types else ""
-        yield f"[:{shown}] {view.statistics.relationships(type)}{own}: {', '.join(ends)}"
+        yield f"[:{shown}] {view.statistics.relationships(type)}: {', '.join(ends)}"
     yield "\n# Indexes"
     for index in view.indexes():
         of = "|".join(_shown(print_map_key(label)) for label in index.labels)
         keys = ", ".join(_shown(print_property_key(key)) for key in index.keys)
         yield f"{index.kind.value} {_shown(print_name(index.name))} on {of} ({keys})"
-
-
-def _listed(properties: Properties) -> dict[str, str]:
-    found: dict[str, list[str]] = {}
-    for owner, row in properties:
-        if (name := row["propertyName"]) is not None:
-            found.setdefault(owner, []).append(f"{_shown(print_property_key(name))}: {'|'.join(row['propertyTypes'])}")
-    return {owner: ", ".join(shown) for owner, shown in found.items()}
 
 
 def _shown(name: str) -> str:

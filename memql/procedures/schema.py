@@ -48,13 +48,7 @@ def _outline(context: Context) -> Rows:
     """Describe the labels, relationship types and indexes in lines of text."""
     from .outline import schema_lines
 
-    nodes = ((row["nodeLabels"][0], row) for row in _by_label(context))
-    relationships = (
-        (type, row)
-        for type in context.view.relationship_types()
-        for row in _properties(context, Element.RELATIONSHIP, context.view.relationships([type]), type_name)
-    )
-    return ({"line": line} for line in schema_lines(context.view, nodes, relationships))
+    return ({"line": line} for line in schema_lines(context.view, _by_label(context)))
 
 
 @procedure(

@@ -203,9 +203,7 @@ class Extensions:
                 rows /= self._estimates.nodes_with(target)
         elif step.into:
             rows = state.rows * kept / self._estimates.nodes_with(target) * self._estimates.target_weight(state, step)
-            # From a node with few relationships, such as its one city, the operator lists them and compares.
-            listing = self._costs.expand_source_ns + mean * self._costs.expand_row_ns
-            work = state.rows * min(self._costs.into_row_ns, listing)
+            work = state.rows * self._costs.into_row_ns
             work += 0.0 if self._pattern.catalog.enabled("expand_into") else UNWANTED_NS
         else:
             rows = state.rows * kept

@@ -288,7 +288,7 @@ def check(data: str, as_json: bool, target: str | None) -> None:
     else:
         click.echo(printable(report.text()))
         if target is not None:
-            click.echo(printable(f"To use the copy, move {data} aside, and move {target} to its place."))
+            click.echo(printable(f"To use the copy, move {data} aside, and move {target} to its place."), err=True)
     sys.exit(0 if report.ok else 1)
 
 
