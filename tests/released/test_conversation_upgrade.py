@@ -158,14 +158,14 @@ def test_a_group_with_a_machine_of_the_release_converges(store, tmp_path, monkey
             assert marks(third) == marks(new)
 
 
-def test_what_a_client_of_the_release_captures_is_upgraded_by_its_next_turn_or_the_next_opening(tmp_path):
+def test_what_a_client_of_the_release_captures_is_upgraded_at_once(tmp_path):
     capturing = """[__import__("memoradb.exchange.capturing").exchange.capturing.Capture(db, "s", is_here=False).store(
         memoradb.exchange.transcripts.turns((0, {{"type": role, "uuid": text, "message": {{"content": text}}}})
         for role, text in zip(("user", "assistant"), {})))]""".replace("\n", "")
     with memoradb.open(tmp_path / "old") as holder, release_process(LAST_RELEASE, tmp_path) as old:
         old(capturing.format([QUESTION, PLAN]))
         old(capturing.format([REFUSAL, "Changed."]))
-        assert [message for _, message, *_ in marks(holder)] == ["prompt", "reply", None, None]
+        assert [message for _, message, *_ in marks(holder)] == ["prompt", "reply"] * 2
         assert holder.memory.recall(QUESTION)[0].reply.content == REFUSAL
     with memoradb.open(tmp_path / "old") as db:
         assert marks(db)[2:] == [("coding", "prompt", None, []), ("coding", "reply", None, [REFUSAL])]
