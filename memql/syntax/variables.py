@@ -6,6 +6,7 @@ one has failed, so the keyword wins wherever both are possible, as in ``RETURN n
 
 from __future__ import annotations
 
+from collections import Counter
 from typing import TYPE_CHECKING, Final
 
 from memoradb.core.pieces import checked
@@ -41,13 +42,16 @@ _KEYWORDS_AFTER: Final = {
 def tag_variables(row: Retagger) -> None:
     """Tag the reserved words in the position of a variable as identifiers."""
     seen: set[str] = set()
+    open_cases = Counter[int]()
     for i, token in enumerate(checked(row.tokens)):
-        if token.type in _WORDS:
+        begins_branch = row.type(i - 1) in ("THEN", "ELSE") and open_cases[row.parent[i]] <= 0  # with a clause
+        if token.type in _WORDS and not begins_branch:
             if row.type(i - 1) == "AS" or _is_variable(row, i, seen):
                 row.types[i] = "IDENT"
                 seen.add(token.value)
         if token.type in RESERVED and row.is_key_or_label(i):
             row.types[i] = "IDENT"
+        open_cases[row.parent[i]] += (row.types[i] == "CASE") - (row.types[i] == "END")
 
 
 def _is_variable(row: Retagger, i: int, seen: set[str]) -> bool:
@@ -60,6 +64,8 @@ def _is_variable(row: Retagger, i: int, seen: set[str]) -> bool:
     if kind == "IS" and row.word(i + 1) in _TESTS:  # WHEN IS TYPED INTEGER
         return False
     if after in ("DOT", "EQ") and (kind != "END" or before in ("MATCH", "CREATE", "MERGE", "LBRACE")):
+        return True
+    if after == "EQ" and row.word(i - 1) == "LET":
         return True
     if before == "LBRACE":
         return after in ("COMMA", "RBRACE")

@@ -14,6 +14,7 @@ ANSWERS = [
     ("WHEN false THEN RETURN 1 AS x WHEN true THEN RETURN 2 AS x WHEN true THEN RETURN 3 AS x", [(2,)]),
     ("WHEN null THEN RETURN 1 AS x ELSE RETURN 2 AS x", [(2,)]),
     ("WHEN false THEN RETURN 1 AS x", []),
+    ("WHEN true THEN WITH 1 AS end, 2 AS set RETURN CASE WHEN true THEN set ELSE end END AS x", [(2,)]),
     ("WHEN true THEN RETURN 1 AS x ELSE RETURN 1 / 0 AS x", [(1,)]),
     ("WHEN true THEN RETURN 1 AS x, 2 AS y ELSE RETURN 3 AS y, 4 AS x", [(1, 2)]),
     ("WHEN CASE WHEN false THEN false ELSE true END THEN RETURN CASE WHEN true THEN 1 END AS x", [(1,)]),
