@@ -38,6 +38,12 @@ REFERENCE: Final = f"{SMALL:,} memories"
 PROBES: Final = 5
 """The prompts, and the captured turns, of one round."""
 COMMAND: Final = (sys.executable, "-m", "memoradb")
+_WATCH: Final = """\
+import resource, subprocess, sys
+subprocess.run(sys.argv[1:], stdout=subprocess.DEVNULL, check=True)
+used = resource.getrusage(resource.RUSAGE_CHILDREN)
+print(used.ru_utime + used.ru_stime, used.ru_maxrss)"""
+"""Runs a command from a small process, since a child's peak memory starts at its parent's."""
 
 
 def processor_ms(job: Callable[..., object], *arguments: object) -> float:
@@ -108,12 +114,10 @@ def chores_of(store: Path) -> dict[tuple[str, str], float]:
             "memory erase": ["--text", "zebrafinch", "--yes", "--wait", "600"],
             "sync init": [str(copy.with_name("target"))],
         }.items():
-            child = subprocess.Popen([*COMMAND, *name.split(), *words, "--data", copy], stdout=subprocess.DEVNULL)
-            _, status, used = os.wait4(child.pid, 0)
-            child.returncode = os.waitstatus_to_exitcode(status)
-            assert child.returncode == 0, f"{name} failed"
-            found[f"`{name}`", "s"] = used.ru_utime + used.ru_stime
-            found[f"`{name}`, peak memory", "MB"] = used.ru_maxrss / (1e6 if sys.platform == "darwin" else 1e3)
+            watched = [sys.executable, "-c", _WATCH, *COMMAND, *name.split(), *words, "--data", copy]
+            seconds, peak = map(float, subprocess.check_output(watched).split())
+            found[f"`{name}`", "s"] = seconds
+            found[f"`{name}`, peak memory", "MB"] = peak / (1e6 if sys.platform == "darwin" else 1e3)
     return found
 
 
