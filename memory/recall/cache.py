@@ -9,6 +9,7 @@ import numpy as np
 from msgspec import Struct
 from numpy.typing import NDArray
 
+from memoradb.core.arrays import distinct
 from memoradb.core.columns import IntArray
 from memoradb.storage.store.snapshot import Snapshot
 from memoradb.storage.view import GraphView
@@ -48,3 +49,25 @@ class Cache(Struct):
             return values
         self._last = (stamp, inputs), slots.copy(), values  # views of stored data would keep its files mapped
         return values
+
+    def gather(self, view: GraphView, slots: IntArray, compute: Callable[[IntArray], NDArray[Any]]) -> NDArray[Any]:
+        """Return ``compute(slots)`` for callers that each ask for other nodes. Only unknown ones are computed.
+
+        A cache serves either this method or ``get``.
+        """
+        stamp, last = stamp_of(view, self.keys), self._last
+        if stamp is None or not len(slots):
+            return compute(slots)
+        if last is None or last[0] != stamp:
+            known = distinct(slots).copy()
+            values = compute(known).copy()
+        else:
+            _, known, values = last
+            places = known.searchsorted(slots)
+            unknown = distinct(slots.compress(known.take(places, mode="clip") != slots))
+            if not len(unknown):
+                return values.take(places, axis=0)
+            gaps = known.searchsorted(unknown)
+            known, values = np.insert(known, gaps, unknown), np.insert(values, gaps, compute(unknown), axis=0)
+        self._last = stamp, known, values
+        return values.take(known.searchsorted(slots), axis=0)

@@ -274,7 +274,7 @@ class Ranking:
         self._today = call.now.days
         self.rows: dict[int, int] = {}
         """The index row of each hit's passage, by slot."""
-        self._corpus, self._calendar = corpus, Calendar(corpus, call.now)
+        self._corpus, self._calendar = corpus, Calendar(corpus, call.now, searched and searched.mask)
         asked = understand(question, corpus, self._calendar)
         asked = self.asked = narrow(asked) if narrow else asked
         self._assistants = corpus.groups(lambda speaker, role: role_of(speaker, role) == "assistant")

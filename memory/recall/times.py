@@ -48,12 +48,11 @@ _Periods: TypeAlias = tuple[IntArray, IntArray, IntArray]
 class Calendar:
     """The days on which the passages of a space were said, and that they refer to. Read only for a dated question.
 
-    With the ascending ``rows``, only what these refer to is read.
+    With a ``mask`` over the rows of the index, only what those passages refer to is read.
     """
 
-    def __init__(self, corpus: Corpus, now: DateTime, rows: IntArray | None = None) -> None:
-        self._corpus, self._zone, self._rows = corpus, zone_of(corpus.view), rows
-        self._scope = "of all" if rows is None else "of some"
+    def __init__(self, corpus: Corpus, now: DateTime, mask: BoolArray | None = None) -> None:
+        self._corpus, self._zone, self._mask = corpus, zone_of(corpus.view), mask
         self.today = local(now, self._zone).days
         self.coming: Days = (self.today, self.today + _COMING_DAYS)
         """The range that "coming up" stands for. Only what a memory refers to can be in it."""
@@ -130,9 +129,9 @@ class Calendar:
         corpus = self._corpus
         if "refers_to" not in corpus.view.property_keys():
             return _periods([], [])
-        cached = corpus.caches.setdefault(f"referred {self._scope}", Cache(("refers_to",)))
-        rows = corpus.index.rows() if self._rows is None else self._rows
-        table = cached.get(corpus.view, corpus.version.slots.take(rows), self._read_referred)
+        cached = corpus.caches.setdefault("referred", Cache(("refers_to",)))
+        rows = corpus.index.rows(self._mask)
+        table = cached.gather(corpus.view, corpus.version.slots.take(rows), self._read_referred)
         named = (~np.isnan(table[:, 0, 0])).nonzero()[0]  # few have a first period
         rows, table = rows.take(named), table.take(named, axis=0)
         places, numbers = (~np.isnan(table[:, :, 0])).nonzero()
@@ -151,10 +150,10 @@ class Calendar:
 
         index, signs = corpus.index, list(dict.fromkeys(corpus.reader.settings.analyze(SIGNS)))
         rows = distinct(index.containing(index.bounds(index.tokens(signs)))[1].astype(np.int64))
-        if self._rows is not None:
-            rows = rows.compress(among(rows, self._rows))
-        cached = corpus.caches.setdefault(f"recurring {self._scope}", Cache(("content",)))
-        table = cached.get(corpus.view, corpus.version.slots.take(rows), read)
+        if self._mask is not None:
+            rows = rows.compress(self._mask.take(rows))
+        cached = corpus.caches.setdefault("recurring", Cache(("content",)))
+        table = cached.gather(corpus.view, corpus.version.slots.take(rows), read)
         found: dict[Weekly | Yearly, list[int]] = {}
         for place in checked(table.nonzero()[0].tolist()):
             for recurrence in table[place]:

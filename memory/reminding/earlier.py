@@ -58,9 +58,10 @@ class EarlierThreads:
         """Yield where the work in the project stopped, on any branch."""
         return _briefly(self.finder.latest(self._branches().astype(np.bool_)))
 
-    def within(self, calendar: Calendar, dates: Sequence[Days]) -> Iterator[list[Line]]:
+    def within(self, dates: Sequence[Days]) -> Iterator[list[Line]]:
         """Yield the threads of some dates, newest first."""
         turns = self.finder.turns
+        calendar = Calendar(self._corpus, self._call.now, turns.of_row >= 0)
         is_dated = np.isin(np.arange(turns.count), turns.of_row.take(calendar.within(dates)))
         return (thread.ending() for thread in self.finder.latest(is_dated))
 

@@ -8,7 +8,6 @@ from typing import Final
 
 from ..call import Call
 from ..recall.corpus import Corpus
-from ..recall.times import Calendar
 from ..schema import CLEAR_FIT
 from ..search.budget import LINE_BYTES_MAX
 from ..search.sections import Budget, Sections, line_bytes
@@ -119,7 +118,7 @@ def add_reminders(
         for reason, lines in zip((_COMMIT, _COMMIT_PERHAPS), commits, strict=True):
             offer.add_each(reason, ([masked(line)] for line in lines), COMMITS_MAX, TEXT_BYTES_MAX)
     if stored.dates:
-        of_dates = earlier.within(Calendar(corpus, call.now), stored.dates)
+        of_dates = earlier.within(stored.dates)
         offer.add_each(_THREAD_OF_DAY, of_dates, LINES_MAX, TEXT_BYTES_MAX)
     elif _WHERE_STOPPED.search(texts[0]):
         offer.add_each(STOPPED, earlier.latest(), LINES_MAX, TEXT_BYTES_MAX)

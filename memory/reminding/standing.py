@@ -90,7 +90,9 @@ class Standing:
         self._rows = rows = rows.compress(~have_lapsed(corpus, call, rows))
         self._slots = corpus.version.slots.take(rows).astype(np.int64)
         self._nodes = corpus.view.ids(Element.NODE, self._slots)
-        self._calendar = Calendar(corpus, call.now, rows)
+        is_standing = np.zeros(corpus.version.count, np.bool_)
+        is_standing[rows] = True
+        self._calendar = Calendar(corpus, call.now, is_standing)
         self._days = np.nan_to_num(self._calendar.days().take(rows))
         self._importance = levels(corpus.property(rows, "importance"))
         self._is_important = self._importance > MEDIUM

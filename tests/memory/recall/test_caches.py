@@ -1,10 +1,13 @@
 """What recall keeps between statements is bounded, or counted towards the memory limit."""
 
+import random
 from types import SimpleNamespace
 from typing import Any
 
+import numpy as np
+
 from memoradb.memory.layer import MemoryLayer
-from memoradb.memory.recall.cache import Arrays
+from memoradb.memory.recall.cache import Arrays, Cache
 from memoradb.memory.schema import TEXT_INDEX
 from tests.memory.recall.stores import Memory, recall, stored
 
@@ -24,3 +27,23 @@ def test_selected_rows_are_counted():
         before = reader._cached.memory_bytes
         rows = reader.corpus().rows_with("part", (0,))
         assert reader._cached.memory_bytes >= before + rows.nbytes > before
+
+
+def test_callers_that_ask_for_other_nodes_compute_each_once_until_it_changes():
+    chance, cache, computed = random.Random(0), Cache(("content",)), []
+
+    def pairs(slots):
+        return np.column_stack((slots, -slots))
+
+    def compute(slots):
+        computed.extend(slots.tolist())
+        return pairs(slots)
+
+    with stored([Memory(id, "dog") for id in range(100)]) as db:
+        for content in ("cat", "bird"):
+            db.execute("MATCH (m:Memory) SET m.content = $content", {"content": content})
+            computed.clear()
+            asked = [np.array(chance.choices(range(100), k=chance.randrange(20)), np.int64) for _ in range(30)]
+            for slots in asked:
+                assert np.array_equal(cache.gather(db.storage.snapshot(), slots, compute), pairs(slots))
+            assert sorted(computed) == np.unique(np.concatenate(asked)).tolist()
