@@ -277,5 +277,5 @@ def _column(reader: Reader) -> Column:
     if form == _COLUMN_TEMPORAL:
         return _decode_temporals(reader)
     if form == _COLUMN_LIST:
-        return with_packed([reader.packed_value() for _ in range(reader.count(1))])
+        return with_packed(reader.packed_values(reader.count(1)))
     raise CorruptionError(f"Unknown column form {form} in encoded data.")

@@ -221,6 +221,17 @@ class Reader:
         self.position += len(found)
         return found
 
+    def packed_values(self, count: int) -> list[Value]:
+        """Read ``count`` times as ``packed_value`` does. Nulls cost no call, since few nodes have most properties."""
+        values: list[Value] = [None] * count
+        data, end = self._data, len(self._data)
+        for place in range(count):
+            if self.position < end and data[self.position] == _NULL:
+                self.position += 1
+            else:
+                values[place] = self.packed_value()
+        return values
+
     def _ns(self) -> int:
         ns = self.varint()
         if ns >= DAY_NS:
