@@ -48,7 +48,7 @@ _Periods: TypeAlias = tuple[IntArray, IntArray, IntArray]
 class Calendar:
     """The days on which the passages of a space were said, and that they refer to. Read only for a dated question.
 
-    With a ``mask`` over the rows of the index, only what those passages refer to is read.
+    With a ``mask`` over the rows of the index, a search by date reads only what those passages refer to.
     """
 
     def __init__(self, corpus: Corpus, now: DateTime, mask: BoolArray | None = None) -> None:
@@ -57,7 +57,6 @@ class Calendar:
         self.coming: Days = (self.today, self.today + _COMING_DAYS)
         """The range that "coming up" stands for. Only what a memory refers to can be in it."""
         self._days: FloatArray | None = None
-        self._referred: dict[tuple[Days, ...], tuple[IntArray, FloatArray]] = {}
 
     def days(self) -> FloatArray:
         """Return days since 1970 by row; NaN for rows without a time or outside the space."""
@@ -78,100 +77,23 @@ class Calendar:
             days[some] = _local_days(self._corpus.view.property(Element.NODE, slots[some], "at"), self._zone)
         return days
 
-    def _read_referred(self, slots: IntArray) -> NDArray[np.float32]:
-        """Return the first and last days of ``refers_to``, with shape (slots, ``REFERRED_MAX``, 2); NaN for none."""
-        table = np.full((len(slots), REFERRED_MAX, 2), np.nan, np.float32)
-        for place, periods in enumerate(paced(self._corpus.view.property(Element.NODE, slots, "refers_to").values())):
-            if type(periods) is list:
-                with suppress(ValueError, TypeError):  # plain MemQL may have written anything
-                    for number, period in enumerate(periods[:REFERRED_MAX]):
-                        table[place, number] = day_of(period[:10]), day_of(period[-10:])
-        return table
+    @cached_property
+    def _references(self) -> _References:
+        return _References(self, self._corpus, self._corpus.index.rows(self._mask))
 
     def name_days(self, rows: IntArray) -> BoolArray:
         """Return a mask of the passages whose memory refers to some days."""
-        return among(rows, self._named[0])
+        return among(rows, _References(self, self._corpus, distinct(rows)).named[0])
 
     def falling_on(self, days: Days, *, with_weekly: bool = True) -> list[tuple[int, int]]:
         """Return the node id and the first day of each memory that refers to these days or recurs then, by day."""
-        rows, starts, shares = self._occurrences(days, with_weekly)
+        rows, starts, shares = self._references.occurrences(days, with_weekly)
         is_within = shares >= WITHIN
         nodes = self._corpus.view.ids(Element.NODE, self._corpus.version.slots.take(rows[is_within])).tolist()
         first_days: dict[int, int] = {}
         for day, node in sorted(zip(starts[is_within].tolist(), nodes, strict=True)):
             first_days.setdefault(node, day)
         return list(first_days.items())
-
-    def _referring(self, dates: Sequence[Days]) -> tuple[IntArray, FloatArray]:
-        """Return the ascending rows that refer to one of the dates or recur then, and how well."""
-        if (key := tuple(dates)) not in self._referred:
-            found = [self._occurrences(days) for days in checked(dates)]
-            rows, _, shares = map(np.concatenate, zip(*found, strict=True))
-            ascending = distinct(rows)
-            best = np.zeros(len(ascending))
-            np.maximum.at(best, ascending.searchsorted(rows), shares)
-            self._referred[key] = ascending, best
-        return self._referred[key]
-
-    def _occurrences(self, days: Days, with_weekly: bool = True) -> tuple[IntArray, IntArray, FloatArray]:
-        """Return the row, first day and closeness of each period that overlaps a range. Earlier ones are just ahead."""
-        first, last = days
-        rows, starts, ends = map(np.concatenate, zip(self._named, self._recurring_in(days, with_weekly), strict=True))
-        overlaps = (starts <= last) & ((starts if days == self.coming else ends) >= first)
-        rows, starts, ends = rows[overlaps], starts[overlaps], ends[overlaps]
-        # "Next year" says little about tomorrow.
-        shares = np.where(ends - starts <= max(6, last - first), 1 - 1e-4 * np.maximum(0, starts - first), 0.5)
-        return rows, np.maximum(starts, first), shares
-
-    @cached_property
-    def _named(self) -> _Periods:
-        """The periods in ``refers_to``, by ascending row."""
-        corpus = self._corpus
-        if "refers_to" not in corpus.view.property_keys():
-            return _periods([], [])
-        cached = corpus.caches.setdefault("referred", Cache(("refers_to",)))
-        rows = corpus.index.rows(self._mask)
-        table = cached.gather(corpus.view, corpus.version.slots.take(rows), self._read_referred)
-        named = (~np.isnan(table[:, 0, 0])).nonzero()[0]  # few have a first period
-        rows, table = rows.take(named), table.take(named, axis=0)
-        places, numbers = (~np.isnan(table[:, :, 0])).nonzero()
-        starts, ends = table[places, numbers].astype(np.int64).T
-        return rows.take(places).astype(np.int64), starts, ends
-
-    @cached_property
-    def _recurring(self) -> dict[Weekly | Yearly, list[int]]:
-        """The rows that recur, by their day. They are read from the texts, so memories of any release have them."""
-        corpus = self._corpus
-
-        def read(slots: IntArray) -> NDArray[np.object_]:
-            texts = paced(corpus.view.property(Element.NODE, slots, "content").values())
-            each = (recurrences(text) if type(text) is str else () for text in texts)
-            return np.fromiter(each, np.object_, len(slots))
-
-        index, signs = corpus.index, list(dict.fromkeys(corpus.reader.settings.analyze(SIGNS)))
-        rows = distinct(index.containing(index.bounds(index.tokens(signs)))[1].astype(np.int64))
-        if self._mask is not None:
-            rows = rows.compress(self._mask.take(rows))
-        cached = corpus.caches.setdefault("recurring", Cache(("content",)))
-        table = cached.gather(corpus.view, corpus.version.slots.take(rows), read)
-        found: dict[Weekly | Yearly, list[int]] = {}
-        for place in checked(table.nonzero()[0].tolist()):
-            for recurrence in table[place]:
-                found.setdefault(recurrence, []).append(rows.item(place))
-        return found
-
-    def _recurring_in(self, days: Days, with_weekly: bool) -> _Periods:
-        """Return the first day in a range on which each row recurs. Nothing recurs before it was said."""
-        first, last = days
-        takes_weekly = with_weekly and (last - first < _WEEKLY_DAYS_MAX or days == self.coming)
-        found_rows, found_days = list[int](), list[int]()
-        for recurrence, rows in self._recurring.items():
-            if (takes_weekly or not isinstance(recurrence, Weekly)) and first <= recurrence.next_from(first) <= last:
-                for row, start in zip(checked(rows), np.fmax(self.days().take(rows), first).tolist(), strict=True):
-                    if start <= last:
-                        found_rows.append(row)
-                        found_days.append(recurrence.next_from(int(start)))
-        return _periods(found_rows, found_days)
 
     def years(self) -> range:
         """Return the years that the memories span, going back at most ``_YEARS_MAX`` from the newest."""
@@ -195,7 +117,7 @@ class Calendar:
         found = np.zeros(len(days), np.bool_)
         for first, last in checked(self._begun(dates)):
             found |= (days >= first - before) & (days <= last + after)
-        rows, shares = self._referring(dates)
+        rows, shares = self._references.referring(dates)
         found[rows[shares >= WITHIN]] = True
         return found.nonzero()[0]
 
@@ -218,11 +140,100 @@ class Calendar:
         for first, last in checked(self._begun(dates)):
             nearest = np.fmax(nearest, np.minimum(0, np.minimum((last - days) / 7, (days - first) / 3)))
         said = np.exp(nearest).repeat(np.concatenate((starts[1:], [len(rows)])) - starts)
-        referring, shares = self._referring(dates)
+        referring, shares = _References(self, self._corpus, distinct(rows)).referring(dates)
         if not len(referring):
             return said
         places = np.minimum(referring.searchsorted(rows), len(referring) - 1)
         return np.maximum(_ONLY_SAID * said, shares.take(places) * (referring.take(places) == rows))
+
+
+class _References:
+    """The days that some ascending rows refer to or recur on. Reading them costs far more than the day of each row."""
+
+    def __init__(self, calendar: Calendar, corpus: Corpus, rows: IntArray) -> None:
+        self._calendar, self._corpus, self._rows = calendar, corpus, rows
+        self._referred: dict[tuple[Days, ...], tuple[IntArray, FloatArray]] = {}
+
+    def referring(self, dates: Sequence[Days]) -> tuple[IntArray, FloatArray]:
+        """Return the ascending rows that refer to one of the dates or recur then, and how well."""
+        if (key := tuple(dates)) not in self._referred:
+            found = [self.occurrences(days) for days in checked(dates)]
+            rows, _, shares = map(np.concatenate, zip(*found, strict=True))
+            ascending = distinct(rows)
+            best = np.zeros(len(ascending))
+            np.maximum.at(best, ascending.searchsorted(rows), shares)
+            self._referred[key] = ascending, best
+        return self._referred[key]
+
+    def occurrences(self, days: Days, with_weekly: bool = True) -> tuple[IntArray, IntArray, FloatArray]:
+        """Return the row, first day and closeness of each period that overlaps a range. Earlier ones are just ahead."""
+        first, last = days
+        rows, starts, ends = map(np.concatenate, zip(self.named, self._recurring_in(days, with_weekly), strict=True))
+        overlaps = (starts <= last) & ((starts if days == self._calendar.coming else ends) >= first)
+        rows, starts, ends = rows[overlaps], starts[overlaps], ends[overlaps]
+        # "Next year" says little about tomorrow.
+        shares = np.where(ends - starts <= max(6, last - first), 1 - 1e-4 * np.maximum(0, starts - first), 0.5)
+        return rows, np.maximum(starts, first), shares
+
+    @cached_property
+    def named(self) -> _Periods:
+        """The periods in ``refers_to``, by ascending row."""
+        corpus, rows = self._corpus, self._rows
+        if "refers_to" not in corpus.view.property_keys():
+            return _periods([], [])
+        cached = corpus.caches.setdefault("referred", Cache(("refers_to",)))
+        table = cached.gather(corpus.view, corpus.version.slots.take(rows), self._read_referred)
+        named = (~np.isnan(table[:, 0, 0])).nonzero()[0]  # few have a first period
+        rows, table = rows.take(named), table.take(named, axis=0)
+        places, numbers = (~np.isnan(table[:, :, 0])).nonzero()
+        starts, ends = table[places, numbers].astype(np.int64).T
+        return rows.take(places).astype(np.int64), starts, ends
+
+    @cached_property
+    def _recurring(self) -> dict[Weekly | Yearly, list[int]]:
+        """The rows that recur, by their day. They are read from the texts, so memories of any release have them."""
+        corpus = self._corpus
+
+        def read(slots: IntArray) -> NDArray[np.object_]:
+            texts = paced(corpus.view.property(Element.NODE, slots, "content").values())
+            each = (recurrences(text) if type(text) is str else () for text in texts)
+            return np.fromiter(each, np.object_, len(slots))
+
+        index, signs = corpus.index, list(dict.fromkeys(corpus.reader.settings.analyze(SIGNS)))
+        rows = distinct(index.containing(index.bounds(index.tokens(signs)))[1].astype(np.int64))
+        rows = rows.compress(among(rows, self._rows))
+        cached = corpus.caches.setdefault("recurring", Cache(("content",)))
+        table = cached.gather(corpus.view, corpus.version.slots.take(rows), read)
+        found: dict[Weekly | Yearly, list[int]] = {}
+        for place in checked(table.nonzero()[0].tolist()):
+            for recurrence in table[place]:
+                found.setdefault(recurrence, []).append(rows.item(place))
+        return found
+
+    def _recurring_in(self, days: Days, with_weekly: bool) -> _Periods:
+        """Return the first day in a range on which each row recurs. Nothing recurs before it was said."""
+        first, last = days
+        takes_weekly = with_weekly and (last - first < _WEEKLY_DAYS_MAX or days == self._calendar.coming)
+        found_rows, found_days = list[int](), list[int]()
+        for recurrence, rows in self._recurring.items():
+            if (takes_weekly or not isinstance(recurrence, Weekly)) and first <= recurrence.next_from(first) <= last:
+                for row, start in zip(
+                    checked(rows), np.fmax(self._calendar.days().take(rows), first).tolist(), strict=True
+                ):
+                    if start <= last:
+                        found_rows.append(row)
+                        found_days.append(recurrence.next_from(int(start)))
+        return _periods(found_rows, found_days)
+
+    def _read_referred(self, slots: IntArray) -> NDArray[np.float32]:
+        """Return the first and last days of ``refers_to``, with shape (slots, ``REFERRED_MAX``, 2); NaN for none."""
+        table = np.full((len(slots), REFERRED_MAX, 2), np.nan, np.float32)
+        for place, periods in enumerate(paced(self._corpus.view.property(Element.NODE, slots, "refers_to").values())):
+            if type(periods) is list:
+                with suppress(ValueError, TypeError):  # plain MemQL may have written anything
+                    for number, period in enumerate(periods[:REFERRED_MAX]):
+                        table[place, number] = day_of(period[:10]), day_of(period[-10:])
+        return table
 
 
 def _periods(rows: list[int], days: list[int]) -> _Periods:
