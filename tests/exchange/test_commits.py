@@ -142,6 +142,17 @@ def test_a_bare_or_shallow_clone_is_read(db, repository, tmp_path, options):
     assert ("changed" in found.metadata) == (options == ["--bare"])
 
 
+def test_a_merge_at_which_a_shallow_clone_ends_is_left_out(db, repository, tmp_path):
+    repository.run("checkout", "-q", "-b", "uploads")
+    repository.commit(RETRIES)
+    repository.run("checkout", "-q", "main")
+    repository.run("merge", "-q", "--no-ff", "-m", "Merge pull request #7\n\nRetry uploads", "uploads")
+    repository.commit(ROUNDING)
+    repository.run("clone", "-q", "--depth=2", repository.path.as_uri(), clone := tmp_path / "clone")
+    import_source(db, commits.history_of(clone))
+    assert current(db) == [ROUNDING]
+
+
 def test_only_the_newest_commits_are_read_and_older_ones_stay(db, repository, monkeypatch):
     monkeypatch.setattr(commits, "_LOG", (*commits._LOG, "--max-count=1"))
     for message in (f"Older {RETRIES}", RETRIES):

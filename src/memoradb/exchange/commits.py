@@ -113,7 +113,13 @@ def _log(path: Path) -> list[_Commit]:
         printed = run_git(folder, *_LOG, "--name-only", "HEAD", "--", seconds=GIT_SECONDS)
     except ArgumentError:  # a partial clone may lack the trees
         printed = run_git(folder, *_LOG, "HEAD", "--", seconds=GIT_SECONDS)
-    return list(_parsed(printed))
+    return [commit for commit in _parsed(printed) if commit.has_parent or not _is_merge(folder, commit.hash)]
+
+
+def _is_merge(folder: Path, hash: str) -> bool:
+    """Read the commit itself, since ``git log`` hides the parents where a shallow clone ends."""
+    headers = run_git(folder, "cat-file", "commit", hash, seconds=GIT_SECONDS).partition("\n\n")[0]
+    return headers.count("\nparent ") > 1
 
 
 def _folder_of(path: Path) -> Path:
