@@ -79,11 +79,14 @@ class Calendar:
 
     @cached_property
     def _references(self) -> _References:
-        return _References(self, self._corpus, self._corpus.index.rows(self._mask))
+        return self._references_of(self._corpus.index.rows(self._mask))
+
+    def _references_of(self, rows: IntArray) -> _References:
+        return _References(self._corpus, rows, self.days(), self.coming)
 
     def name_days(self, rows: IntArray) -> BoolArray:
         """Return a mask of the passages whose memory refers to some days."""
-        return among(rows, _References(self, self._corpus, distinct(rows)).named[0])
+        return among(rows, self._references_of(distinct(rows)).named[0])
 
     def falling_on(self, days: Days, *, with_weekly: bool = True) -> list[tuple[int, int]]:
         """Return the node id and the first day of each memory that refers to these days or recurs then, by day."""
@@ -140,7 +143,7 @@ class Calendar:
         for first, last in checked(self._begun(dates)):
             nearest = np.fmax(nearest, np.minimum(0, np.minimum((last - days) / 7, (days - first) / 3)))
         said = np.exp(nearest).repeat(np.concatenate((starts[1:], [len(rows)])) - starts)
-        referring, shares = _References(self, self._corpus, distinct(rows)).referring(dates)
+        referring, shares = self._references_of(distinct(rows)).referring(dates)
         if not len(referring):
             return said
         places = np.minimum(referring.searchsorted(rows), len(referring) - 1)
@@ -150,8 +153,8 @@ class Calendar:
 class _References:
     """The days that some ascending rows refer to or recur on. Reading them costs far more than the day of each row."""
 
-    def __init__(self, calendar: Calendar, corpus: Corpus, rows: IntArray) -> None:
-        self._calendar, self._corpus, self._rows = calendar, corpus, rows
+    def __init__(self, corpus: Corpus, rows: IntArray, said_on: FloatArray, coming: Days) -> None:
+        self._corpus, self._rows, self._said_on, self._coming = corpus, rows, said_on, coming
         self._referred: dict[tuple[Days, ...], tuple[IntArray, FloatArray]] = {}
 
     def referring(self, dates: Sequence[Days]) -> tuple[IntArray, FloatArray]:
@@ -169,7 +172,7 @@ class _References:
         """Return the row, first day and closeness of each period that overlaps a range. Earlier ones are just ahead."""
         first, last = days
         rows, starts, ends = map(np.concatenate, zip(self.named, self._recurring_in(days, with_weekly), strict=True))
-        overlaps = (starts <= last) & ((starts if days == self._calendar.coming else ends) >= first)
+        overlaps = (starts <= last) & ((starts if days == self._coming else ends) >= first)
         rows, starts, ends = rows[overlaps], starts[overlaps], ends[overlaps]
         # "Next year" says little about tomorrow.
         shares = np.where(ends - starts <= max(6, last - first), 1 - 1e-4 * np.maximum(0, starts - first), 0.5)
@@ -213,13 +216,11 @@ class _References:
     def _recurring_in(self, days: Days, with_weekly: bool) -> _Periods:
         """Return the first day in a range on which each row recurs. Nothing recurs before it was said."""
         first, last = days
-        takes_weekly = with_weekly and (last - first < _WEEKLY_DAYS_MAX or days == self._calendar.coming)
+        takes_weekly = with_weekly and (last - first < _WEEKLY_DAYS_MAX or days == self._coming)
         found_rows, found_days = list[int](), list[int]()
         for recurrence, rows in self._recurring.items():
             if (takes_weekly or not isinstance(recurrence, Weekly)) and first <= recurrence.next_from(first) <= last:
-                for row, start in zip(
-                    checked(rows), np.fmax(self._calendar.days().take(rows), first).tolist(), strict=True
-                ):
+                for row, start in zip(checked(rows), np.fmax(self._said_on.take(rows), first).tolist(), strict=True):
                     if start <= last:
                         found_rows.append(row)
                         found_days.append(recurrence.next_from(int(start)))
