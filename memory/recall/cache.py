@@ -59,7 +59,7 @@ class Cache(Struct):
         if stamp is None or not len(slots):
             return compute(slots)
         if last is None or last[0] != stamp:
-            known = distinct(slots).copy()
+            known = distinct(slots)
             values = compute(known).copy()
         else:
             _, known, values = last
