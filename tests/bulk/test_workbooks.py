@@ -108,3 +108,11 @@ def test_the_command_says_beforehand_that_an_edited_workbook_would_double_its_ro
     lines = memoradb("import", "shop.xlsx").stderr.splitlines()
     assert "doubles its rows" in lines[0]
     assert sum(line.startswith("Importing:") for line in lines) <= 2
+
+
+@pytest.mark.parametrize("word", ["Sheet", "Tabelle"])
+def test_like_sheets_with_default_names_all_take_the_name_of_the_file(db, word):
+    sheets = {f"{word}{number}": [["id", "name"], [number, "x"]] for number in range(1, 7)}
+    save(**sheets, Sheet7=[["source", "target"], [1, 6]])
+    assert db.import_csv("shop.xlsx").relationships == 1
+    assert [row["id"] for row in rows(db, "Shop")] == [1, 2, 3, 4, 5, 6]

@@ -16,7 +16,7 @@ from .archives import open_archive, split_archive
 from .blocks import size_of
 from .foreign import refuse_ending, refuse_folder
 from .frames import is_frame
-from .workbooks import ENDINGS, sheet_paths, split_workbook
+from .workbooks import ENDINGS, sheet_paths, split_workbook, takes_book_name
 
 FileGroups = Mapping[str, Any] | Sequence[Any] | str | os.PathLike[str] | None
 """One path, a sequence of groups, or a mapping from labels or type to the files of a group."""
@@ -171,7 +171,7 @@ def label_of(path: str) -> str:
     name = os.path.basename(path)
     if (book := split_workbook(path)) is None:
         name = re.sub(r"(?i)( \(\d+\))?\.\w+(\.gz)?$", "", name)
-    elif re.fullmatch(r"(Sheet|Tabelle|Feuil|Hoja|Blad|Foglio) ?1?", name):
+    elif takes_book_name(*book):
         name = os.path.splitext(os.path.basename(book[0]))[0]
     return label_for(name)
 

@@ -17,6 +17,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from datetime import date, datetime, time
 from functools import lru_cache
+from itertools import islice
 from typing import Any, Final
 from xml.etree import ElementTree
 
@@ -27,6 +28,7 @@ ENDINGS: Final = (".xlsx", ".xlsm", ".xlsb", ".xls", ".ods")
 CELLS_MAX: Final = 50_000_000
 """Rows times columns of an xlsx sheet. The reader allocates the empty cells too."""
 
+_DEFAULT_NAME: Final = r"(?:Sheet|Tabelle|Feuil|Hoja|Blad|Foglio) ?"
 _TITLE_ROWS_MAX: Final = 20
 _CELL: Final = rb'<c r="([A-Z]+)(\d+)"[^>]*'
 _UNREADABLE: Final = {
@@ -47,6 +49,12 @@ class Sheet:
     header: int
     is_hidden: bool
     notes: list[str]
+
+    @property
+    def columns(self) -> set[bytes]:
+        """The names in the header, in lower case."""
+        line = next(islice(io.BytesIO(self.text), self.header, None), b"")
+        return set(line.strip().lower().split(b","))
 
 
 @dataclass(frozen=True, slots=True)
@@ -95,6 +103,15 @@ def sheet_at(path: str) -> Sheet | None:
     if found[1] not in sheets:
         raise ArgumentError(f"{found[0]} has no sheet `{found[1]}`; it has {', '.join(sheets)}.")
     return sheets[found[1]]
+
+
+def takes_book_name(book: str, name: str) -> bool:
+    """Return whether a sheet is labelled after its file: ``Sheet1``, and ``Sheet2`` and so on with the same columns."""
+    sheets = _sheets(book)
+    if name not in sheets or not re.fullmatch(rf"{_DEFAULT_NAME}\d*", name):
+        return False
+    firsts = [sheet for title, sheet in sheets.items() if re.fullmatch(f"{_DEFAULT_NAME}1?", title)]
+    return any(first.columns == sheets[name].columns for first in firsts)
 
 
 def _sheets(book: str) -> dict[str, Sheet]:
