@@ -1,6 +1,8 @@
 """JSON that is one whole table or graph."""
 
 import json
+import math
+from itertools import permutations
 
 import networkx
 import pandas
@@ -59,5 +61,41 @@ def test_an_empty_export_of_apoc_is_no_record(db, tmp_path):
 
 
 def test_links_are_never_left_out(db, tmp_path):
-    with pytest.raises(ArgumentError, match="without NaN"):
-        load(db, tmp_path, '{"nodes": [{"id": 1}], "links": [{"source": 1, "target": 1, "value": NaN}]}')
+    with pytest.raises(ArgumentError, match="without trailing commas"):
+        load(db, tmp_path, '{"nodes": [{"id": 1}], "links": [{"source": 1, "target": 1, "value": 2}],}')
+
+
+@pytest.mark.parametrize("number", [math.nan, math.inf, -math.inf])
+@pytest.mark.parametrize("shape", ["array", "lines", "columns", "graph"])
+def test_a_row_with_a_number_that_only_python_writes_stays(db, tmp_path, shape, number):
+    rows = [{"id": 1, "size": number}, {"id": 2, "size": 0.5}]
+    shapes = {
+        "array": rows,
+        "lines": "\n".join(map(json.dumps, rows)),
+        "columns": {"id": [1, 2], "size": [number, 0.5]},
+        "graph": {"nodes": rows, "links": [{"source": 1, "target": 2, "value": number}]},
+    }
+    assert repr(load(db, tmp_path, shapes[shape])[0]) == repr(rows)
+    assert db.execute("MATCH ()-->() RETURN count(*)").value() == (shape == "graph")
+
+
+@pytest.mark.parametrize("indent", [None, 2])
+@pytest.mark.parametrize(
+    "tree",
+    [
+        {"count": 2, "errors": [], "stations": ROWS},
+        {"type": "FeatureCollection", "name": "stops", "bbox": [0, 0, 1, 1], "features": ROWS},
+    ],
+)
+def test_the_only_array_is_the_table_wherever_it_stands(db, tmp_path, tree, indent):
+    for members in permutations(tree.items()):
+        found, notes = load(db, tmp_path, json.dumps(dict(members), indent=indent))
+        assert found == ROWS and "left out beside the records" in notes
+        assert db.import_jsonl(tmp_path / "my_people.json", label="Stop").nodes == 2
+        db.execute("MATCH (n) DELETE n")
+
+
+@pytest.mark.parametrize("tree", [{"id": 7, "guests": ROWS}, {"type": "car", "name": "T", "features": ROWS}])
+def test_an_object_with_an_identity_of_its_own_stays_one_node(db, tmp_path, tree):
+    found, notes = load(db, tmp_path, tree)
+    assert len(found) == 1 and "name each one" in notes

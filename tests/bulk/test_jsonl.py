@@ -66,7 +66,7 @@ def test_ids_of_several_files_are_the_same_and_kept_only_where_asked(db, tmp_pat
         ('{"type":"node","properties":{"a":18446744073709551616}}', "does not fit 64 bits"),
         ('{"type":"node","properties":{"a":-9223372036854775809}}', "does not fit 64 bits"),
         ('{"type":"node","properties":{"a":1e400}}', "too large a number"),
-        ('{"type":"node","properties":{"a":NaN}}', "NaN is not JSON"),
+        ('{"type":"node","properties":{"a":nan}}', "not JSON"),
         ('{"type":"node","properties":{"a":"\\ud800"}}', "half of a surrogate pair"),
         ('{"type":"node","properties":{"a":{"$type":"Date","_value":"never"}}}', "not a date"),
         ('{"type":"node","properties":{"a":{"$type":"Moon","_value":"1"}}}', "`Moon` is not a type of value"),

@@ -7,6 +7,7 @@ import re
 from collections import deque
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
+from functools import cached_property
 from typing import Any, Final
 
 from memoradb.core import limits
@@ -16,7 +17,7 @@ from . import blocks
 from .blocks import read_blocks
 from .columns import named
 from .json_scanner import TWO_LINES, JsonScanner
-from .json_shapes import WRAPPERS, table_rows
+from .json_shapes import WRAPPERS, Member, only_table, table_rows
 from .typed_json import loads
 
 _GRAPH: Final = frozenset(("nodes", "rels", "relationships"))
@@ -50,12 +51,12 @@ def read_records(path: str, encoding: str, is_graph: bool, note: Callable[[str],
         yield from _Document(path, encoding, is_graph, note).parts(unwraps)
 
 
-def members_of(path: str, encoding: str) -> dict[str, bool]:
-    """If a file is one object, return for each member whether it is a table: an array of objects."""
+def members_of(path: str, encoding: str) -> dict[str, Member]:
+    """If a file is one object, return what each of its members holds."""
     if _layout(path, encoding) != (False, True):
         return {}
     try:
-        return {name: records is not None for name, records in _Document(path, encoding, False, _ignore).members()}
+        return {name: kind for name, kind, _ in _Document(path, encoding, False, _ignore).members()}
     except (ValueError, RecursionError):  # reading the records reports any damage
         return {}
 
@@ -64,8 +65,8 @@ def read_tables(path: str, encoding: str) -> dict[str, list[Records]]:
     """Return the records of each table in an object. They stay in memory, since each table is read several times."""
     tables: dict[str, list[Records]] = {}
     try:
-        for name, records in _Document(path, encoding, False, _ignore).members():
-            if records is not None:
+        for name, kind, records in _Document(path, encoding, False, _ignore).members():
+            if kind is Member.TABLE:
                 parts = (Records(path, texts, lines, sum(map(len, texts))) for texts, lines in _batches(records))
                 tables.setdefault(name, []).extend(parts)
     except (ValueError, RecursionError) as error:
@@ -111,7 +112,7 @@ def whole_value(path: str, encoding: str) -> Any:
         if len(data) > limits.IMPORT_RECORD_BYTES_MAX:
             return None
     try:
-        return loads(bytes(data))
+        return loads(bytes(data), allow_nan=True)
     except (ValueError, RecursionError):
         return None
 
@@ -120,7 +121,7 @@ def _is_lines(head: str) -> bool:
     if not head.startswith(("[", "{")) or TWO_LINES.search(head):
         return True
     try:
-        return type(loads(head[: head.index("\n")])) is dict
+        return type(loads(head[: head.index("\n")], allow_nan=True)) is dict
     except ValueError:
         return False
 
@@ -130,6 +131,7 @@ class _Document:
 
     def __init__(self, path: str, encoding: str, is_graph: bool, note: Callable[[str], None]) -> None:
         self._path, self._is_graph, self._note = path, is_graph, note
+        self._encoding = encoding
         self._bytes = 0
         self._scanner = JsonScanner(self._pieces(encoding))
 
@@ -151,8 +153,8 @@ class _Document:
             size, self._bytes = self._bytes, 0
             yield Records(self._path, texts, lines, size)
 
-    def members(self) -> Iterator[tuple[str, Iterator[tuple[int, str]] | None]]:
-        """Yield each member's name, and its records if it is a table. Raise ``ValueError`` unless all is one object."""
+    def members(self) -> Iterator[tuple[str, Member, Iterator[tuple[int, str]]]]:
+        """Yield each member's name and kind, and a table's records. Raise ``ValueError`` unless all is one object."""
         scanner = self._scanner
         if scanner.peek() != "{":
             raise ValueError("it does not begin with {")
@@ -160,11 +162,12 @@ class _Document:
             name = str(loads(scanner.source().encode("latin-1")))
             scanner.expect(":")
             if scanner.at_array_of_objects():
-                yield name, (records := self._elements())
+                yield name, Member.TABLE, (records := self._elements())
                 deque(records, 0)  # skip what the caller has not read
+            elif (value := scanner.value()) == "FeatureCollection":
+                yield name, Member.GEOJSON_TYPE, iter(())
             else:
-                scanner.value()
-                yield name, None
+                yield name, Member.LIST if value and type(value) is list else Member.VALUE, iter(())
         if scanner.peek():
             raise ValueError("more follows it")
 
@@ -203,6 +206,10 @@ class _Document:
                 text = f"{{{','.join(members)}}}"
             yield line, text
 
+    @cached_property
+    def _only_table(self) -> str | None:
+        return only_table(members_of(self._path, self._encoding))
+
     def _unwrapped(self) -> Iterator[tuple[int, str]]:
         """Yield the records that an object wraps, or the object itself if it wraps none."""
         scanner = self._scanner
@@ -215,8 +222,10 @@ class _Document:
             scanner.expect(":")
             if self._is_graph:
                 holds_records = name in _GRAPH and scanner.peek() in ("[", "{")
+            elif wrapped or not scanner.at_array_of_objects():
+                holds_records = False
             else:
-                holds_records = not wrapped and (not number or name in WRAPPERS) and scanner.at_array_of_objects()
+                holds_records = not number or name in WRAPPERS or name == self._only_table
             if holds_records:
                 wrapped.append(name)
                 self._note(f"records are read from `{name}`")
@@ -227,12 +236,12 @@ class _Document:
         if not wrapped:
             text = f"{{{','.join(others.values())}}}"
             is_table = not (self._is_graph or scanner.peek())
-            rows = table_rows(loads(text.encode("latin-1")), self._note) if is_table else None
+            rows = table_rows(loads(text.encode("latin-1"), allow_nan=True), self._note) if is_table else None
             yield from ((line, record) for record in ([text] if rows is None else map(json.dumps, rows)))
         elif "nodes" in wrapped and others.keys() & {"links", "edges"}:
             raise ArgumentError(
                 f"{self._path} has nodes and links, but cannot be read as a graph.",
-                hint="Both must be arrays of objects, in at most 64 MiB of JSON without NaN or trailing commas.",
+                hint="Both must be arrays of objects, in at most 64 MiB of JSON without trailing commas.",
             )
         elif others:
             self._note(f"left out beside the records: {named(others)}")

@@ -43,7 +43,7 @@ def parsed(part: Records, wanted: Callable[[bytes], object] = bytes.strip) -> It
         if not wanted(raw):
             continue
         try:
-            tree = loads(raw)
+            tree = loads(raw, allow_nan=True)
         except UnicodeDecodeError:
             yield number, raw, BadRecord("the record is not UTF-8; --encoding names another encoding")
             continue

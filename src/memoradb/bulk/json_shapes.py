@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterable, Mapping
+from enum import Enum, auto
 from typing import Any, Final
 
 from .columns import named
@@ -17,18 +18,40 @@ _OF_A_RECORD: Final = frozenset(("id", "_id", "name", "title"))
 _ENDS: Final = (("source", "target"), ("from", "to"))
 
 
-def is_table_set(members: Mapping[str, bool], path: str, note: Note) -> bool:
-    """Return whether an object is a set of tables, given which of its members are arrays of objects."""
-    tables = [name for name, is_table in members.items() if is_table]
+class Member(Enum):
+    """What a member of the outer object holds."""
+
+    TABLE = auto()
+    """An array of objects."""
+    LIST = auto()
+    """Any other array that is not empty."""
+    GEOJSON_TYPE = auto()
+    """The text ``FeatureCollection``."""
+    VALUE = auto()
+
+
+def only_table(members: Mapping[str, Member]) -> str | None:
+    """Return the name of an object's only array, if that is a table and the other members only describe it."""
+    tables = [name for name, kind in members.items() if kind is Member.TABLE]
+    if tables == ["features"] and Member.GEOJSON_TYPE in members.values():  # it may have a `name` and a `bbox`
+        return "features"
+    if len(tables) == 1 and Member.LIST not in members.values() and _OF_A_RECORD.isdisjoint(map(str.lower, members)):
+        return tables[0]
+    return None
+
+
+def is_table_set(members: Mapping[str, Member], path: str, note: Note) -> bool:
+    """Return whether an object with these members is a set of tables."""
+    tables = [name for name, kind in members.items() if kind is Member.TABLE]
     others = [name for name in members if name not in tables]
     if not tables or ("nodes" in tables and members.keys() & {"links", "edges"}):
         return False
-    is_wrapper = members[next(iter(members))] or not WRAPPERS.isdisjoint(tables)
+    is_wrapper = next(iter(members)) in tables or not WRAPPERS.isdisjoint(tables)
     if len(tables) > 1 and (is_wrapper or _OF_A_RECORD.isdisjoint(map(str.lower, others))):
         if others:
             note(f"left out beside the tables: {named(others)}; to import the object as one node, put it in [ ]")
         return True
-    if not is_wrapper:
+    if not is_wrapper and only_table(members) is None:
         note(f"to read {named(tables)} as tables, name each one, as in {quoted(f'{path}/{tables[0]}')}")
     return False
 

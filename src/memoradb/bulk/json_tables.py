@@ -8,7 +8,7 @@ from functools import partial
 from itertools import islice
 from typing import Any, Final
 
-from memoradb.core.columns import lift
+from memoradb.core.columns import Column, lift
 from memoradb.core.errors import MemoraDBError
 from memoradb.core.values import Value
 
@@ -72,7 +72,7 @@ class JsonTable:
                         types = choice_of([(str(type),) if type else () for type in column.values()])
                         choices[i] = types.options, types.codes
                     else:
-                        keys[i] = Keys.of_column(column)
+                        keys[i] = _keys(column)
                 describe = partial(bad_row, self.file, lines[first:stop])
                 size, left_out = part.bytes * (stop == len(rows)), bad * (not first and not header.is_reread)
                 done = assembly.rows(stop - first, columns, keys, choices, describe, size, left_out)
@@ -108,6 +108,14 @@ class JsonTable:
             except (BadRecord, MemoraDBError, RecursionError) as error:
                 bad.append(rejected(self.file, line, raw, error))
         return lines, rows, bad
+
+
+def _keys(column: Column) -> Keys:
+    """Return the ids in a column. NaN is a missing id, as in pandas."""
+    keys = Keys.of_column(column)
+    if keys.items is None or "NaN" not in keys.items:
+        return keys
+    return Keys.of_column(lift([value if value == value else None for value in column.values()]))
 
 
 def _untyped(record: dict[str, Any]) -> str:

@@ -35,7 +35,7 @@ from .identity import file_identity
 from .ids import Keys
 from .json_files import Records, head_of, members_of, read_records, read_tables, whole_value
 from .json_records import BadRecord, Record, bad_row, column_runs, parsed, properties_of, rejected
-from .json_shapes import is_table_set, node_link_records
+from .json_shapes import Member, is_table_set, node_link_records
 from .json_tables import JsonTable
 from .linked_source import LinkedSource
 from .links import NO_LINKS, Links
@@ -137,7 +137,8 @@ class JsonLines(LinkedSource):
         members = members_of(path, encoding) if is_object and not self._labels else {}
         if not is_table_set(members, path, note):
             return [(self._table(path), labels)]
-        return [(self._member(path, name), (label_for(name),)) for name, is_table in members.items() if is_table]
+        names = [name for name, kind in members.items() if kind is Member.TABLE]
+        return [(self._member(path, name), (label_for(name),)) for name in names]
 
     def _table(self, path: str, has_label: bool = False) -> JsonTable:
         if member := split_object(path):

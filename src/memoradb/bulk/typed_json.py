@@ -182,8 +182,8 @@ def dumps(tree: Any) -> bytes:
         return json.dumps(tree, ensure_ascii=True, separators=(",", ":")).encode()
 
 
-def loads(data: bytes | str) -> Any:
-    """Parse JSON, keeping large integers exact.
+def loads(data: bytes | str, *, allow_nan: bool = False) -> Any:
+    """Parse JSON, keeping large integers exact. ``allow_nan`` accepts NaN and Infinity, as Python writes them.
 
     Raises:
         ValueError: the text is not JSON, a number overflows a float, or a string has a lone surrogate.
@@ -193,7 +193,7 @@ def loads(data: bytes | str) -> Any:
     except (ValueError, RecursionError):
         pass  # the standard library gives a better error message
     try:
-        tree = json.loads(data, parse_constant=_no_constant, parse_float=_finite)
+        tree = json.loads(data, parse_constant=float if allow_nan else _no_constant, parse_float=_finite)
         json.dumps(tree, ensure_ascii=False).encode()
     except RecursionError:
         raise ValueError("it is nested too deeply") from None

@@ -354,8 +354,12 @@ def _format_of(paths: list[str], default: str | None = None) -> str:
     from memoradb.bulk import file_groups
 
     found = {form for path in paths if (form := file_groups.FORMATS.get(file_groups.ending_of(path)))}
-    if default and set(map(file_groups.ending_of, paths)) <= {".txt", ".dat", ""}:
+    # These endings count only in files that the command names, not in those that lie in a folder beside the tables.
+    endings = set(map(file_groups.ending_of, paths))
+    if default and endings <= {".txt", ".dat", ""}:
         return default
+    if default and endings == {".geojson"}:
+        return "jsonl"
     if found == set(_TABLES):
         return "parquet"
     if len(found) != 1:
