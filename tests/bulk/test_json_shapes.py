@@ -47,6 +47,7 @@ def test_what_is_unclear_or_untyped_is_said(db, tmp_path, tree, said):
         {"links": [{"source": 1, "target": 0, "value": 2}], "nodes": [{"name": "a"}, {"name": "b"}]},
         {"nodes": [{"id": 1, "name": "a"}, {"id": 0, "name": "b"}], "edges": [{"from": 0, "to": 1, "value": 2}]},
         {"nodes": [{"id": "a"}, {"id": "b"}], "links": [{"source": {"id": "b"}, "target": {"id": "a"}, "value": 2}]},
+        networkx.cytoscape_data(networkx.DiGraph([("b", "a", {"value": 2})])),
         networkx.node_link_data(networkx.DiGraph([("b", "a", {"value": 2})]), edges="edges"),
     ],
 )

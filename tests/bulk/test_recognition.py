@@ -1,47 +1,11 @@
 """In a set of tables, those whose ends are recognised are relationships, and the notes say how to link the others."""
 
-import csv
-import io
-import json
-from pathlib import Path
-
 import pytest
 
 from memoradb.core.errors import ArgumentError, ConfigurationError
 
 PEOPLE = "id,name\n1,Ana\n2,Bo\n3,Cy\n"
 CITIES = "id,name\n1,Ystad\n2,Lund\n3,Graz\n"
-
-
-@pytest.fixture(params=["csv", "parquet", "json files", "json object"])
-def load(request, db, tmp_path, monkeypatch):
-    """Save CSV texts as the tables of a folder or of a JSON object, and import that."""
-    monkeypatch.chdir(tmp_path)
-    Path("in").mkdir()
-
-    def run(tables, **options):
-        rows = {
-            name: [
-                {k: json.loads(v) if v.isdigit() and v[0] != "0" else v or None for k, v in row.items()}
-                for row in found
-            ]
-            for name, found in ((name, csv.DictReader(io.StringIO(text))) for name, text in tables.items())
-        }
-        if request.param == "json object":
-            Path("in.json").write_text(json.dumps(rows))
-            return db.import_jsonl("in.json", **options)
-        for name, text in tables.items():
-            if request.param == "parquet":
-                pandas = pytest.importorskip("pandas")
-                pandas.read_csv(io.StringIO(text), dtype=str).to_parquet(f"in/{name}.parquet")
-            elif request.param == "csv":
-                Path(f"in/{name}.csv").write_text(text)
-            else:
-                Path(f"in/{name}.json").write_text(json.dumps(rows[name]))
-        method = {"csv": db.import_csv, "parquet": db.import_tables, "json files": db.import_jsonl}[request.param]
-        return method("in", **options)
-
-    return run
 
 
 def edges(db):
@@ -58,6 +22,12 @@ def said(done):
         ({"edges": "Source,Target,Type,Id\n1,2,Directed,1\n"}, ("Ana", "EDGES", "Bo")),
         ({"edges": "from,to,type\n1,2,LIKES\n"}, ("Ana", "LIKES", "Bo")),
         ({"payments": "id,from,to,type\n1,1,2,cash\n"}, ("Ana", "PAYMENTS", "Bo")),
+        ({"edges": "id_1,id_2\n1,2\n"}, ("Ana", "EDGES", "Bo")),
+        ({"edges": "left,right\n1,2\n"}, ("Ana", "EDGES", "Bo")),
+        ({"edges": "source,target\nAna,Bo\n"}, ("Ana", "EDGES", "Bo")),
+        ({"routes": "km,Destination,Origin\n3,2,1\n"}, ("Ana", "ROUTES", "Bo")),
+        ({"calls": "start_time,end_time,caller,callee\n2,3,1,2\n"}, ("Ana", "CALLS", "Bo")),
+        ({"cities": "name\nLund\nGraz\n", "games": "home,away\nLund,Graz\n"}, ("Lund", "GAMES", "Graz")),
         ({"knows": "to_person_id,from_person_id\n2,1\n"}, ("Ana", "KNOWS", "Bo")),
         ({"cities": CITIES, "lives in": "person_id,city_id,from,to\n1,2,1999,2001\n"}, ("Ana", "LIVES_IN", "Lund")),
         ({"cities": "name\nLund\n", "visited": "source,target\n1,Lund\n"}, ("Ana", "VISITED", "Lund")),
@@ -73,6 +43,10 @@ def test_a_table_whose_ends_are_recognised_is_relationships(db, load, tables, ed
     [
         ({"shifts": "start,end\n1,2\n"}, 'source="SHIFTS=start:People" target="SHIFTS=end:People"'),
         ({"knows": "a,b\n1,2\n"}, 'source="KNOWS=a:People" target="KNOWS=b:People"'),
+        ({"trips": "id,origin,destination\n9,1,2\n"}, 'source="TRIPS=origin:People"'),
+        ({"trips": "origin,destination,ticket_id\n1,2,9\n"}, 'source="TRIPS=origin:People"'),
+        ({"games": "score1,score2\n1,2\n"}, 'source="GAMES=score1:People"'),
+        ({"cities": CITIES, "edges": "id_1,id_2\n1,2\n"}, 'source="EDGES=id_1:LABEL"'),
         ({"mails": "from,to\nx@a.se,y@a.se\n"}, "the text 'x@a.se', unlike `id`"),
         ({"knows": "source,target\nAna,Bo\n"}, 'key="People=name"'),
         ({"cities": CITIES, "shops": "name,person_id,city_id\nIca,1,2\n"}, '"HAS_CITY=Shops.city_id:Cities"'),

@@ -16,6 +16,8 @@ Imports work in *parts*: columnar batches of rows, each committed as one transac
   ``spellings``. ``csv_options`` override it, and ``archives`` opens zip files.
 - Sets of tables: ``table_sets`` lists them, ``recognition`` (over ``references``) finds those of relationships,
   ``links`` applies keys and ends to their headers, and ``linked_source`` reads them.
+- Endpoints: ``endpoint_names`` pairs columns by name and ``endpoint_values`` checks their values. ``edge_lists``
+  handles relationships that come without nodes, and ``csv_headerless`` those without a header.
 - Export: ``graph_export`` reads a snapshot in batches for the other ``*_export`` modules. ``open_tables``
   writes and describes the tables that other engines query.
 - Conventions for both directions: ``header``, ``text_values``, ``typed_json`` and ``file_groups``.

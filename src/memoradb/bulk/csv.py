@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, replace
+from functools import partial
 from typing import TYPE_CHECKING, Final
 
 from memoradb.core.columns import Column, IntArray, lift
@@ -16,18 +17,20 @@ from memoradb.core.csv_records import Dialect, Record, is_plain, records
 from memoradb.core.errors import MemoraDBError
 from memoradb.core.values import Value
 
-from . import blocks
+from . import blocks, wording
 from .assembly import Assembly
 from .bad_rows import BadRow
 from .blocks import Block, size_of
+from .csv_headerless import Headerless
 from .csv_layout import CsvFile, decoded, is_utf8
 from .csv_options import CsvOptions
+from .endpoint_names import names_edges
 from .guessing import Guess
 from .header import IGNORED, Field, Header, Role, parse_headers, reader_of
 from .identity import file_identity
 from .ids import Keys
 from .linked_source import LinkedSource
-from .links import NO_LINKS, Links
+from .links import NO_LINKS, Links, type_for
 from .rows import NodeRows, RelationshipRows, choice_of
 
 if TYPE_CHECKING:
@@ -46,9 +49,9 @@ class CsvGroup:
     relationships: bool
     options: CsvOptions
 
-    def headers(self, note: Callable[[str], None]) -> Iterator[Header]:
+    def headers(self, links: Links, note: Callable[[str], None]) -> Iterator[Header]:
         """Examine each file and yield its headers."""
-        first = CsvFile(self.files[0], self.options, note, None)
+        first = CsvFile(self.files[0], self.options, note, None, partial(self._is_edge_list, links, note))
         for file in (first, *(CsvFile(path, self.options, note, first) for path in self.files[1:])):
             columns = [name or f"column_{i}" for i, name in enumerate(file.columns, 1)]
             for header in parse_headers(
@@ -61,6 +64,20 @@ class CsvGroup:
                     elif not name:
                         first.note(f"column {i + 1} has no name; any values in it are stored as `{columns[i]}`")
                 yield header
+
+    def _is_edge_list(self, links: Links, note: Callable[[str], None], edges: Headerless) -> bool:
+        """Decide whether a first row that seems to be an edge is one, or name the option that says so."""
+        path = self.files[0]
+        named = {end.rpartition("=")[2].partition(":")[0] for end in (*links.sources, *links.targets)}
+        if named.issuperset(edges.first_row[:2]) or named - {"source", "target", "1", "2"}:  # they refer to a header
+            return False
+        if path not in links.undecided:
+            return self.relationships
+        if (edges.is_typical and len(links.undecided) == 1) or names_edges(self.names[0]):
+            return True
+        way = wording.option("relationships", f"{type_for(self.names[0])}={path}")
+        note(f"{path}: the first row is read as the header; if the file is an edge list without one, add {way}")
+        return False
 
 
 def _guess_types(headers: Sequence[Header]) -> None:
@@ -229,7 +246,9 @@ class CsvSource(LinkedSource):
         self._notes: dict[str, None] = {}
         self.files = [file for group in self._groups for file in group.files]
         note = self._notes.setdefault
-        super().__init__([header for group in self._groups for header in group.headers(note)], links, note)
+        options = self._groups[0].options if self._groups else CsvOptions()
+        headers = [header for group in self._groups for header in group.headers(links, note)]
+        super().__init__(headers, links, note, options.id_property, options.guess_types is not False)
         self.bytes = sum(size_of(header.origin.path) for header in self._headers)
         tables: dict[object, list[Header]] = {}
         for header in self._headers:
@@ -247,4 +266,4 @@ class CsvSource(LinkedSource):
         return ["csv", blocks.BLOCK_BYTES, *options, *parts, *self._linking]
 
     def _parts(self, header: Header) -> Iterator[NodeRows | RelationshipRows]:
-        return map(_BlockReader(header).part, header.origin.blocks())
+        return map(_BlockReader(header).part, header.origin.blocks(header.is_preview))

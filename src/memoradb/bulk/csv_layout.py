@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, replace
+from functools import partial
 from itertools import islice
 from typing import Final
 
@@ -15,6 +16,7 @@ from memoradb.core.errors import ArgumentError
 
 from .blocks import Block, read_blocks
 from .charsets import detect_encoding
+from .csv_headerless import Headerless, headerless_edges
 from .csv_options import AUTO, CsvOptions
 from .header import is_annotated, is_apoc
 from .workbooks import sheet_at, split_workbook
@@ -39,8 +41,17 @@ class _Rule:
 class CsvFile:
     """One file with its encoding, dialect and column names. Explicit options take precedence over detection."""
 
-    def __init__(self, path: str, options: CsvOptions, note: Callable[[str], None], first: CsvFile | None) -> None:
+    def __init__(
+        self,
+        path: str,
+        options: CsvOptions,
+        note: Callable[[str], None],
+        first: CsvFile | None,
+        is_edge_list: Callable[[Headerless], bool] | None = None,
+    ) -> None:
         """Examine a file. If it has no header, it takes that of ``first``, the first file of its group.
+
+        If the first row seems to be an edge, ``is_edge_list`` decides whether it is read as one.
 
         Raises:
             ArgumentError: the file is not text, or its header is missing or unreadable.
@@ -70,6 +81,15 @@ class CsvFile:
             self.columns, self.dialect, self._trims, self._skipped = first.columns, first.dialect, first._trims, 0
             if sample:
                 self.note(f"no header found; it is read with that of {first.path}")
+            return
+        edges = headerless_edges(lines, options.delimiter) if is_edge_list and options.skip_lines is None else None
+        if edges and is_edge_list and is_edge_list(edges):
+            self.columns, self._skipped = edges.columns, edges.comments
+            self.dialect = replace(self.dialect, delimiter=edges.delimiter)
+            self.note(
+                f"line {edges.comments + 1} is read as data, with the columns `source` and `target`; "
+                f"if it is the header, pass --skip-lines {edges.comments}"
+            )
             return
         if not sample:
             raise ArgumentError(f"{path} is empty: its first line names the columns.")
@@ -129,10 +149,11 @@ class CsvFile:
                     hint=f"Pass --skip-lines {line - 1} if so, or else --skip-lines 0.",
                 )
 
-    def blocks(self) -> Iterator[Block]:
+    def blocks(self, is_preview: bool = False) -> Iterator[Block]:
         """Yield the blocks below the header. Skipped rows become empty lines, so line numbers stay true."""
         dialect, rules, last = self.dialect, list(self._rules()), b""
-        for block in read_blocks(self.path, lambda d: after_last_record(d, dialect), self._encoding, self._has_cr):
+        cut, block_bytes = partial(after_last_record, dialect=dialect), _SAMPLE_BYTES if is_preview else None
+        for block in read_blocks(self.path, cut, self._encoding, self._has_cr, block_bytes):
             data, above = block.data, max(0, self._skipped + 1 - block.line)
             if above:
                 data = b"".join(data.split(b"\n", above)[above:])

@@ -286,10 +286,12 @@ class GraphImport:
         return found
 
     def _why(self, rows: RelationshipRows, row: int, sources: IntArray, targets: IntArray) -> str:
-        for (space, keys), found, what in ((rows.starts, sources, "start"), (rows.ends, targets, "end")):
-            if found[row] < 0:
-                if (key := keys.key(row)) is None:
-                    return f"the {what} is missing"
+        sides = (rows.starts, sources, "start"), (rows.ends, targets, "end")
+        for (_, keys), found, what in sides:
+            if found[row] < 0 and keys.take(np.array([row])).blanks()[0]:
+                return f"the {what} is missing"
+        for (space, keys), found, what in sides:
+            if found[row] < 0 and (key := keys.key(row)) is not None:
                 where = f" in `{space}`" if space not in ("", ANY_SPACE) else ""
                 alike = [one for ids in self._maps(space) if (one := ids.lookalike(key)) is not None]
                 cause = f": {zeros_differ(key, alike[0])}" if alike else ""

@@ -35,6 +35,8 @@ from .spellings import Spelling
 from .storable import key_fault
 from .text_values import BLANK_TYPES, TYPES, Parser, list_parser, parser_of
 
+PREVIEW_ROWS: Final = 1_000
+"""Rows in the preview of a table."""
 ARRAY_DELIMITER: Final = ";"
 """The default separator of list items and labels."""
 
@@ -105,6 +107,8 @@ class Header:
     """Whether the same rows are also read as nodes."""
     first_row_key: int | None = None
     """If the rows are identified by their positions rather than by a column, the id of the first."""
+    is_preview: bool = False
+    """Whether the caller needs only the first rows, so that the first part may be short."""
 
     def place(self, role: Role) -> int | None:
         """Return the position of the column with a role."""

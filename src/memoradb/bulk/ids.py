@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING, Any, Final, TypeAlias
 
 import numpy as np
 
-from memoradb.core.columns import Column, FloatArray, IntArray, Kind, TypedColumn
+from memoradb.core.columns import BoolArray, Column, FloatArray, IntArray, Kind, TypedColumn
 from memoradb.core.values import INTEGER_MAX, INTEGER_MIN, Value
 from memoradb.storage.arrow import column_of, decoded
 
@@ -71,6 +71,13 @@ class Keys:
     def texts(self) -> list[str | None]:
         """Return all ids as strings."""
         return [None if key is None else f"{key}" for key in self.listed()]
+
+    def blanks(self) -> BoolArray:
+        """Return for each row whether its id is missing, empty or only white space."""
+        blank = {key for key in set(self.items or ()) if key is None or (type(key) is str and not key.strip())}
+        if not blank:
+            return np.zeros(len(self), np.bool_)
+        return np.fromiter(map(blank.__contains__, self.listed()), np.bool_, len(self))
 
     def respelled(self) -> Keys:
         """Return the ids with ``7.0`` as ``7`` and the reverse. pandas writes the former beside missing values."""

@@ -253,7 +253,7 @@ class Imports:
                 label form one table. Its header is the first line of the first file, which may contain nothing else.
                 A path may be a folder, a zip archive, a pattern or a sheet (``shop.xlsx/Orders``).
                 Data frames are passed on to ``import_tables``.
-            relationships: files in the same forms, keyed by type.
+            relationships: files in the same forms, keyed by type. Without nodes or ``match``, they create their nodes.
             key: ``[LABEL=]COLUMN``, the column that identifies the nodes of a plain table; one or a list.
                 ``:ROW`` stands for the row's position.
             source: ``[TYPE=]COLUMN[:LABEL]``, the column with each relationship's start; one or a list.
@@ -388,6 +388,7 @@ class Imports:
             [TableGroup(files, names, False, id_property) for names, files in file_groups(nodes, frames=True)],
             [TableGroup(files, names, True, None) for names, files in file_groups(relationships, frames=True)],
             Links(*map(_texts, (key, source, target, foreign_keys, list(match or ()), undecided))),
+            id_property,
         )
         return self._import(tables, bad_rows, bad_tolerance, resume, progress, match, notes)
 

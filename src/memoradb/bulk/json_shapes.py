@@ -119,6 +119,18 @@ def _mixed(groups: Iterable[Iterable[Any]]) -> bool:
     return any(len({type(value) for value in group if value is not None}) > 1 for group in groups)
 
 
+def inner_graph(tree: Any, note: Note) -> Any:
+    """Return the nodes and edges that Cytoscape and the JSON Graph Format wrap in a member, or else the tree."""
+    if type(tree) is not dict or "nodes" in tree:
+        return tree
+    for name in ("elements", "graph"):
+        match tree.get(name):
+            case {"nodes": [dict(), *_], "edges": [dict(), *_]}:
+                note(f"only `{name}` is read, as a graph; to import the object as one node, put it in [ ]")
+                return tree[name]
+    return tree
+
+
 def node_link_records(tree: Any, labels: tuple[str, ...], prefix: str, note: Note) -> list[dict[str, Any]] | None:
     """Convert the ``nodes`` and ``links`` or ``edges`` of D3 and NetworkX to APOC's records, or return None.
 

@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator
-from dataclasses import dataclass
-from functools import partial
-from itertools import islice
+from dataclasses import dataclass, field, replace
+from functools import cached_property, partial
+from itertools import chain, islice
 from typing import Any, Final
 
 from memoradb.core.columns import Column, lift
@@ -17,7 +17,7 @@ from .bad_rows import BadRow
 from .flattening import Note, flat_object
 from .foreign import check_record
 from .guessing import Guess
-from .header import Field, Header, Role
+from .header import PREVIEW_ROWS, Field, Header, Role
 from .ids import Keys
 from .json_files import Records
 from .json_records import BadRecord, bad_row, column_runs, parsed, properties_of, rejected
@@ -44,19 +44,23 @@ class JsonTable:
     has_label: bool
     """Whether the caller gave the label."""
     note: Note
+    _begun: list[Iterator[Records]] = field(default_factory=list)
+    """The reading that the preview began, until the next one continues it."""
 
     def header(self, names: tuple[str, ...], relationships: bool, is_linked: bool) -> Header:
-        """Return the header. It lists the columns only if the table ``is_linked``, since that takes a reading."""
-        parts = map(self._rows, self._checked()) if is_linked else ()
+        """Return the header. Unless the table ``is_linked``, it has only the first rows' columns, to save a reading."""
+        if self.has_label and not is_linked:
+            return Header(self, self.where, [], [], names, relationships, self.where)
+        parts = map(self._rows, self._checked() if is_linked else self._preview)
         found = dict.fromkeys(name for _, rows, _ in parts for row in rows for name in row)
         columns = list(islice((name for name in found if key_fault(name) is None), _COLUMNS_MAX))
-        fields = [Field(name, is_guessed=True) for name in columns]
+        fields = [Field(name, is_guessed=is_linked) for name in columns]
         return Header(self, self.where, columns, fields, names, relationships, self.where)
 
     def parts(self, header: Header) -> Iterator[NodeRows | RelationshipRows]:
         """Yield the parts."""
         assembly, listed = Assembly(header), set(header.columns)
-        for part in self._checked():
+        for part in self._preview if header.is_preview else self._checked():
             lines, rows, bad = self._rows(part)
             for first, stop, found in column_runs(rows, 0, len(rows)):
                 columns, keys, choices = {}, {}, {}
@@ -80,9 +84,17 @@ class JsonTable:
                     done.columns |= {name: column for name, column in found.items() if name not in listed}
                 yield done
 
+    @cached_property
+    def _preview(self) -> list[Records]:
+        """The first records, as at most one part."""
+        rest = iter(self.records())
+        first = list(islice(rest, 1))
+        self._begun.append(chain(first, rest))
+        return [replace(part, texts=part.texts[:PREVIEW_ROWS], lines=part.lines[:PREVIEW_ROWS]) for part in first]
+
     def _checked(self) -> Iterator[Records]:
         """Yield the records, after a look at the first."""
-        for number, part in enumerate(self.records()):
+        for number, part in enumerate(self._begun.pop() if self._begun else self.records()):
             first = None if number else next((tree for _, _, tree in parsed(part)), None)
             if type(first) is dict and (remark := check_record(self.file, first, self.has_label)):
                 self.note(remark)

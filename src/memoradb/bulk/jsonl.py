@@ -35,7 +35,7 @@ from .identity import file_identity
 from .ids import Keys
 from .json_files import Records, head_of, members_of, read_records, read_tables, whole_value
 from .json_records import BadRecord, Record, bad_row, column_runs, parsed, properties_of, rejected
-from .json_shapes import Member, is_table_set, node_link_records
+from .json_shapes import Member, inner_graph, is_table_set, node_link_records
 from .json_tables import JsonTable
 from .linked_source import LinkedSource
 from .links import NO_LINKS, Links
@@ -109,7 +109,7 @@ class JsonLines(LinkedSource):
         tables += given
         is_linked = bool(given or links.identity() or links.matched or (links.undecided and len(tables) > 1))
         headers = [table.header(names, is_relationships, is_linked) for table, names, is_relationships in tables]
-        super().__init__(headers, links, self.notes.append)
+        super().__init__(headers, links, self.notes.append, id_property)
         # These are read in another order than the files. Other imports keep the identity that databases have stored.
         if given or self._members or (tables and self._graphs):
             self._linking.append([[os.path.basename(h.where), h.names, h.relationships] for h in headers])
@@ -125,7 +125,7 @@ class JsonLines(LinkedSource):
         head, labels = head_of(path, encoding), self._labels or (label_of(path),)
         is_object = head.lstrip().startswith(b"{")
         tree = whole_value(path, encoding) if is_object and _NODE_LINK.search(head) else None
-        if records := node_link_records(tree, labels, id_prefix, note):
+        if records := node_link_records(inner_graph(tree, note), labels, id_prefix, note):
             texts = [json.dumps(record).encode() for record in records]
             self._graphs[path] = Records(path, texts, [1] * len(texts), size_of(path))
             if not self._labels:

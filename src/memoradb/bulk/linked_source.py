@@ -5,12 +5,14 @@ from __future__ import annotations
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import replace
+from functools import partial
 from itertools import chain
 from typing import Any
 
 import numpy as np
 
-from .header import Header
+from .edge_lists import endpoint_nodes
+from .header import Header, Role
 from .ids import ANY_SPACE, IdMap
 from .links import Links, link, unclear_ends
 from .recognition import Recognition
@@ -20,11 +22,24 @@ from .rows import NodeRows, RelationshipRows
 class LinkedSource(ABC):
     """A set of tables, each of nodes or of relationships."""
 
-    def __init__(self, headers: Sequence[Header], links: Links, note: Callable[[str], None]) -> None:
-        """Complete the headers. ``_parts`` must work by now, since the values decide what the options leave open."""
+    def __init__(
+        self,
+        headers: Sequence[Header],
+        links: Links,
+        note: Callable[[str], None],
+        id_property: str | None,
+        guesses_types: bool = True,
+    ) -> None:
+        """Complete the headers. ``_parts`` must work by now, since the values decide what the options leave open.
+
+        ``id_property`` and ``guesses_types`` say how the nodes of edge lists store their ids.
+        """
+        are_plain = all(header.place(Role.START_ID) is None for header in headers)
         recognition = Recognition(headers, links, self._parts, note)
         types = recognition.choose_relationships()
-        self._headers = link(headers, links, note)
+        self._creates_nodes = are_plain and not links.matched and {h.relationships for h in headers} == {True}
+        self._headers = link(headers, replace(links, creates_nodes=self._creates_nodes), note)
+        self._endpoint_nodes = partial(endpoint_nodes, headers, self._parts, id_property or "id", guesses_types, note)
         recognition.advise()
         self._linking: list[object] = [*links.identity(), *types]
         """What the links add to the identity of the import."""
@@ -35,6 +50,8 @@ class LinkedSource(ABC):
 
     def nodes(self) -> Iterator[NodeRows]:
         """Yield the node parts."""
+        if self._creates_nodes:
+            return self._endpoint_nodes()
         _check_spaces(self._headers, self._all_parts(relationships=False))
         return self._all_parts(relationships=False)
 

@@ -7,17 +7,21 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable, Collection, Iterator, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from typing import Final
 
 from memoradb.core.errors import ArgumentError, ConfigurationError
 
+from .endpoint_names import named_pairs
+from .file_groups import label_of
 from .header import IGNORED, Field, Header, Role, check_header
 from .ids import ANY_SPACE
 from .wording import option
 
 ROW: Final = ":ROW"
 """The ``key`` that identifies nodes by their row, for a table in which no column is unique."""
+NODE: Final = "Node"
+"""The default label of the nodes that an edge list creates."""
 _ENDS: Final = (Role.START_ID, Role.END_ID)
 _USUAL_ENDS: Final = (("source", "target"), ("from", "to"), ("src", "dst"), ("start", "end"), ("subject", "object"))
 USUAL_TYPES: Final = ("rel_type", "relationship", "relation", "predicate", "type", "TYPE")
@@ -34,6 +38,8 @@ class Links:
     matched: Sequence[str] = ()
     undecided: Collection[str] = ()
     """The tables that were given neither as nodes nor as relationships, each by its first file."""
+    creates_nodes: bool = field(default=False, kw_only=True)
+    """Whether the tables are edge lists, whose endpoints become nodes."""
 
     def identity(self) -> list[object]:
         """Return what these options add to the identity of an import."""
@@ -75,6 +81,9 @@ def link(headers: Sequence[Header], links: Links, note: Callable[[str], None], a
             if name := next((name for name in USUAL_TYPES if name in header.columns), None):
                 header.fields[header.columns.index(name)] = Field(name, Role.TYPE)
                 note(f"{header.where}: `{name}` is the type of the relationships")
+            elif links.creates_nodes:
+                header.names = (type_for(label_of(header.where)),)
+                note(f"{header.where}: the type is `{header.names[0]}` (--relationships TYPE=FILE sets this)")
     for header in headers:
         check_header(header)
     if all_keyed:
@@ -87,6 +96,7 @@ class _Linker:
 
     def __init__(self, nodes: list[Header], links: Links, note: Callable[[str], None]) -> None:
         self._nodes, self._matched, self._note = nodes, links.matched, note
+        self._creates_nodes = links.creates_nodes
         self._spaces = list(dict.fromkeys((*map(id_space, nodes), *links.matched)))
         for given in sorted(links.keys, key=lambda given: "=" not in given):
             label, _, column = given.rpartition("=")
@@ -100,7 +110,7 @@ class _Linker:
                     # Far from real ids and from those of other files, since an end of any label is sought in all.
                     header.first_row_key = -(1 << 62) + (nodes.index(header) << 46)
                 else:
-                    self._set_key(header, _require(header, column))
+                    set_key(header, _require(header, column), note)
 
     def _labelled(self, label: str) -> list[Header]:
         if found := [h for h in self._nodes if label in (*h.names, id_space(h))]:
@@ -110,12 +120,6 @@ class _Linker:
             hint=f"Add --nodes {label}=FILE, or refer to existing nodes with --match {label}={label}.PROPERTY.",
         )
 
-    def _set_key(self, header: Header, place: int) -> None:
-        one, space = header.fields[place], id_space(header)
-        is_stored = one.role is Role.PROPERTY
-        header.fields[place] = replace(one, key_of=space) if is_stored else Field("", Role.ID, space=space)
-        self._note(f"{header.where}: `{one.name or place + 1}` identifies the nodes (--key sets this)")
-
     def use(self, space: str) -> str:
         """Give every table of a space a key, and return the space."""
         for header in self._nodes:
@@ -123,7 +127,7 @@ class _Linker:
                 if space == id_space(header):
                     raise ConfigurationError(f"Nothing can refer to `{space}`, since its key is {ROW}.")
             elif space in (ANY_SPACE, id_space(header)) and _key(header) is None:
-                self._set_key(header, likely_key(header))
+                set_key(header, likely_key(header), self._note)
         return space
 
     def _space_of(self, label: str) -> str:
@@ -171,14 +175,17 @@ class _Linker:
         else:
             return
         end = Field(header.fields[place].name, _ENDS[side])
-        space = self._space_of(label) if label else self._infer(header, end)
+        if self._creates_nodes:
+            space = label or NODE
+        else:
+            space = self._space_of(label) if label else self._infer(header, end)
         header.fields[place] = replace(end, space=space)
         among = "" if space in ("", ANY_SPACE) else f", a node of `{space}`"
         self._note(f"{header.where}: `{end.name}` is the {('start', 'end')[side]}{among}")
 
     def _usual_ends(self, header: Header) -> Sequence[int]:
         referring = [i for i, one in enumerate(header.fields) if len(self._named_by(one.name)) == 1]
-        return referring if len(referring) == 2 else named_ends(header)
+        return referring if len(referring) == 2 else default_ends(header)
 
     def foreign_key(self, given: str) -> Iterator[Header]:
         """Yield the headers that read a foreign key's tables again, as relationships."""
@@ -194,6 +201,14 @@ class _Linker:
             yield replace(header, names=(type,), relationships=True, fields=fields, is_reread=True)
 
 
+def set_key(header: Header, place: int, note: Callable[[str], None]) -> None:
+    """Make a column identify the nodes of a plain table."""
+    one, space = header.fields[place], id_space(header)
+    is_stored = one.role is Role.PROPERTY
+    header.fields[place] = replace(one, key_of=space) if is_stored else Field("", Role.ID, space=space)
+    note(f"{header.where}: `{one.name or place + 1}` identifies the nodes (--key sets this)")
+
+
 def split_foreign_key(given: str) -> Sequence[str]:
     """Split ``TYPE=LABEL.COLUMN:LABEL``, or raise ``ConfigurationError``."""
     found = re.fullmatch(r"([^=]+)=([^.]+)\.(.+):([^:]+)", given)
@@ -206,6 +221,17 @@ def named_ends(header: Header) -> Sequence[int]:
     """Return the positions of two columns with names such as ``source`` and ``target``, if there are any."""
     names = [re.sub("node|id", "", plain_name(one.name)) for one in header.fields]
     return next(([names.index(name) for name in pair] for pair in _USUAL_ENDS if set(pair) <= set(names)), ())
+
+
+def default_ends(header: Header) -> Sequence[int]:
+    """Return the endpoints that the column names suggest for a table that is known to hold relationships."""
+    pairs = named_pairs([one.name for one in header.fields])
+    return named_ends(header) or next((pair.places for pair in pairs if pair.is_explicit or 0 in pair.places), ())
+
+
+def type_for(label: str) -> str:
+    """Return the relationship type for a table's label: ``LivesIn`` gives ``LIVES_IN``."""
+    return re.sub(r"(?<=[a-z\d])(?=[A-Z])", "_", label).upper()
 
 
 def plain_name(name: str) -> str:

@@ -7,25 +7,31 @@ less stays nodes, with a note: a wrong guess costs more than a second import.
 from __future__ import annotations
 
 import os
-import re
 from collections.abc import Callable, Sequence
 from functools import cache
 from typing import Final
 
 from memoradb.core.errors import ArgumentError
 
+from .edge_lists import judge
+from .endpoint_names import Pair, names_edges
+from .endpoint_values import candidates, endpoint_tables, holds_measures, may_link
 from .header import Field, Header, Role
 from .ids import ANY_SPACE, zeros_differ
 from .links import (
+    NODE,
     ROW,
     USUAL_TYPES,
     Links,
     column_in_option,
+    default_ends,
     find_column,
     id_space,
     named_ends,
     plain_name,
+    set_key,
     split_foreign_key,
+    type_for,
     unclear_ends,
 )
 from .references import (
@@ -34,8 +40,11 @@ from .references import (
     Reader,
     Reference,
     Table,
+    holders_of,
     holds_most,
+    holds_nearly_all,
     is_key_name,
+    other_keys,
     reference_of,
     stem_of,
     words_of,
@@ -60,6 +69,7 @@ class Recognition:
         self._tables = [Table(group, links.keys, read) for group in spaces.values()]
         self._foreign_keys = [split_foreign_key(given) for given in links.foreign_keys]
         self._references = cache(self._find_references)
+        self._verdict = cache(judge)
 
     def _find_references(self, table: Table) -> dict[int, Reference]:
         places = [i for i, one in enumerate(table.header.fields) if one.is_guessed]
@@ -74,7 +84,8 @@ class Recognition:
             ArgumentError: the ends fit several tables, or only without their leading zeros.
         """
         before = list(self._tables)
-        for choose in (self._by_options, self._by_references, self._by_usual_names):
+        self._choose_edge_lists()
+        for choose in (self._by_options, self._by_references, self._by_usual_names, self._by_values):
             for table in [table for table in self._tables if self._is_undecided(table)]:
                 choose(table)
         for where, header in {h.where: h for h in self._headers if h.where in self._links.undecided}.items():
@@ -93,12 +104,31 @@ class Recognition:
             for h in table.headers
         )
 
+    def _choose_edge_lists(self) -> None:
+        """Choose all tables if each is an edge list, so that none holds the nodes of the others."""
+        links, tables = self._links, list(self._tables)
+        if links.sources or links.targets or links.matched[1:] or any(h.relationships for h in self._headers):
+            return
+        pairs: dict[Table, Pair] = {}
+        for table in tables:
+            verdict = self._verdict(table) if self._is_undecided(table) else None
+            if verdict is None or verdict.doubt:
+                return
+            is_like_others = all(other.names == table.names for other in tables)
+            if not is_like_others and not (verdict.pair.is_explicit and table.key in verdict.pair.places):
+                return
+            pairs[table] = verdict.pair
+        space = links.matched[0] if links.matched else NODE
+        for table, pair in pairs.items():
+            roles = zip(pair.places, _ROLES, strict=True)
+            self._convert(table, {place: Field(table.names[place], role, space=space) for place, role in roles})
+
     def _by_options(self, table: Table) -> None:
         """Choose a table that ``--from`` and ``--to`` name, by its type or by their columns."""
         sides = [[end.rpartition("=")[::2] for end in side] for side in (self._links.sources, self._links.targets)]
         names = set(map(plain_name, table.names))
         found = [any(not type and plain_name(end.partition(":")[0]) in names for type, end in side) for side in sides]
-        is_named = any(type == _type_of(table) for side in sides for type, _ in side)
+        is_named = any(type == type_for(table.label) for side in sides for type, _ in side)
         if is_named or all(found) or (any(found) and not all(sides) and named_ends(table.header)):
             self._convert(table, {})
 
@@ -122,21 +152,55 @@ class Recognition:
         others = [other for other in self._tables if other is not table]
         if self._links.matched:  # the keys are in the database
             return self._convert(table, {})
-        naming = [other for other in others if any(table.naming(name, False) for name in other.names)]
-        if any(table in one.tables and one.naming for other in naming for one in self._references(other).values()):
+        if not others or self._is_referred_to(table):
             return
         # Tables of edges often number their rows too, and these numbers are not what ends mean.
         others = [other for other in others if not _usual_ends(other)] or others
         found: dict[int, Sequence[Table]] = {}
         for place in places:
-            keys = table.sample(place)
             self._check_zeros(table, place, others)
-            holders = [other for other in others if other.held(keys)]
-            if not keys or 2 * len({key for other in holders for key in other.held(keys)}) < len(keys):
-                return self._explain(table, place, others, "it could be an end, but the rows stay nodes")
-            complete = [other for other in holders if len(other.held(keys)) == len(keys)]
-            found[place] = [other for other in holders if holds_most(other, keys)] if complete else holders
+            if not (holders := holders_of(table.sample(place), others)):
+                return
+            found[place] = holders
         self._convert(table, self._ends(table, found))
+
+    def _by_values(self, table: Table) -> None:
+        """Choose a table without an id of its own, in which two columns with other names hold keys."""
+        others = [other for other in self._tables if other is not table and not names_edges(other.label)]
+        for pair in candidates(table) if others else ():
+            if not may_link(table, pair, others) or self._is_referred_to(table) or self._may_hold_ends(table):
+                continue
+            if found := endpoint_tables(table, pair, others) or self._by_other_key(table, pair):
+                return self._convert(table, self._ends(table, found))
+
+    def _by_other_key(self, table: Table, pair: Pair) -> dict[int, Sequence[Table]]:
+        """If a file of edges refers to just one column of the only other table, make that its key, and return it."""
+        if len(self._headers) != 2 or not names_edges(table.label):
+            return {}
+        (nodes,) = (other for other in self._tables if other is not table)
+        if nodes.has_given_key or nodes.header.place(Role.ID) is not None or self._foreign_keys:
+            return {}
+        keys = list({key for place in pair.places for key in table.sample(place)})
+        places = [own for own in other_keys(nodes, keys) if holds_nearly_all(nodes, keys, own)]
+        if len(places) != 1 or nodes.values(places[0])[1] < 1:
+            return {}
+        nodes.key = places[0]
+        set_key(nodes.header, nodes.key, self._note)
+        return {place: [nodes] for place in pair.places}
+
+    def _is_referred_to(self, table: Table) -> bool:
+        """Return whether another table has a column that is named after this one and holds its keys."""
+        others = [other for other in self._tables if other is not table]
+        naming = [other for other in others if any(table.naming(name, False) for name in other.names)]
+        return any(table in one.tables and one.naming for other in naming for one in self._references(other).values())
+
+    def _may_hold_ends(self, table: Table) -> bool:
+        """Return whether the relationships that are known so far may refer to a table's rows."""
+        spaces: set[str] = set()
+        for header in self._headers:
+            for place in map(header.place, _ROLES) if header.relationships else ():
+                spaces.add("" if place is None else header.fields[place].space)
+        return table.space in spaces or (not spaces.isdisjoint(("", ANY_SPACE)) and table.is_unique)
 
     def _ends(self, table: Table, found: dict[int, Sequence[Table]]) -> dict[int, Field]:
         """Return the fields of both ends. One may refer to several tables only if these share no key."""
@@ -148,7 +212,7 @@ class Recognition:
                 space, unclear = "", unclear + [other.space for other in tables]
             ends[place] = Field(table.names[place], role, space=space)
         if unclear:
-            raise unclear_ends(table.header, list(ends.values()), list(dict.fromkeys(unclear)), _type_of(table))
+            raise unclear_ends(table.header, list(ends.values()), list(dict.fromkeys(unclear)), type_for(table.label))
         return ends
 
     def _check_zeros(self, table: Table, place: int, others: Sequence[Table]) -> None:
@@ -169,7 +233,7 @@ class Recognition:
         """Make relationships of a table. Without ``ends``, ``link`` chooses them."""
         if any(table.place_in(header, place) is None for header in table.headers for place in ends):
             return
-        where, type, column = table.header.where, _type_of(table), _type_column(table)
+        where, type, column = table.header.where, type_for(table.label), _type_column(table)
         what = f"the type `{type}`" if column is None else f"the type in `{table.names[column]}`"
         self._note(
             f"{where}: each row is a relationship with {what} (--relationships TYPE=FILE sets this; "
@@ -178,6 +242,8 @@ class Recognition:
         for (place, end), side in zip(ends.items(), ("start", "end"), strict=False):
             among = "" if end.space in ("", ANY_SPACE) else f", a node of `{end.space}`"
             self._note(f"{where}: `{table.names[place]}` is the {side}{among}")
+        if ends and names_edges(table.label) and not default_ends(table.header):
+            self._note(f"{where}: if {table.header.shown} is an edge and no header, put a header line before it")
         fields = ends if column is None else ends | {column: Field(table.names[column], Role.TYPE)}
         for header in table.headers:
             header.relationships, header.names = True, (type,)
@@ -235,45 +301,49 @@ class Recognition:
         return " ".join((*options, *(option("null", text) for text in nulls)))
 
     def _advise_ends(self, table: Table) -> None:
-        """Note the options for a table that has no key of its own, and two columns that could be ends."""
+        """Note why a table with two columns that could be ends stays nodes, or the options that make them ends."""
         others = [other for other in self._tables if other is not table and other.label]
-        if not others or len(table.names) < 2 or (table.has_named_key and not named_ends(table.header)):
+        if not others:
+            return self._advise_edge_list(table)
+        likely = [pair for pair in candidates(table) if pair.is_explicit or names_edges(table.label)]
+        pairs = [pair.places for pair in likely if not holds_measures(table, pair)]
+        named = named_ends(table.header) or next(iter(pairs), ())
+        if len(table.names) < 2 or (table.has_named_key and not named):
             return
         sure = {place: one.tables for place, one in self._references(table).items() if one.is_sure}
-        ways: list[str] = []
-        for side, place in zip(
-            ("from", "to"), named_ends(table.header) or (sure if len(sure) == 2 else (0, 1)), strict=True
-        ):
+        labels: dict[int, str] = {}
+        for place in named or (sure if len(sure) == 2 else (0, 1)):
             keys = table.sample(place)
-            holders = sure.get(place) or [other for other in others if keys and len(other.held(keys)) == len(keys)]
+            holders = sure.get(place) or [other for other in others if holds_nearly_all(other, keys)]
             if not holders:
+                if named in pairs or _usual_ends(table):
+                    self._explain(table, place, others, "it could be an end, but the rows stay nodes")
                 return
-            label = holders[0].label if len(holders) == 1 else "LABEL"
-            ways.append(option(side, f"{_type_of(table)}={column_in_option(table.header, place)}:{label}"))
-        self._note(f"{table.header.where}: if its rows are relationships, import them as such with {' '.join(ways)}")
+            labels[place] = f":{holders[0].label if len(holders) == 1 else 'LABEL'}"
+        way = _as_ends(table, labels)
+        self._note(f"{table.header.where}: if its rows are relationships, import them as such with {way}")
+
+    def _advise_edge_list(self, table: Table) -> None:
+        if len(table.headers) < len(self._headers) or not (verdict := self._verdict(table)) or not verdict.doubt:
+            return
+        if verdict.pair.places == tuple(default_ends(table.header)):
+            way = option("relationships", f"{type_for(table.label)}={_path_of(table)}")
+        else:
+            way = _as_ends(table, dict.fromkeys(verdict.pair.places, ""))
+        self._note(f"{table.header.where}: the rows stay nodes, since {verdict.doubt}; for relationships, add {way}")
 
     def _explain(self, table: Table, place: int, others: Sequence[Table], outcome: str) -> None:
         """Note why a column that is named like a reference does not hold the keys of these tables."""
         keys, begins = table.sample(place), f"{table.header.where}: `{table.names[place]}`"
         if not keys:
             return
-        if not others:
-            self._note(
-                f"{begins} could be an end of relationships; if so, import the table of their nodes with it, or name "
-                "existing nodes with --match LABEL=LABEL.PROPERTY"
-            )
-            return
         for other in others:
-            for own, name in enumerate(other.names):
-                # Any column of small numbers would hold them, so its name must suggest a key.
-                is_likely = is_key_name(name) or not any(isinstance(key, int) for key in (*keys, *other.sample(own)))
-                if own != other.key and own in other.samples and is_likely and other.label:
-                    if other.header.place(Role.ID) is None and holds_most(other, keys, own):
-                        key = option("key", f"{other.label}={column_in_option(other.header, own)}")
-                        self._note(
-                            f"{begins} holds values of `{name}` in {other.header.where}; to link them, {ADVICE}{key}"
-                        )
-                        return
+            for own in other_keys(other, keys):
+                if other.label and other.header.place(Role.ID) is None and holds_most(other, keys, own):
+                    key = option("key", f"{other.label}={column_in_option(other.header, own)}")
+                    column = f"`{other.names[own]}` in {other.header.where}"
+                    self._note(f"{begins} holds values of {column}; to link them, {ADVICE}{key}")
+                    return
         other = others[0]
         if pairs := other.lookalikes(keys):
             cause = zeros_differ(*pairs[0])
@@ -296,10 +366,6 @@ def _usual_ends(table: Table) -> Sequence[int]:
     return () if places and plain_name(table.names[places[0]]) == "start" else places
 
 
-def _type_of(table: Table) -> str:
-    return re.sub(r"(?<=[a-z\d])(?=[A-Z])", "_", table.label).upper()
-
-
 def _type_column(table: Table) -> int | None:
     """Return the column of types, if the table's name gives none. Gephi's ``type`` is the direction."""
     place = next((table.names.index(name) for name in USUAL_TYPES if name in table.names), None)
@@ -309,6 +375,15 @@ def _type_column(table: Table) -> int | None:
     return place if types and all(isinstance(t, str) and not t.lower().endswith("directed") for t in types) else None
 
 
+def _path_of(table: Table) -> str:
+    return table.header.where if len(table.headers) == 1 else os.path.dirname(table.header.where)
+
+
 def _as_nodes(table: Table) -> str:
-    where = table.header.where
-    return option("nodes", f"{table.label}={where if len(table.headers) == 1 else os.path.dirname(where)}")
+    return option("nodes", f"{table.label}={_path_of(table)}")
+
+
+def _as_ends(table: Table, labels: dict[int, str]) -> str:
+    """Return ``--from`` and ``--to`` for two columns, each followed by its ``:LABEL`` if it has one."""
+    ends = (f"{type_for(table.label)}={column_in_option(table.header, place)}{labels[place]}" for place in labels)
+    return " ".join(map(option, ("from", "to"), ends))

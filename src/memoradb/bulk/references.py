@@ -16,7 +16,7 @@ import numpy as np
 
 from memoradb.core.columns import Column
 
-from .header import IGNORED, Field, Header, Role
+from .header import IGNORED, PREVIEW_ROWS, Field, Header, Role
 from .ids import IdMap, Key, Keys
 from .links import ROW, find_column, id_space, likely_key, plain_name
 
@@ -58,6 +58,7 @@ class Table:
         columns = [column for label, column in split if label in ("", self.space, *self.header.names)]
         self.is_numbered = ROW in columns
         given = [place for column in columns if (place := find_column(self.header, column)) is not None]
+        self.has_given_key = bool(given) or self.is_numbered
         self.key = given[0] if given and self.header.place(Role.ID) is None else likely_key(self.header)
         self._values: dict[int, tuple[IdMap, float]] = {}
 
@@ -73,18 +74,47 @@ class Table:
         alone = replace(header, fields=fields, relationships=False, is_reread=True, first_row_key=None)
         return (part.columns for part in self._read(alone) if part.count)
 
+    def _first_part(self, places: Collection[int], is_preview: bool = False) -> dict[str, Column]:
+        headers = [replace(h, is_preview=is_preview) for h in self.headers if h.columns == self.header.columns]
+        return next((part for header in headers for part in self._columns(header, places)), {})
+
     @cached_property
     def samples(self) -> dict[int, list[Key]]:
         """The distinct values of rows across the first part, for each column that could hold keys."""
         places = {i for i, one in enumerate(self.header.fields) if one.role in (Role.PROPERTY, Role.ID)}
-        parts = (part for h in self.headers if h.columns == self.header.columns for part in self._columns(h, places))
         found: dict[int, list[Key]] = {}
-        for place, column in next(parts, {}).items():
+        for place, column in self._first_part(places).items():
             values = column.take(np.arange(0, len(column), len(column) // _SAMPLE_ROWS + 1)).values()
-            texts = (f"{value}".strip() for value in values if type(value) in (str, int, float))
-            whole = [re.sub(r"^(-?\d+)\.0+$", r"\1", text) for text in dict.fromkeys(texts) if text]
+            texts = (_as_id(value) for value in values if type(value) in (str, int, float))
+            whole = [text for text in dict.fromkeys(texts) if text]
             found[int(place)] = [key for key in Keys.of_texts(whole).listed() if key is not None]
         return found
+
+    @cached_property
+    def preview(self) -> dict[int, list[Key | None]]:
+        """The values of each column in the first rows, as ids."""
+        places = [i for i, one in enumerate(self.header.fields) if one.role is Role.PROPERTY]
+        found: dict[int, list[Key | None]] = {place: [] for place in range(len(self.names))}
+        for place, column in self._first_part(places, is_preview=True).items():
+            values = column.take(np.arange(min(len(column), PREVIEW_ROWS))).values()
+            found[int(place)] = Keys.of_texts([None if value is None else _as_id(value) for value in values]).listed()
+        return found
+
+    def seems_unique(self, place: int) -> bool:
+        """Return whether a column tells nearly all of the first rows apart."""
+        keys = self.preview[place]
+        return len({*keys} - {None}) >= _NEARLY_ALL * len(keys) > 0
+
+    def key_pairs(self, places: Sequence[int]) -> Iterator[tuple[Keys, Keys]]:
+        """Yield the values of two columns as ids, part by part."""
+        for header in self.headers:
+            start, end = (self.place_in(header, place) for place in places)
+            if start is None or end is None:
+                continue
+            fields = [IGNORED] * len(header.fields)
+            fields[start], fields[end] = Field("", Role.START_ID), Field("", Role.END_ID)
+            for part in self._read(replace(header, fields=fields, relationships=True, is_reread=True)):
+                yield part.starts[1], part.ends[1]
 
     def sample(self, place: int) -> list[Key]:
         """Return the sample of a column, without what stands for a missing value."""
@@ -132,12 +162,12 @@ class Table:
     def has_named_key(self) -> bool:
         """Whether the key is declared, or has a name such as ``id`` or the table's name with ``id``."""
         name = self.names[self.key]
-        is_own = is_key_name(name) and "".join(stem_of(name)) in ("", "node", *_singulars(self.label))
+        is_own = is_key_name(name) and "".join(stem_of(name)) in ("", "node", *singulars(self.label))
         return is_own or self.header.place(Role.ID) is not None
 
     def naming(self, column: str, is_own: bool) -> Naming:
         """Return how clearly the name of a column, of this or of another table, points to this table."""
-        stem, labels = stem_of(column), {one for label in self.header.names for one in _singulars(label)}
+        stem, labels = stem_of(column), {one for label in self.header.names for one in singulars(label)}
         if is_own and "".join(stem) in _SUPERIORS:
             return Naming.ENDING
         if "".join(stem) in labels:
@@ -189,6 +219,35 @@ def holds_most(table: Table, keys: Sequence[Key], place: int | None = None) -> b
     return bool(keys) and len(table.held(keys, place)) >= _MOST * len(keys)
 
 
+def _as_id(value: object) -> str:
+    text = f"{value}".strip()
+    return re.sub(r"^(-?\d+)\.0+$", r"\1", text) if ".0" in text else text
+
+
+def holds_nearly_all(table: Table, keys: Sequence[Key], place: int | None = None) -> bool:
+    """Return whether a table has enough of the keys to be what they refer to, whatever their column's name."""
+    return bool(keys) and len(table.held(keys, place)) >= _NEARLY_ALL * len(keys)
+
+
+def holders_of(keys: Sequence[Key], tables: Sequence[Table]) -> list[Table]:
+    """Return the tables that an endpoint's keys refer to, or none if together they lack most of them."""
+    holders = [table for table in tables if table.held(keys)]
+    if len({key for table in holders for key in table.held(keys)}) < _MOST * len(keys):
+        return []
+    if any(len(table.held(keys)) == len(keys) for table in holders):
+        return [table for table in holders if holds_most(table, keys)]
+    return holders
+
+
+def other_keys(table: Table, keys: Sequence[Key]) -> Iterator[int]:
+    """Yield the columns besides a table's key to which such keys could refer."""
+    for place, name in enumerate(table.names):
+        # Any column of small numbers would hold them, so its name must suggest a key.
+        is_likely = is_key_name(name) or not any(isinstance(key, int) for key in (*keys, *table.sample(place)))
+        if place != table.key and place in table.samples and is_likely:
+            yield place
+
+
 def _has_numbers(table: Table) -> bool:
     return all(isinstance(key, int) for key in table.sample(table.key))
 
@@ -219,7 +278,7 @@ def stem_of(name: str) -> list[str]:
     return [*first, last.removesuffix("id") if is_key_name(name) else last]
 
 
-def _singulars(label: str) -> set[str]:
+def singulars(label: str) -> set[str]:
     """Return a label in lower case, and what its singular may be."""
     name = "".join(words_of(label))
     endings = (("s", ""), ("es", ""), ("ies", "y"), ("people", "person"))

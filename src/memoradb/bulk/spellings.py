@@ -71,7 +71,7 @@ def _dates(name: str, form: str, order: str) -> tuple[Spelling, Spelling, Spelli
     """Return the spellings without a time, and with either clock. ``order`` numbers the year, month and day."""
     steps = (r"^ +| +$", ""), (r"\b(\d)\b", r"0\1"), (r"^(\d+)\D(\d+)\D(\d+)", r"\{}-\{}-\{}".format(*order))
     convert = partial(_iso, order)
-    by_name = convert if _MONTH_NAME in form else None
+    by_name = convert if MONTH_NAME in form else None
     return (
         Spelling(name, "date", form, "", steps, convert=by_name),
         Spelling(name, "localdatetime", rf"{form} (?:[01]?\d|2[0-3]){_MINUTES}", "", steps, convert=by_name),
@@ -104,7 +104,7 @@ _DAY: Final = r"(?:0?[1-9]|[12]\d|3[01])"
 _MINUTES: Final = r":[0-5]\d(?::[0-5]\d)?"
 _NAMES: Final = "january february march april may june july august september october november december".split()
 _MONTHS: Final = [name[:3] for name in _NAMES]
-_MONTH_NAME: Final = rf"(?i:{'|'.join((*_NAMES, 'sept', *_MONTHS))})\.?"
+MONTH_NAME: Final = rf"(?i:{'|'.join((*_NAMES, 'sept', *_MONTHS))})\.?"
 _WEEKDAY: Final = r"(?:(?:Mon|Tue|Wed|Thu|Fri|Sat|Sun)[a-z]*,? )?"
 _ORDINAL: Final = rf"{_DAY}(?:st|nd|rd|th|\.)?"
 _PARTS: Final = re.compile("|".join((r"\d+", *_MONTHS)))
@@ -123,6 +123,6 @@ SPELLINGS: Final = (
     *_dates(DAY_FIRST, rf"{_DAY}[./-]{_MONTH}[./-]{_YEAR}", "321"),
     *_dates(MONTH_FIRST, rf"{_MONTH}[/-]{_DAY}[/-]{_YEAR}", "312"),
     *_dates("the year first", rf"{_YEAR}/{_MONTH}/{_DAY}", "123"),
-    *_dates("the names of months", rf"{_WEEKDAY}{_ORDINAL}[ /-]{_MONTH_NAME},?[ /-]{_YEAR}", "321"),
-    *_dates("the names of months", rf"{_WEEKDAY}{_MONTH_NAME}[ -]{_ORDINAL},?[ -]{_YEAR}", "312"),
+    *_dates("the names of months", rf"{_WEEKDAY}{_ORDINAL}[ /-]{MONTH_NAME},?[ /-]{_YEAR}", "321"),
+    *_dates("the names of months", rf"{_WEEKDAY}{MONTH_NAME}[ -]{_ORDINAL},?[ -]{_YEAR}", "312"),
 )

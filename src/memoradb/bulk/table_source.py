@@ -24,7 +24,7 @@ from .blocks import open_file
 from .file_groups import paths_of
 from .flattening import Note, flat_arrays, flat_lists
 from .frames import table_of
-from .header import ARRAY_DELIMITER, Field, Header, Role, parse_headers, reader_of
+from .header import ARRAY_DELIMITER, PREVIEW_ROWS, Field, Header, Role, parse_headers, reader_of
 from .identity import file_identity, table_identity
 from .ids import Keys
 from .linked_source import LinkedSource
@@ -110,7 +110,8 @@ class TableGroup:
         """Yield the parts of one file."""
         assembly = Assembly(header, "string", self.id_property)
         done, sent = 0, 0
-        for batch in table.batches(tables.RELATIONSHIP_PART_ROWS if self.relationships else tables.PART_ROWS):
+        part_rows = tables.RELATIONSHIP_PART_ROWS if self.relationships else tables.PART_ROWS
+        for batch in table.batches(PREVIEW_ROWS if header.is_preview else part_rows):
             last = done + batch.num_rows >= table.rows
             share = table.bytes - sent if last else table.bytes * batch.num_rows // max(1, table.rows)
             yield _part(table.where, header.fields, batch, done, assembly, share, self._note)
@@ -255,7 +256,11 @@ class TableSource(LinkedSource):
     """The import ``Source`` for groups of Parquet and Arrow files."""
 
     def __init__(
-        self, nodes: Sequence[TableGroup], relationships: Sequence[TableGroup], links: Links = NO_LINKS
+        self,
+        nodes: Sequence[TableGroup],
+        relationships: Sequence[TableGroup],
+        links: Links = NO_LINKS,
+        id_property: str | None = None,
     ) -> None:
         require_pyarrow("Reading Parquet and Arrow")
         self._nodes = nodes
@@ -268,7 +273,7 @@ class TableSource(LinkedSource):
             for field, column in zip(header.fields, table.schema, strict=True):
                 if field.role not in (Role.IGNORE, Role.LABEL, Role.TYPE):
                     _check_type(column, table.where)
-        super().__init__(headers, links, self._notes.append)
+        super().__init__(headers, links, self._notes.append, id_property)
         self.bytes = sum(header.origin[1].bytes for header in self._headers)
 
     @property

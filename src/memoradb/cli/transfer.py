@@ -108,8 +108,8 @@ def import_command(
     """Load tables or a graph from files.
 
     SOURCES are CSV, Excel, ODS, Parquet, Arrow, JSON or GraphML files, or folders. Each row becomes a node, labelled
-    with the name of its table, or a relationship if the table's ends are recognised. --nodes and --relationships
-    overrule that.
+    with the name of its table, or a relationship if two columns such as source and target hold its endpoints. --nodes
+    and --relationships overrule that. An edge list without a table of nodes creates its nodes.
 
     An interrupted import keeps what it loaded, and --resume continues without losing or duplicating rows.
 
@@ -356,7 +356,7 @@ def _format_of(paths: list[str], default: str | None = None) -> str:
     found = {form for path in paths if (form := file_groups.FORMATS.get(file_groups.ending_of(path)))}
     # These endings count only in files that the command names, not in those that lie in a folder beside the tables.
     endings = set(map(file_groups.ending_of, paths))
-    if default and endings <= {".txt", ".dat", ""}:
+    if default and endings <= {".txt", ".dat", ".edges", ".edgelist", ""}:
         return default
     if default and endings == {".geojson"}:
         return "jsonl"
